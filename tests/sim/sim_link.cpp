@@ -161,6 +161,7 @@ void Link::deliver() {
     if (state_ == State::opening && gave_up_ != nullptr) return close_client(gave_up_);
     if (std::exchange(opened_, false)) {
         state_ = State::open;
+        opened_at = process_.time();
         stream_->opened();
     }
     while (stream_ != nullptr && state_ == State::open && down_.arrived()) {
@@ -177,7 +178,9 @@ void Link::deliver() {
         std::string& copy = network_.scratch();
         copy.assign(read);
         down_.take(copy.size());
+        const bool first = first_reply_took == 0 && copy.find('\n') != copy.npos;
         stream_->received(copy);
+        if (first) first_reply_took = process_.time() - opened_at;
     }
     if (stream_ == nullptr) return;
     if (gave_up_ != nullptr) return close_client(gave_up_);

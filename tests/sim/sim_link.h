@@ -102,6 +102,8 @@ class Link final : public Input {
 
     ClientId client_id = 0;
     bool queued_at_server = false;
+    Time opened_at = 0;           ///< When the client began its handshake.
+    Time first_reply_took = 0;    ///< From then until the client read a whole line. 0: not yet.
     Time last_read = 0;           ///< When the server last read from it.
     int service = 0;              ///< The service of its process that made it.
     int scripts = 0;              ///< Scripts loaded so far.

@@ -125,8 +125,9 @@ Time Leftovers::allowed_until(Attempt& attempt, int node, Time since) {
     const Vote& vote = attempt.votes[static_cast<std::size_t>(node)];
     // If another connection has broken meanwhile, the repetitions may begin anew.
     if (came_too_late(attempt, node)) return kNever;
-    return std::max(until,
-                    repeated_by(vote, ways_.handshake_at(attempt.process, node), attempt.ttl));
+    const Time repeated = repeated_by(vote, ways_.handshake_at(attempt.process, node), attempt.ttl);
+    if (repeated == kNever) return kNever;
+    return std::max(until, repeated + ways_.waits_for_others(attempt.process, node));
 }
 
 Time Leftovers::allowed_behind_sidecar(const Attempt& attempt, int node, Time since) {

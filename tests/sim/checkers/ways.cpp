@@ -12,6 +12,7 @@ Ways::Ways(World& world, const Plan& plan)
     for (std::size_t i = 0; i < ways_.size(); ++i) {
         const std::size_t node = i % kMostNodes;
         if (node >= plan.nodes.size()) continue;
+        ways_[i].dead_address = plan.nodes[node].by_name && plan.nodes[node].unresponsive_address;
         if (plan.nodes[node].server.uptime * kMicro < plan.quarantine_span()) {
             ways_[i].repaired = plan.quarantine_span();
         }
@@ -59,6 +60,13 @@ Time Ways::handshake_at(int process, int node) const noexcept {
     return ways_[static_cast<std::size_t>(process * kMostNodes + node)].handshake_at;
 }
 
+/// Rule G2: 100 ms and four round trips, by a clock that may be a quarter slow.
+Time Ways::waits_for_others(int process, int node) const noexcept {
+    const Way& between = ways_[static_cast<std::size_t>(process * kMostNodes + node)];
+    if (!between.dead_address || between.link == nullptr) return 0;
+    return 125 * kMilli + 4 * between.link->first_reply_took;
+}
+
 Time Ways::in_order_since(const SimProcess& process, int service, int node) {
     Way& between = way(process.index(), node);
     if (between.troubles > 0 || between.link == nullptr) return kNever;
@@ -69,7 +77,9 @@ Time Ways::in_order_since(const SimProcess& process, int service, int node) {
     between.repaired =
         std::max({between.repaired, process.asleep_until(),
                   clogged ? std::max(world_.now(), link.all_arrived_at()) : Time{0}});
-    return std::max(between.repaired, between.handshake_at);
+    const Time waits = waits_for_others(process.index(), node);
+    const Time replied = waits > 0 ? link.opened_at + link.first_reply_took : 0;
+    return std::max(between.repaired, std::max(between.handshake_at, replied) + waits);
 }
 
 Time Ways::in_order_since(const SimProcess& process, int service, int node_count, int needed) {

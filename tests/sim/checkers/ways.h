@@ -28,6 +28,8 @@ class Ways {
     Time handshake_at(int process, int node) const noexcept;
     /// Likewise of the first connection after this link, or of the newest if there is none.
     Time greeted_behind(int process, int node, std::uint32_t link) const noexcept;
+    /// How long the client may wait for a dead address of the node's name after that handshake.
+    Time waits_for_others(int process, int node) const noexcept;
     /// Since when there is no fault between them, and this service has a connection whose handshake
     /// is done. kNever: there is a fault or no connection.
     Time in_order_since(const SimProcess& process, int service, int node);
@@ -36,6 +38,7 @@ class Ways {
 
   private:
     struct Way {
+        bool dead_address = false;  ///< The node's name has one.
         int troubles = 0;
         Time repaired = 0;
         /// When the sidecar has been asked at the latest.
