@@ -12,15 +12,13 @@ namespace quorumlock::sim {
 
 namespace {
 
-/// This command may come before an ACQUIRE, in the same write.
+/// These commands may come before a command of a round, in the same write.
+constexpr std::string_view kHistory = "*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n";
 constexpr std::string_view kCaching = "*3\r\n$6\r\nCLIENT\r\n$7\r\nCACHING\r\n$3\r\nYES\r\n";
 
-/// Whether this piece begins with a command of a round: `*6\r
-/// $3\r
-/// SET...`, `*10\r
-/// $7\r
-/// EVALSHA...`
+/// Whether this piece begins with a command of a round: SET, EVAL or EVALSHA.
 bool begins_round(std::string_view bytes) {
+    if (bytes.starts_with(kHistory)) bytes.remove_prefix(kHistory.size());
     if (bytes.starts_with(kCaching)) bytes.remove_prefix(kCaching.size());
     if (!bytes.starts_with('*')) return false;
     for (int line = 0; line < 2; ++line) {  // the number of words, and the length of the first
@@ -31,13 +29,14 @@ bool begins_round(std::string_view bytes) {
 }
 
 /// Whether this is a command of a round other than a release. Releases go to unresponsive nodes
-/// too. They look like `*5\r
-/// $7\r
-/// EVALSHA`, and have six words for a reader.
+/// too. They have five words, or six for a reader.
 bool is_ask(std::string_view bytes) {
-    const bool shared = bytes.find(nodes::kSharedSha) != bytes.npos ||
-                        bytes.find(nodes::kSharedScript) != bytes.npos;
-    return !bytes.starts_with(shared ? "*6\r" : "*5\r") && begins_round(bytes);
+    if (!begins_round(bytes)) return false;
+    std::string_view script = bytes;
+    for (int line = 0; line < 4; ++line) script.remove_prefix(script.find('\n') + 1);
+    const bool shared =
+        script.starts_with(nodes::kSharedSha) || script.starts_with(nodes::kSharedScript);
+    return !bytes.starts_with(shared ? "*6\r" : "*5\r");
 }
 
 }  // namespace
