@@ -13,7 +13,7 @@ namespace quorumlock::sim {
 namespace {
 
 constexpr std::size_t kTasksPerTurn = 1000;
-constexpr std::uint64_t kReadsPerTheft = 200;
+constexpr std::uint64_t kChancesPerTheft = 60;
 
 /// Erases an entry, and keeps the order of the others.
 template <class T>
@@ -39,18 +39,23 @@ SimProcess::~SimProcess() = default;
 
 // ---- Env ----
 
-Instant SimProcess::now() const noexcept {
-    if (in_loop_ && traits_.longest_theft > 0 && luck_.chance(1, kReadsPerTheft)) {
+void SimProcess::maybe_preempt() const noexcept {
+    if (in_loop_ && traits_.longest_theft > 0 && luck_.chance(1, kChancesPerTheft)) {
         const Time theft = luck_.scaled(1, traits_.longest_theft);
         busy_until_ = time() + theft;
         stolen_ += theft;
     }
-    return Instant(Nanos(reading()));
+}
+
+Instant SimProcess::now() const noexcept {
+    maybe_preempt();
+    const Instant read{Nanos(reading())};
+    maybe_preempt();
+    return read;
 }
 
 Instant SimProcess::event_now() noexcept {
-    const Instant read = now();  // The process may be preempted at every call.
-    if (!std::exchange(event_now_known_, true)) event_now_ = read;
+    if (!std::exchange(event_now_known_, true)) event_now_ = now();
     return event_now_;
 }
 

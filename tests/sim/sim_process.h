@@ -25,7 +25,7 @@ struct ProcessTraits {
     std::int64_t boot_reading = 0;  ///< What CLOCK_BOOTTIME shows when the run begins.
     std::int64_t ppm = 0;
     Time turn = 0;  ///< The processing time of a turn.
-    /// Sometimes the process is preempted when it reads the clock. This is the longest time.
+    /// Sometimes the process is preempted. This is the longest time.
     Time longest_theft = 0;
 };
 
@@ -103,6 +103,8 @@ class SimProcess final : public env::Env {
     void remove(SimStream& stream) noexcept;
     void add_dirty(SimStream& stream) { dirty_.push_back(&stream); }
     bool in_loop() const noexcept { return in_loop_; }
+    /// Called before and after each reading of the clock, and before each write.
+    void maybe_preempt() const noexcept;
     /// A new event begins, so event_now() reads the clock again.
     void new_event() noexcept { event_now_known_ = false; }
     bool empty() const noexcept {

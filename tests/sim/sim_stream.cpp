@@ -64,6 +64,7 @@ void SimStream::write(std::string_view bytes) {
     QL_CHECK(open_ || link_ == nullptr);
     accepted_ += bytes.size();
     if (link_ == nullptr || bytes.empty()) return;
+    process_.maybe_preempt();
     buffer_.append(bytes);
     const std::int64_t now = process_.reading();
     if (is_ask(bytes)) note_ask(now);
