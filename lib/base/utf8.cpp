@@ -1,5 +1,6 @@
 #include "lib/base/utf8.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -57,6 +58,8 @@ bool is_utf8(std::string_view bytes) noexcept {
 
 std::string printable(std::string text, std::size_t most) {
     constexpr char kDigits[] = "0123456789abcdef";
+    const auto plain = [](char c) { return c >= ' ' && c <= '~'; };
+    if (text.size() <= most && std::all_of(text.begin(), text.end(), plain)) return text;
     std::string clean;  // Stays empty, and nothing is copied, as long as `text` is fine.
     bool changed = false;
     for (std::size_t at = 0; at < text.size();) {

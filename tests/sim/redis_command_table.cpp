@@ -74,23 +74,22 @@ class Name {
     bool append(std::string_view text) noexcept {
         if (size_ + text.size() > kMost) return false;
         for (const char c : text) {
-            bytes_[size_++] = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
+            const auto lower = static_cast<unsigned char>(c >= 'A' && c <= 'Z' ? c | 0x20 : c);
+            high_ = high_ << 8 | low_ >> 56;
+            low_ = low_ << 8 | lower;
         }
+        size_ += text.size();
         return true;
     }
     std::size_t hash() const noexcept {
-        std::uint64_t halves[2];
-        std::memcpy(halves, bytes_, sizeof(halves));
         const std::uint64_t mixed =
-            (halves[0] ^ (halves[1] * 0x9e3779b97f4a7c15ULL)) * 0xff51afd7ed558ccdULL;
+            (low_ ^ (high_ * 0x9e3779b97f4a7c15ULL)) * 0xff51afd7ed558ccdULL;
         return static_cast<std::size_t>(mixed >> 32);
     }
-    bool operator==(const Name& other) const noexcept {
-        return size_ == other.size_ && std::memcmp(bytes_, other.bytes_, kMost) == 0;
-    }
+    bool operator==(const Name& other) const noexcept = default;
 
   private:
-    char bytes_[kMost] = {};
+    std::uint64_t high_ = 0, low_ = 0;  // the bytes
     std::size_t size_ = 0;
 };
 

@@ -60,7 +60,10 @@ void RedisCore::set_now(WallMicros now) noexcept {
 
 KeySpace& RedisCore::keys(int database) {
     auto& keys = databases_[static_cast<std::size_t>(database)];
-    if (keys == nullptr) keys = std::make_unique<KeySpace>(events_, tracking);
+    if (keys == nullptr) {
+        keys = std::make_unique<KeySpace>(events_, tracking);
+        used_.push_back(keys.get());
+    }
     return *keys;
 }
 
@@ -136,21 +139,19 @@ void RedisCore::expire(WallMicros now) {
     set_now(now);
     std::vector<std::string> names;  // A copy, because deleting a key changes the original.
     for (const auto& [name, readers] : tracking.remembered()) {
-        for (const auto& keys : databases_) {
-            if (keys != nullptr && keys->has_expired(name, now_ms_)) names.push_back(name);
+        for (const KeySpace* keys : used_) {
+            if (keys->has_expired(name, now_ms_)) names.push_back(name);
         }
     }
     for (const std::string& name : names) {
-        for (auto& keys : databases_) {
-            if (keys != nullptr) keys->find(name, moment(0));
-        }
+        for (KeySpace* keys : used_) keys->find(name, moment(0));
     }
 }
 
 bool RedisCore::waits_for_expiry() const {
     for (const auto& [name, readers] : tracking.remembered()) {
-        for (const auto& keys : databases_) {
-            if (keys != nullptr && keys->is_mortal(name)) return true;
+        for (const KeySpace* keys : used_) {
+            if (keys->is_mortal(name)) return true;
         }
     }
     return false;
@@ -166,21 +167,15 @@ void RedisCore::restart(bool keep_data, std::uint64_t run_seed, WallMicros now) 
 }
 
 void RedisCore::save() {
-    for (auto& keys : databases_) {
-        if (keys != nullptr) keys->save();
-    }
+    for (KeySpace* keys : used_) keys->save();
 }
 
 void RedisCore::load() {
-    for (auto& keys : databases_) {
-        if (keys != nullptr) keys->load(now_ms_);
-    }
+    for (KeySpace* keys : used_) keys->load(now_ms_);
 }
 
 void RedisCore::flush_all(Gone why, ClientId by) {
-    for (auto& keys : databases_) {
-        if (keys != nullptr) keys->clear(why, moment(by));
-    }
+    for (KeySpace* keys : used_) keys->clear(why, moment(by));
     tracking.flushed();
 }
 

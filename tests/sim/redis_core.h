@@ -85,6 +85,7 @@ class RedisCore {
     WallMicros now_ = 0;
     std::int64_t now_ms_ = 0;
     std::array<std::unique_ptr<KeySpace>, kDatabases> databases_;  // made when first used
+    std::vector<KeySpace*> used_;                                  // the same, without the gaps
     Words words_;
 };
 

@@ -8,11 +8,17 @@ namespace {
 
 constexpr std::size_t kFewestBuckets = 16;
 
+/// Some names have 4,096 bytes. A table has few of them, so their ends are enough.
+std::size_t hash_of_end(std::string_view name) noexcept {
+    constexpr std::size_t kEnd = 32;
+    return name.size() + hash_of(name.size() > kEnd ? name.substr(name.size() - kEnd) : name);
+}
+
 }  // namespace
 
 const Key* KeyTable::find(std::string_view name) const noexcept {
     if (size_ == 0) return nullptr;
-    const std::size_t hash = hash_of(name);
+    const std::size_t hash = hash_of_end(name);
     for (std::uint32_t slot = buckets_[bucket(hash)]; slot != kNone; slot = slots_[slot].next) {
         const Key& key = slots_[slot];
         if (key.hash == hash && key.name == name) return &key;
@@ -31,7 +37,7 @@ Key& KeyTable::insert(std::string_view name) {
     Key& key = slots_[free_];
     free_ = key.next;
     key.name.assign(name);
-    key.hash = hash_of(name);
+    key.hash = hash_of_end(name);
     key.used = true;
     std::uint32_t& first = buckets_[bucket(key.hash)];
     key.next = first;

@@ -15,8 +15,11 @@ LuaCalls& calls_of(lua_State* lua) {
 /// Writes a number as the server does, with "%.17g".
 void write_number(lua_Number number, std::string& text) {
     char digits[40];
-    const auto end =
-        std::to_chars(digits, digits + sizeof(digits), number, std::chars_format::general, 17).ptr;
+    char* const last = digits + sizeof(digits);
+    const bool whole = number > 0 && number < 1e16 && number == std::floor(number);
+    const auto end = whole
+                         ? std::to_chars(digits, last, static_cast<std::int64_t>(number)).ptr
+                         : std::to_chars(digits, last, number, std::chars_format::general, 17).ptr;
     text.assign(digits, end);
 }
 

@@ -31,6 +31,10 @@ void ReplyWriter::insert_array(std::size_t position, std::size_t count) {
 }
 
 void ReplyWriter::line(char type, std::int64_t number) {
+    if (number >= 0 && number < 10) {
+        for (const char c : {type, static_cast<char>('0' + number), '\r', '\n'}) out_->push_back(c);
+        return;
+    }
     char text[24];
     text[0] = type;
     char* const end = std::to_chars(text + 1, text + sizeof(text) - 2, number).ptr;

@@ -1,6 +1,7 @@
 #include "tests/sim/redis_scripts.h"
 
 #include <algorithm>
+#include <map>
 
 #include "tests/sim/redis_sha1.h"
 
@@ -16,7 +17,11 @@ const LuaScript* ScriptCache::find(std::string_view sha) const {
 }
 
 const LuaScript* ScriptCache::load(std::string_view text, std::string& error) {
-    std::string sha = sha1_hex(text);
+    // Each handshake loads the same scripts.
+    thread_local std::map<std::string, std::string, std::less<>> shas;
+    auto seen = shas.find(text);
+    if (seen == shas.end()) seen = shas.emplace(text, sha1_hex(text)).first;
+    const std::string& sha = seen->second;
     const LuaScript*& place = known_[sha];
     if (place == nullptr) place = LuaEngine::of_this_thread().compile(text, sha, error);
     if (place == nullptr) {

@@ -11,12 +11,15 @@ namespace {
 /// Builds the text of INFO, section by section.
 class InfoText {
   public:
+    InfoText() { text_.reserve(512); }
     void section(std::string_view name) {
         if (!text_.empty()) text_.append("\r\n");
         text_.append("# ").append(name).append("\r\n");
     }
     void line(std::string_view name, std::string_view value) {
-        text_.append(name).append(":").append(value).append("\r\n");
+        text_.append(name) += ':';
+        text_.append(value) += '\r';
+        text_ += '\n';
     }
     void line(std::string_view name, std::int64_t value) {
         char digits[24];

@@ -142,7 +142,7 @@ void SimProcess::schedule() {
     }
     if (at == kNever || dead_) return world_.disarm(turn_);
     at = std::max({at, asleep_until_, busy_until_, world_.now()});
-    if (!turn_.armed() || time_of(turn_) != at) world_.arm(turn_, at);
+    if (!turn_.armed() || turn_.when() != at) world_.arm(turn_, at);
 }
 
 void SimProcess::turn() {

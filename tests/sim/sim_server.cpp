@@ -133,7 +133,8 @@ bool SimServer::feed(Link& link) {
             return false;
         }
         const std::string_view bytes = up.front_bytes();
-        const bool round = link.handshake_done && is_round_command(bytes);
+        const bool round =
+            (link.cut_request || link.cut_reply) && link.handshake_done && is_round_command(bytes);
         if (round && std::exchange(link.cut_request, false)) {
             link.break_now();
             return false;

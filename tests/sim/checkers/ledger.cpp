@@ -28,7 +28,8 @@ const char* word_for(Vote::State state) {
 
 Attempt* Ledger::find(std::string_view token) noexcept {
     // A key's value may have the holder's note after the token.
-    const auto found = by_token_.find(token.substr(0, Token::kLength));
+    token = token.substr(0, Token::kLength);
+    const auto found = by_token_.find({hash_of(token), token});
     return found == by_token_.end() ? nullptr : found->second;
 }
 
@@ -36,7 +37,7 @@ Attempt& Ledger::open(std::string_view token, int resource) {
     Attempt& attempt = attempts_.emplace_back();
     attempt.token = token.substr(0, Token::kLength);
     attempt.resource = resource;
-    by_token_.emplace(attempt.token, &attempt);
+    by_token_.insert({{hash_of(attempt.token), attempt.token}, &attempt});
     return attempt;
 }
 

@@ -127,7 +127,7 @@ class Ledger {
     const Plan& plan_;
     std::vector<std::unique_ptr<SimServer>>& servers_;
     std::deque<Attempt> attempts_;
-    std::map<std::string_view, Attempt*> by_token_;
+    std::map<std::pair<std::uint64_t, std::string_view>, Attempt*> by_token_;  // hash, token
     std::array<Time, kMostNodes> tainted_{};
     std::array<int, kMostNodes> tainting_{};
     std::map<std::array<int, 3>, Time> first_asked_;  ///< By process, service and node.

@@ -23,6 +23,7 @@ void Runs::run(std::uint64_t seed) {
         print_violation(outcome);
         // For later violations, one line is enough.
         if (violations_ == 1) tell_smallest(seed);
+        std::fflush(stdout);
     }
     if (twice_ && run_seed(seed).hash != outcome.hash) {
         ++violations_;
