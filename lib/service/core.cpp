@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "lib/base/check.h"
+#include "lib/base/inline.h"
 #include "lib/base/told.h"
 #include "lib/service/holder_note.h"
 #include "lib/service/inspector.h"
@@ -25,6 +26,9 @@ Error not_held_error(Hold hold) {
     return {Errc::not_held, "the lock was already released"};
 }
 
+bool is_extending(const Lease& lease) { return Round::is_open(lease, nodes::Step::extend); }
+bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step::release); }
+
 /// How often close() checks whether the nodes have answered.
 constexpr Nanos kDrainStep = std::chrono::milliseconds(1);
 
@@ -36,12 +40,10 @@ Core::Core(env::Env& env, env::Runner& runner, Front& front, Settings settings,
       runner_(runner),
       settings_(with_nodes(std::move(settings), nodes)),
       nodes_(std::move(nodes)),
-      rounds_(nodes_.size()),
-      front_(front) {
-    for (const auto& node : nodes_) labels_.push_back(node->label());
-    servers_ = std::make_unique<Servers>(settings_, labels_);
-    observations_ = make_observations();
-}
+      observations_(make_observations()),
+      rounds_(env, settings_, nodes_, observations_.get(), *this),
+      servers_(std::make_unique<Servers>(settings_, labels())),
+      front_(front) {}
 
 Core::~Core() = default;
 
@@ -66,7 +68,7 @@ void Core::on_node_changed(int index) {
 void Core::on_wake(int index, std::string_view resource) { queues_.on_change(index, resource); }
 
 void Core::on_wake_refused(int index, const Cause& why) {
-    notice(labels_[static_cast<std::size_t>(index)] +
+    notice(labels()[static_cast<std::size_t>(index)] +
            " refuses notifications, so waiters poll it: " + why.text);
 }
 
@@ -206,12 +208,12 @@ void Core::start_when_running(OperationState& operation) {
 
 void Core::start_survey(OperationState& operation, std::unique_ptr<Survey> survey) {
     operation.survey = std::move(survey);
-    operation.survey->start(time_limit(settings_.options.max_ttl, Nanos::max()));
+    operation.survey->start(settings_.time_limit(settings_.options.max_ttl));
 }
 
 void Core::leave(OperationState& operation) {
-    env_.disarm(operation.timer());
-    queues_.leave(operation);
+    if (operation.timer().armed()) env_.disarm(operation.timer());
+    if (operation.waiter.queue != nullptr) queues_.leave(operation);
     operations_.remove(operation);
 }
 
@@ -233,34 +235,14 @@ void Core::tell_nodes(OperationState& operation) {
     complete(operation, Result<std::vector<NodeInfo>>(std::move(all)));
 }
 
-Nanos Core::time_limit(Nanos ttl, Nanos left) const {
-    const Nanos own = protocol::node_timeout(ttl, settings_.options.node_timeout, left);
-    if (settings_.options.node_timeout > Nanos{0}) return own;
-    return std::max(own, std::min(settings_.abilities.patience, left));  // Rule D6
-}
-
-std::string_view Core::note() {
-    if (settings_.options.label.empty()) return {};
-    const Nanos second = std::chrono::floor<std::chrono::seconds>(env_.wall_now());
-    if (std::exchange(noted_at_, second) != second) {
-        note_ = holder_note(second, settings_.options.label);
-    }
-    return note_;
-}
-
 // ---- leases ----
 
-Lease& Core::new_lease() {
-    if (free_leases_.empty()) {
-        all_leases_.push_back(std::make_unique<Lease>(*this));
-        free_leases_.reserve(all_leases_.capacity());
-        free_leases_.push_back(all_leases_.back().get());
-    }
-    Lease& lease = *free_leases_.back();
-    free_leases_.pop_back();
+QL_INLINE Lease& Core::new_lease(OperationState& operation, const Token& token, Nanos ttl) {
+    Lease& lease = leases_.take(*this);
     live_leases_.push_back(lease);
     tell_leases();
-    lease.users = 0;
+    lease.begin(operation.resource.view(), token, ttl);
+    attach(lease, operation);
     return lease;
 }
 
@@ -278,22 +260,14 @@ void Core::detach(Lease& lease, OperationState& operation) {
 
 void Core::recycle_if_unused(Lease& lease) {
     if (lease.users > 0) return;
-    lease.forget();
+    rounds_.forget(lease);
     live_leases_.remove(lease);
     tell_leases();
-    free_leases_.push_back(&lease);
-}
-
-Round& Core::take_round(Lease& lease) {
-    const std::size_t made = rounds_.made();
-    Round& round = rounds_.take(lease);
-    if (rounds_.made() != made) tell_leases();
-    return round;
+    leases_.give_back(lease);
 }
 
 void Core::tell_leases() noexcept {
-    front_.on_leases(live_leases_.size(),
-                     all_leases_.size() * sizeof(Lease) + rounds_.made() * sizeof(Round));
+    front_.on_leases(live_leases_.size(), leases_.bytes() + rounds_.pooled_bytes());
 }
 
 void Core::unpin(Lease& lease) {
@@ -319,22 +293,21 @@ void Core::begin_attempt(OperationState& operation, int first, int turn_left) {
         return;
     }
     if (operation.shared) token = token->for_reader();  // rule C1
-    Lease& lease = new_lease();
-    lease.begin(operation.resource.view(), *token, operation.ttl, NodeSet{});
+    Lease& lease = new_lease(operation, *token, operation.ttl);
     lease.turn_left = static_cast<std::int8_t>(turn_left);
-    attach(lease, operation);
     operation.last_try = env_.event_now();
     // The first try costs one command per node. Later tries also ask for the remaining time of the
     // holder's lease.
     const bool again = ++operation.attempts > 1;
-    const Nanos limit = time_limit(operation.ttl, Nanos::max());
-    lease.acquire({.time_limit = first < 0 ? limit : queues_.limit_first(limit),
-                   .deadline = operation.wait > Nanos{0} ? operation.deadline : Instant::max(),
-                   .want_remaining = again,
-                   .fence = operation.fence,
-                   // Not after our own release: nobody comes between it and this acquire.
-                   .wake = operation.wait > Nanos{0} && turn_left == 0,
-                   .first = first});
+    const Nanos limit = settings_.time_limit(operation.ttl);
+    rounds_.attempt(lease).start(
+        {.time_limit = first < 0 ? limit : queues_.limit_first(limit),
+         .deadline = operation.wait > Nanos{0} ? operation.deadline : Instant::max(),
+         .want_remaining = again,
+         .fence = operation.fence,
+         // Not after our own release: nobody comes between it and this acquire.
+         .wake = operation.wait > Nanos{0} && turn_left == 0,
+         .first = first});
 }
 
 void Core::on_acquired(Lease& lease) {
@@ -349,12 +322,10 @@ void Core::on_acquired(Lease& lease) {
     lease.keep = front_.share();
     if (observations_) observe_hold(lease);
     if (operation.renew.on) {
-        protocol::RenewalPlan plan;
-        plan.begin(operation.renew.every, operation.renew.max_hold, env_.event_now());
-        lease.watch(env_.event_now(), &plan);
-    } else {
-        lease.watch(env_.event_now(), nullptr);
+        lease.renewal.begin(operation.renew.every, operation.renew.max_hold, env_.event_now());
+        plan_renewal(lease, &protocol::RenewalPlan::after_success);
     }
+    watch(lease);
     complete(operation, Result<Lock>(Lock(&lease)));
 }
 
@@ -386,17 +357,26 @@ std::optional<Nanos> Core::quorum_in() const {
     return left[static_cast<std::size_t>(missing) - 1];
 }
 
-void Core::on_not_acquired(Lease& lease, protocol::AcquireDecision decision, bool cut_by_caller) {
+void Core::on_not_acquired(Attempt& attempt) {
+    Lease& lease = attempt.lease();
+    const protocol::AcquireDecision decision = attempt.decision();
     OperationState& operation = *lease.operation;
-    RoundReport report = lease.report();
+    RoundReport report = attempt.report();
     report.held_here = decision == protocol::AcquireDecision::contended && holds(lease.resource());
     if (decision == protocol::AcquireDecision::no_quorum) report.quorum_in = quorum_in();
-    Error error = acquire_error(decision, cut_by_caller, report);
+    Error error = acquire_error(decision, attempt.cut_by_caller(), report);
     // The first refusals may decide the round. The nodes that have not answered yet will subscribe
     // too, although their answers are ignored.
-    NodeSet subscribed = lease.subscribed();
+    NodeSet subscribed;
     report.votes.open.each([&](int i) {
         if (lease.turn_left == 0 && node(i).can_wake()) subscribed.add(i);
+    });
+    bool readers_hold_it = false;
+    all_nodes().each([&](int i) {
+        const NodeReply& reply = report.replies[static_cast<std::size_t>(i)];
+        if (!reply.refused()) return;
+        if (reply.subscribed) subscribed.add(i);
+        if (is_readers_note(reply.note)) readers_hold_it = true;
     });
     const protocol::Waiting::Outcome outcome{
         .refused = decision == protocol::AcquireDecision::contended,
@@ -404,13 +384,8 @@ void Core::on_not_acquired(Lease& lease, protocol::AcquireDecision decision, boo
         .subscribed = subscribed,
         .granted = report.votes.yes,
         .remaining = holder_remaining(report)};
-    const bool readers_hold_it = std::any_of(
-        report.words.begin(), report.words.end(),
-        [](const NodeWord& word) { return word.answered && is_readers_note(word.note); });
     if (outcome.refused) queues_.note_round(lease);
-    detach(lease, operation);
-    lease.undo();  // rule A6; a retry's ACQUIRE comes after it on each connection
-    recycle_if_unused(lease);
+    abandon(lease, operation);  // A retry's ACQUIRE comes after the undo on each connection.
     if (operation.waiter.queue == nullptr) {
         if (operation.shared && queues_.has_time(operation)) {  // rule C3
             return queues_.join(operation);
@@ -429,10 +404,15 @@ void Core::on_first_failed(Lease& lease, int node, const nodes::Answer& answer) 
     OperationState& operation = *lease.operation;
     protocol::Waiting::Outcome outcome{.refused = answer.outcome == nodes::Outcome::refused};
     if (answer.subscribed) outcome.subscribed.add(node);
-    detach(lease, operation);
-    lease.undo();
-    recycle_if_unused(lease);
+    abandon(lease, operation);
     queues_.on_failed(operation, outcome, is_readers_note(answer.note));
+}
+
+/// Rule A6. The undo is never cancelled with the caller.
+void Core::abandon(Lease& lease, OperationState& operation) {
+    detach(lease, operation);
+    rounds_.undo(lease);
+    recycle_if_unused(lease);
 }
 
 void Core::on_operation_timer(OperationState& operation) {
@@ -451,24 +431,43 @@ void Core::on_operation_timer(OperationState& operation) {
 
 void Core::cancel(OperationState& operation) {
     if (operation.done() || operation.verb != Verb::acquire) return;
-    if (Lease* lease = operation.lease; lease != nullptr) {
-        detach(*lease, operation);
-        lease->undo();  // never cancelled with the caller
-        recycle_if_unused(*lease);
-    }
+    if (operation.lease != nullptr) abandon(*operation.lease, operation);
     fail(operation, cancelled_error());
 }
 
 // ---- extending, renewing, releasing and losing: rules E1..E6, R1..R4, L1, L2 ----
 
+void Core::plan_renewal(Lease& lease, NextRenewal next) {
+    if (!lease.renewal.on()) return;
+    lease.renew_at = (lease.renewal.*next)(env_.event_now(), lease.validity_end(), random());
+}
+
+void Core::watch(Lease& lease) {
+    env_.arm(lease.timer(), std::min(lease.renew_at, lease.validity_end()));
+}
+
+void Core::on_lease_timer(Lease& lease) {
+    if (lease.hold() != Hold::held) return;
+    const Instant now = env_.event_now();
+    if (now >= lease.validity_end()) return lose(lease);  // rule L1: whatever the nodes do
+    if (now >= lease.renew_at && !rounds_.can_renew() && !is_extending(lease)) {
+        plan_renewal(lease, &protocol::RenewalPlan::when_crowded);
+    } else if (now >= lease.renew_at) {
+        lease.renew_at = protocol::RenewalPlan::kNever;
+        // An extension by the user replaces the renewal.
+        if (!is_extending(lease)) extend(lease, lease.renew_ttl, true);
+    }
+    watch(lease);
+}
+
 void Core::start_extend(OperationState& operation, Lease& lease) {
-    if (lease.hold() == Hold::held && env_.event_now() >= lease.validity_end()) lease.lose();
+    if (lease.hold() == Hold::held && env_.event_now() >= lease.validity_end()) lose(lease);
     if (lease.hold() != Hold::held) {  // rule E4: never revived
         operation.lease = nullptr;
         fail(operation, not_held_error(lease.hold()));
         return;
     }
-    if (lease.extending()) {
+    if (is_extending(lease)) {
         // One round at a time, so that a RELEASE or a later extension never overlaps an older one.
         OperationState** end = &lease.next_extension;
         while (*end != nullptr) end = &(*end)->next_extension;
@@ -476,26 +475,39 @@ void Core::start_extend(OperationState& operation, Lease& lease) {
         return;
     }
     attach(lease, operation);
-    lease.extend(operation.ttl, time_limit(operation.ttl, lease.validity_end() - env_.event_now()));
+    extend(lease, operation.ttl, false);
 }
 
-void Core::renew(Lease& lease) {
-    lease.renew(time_limit(lease.renew_ttl(), lease.validity_end() - env_.event_now()));
+void Core::extend(Lease& lease, Nanos ttl, bool renewal) {
+    const Nanos left = lease.validity_end() - env_.event_now();
+    rounds_.extension(lease).start(ttl, settings_.time_limit(ttl, left), renewal);
+    tell_leases();
 }
 
-void Core::on_extended(Lease& lease, protocol::ExtendDecision decision) {
+void Core::on_extended(Extension& extension) {
+    Lease& lease = extension.lease();
+    const protocol::ExtendDecision decision = extension.decision();
+    if (decision == protocol::ExtendDecision::extended) {
+        plan_renewal(lease, &protocol::RenewalPlan::after_success);
+    } else if (decision == protocol::ExtendDecision::no_quorum) {
+        // Rules E3, E6: the lock stays valid, and the renewal is tried again until the expiry.
+        plan_renewal(lease, &protocol::RenewalPlan::after_failure);
+    } else {
+        lose(lease);
+    }
+    if (lease.hold() == Hold::held) watch(lease);
     OperationState* operation = lease.operation;
     OperationState* next = std::exchange(lease.next_extension, nullptr);
     if (observations_ && operation == nullptr) {
-        observe_renewal(lease,
-                        decision == protocol::ExtendDecision::extended
-                            ? std::nullopt
-                            : std::optional<Errc>(extend_error(decision, lease.report()).code()));
+        observe_renewal(
+            lease, decision == protocol::ExtendDecision::extended
+                       ? std::nullopt
+                       : std::optional<Errc>(extend_error(decision, extension.report()).code()));
     }
     if (operation != nullptr) {
         Result<void> result;
         if (decision != protocol::ExtendDecision::extended) {
-            result = extend_error(decision, lease.report());
+            result = extend_error(decision, extension.report());
         }
         detach(lease, *operation);
         complete(*operation, std::move(result));
@@ -510,8 +522,9 @@ void Core::on_extended(Lease& lease, protocol::ExtendDecision decision) {
 
 /// The lock was given up, so the current extension and those that wait for it fail.
 void Core::fail_extensions(Lease& lease) {
+    if (lease.operation == nullptr && lease.next_extension == nullptr) return;
     OperationState* next = std::exchange(lease.next_extension, nullptr);
-    if (OperationState* current = lease.operation; current != nullptr && lease.extending()) {
+    if (OperationState* current = lease.operation; current != nullptr && is_extending(lease)) {
         detach(lease, *current);
         fail(*current, not_held_error(Hold::let_go));
     }
@@ -524,7 +537,7 @@ void Core::fail_extensions(Lease& lease) {
 }
 
 void Core::start_release(OperationState& operation, Lease& lease) {
-    if (lease.releasing()) {
+    if (is_releasing(lease)) {
         operation.lease = nullptr;
         fail(operation, not_held_error(Hold::let_go));
         return;
@@ -532,16 +545,17 @@ void Core::start_release(OperationState& operation, Lease& lease) {
     if (observations_) observe_hold_end(lease, HoldEnd::released);
     fail_extensions(lease);
     attach(lease, operation);
-    const NodeSet refused = lease.refused();
-    lease.release(time_limit(lease.ttl(), Nanos::max()));
+    const NodeSet refused = all_nodes().minus(lease.may_hold);
+    rounds_.release(lease).start(settings_.time_limit(lease.ttl));
     queues_.on_free(lease, refused, true);
 }
 
-void Core::on_released(Lease& lease, protocol::ReleaseDecision decision) {
+void Core::on_released(Release& release) {
+    Lease& lease = release.lease();
     if (OperationState* operation = lease.operation; operation != nullptr) {
         Result<void> result;
-        if (decision != protocol::ReleaseDecision::released) {
-            result = release_error(decision, lease.report(), lease.ttl());
+        if (release.decision() != protocol::ReleaseDecision::released) {
+            result = release_error(release.decision(), release.report(), lease.ttl);
         }
         detach(lease, *operation);
         complete(*operation, std::move(result));
@@ -552,17 +566,14 @@ void Core::on_released(Lease& lease, protocol::ReleaseDecision decision) {
 /// Extends or releases a lock by its bare token. Any node may hold it. The lock is not ours, so it
 /// is only removed by a release that was asked for.
 void Core::start_bare(OperationState& operation) {
-    Lease& lease = new_lease();
     const bool extends = operation.verb == Verb::extend_token;
-    lease.begin(operation.resource.view(), operation.token,
-                extends ? operation.ttl : settings_.options.max_ttl,
-                extends ? NodeSet{} : all_nodes());
-    attach(lease, operation);
-    const Nanos limit = time_limit(lease.ttl(), Nanos::max());
+    const Nanos ttl = extends ? operation.ttl : settings_.options.max_ttl;
+    Lease& lease = new_lease(operation, operation.token, ttl);
+    lease.may_hold = extends ? NodeSet{} : all_nodes();
     if (extends) {
-        lease.extend(operation.ttl, limit);
+        rounds_.extension(lease).start(ttl, settings_.time_limit(ttl), false);
     } else {
-        lease.release(limit);
+        rounds_.release(lease).start(settings_.time_limit(ttl));
     }
 }
 
@@ -573,33 +584,30 @@ void Core::on_handle_dropped(Lease& lease) {
         observe_hold_end(lease, detached ? HoldEnd::detached : HoldEnd::dropped);
     }
     if (phase_ == Phase::closed) {
-        lease.forget();
-    } else if (!lease.releasing()) {
+        rounds_.forget(lease);
+    } else if (!is_releasing(lease)) {
         fail_extensions(lease);
         if (detached) {
-            lease.forget();
+            rounds_.forget(lease);
             queues_.on_free(lease, {}, false);
         } else {
-            const NodeSet refused = lease.refused();
-            lease.undo();  // rule R3: what is expired or lost is cleaned up too
+            const NodeSet refused = all_nodes().minus(lease.may_hold);
+            rounds_.undo(lease);  // rule R3: what is expired or lost is cleaned up too
             queues_.on_free(lease, refused, true);
         }
     }
     recycle_if_unused(lease);
 }
 
-void Core::on_lost(Lease& lease) {
+/// held() is false for ever, and the token of lost() is stopped (rules E4, L1, L2).
+void Core::lose(Lease& lease, Hold end) {
+    if (!lease.end_hold(end)) return;
+    env_.disarm(lease.timer());
     if (observations_) observe_hold_end(lease, HoldEnd::lost);
-    queues_.on_free(lease, lease.refused(), false);
+    queues_.on_free(lease, all_nodes().minus(lease.may_hold), false);
     if (!front_.wants_loss(lease)) return;
     ++lease.users;
     runner_.call_back(lease.loss_task());
-}
-
-void Core::on_repaired(Lease& lease, int node, const nodes::Answer& answer) {
-    if (observations_ == nullptr) return;
-    observe_answer(lease, node, nodes::Step::repair, answer.outcome,
-                   answer.cause != nullptr ? std::string_view(answer.cause->text) : "");
 }
 
 void Core::announce_loss(Lease& lease) {
@@ -627,12 +635,12 @@ void Core::start_close() {
     }
     for (Lease* const lease : leases) {
         lease->next_extension = nullptr;
-        lease->lose(Hold::closed);
+        lose(*lease, Hold::closed);
         lease->settle(Hold::closed);  // if it was lost before
         if (lease->hold() == Hold::detached) {
-            lease->forget();
+            rounds_.forget(*lease);
         } else {
-            lease->undo();
+            rounds_.undo(*lease);
         }
         recycle_if_unused(*lease);
     }

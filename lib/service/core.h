@@ -3,7 +3,6 @@
 // (env/runner.h). Nothing blocks.
 #pragma once
 
-#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -16,13 +15,14 @@
 #include "lib/service/lease.h"
 #include "lib/service/observations.h"
 #include "lib/service/operation_state.h"
+#include "lib/service/round.h"
 #include "lib/service/servers.h"
 #include "lib/service/settings.h"
 #include "lib/service/wait_queues.h"
 
 namespace quorumlock::detail {
 
-class Core final : private nodes::NodeEvents {
+class Core final : private nodes::NodeEvents, private Rounds::Events {
   public:
     /// What the loop needs from the thread-safe part of the service.
     class Front {
@@ -47,57 +47,26 @@ class Core final : private nodes::NodeEvents {
     /// Starts connecting.
     void open();
 
-    // ---- tasks of the front ----
+    // ---- tasks and timers ----
     void start(OperationState& operation);
     void cancel(OperationState& operation);
     void on_operation_timer(OperationState& operation);
+    void on_lease_timer(Lease& lease);
     void on_handle_dropped(Lease& lease);
     void announce_loss(Lease& lease);  // on the callback thread
     void unpin(Lease& lease);
 
-    // ---- what leases and surveys need ----
+    // ---- what wait queues and surveys need ----
     env::Env& env() noexcept { return env_; }
     nodes::Node& node(int i) noexcept { return *nodes_[static_cast<std::size_t>(i)]; }
     int node_count() const noexcept { return static_cast<int>(nodes_.size()); }
     NodeSet all_nodes() const noexcept { return NodeSet::first(node_count()); }
-    const std::vector<std::string>& labels() const noexcept { return labels_; }
-    protocol::Terms terms(Nanos ttl) const { return settings_.terms(ttl); }
-    /// The time limit of a question about a lock with this ttl. At most `left`.
-    Nanos time_limit(Nanos ttl, Nanos left) const;
+    const std::vector<std::string>& labels() const noexcept { return rounds_.labels(); }
     const Settings& settings() const noexcept { return settings_; }
     std::uint64_t random() noexcept { return env_.random_u64(); }
     bool running() const noexcept { return phase_ == Phase::running; }
-    /// The note for a lock that is acquired now (nodes::Ask::note).
-    std::string_view note();
-
-    // ---- called by leases ----
-    void on_acquired(Lease& lease);
-    /// The node that was asked before the others did not grant the lock (rule W4). `node` less
-    /// than 0: it did not answer.
-    void on_first_failed(Lease& lease, int node, const nodes::Answer& answer);
-    void on_not_acquired(Lease& lease, protocol::AcquireDecision decision, bool cut_by_caller);
-    void on_extended(Lease& lease, protocol::ExtendDecision decision);
-    void on_released(Lease& lease, protocol::ReleaseDecision decision);
-    void on_lost(Lease& lease);
-    void on_repaired(Lease& lease, int node, const nodes::Answer& answer);
-    void renew(Lease& lease);
-    /// Returns true while fewer than half of max_backlog renewals are open. After a pause of the
-    /// process or of its nodes, many come due together, and must not fill the nodes' backlogs (rule
-    /// N7). A decided renewal no longer counts, so a slow node does not hold up the others.
-    bool can_renew() const noexcept {
-        return open_renewals_ < std::max<std::size_t>(settings_.options.max_backlog / 2, 1);
-    }
-    void on_renewal_started() noexcept { ++open_renewals_; }
-    void on_renewal_ended() noexcept { --open_renewals_; }
-
-    Round& take_round(Lease& lease);
-    void give_back(Round& round) noexcept { rounds_.give_back(round); }
-
-    // ---- for the observer ----
     /// Null if there is no observer.
     Observations* observations() noexcept { return observations_.get(); }
-    void observe_answer(const Lease& lease, int node, nodes::Step step, nodes::Outcome outcome,
-                        std::string_view cause);
 
     template <class T>
     void complete(OperationState& operation, Result<T> result) {
@@ -136,6 +105,18 @@ class Core final : private nodes::NodeEvents {
     bool holds(std::string_view resource) const;
     std::optional<Nanos> quorum_in() const;
     void start_acquire(OperationState& operation);
+    void on_acquired(Lease& lease) override;
+    void on_not_acquired(Attempt& attempt) override;
+    void on_first_failed(Lease& lease, int node, const nodes::Answer& answer) override;
+    void abandon(Lease& lease, OperationState& operation);
+
+    using NextRenewal = Instant (protocol::RenewalPlan::*)(Instant, Instant, std::uint64_t) const;
+    void plan_renewal(Lease& lease, NextRenewal next);
+    void watch(Lease& lease);
+    void lose(Lease& lease, Hold end = Hold::lost);
+    void extend(Lease& lease, Nanos ttl, bool renewal);
+    void on_extended(Extension& extension) override;
+    void on_released(Release& release) override;
     void start_extend(OperationState& operation, Lease& lease);
     void start_release(OperationState& operation, Lease& lease);
     void start_bare(OperationState& operation);
@@ -159,7 +140,7 @@ class Core final : private nodes::NodeEvents {
     void observe_hold_end(Lease& lease, HoldEnd end);
     void observe_gauges();
 
-    Lease& new_lease();
+    Lease& new_lease(OperationState& operation, const Token& token, Nanos ttl);
     void attach(Lease& lease, OperationState& operation);
     void detach(Lease& lease, OperationState& operation);
     void recycle_if_unused(Lease& lease);
@@ -169,7 +150,8 @@ class Core final : private nodes::NodeEvents {
     env::Runner& runner_;
     const Settings settings_;
     std::vector<std::unique_ptr<nodes::Node>> nodes_;
-    std::vector<std::string> labels_;
+    std::unique_ptr<Observations> observations_;
+    Rounds rounds_;
     std::unique_ptr<Servers> servers_;
     Phase phase_ = Phase::connecting;
     env::TimerOf<&Core::on_phase_timer> phase_timer_{*this};
@@ -179,17 +161,11 @@ class Core final : private nodes::NodeEvents {
     List<OperationState> operations_;
     WaitQueues queues_{*this};
     List<Lease> live_leases_;
-    std::vector<std::unique_ptr<Lease>> all_leases_;
-    std::vector<Lease*> free_leases_;
-    RoundPool rounds_;
-    std::size_t open_renewals_ = 0;
-    std::string note_;
-    Nanos noted_at_{0};  ///< When note_ was made, in whole seconds.
+    Pool<Lease> leases_;
     std::optional<Error> left_behind_;
     bool out_of_memory_ = false;
     Front& front_;
 
-    std::unique_ptr<Observations> observations_;
     // Used only if there is an observer.
     env::TimerOf<&Core::observe_gauges> gauge_timer_{*this};
     std::size_t held_ = 0;

@@ -13,46 +13,6 @@ namespace {
 /// nothing else happens.
 constexpr Nanos kGaugePause = std::chrono::seconds(1);
 
-NodeVote vote_of(nodes::Outcome outcome) {
-    switch (outcome) {
-        case nodes::Outcome::granted:
-        case nodes::Outcome::raised:
-        case nodes::Outcome::extended:
-        case nodes::Outcome::repaired:
-        case nodes::Outcome::released:
-            return NodeVote::granted;
-        case nodes::Outcome::refused:
-        case nodes::Outcome::absent:
-        case nodes::Outcome::taken:
-            return NodeVote::refused;
-        case nodes::Outcome::failed:
-            return NodeVote::failed;
-        case nodes::Outcome::unknown:
-            break;
-    }
-    return NodeVote::unknown;
-}
-
-NodeStep step_for(nodes::Step step) {
-    switch (step) {
-        case nodes::Step::acquire:
-            return NodeStep::acquire;
-        case nodes::Step::raise:
-            return NodeStep::raise;
-        case nodes::Step::extend:
-            return NodeStep::extend;
-        case nodes::Step::repair:
-            return NodeStep::repair;
-        case nodes::Step::release:
-        case nodes::Step::read_mark:
-        case nodes::Step::write_mark:
-        case nodes::Step::announce:
-        case nodes::Step::inspect:
-            break;
-    }
-    return NodeStep::release;
-}
-
 }  // namespace
 
 std::unique_ptr<Observations> Core::make_observations() {
@@ -121,22 +81,11 @@ void Core::observe_end(const OperationState& operation, const Error* error) {
 
 void Core::observe_renewal(const Lease& lease, std::optional<Errc> error) {
     ExtendEvent event;
-    event.duration = env_.event_now() - lease.round_started();
+    event.duration = env_.event_now() - lease.round->started();
     event.error = error;
-    event.ttl = lease.renew_ttl();
+    event.ttl = lease.renew_ttl;
     event.renewal = true;
     observations_->add(lease.resource(), event);
-}
-
-void Core::observe_answer(const Lease& lease, int node, nodes::Step step, nodes::Outcome outcome,
-                          std::string_view cause) {
-    NodeAnswerEvent event;
-    event.duration = env_.event_now() - lease.round_started();
-    event.node = labels_[static_cast<std::size_t>(node)];
-    event.step = step_for(step);
-    event.vote = vote_of(outcome);
-    if (event.vote == NodeVote::failed || event.vote == NodeVote::unknown) event.cause = cause;
-    observations_->add(lease.resource(), std::move(event));
 }
 
 void Core::notice(std::string_view text) {

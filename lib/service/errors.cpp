@@ -26,13 +26,13 @@ std::string time_text(Nanos time) {
     return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " ms";
 }
 
-std::string cause_of(const NodeWord& word, const RoundReport& report) {
-    if (!word.answered) {
-        return word.cause.kind != CauseClass::none
-                   ? word.cause.text
+std::string cause_of(const NodeReply& reply, const RoundReport& report) {
+    if (!reply.answered) {
+        return reply.cause.kind != CauseClass::none
+                   ? reply.cause.text
                    : "no answer within " + time_text(report.time_limit);
     }
-    switch (word.outcome) {
+    switch (reply.outcome) {
         case Outcome::granted:
             return "granted, and undone";
         case Outcome::raised:
@@ -44,27 +44,27 @@ std::string cause_of(const NodeWord& word, const RoundReport& report) {
         case Outcome::released:
             return "released";
         case Outcome::absent:
-            return word.asked ? "this token does not hold the lock here"
-                              : "was not asked, because it never granted this lock";
+            return reply.asked ? "this token does not hold the lock here"
+                               : "was not asked, because it never granted this lock";
         case Outcome::taken:
             return "held by another token";
         case Outcome::refused:
-            if (word.note == kWriterWaits) return "a writer waits for the lock, and goes first";
-            return word.value > 0 ? "another holder; its lease ends in " +
-                                        time_text(told<std::chrono::milliseconds>(word.value))
-                                  : "another holder";
+            if (reply.note == kWriterWaits) return "a writer waits for the lock, and goes first";
+            return reply.value > 0 ? "another holder; its lease ends in " +
+                                         time_text(told<std::chrono::milliseconds>(reply.value))
+                                   : "another holder";
         case Outcome::failed:
         case Outcome::unknown:
             break;
     }
-    return word.cause.text.empty() ? "no reason given" : word.cause.text;
+    return reply.cause.text.empty() ? "no reason given" : reply.cause.text;
 }
 
-NodeVote vote_of(int node, const protocol::Votes& votes, const NodeWord& word) {
+NodeVote vote_of(int node, const protocol::Votes& votes, const NodeReply& reply) {
     if (votes.yes.has(node)) return NodeVote::granted;
     if (votes.no.has(node)) return NodeVote::refused;
     // Nothing was sent to an unreachable node.
-    if (votes.failed.has(node) || word.cause.kind == CauseClass::unreachable) {
+    if (votes.failed.has(node) || reply.cause.kind == CauseClass::unreachable) {
         return NodeVote::failed;
     }
     return NodeVote::unknown;
@@ -75,11 +75,11 @@ std::vector<NodeReport> lines(const RoundReport& report) {
     out.reserve(report.labels.size());
     for (std::size_t i = 0; i < report.labels.size(); ++i) {
         const int node = static_cast<int>(i);
-        const NodeWord& word = report.words[i];
+        const NodeReply& reply = report.replies[i];
         // The round was decided before this node answered, so the node is not to blame.
-        const bool undecided = report.votes.open.has(node) && word.cause.kind == CauseClass::none;
-        out.push_back({report.labels[i], vote_of(node, report.votes, word),
-                       undecided ? std::string(kNotNeeded) : cause_of(word, report)});
+        const bool undecided = report.votes.open.has(node) && reply.cause.kind == CauseClass::none;
+        out.push_back({report.labels[i], vote_of(node, report.votes, reply),
+                       undecided ? std::string(kNotNeeded) : cause_of(reply, report)});
     }
     return out;
 }
@@ -88,10 +88,10 @@ std::vector<NodeReport> lines(const RoundReport& report) {
 std::string holder_text(const RoundReport& report) {
     std::optional<Holder> holder;
     bool readers = false;
-    for (const NodeWord& word : report.words) {
-        if (!word.answered || word.outcome != Outcome::refused || word.note.empty()) continue;
-        readers = readers || is_readers_note(word.note);
-        auto told = read_holder_note(word.note, report.wall);
+    for (const NodeReply& reply : report.replies) {
+        if (!reply.refused() || reply.note.empty()) continue;
+        readers = readers || is_readers_note(reply.note);
+        auto told = read_holder_note(reply.note, report.wall);
         if (told && (!holder || told->held_for > holder->held_for)) holder = std::move(told);
     }
     return holder ? text_of(*holder) : readers ? "readers" : "";
@@ -104,11 +104,11 @@ std::string of(int some, std::size_t all) {
 /// Returns true if so many nodes need a person to fix them that no quorum is left. Waiting does not
 /// help then.
 bool rejected_by_too_many(const RoundReport& report) {
-    const int total = static_cast<int>(report.words.size());
+    const int total = static_cast<int>(report.replies.size());
     const auto rejecting =
-        std::count_if(report.words.begin(), report.words.end(), [](const NodeWord& word) {
-            return word.answered && word.outcome == Outcome::failed &&
-                   needs_a_person(word.cause.kind);
+        std::count_if(report.replies.begin(), report.replies.end(), [](const NodeReply& reply) {
+            return reply.answered && reply.outcome == Outcome::failed &&
+                   needs_a_person(reply.cause.kind);
         });
     return total - static_cast<int>(rejecting) < protocol::quorum(total);
 }
@@ -122,7 +122,7 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
     for (std::size_t i = 0; i < total; ++i) {
         const int node = static_cast<int>(i);
         const bool failed = report.votes.failed.has(node) || report.votes.unknown.has(node);
-        if (!failed && report.words[i].cause.kind == CauseClass::none) ++can_vote;
+        if (!failed && report.replies[i].cause.kind == CauseClass::none) ++can_vote;
     }
     std::string text =
         "no quorum: " + (early ? of(can_vote, total) + " can vote" : of(yes, total) + " " + what) +
@@ -143,12 +143,12 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
 std::optional<Nanos> holder_remaining(const RoundReport& report) {
     std::array<std::int64_t, limits::kMaxNodes> left{};
     std::size_t count = 0;
-    for (const NodeWord& word : report.words) {
-        if (word.answered && word.outcome == Outcome::refused && word.value >= 0) {
-            left[count++] = word.value;
+    for (const NodeReply& reply : report.replies) {
+        if (reply.refused() && reply.value >= 0) {
+            left[count++] = reply.value;
         }
     }
-    const int total = static_cast<int>(report.words.size());
+    const int total = static_cast<int>(report.replies.size());
     const int refused = report.votes.no.size();
     const int mute = report.votes.failed.size() + report.votes.unknown.size();
     // This many refusals must end before a quorum is possible.
@@ -164,9 +164,10 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
         case protocol::AcquireDecision::contended: {
             const auto left = holder_remaining(report);
             const std::string holder = holder_text(report);
-            if (std::any_of(report.words.begin(), report.words.end(), [](const NodeWord& word) {
-                    return word.answered && word.note == kWriterWaits;
-                })) {
+            if (std::any_of(report.replies.begin(), report.replies.end(),
+                            [](const NodeReply& reply) {
+                                return reply.refused() && reply.note == kWriterWaits;
+                            })) {
                 return {Errc::contended, "a writer waits for the lock, and goes before new readers",
                         lines(report), left};
             }

@@ -19,20 +19,25 @@
 namespace quorumlock::detail {
 
 /// What one node answered in the current round. Kept for the error report.
-struct NodeWord {
+struct NodeReply {
+    nodes::Ticket ticket = 0;
+    nodes::Step step = nodes::Step::acquire;
     nodes::Outcome outcome = nodes::Outcome::unknown;
     bool answered = false;
-    bool asked = true;        ///< False: release() left it out, because it never had the token.
+    bool asked = true;  ///< False: release() left it out, because it never had the token.
+    // The rest is not set if the node has voted yes.
     bool subscribed = false;  ///< It will report the next change of the key (rule W1).
     std::int64_t value = 0;
     std::string note;  ///< If it refused: the holder's note, if there is one.
     Cause cause;       ///< Why it has failed or not answered, if that is known.
+
+    bool refused() const noexcept { return answered && outcome == nodes::Outcome::refused; }
 };
 
 /// What an error report needs to know about a round.
 struct RoundReport {
     const std::vector<std::string>& labels;
-    const std::vector<NodeWord>& words;
+    const std::vector<NodeReply>& replies;
     const protocol::Votes& votes;
     Nanos time_limit;
     Nanos wall;              ///< The wall clock, since 1970.

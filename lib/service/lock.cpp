@@ -19,7 +19,7 @@ namespace {
 /// Returns the handle's lease to the loop. Never blocks, never throws.
 void drop_handle(detail::Lease* lease) noexcept {
     if (lease == nullptr) return;
-    lease->let_go();
+    lease->end_hold(Hold::let_go);
     // Keeps the service alive until this call has ended.
     std::shared_ptr<ServiceState> keep = std::move(lease->keep);
     if (keep->runner().forked()) {
@@ -129,7 +129,7 @@ Operation<void> Lock::release() {
     if (service.runner().forked()) {
         return Operation<void>(&service.closed_operation(Verb::release_lock));
     }
-    lease_->let_go();  // rule R4: before the first byte of the release leaves
+    lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
     return start_on(lease_, Verb::release_lock, Nanos{0}, std::nullopt);
 }
 

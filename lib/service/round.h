@@ -1,98 +1,236 @@
-// One question of a lease to its nodes, and their answers. A lease has a round from the question
-// until the last answer has arrived or was given up. This includes the answers to a REPAIR after an
-// extension. Rounds are pooled: most locks are only held most of the time, and need none.
+// A round asks the nodes one question about a lease, and gives their answers to a protocol machine
+// until that has decided. There are three kinds: Attempt, Extension and Release. Rounds starts and
+// ends them. They know nothing about operations, waiters or callers. On the loop.
+//
+// A lease has a round until the last answer has arrived or was given up. Most locks are only held
+// most of the time, and need none.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <span>
+#include <string>
 #include <vector>
 
 #include <quorumlock/node.h>
 
+#include "lib/base/pool.h"
 #include "lib/env/env.h"
-#include "lib/protocol/acquire.h"
-#include "lib/protocol/extend.h"
-#include "lib/protocol/release.h"
 #include "lib/service/errors.h"
+#include "lib/service/lease.h"
+#include "lib/service/settings.h"
 
 namespace quorumlock::detail {
 
-class Lease;
+class Observations;
+class Rounds;
 
-/// The lease works with it. The round itself only receives answers. On the loop.
-class Round final : public nodes::AnswerEvents {
+/// What all kinds share: the open questions, their time limit, and the replies.
+class Round : protected nodes::AnswerEvents {
   public:
-    enum class Kind : std::uint8_t { acquire, extend, release };
+    Lease& lease() const noexcept { return *lease_; }
+    Instant started() const noexcept { return started_; }
+    /// Returns true if the lease has a round of this kind that is not decided yet.
+    static bool is_open(const Lease& lease, nodes::Step step) noexcept {
+        return lease.round != nullptr && lease.round->step_ == step && !lease.round->decided_;
+    }
 
-    explicit Round(std::size_t node_count)
-        : tickets(node_count, 0), words(node_count), repair_tickets(node_count, 0) {}
+  protected:
+    Round(Rounds& rounds, nodes::Step step);
+    ~Round() = default;
 
-    /// No more answers are expected, so it can return to its pool.
-    bool over() const noexcept { return decided && open.empty() && repairing.empty(); }
-    const protocol::Votes& votes() const noexcept;
+    /// Asks these nodes, and starts the time limit.
+    void ask(const nodes::Ask& question, NodeSet to, Nanos time_limit);
+    void ask(const nodes::Ask& question, int node);
+    /// Keeps the answer for the report. Returns the votes that the node belongs to.
+    NodeSet protocol::Votes::*record(int node, const nodes::Answer& answer);
+    /// `unresponsive`: the time limit has passed, so the nodes may be probed. Rules A5, N8.
+    void give_up(bool unresponsive);
+    RoundReport report(const protocol::Votes& votes);
+    void observe(int node, nodes::Step step, const nodes::Answer& answer);
 
-    Lease* lease = nullptr;  ///< The lease that it belongs to.
-    Kind kind = Kind::acquire;
-    bool decided = true;
-    Instant started{};
-    Nanos time_limit{0};
-    Instant end{};  ///< When the time limit passes.
-    env::Timer& timer() noexcept { return timer_; }
-
-    NodeSet open;  ///< Asked, but not answered yet.
-    std::vector<nodes::Ticket> tickets;
-    std::vector<NodeWord> words;
-    protocol::AcquireRound acquire;  ///< Only one of the three is used, depending on `kind`.
-    protocol::ExtendRound extend;
-    protocol::ReleaseRound release;
-
-    // ---- of an acquire ----
-    Instant deadline{};          ///< The caller's.
-    bool cut_by_caller = false;  ///< The deadline is the time limit.
-    bool raised = false;         ///< The time limit was prolonged for RAISE.
-    NodeSet raising;             ///< Open nodes that were sent a RAISE.
-    bool one_first = false;      ///< One node was asked, the others not yet (rule W4).
-    bool fence = false;          ///< It gets a fencing number (rule F1).
-
-    // ---- of an extension ----
-    bool renewal = false;  ///< An open renewal by the service. Core counts these.
-    Nanos repairing_ttl{0};
-    NodeSet repairing;  ///< Nodes with an unanswered REPAIR, perhaps from an earlier extension.
-    std::vector<nodes::Ticket> repair_tickets;
-    nodes::AnswerEvents& repairer() noexcept { return repairer_; }
-
-  private:
-    /// Receives the answers to a REPAIR.
-    struct Repairer final : nodes::AnswerEvents {
-        explicit Repairer(Round& r) : round(r) {}
-        void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
-        Round& round;
-    };
-
-    void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
+    NodeReply& reply(int node) noexcept { return replies_[static_cast<std::size_t>(node)]; }
     void on_timer();
+    virtual void on_time_limit() = 0;
+    /// Gives up what is open, and returns to the pool.
+    virtual void end() = 0;
 
+    Rounds& rounds_;
+    env::Env& env_;
+    const nodes::Step step_;
+    Lease* lease_ = nullptr;  ///< Null while it is in its pool.
+    bool decided_ = true;
+    NodeSet open_;       ///< Asked, but not answered yet.
+    NodeSet repairing_;  ///< Likewise for a REPAIR, which may be of an earlier extension.
+    Instant started_{};
+    Nanos time_limit_{0};
+    std::vector<NodeReply> replies_;
     env::TimerOf<&Round::on_timer> timer_{*this, true};
-    Repairer repairer_{*this};
+
+    friend class Rounds;
 };
 
-/// Keeps as many rounds as were ever needed at once.
-class RoundPool {
+/// Asks for the lock and its fencing number. Rules A3..A7, F1, F2, F4, W4.
+class Attempt final : public Round {
   public:
-    explicit RoundPool(std::size_t node_count) : node_count_(node_count) {}
+    struct Plan {
+        Nanos time_limit{0};                ///< For each question to a node (rule T5).
+        Instant deadline = Instant::max();  ///< The caller's, for the whole acquire.
+        bool want_remaining = false;        ///< See nodes::Ask, also for the next two.
+        bool fence = false;
+        bool wake = false;
+        int first = -1;  ///< The node that is asked before the others (rule W4), or less than 0.
+    };
 
-    /// Returns a free round. It still has the data of an earlier question.
-    Round& take(Lease& lease);
-    void give_back(Round& round) noexcept {
-        round.lease = nullptr;
-        free_.push_back(&round);
-    }
-    std::size_t made() const noexcept { return all_.size(); }
+    explicit Attempt(Rounds& rounds) : Round(rounds, nodes::Step::acquire) {}
+    void start(const Plan& plan);
+
+    protocol::AcquireDecision decision() const noexcept { return machine_.decision(); }
+    RoundReport report() { return Round::report(machine_.votes()); }
+    /// The caller's deadline was the time limit.
+    bool cut_by_caller() const noexcept { return cut_by_caller_; }
 
   private:
-    const std::size_t node_count_;
-    std::vector<std::unique_ptr<Round>> all_;
-    std::vector<Round*> free_;  ///< Has the capacity for all, so give_back() does not allocate.
+    void ask_for_lock(NodeSet to, bool want_remaining, bool wake, Nanos time_limit);
+    Nanos within_deadline(Nanos time_limit);
+    void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
+    void ask_the_others(int first);
+    void on_time_limit() override;
+    void apply(protocol::AcquireDecision decision);
+    void raise();
+    void end() override;
+
+    Instant deadline_{};
+    bool fence_ = false;
+    bool one_first_ = false;  ///< One node was asked, the others not yet.
+    bool cut_by_caller_ = false;
+    bool raised_ = false;  ///< The time limit is that of a RAISE.
+    protocol::AcquireRound machine_;
+};
+
+/// Extends a lease, and restores its missing votes. Rules E1..E3, H1, H2.
+class Extension final : public Round {
+  public:
+    explicit Extension(Rounds& rounds);
+    /// `renewal`: the service itself has asked for it.
+    void start(Nanos ttl, Nanos time_limit, bool renewal);
+
+    protocol::ExtendDecision decision() const noexcept { return machine_.decision(); }
+    RoundReport report() { return Round::report(machine_.votes()); }
+
+  private:
+    void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
+    void on_time_limit() override;
+    void apply(protocol::ExtendDecision decision);
+    Nanos whole_ttl() const;
+    void repair(NodeSet nodes);
+    void on_repair_answer(int node, const nodes::Answer& answer);
+    void set_renewal(bool renewal) noexcept;
+    void end() override;
+
+    Nanos ttl_{0};
+    bool renewal_ = false;
+    std::vector<nodes::Ticket> repair_tickets_;
+    protocol::ExtendRound machine_;
+};
+
+/// Releases a lease. Rules R1, R2.
+class Release final : public Round {
+  public:
+    explicit Release(Rounds& rounds) : Round(rounds, nodes::Step::release) {}
+    /// May be decided within this call.
+    void start(Nanos time_limit);
+
+    protocol::ReleaseDecision decision() const noexcept { return machine_.decision(); }
+    RoundReport report() { return Round::report(machine_.votes()); }
+
+  private:
+    void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
+    void on_time_limit() override;
+    void apply(protocol::ReleaseDecision decision);
+    void end() override;
+
+    protocol::ReleaseRound machine_;
+};
+
+class Rounds {
+  public:
+    /// Each round reports its decision once. The listener may end the round, and start others.
+    class Events {
+      public:
+        virtual void on_acquired(Lease& lease) = 0;
+        virtual void on_not_acquired(Attempt& attempt) = 0;
+        /// The node that was asked before the others did not grant the lock. `node` less than 0:
+        /// it did not answer.
+        virtual void on_first_failed(Lease& lease, int node, const nodes::Answer& answer) = 0;
+        virtual void on_extended(Extension& extension) = 0;
+        virtual void on_released(Release& release) = 0;
+
+      protected:
+        ~Events() = default;
+    };
+
+    /// All arguments must outlive this. `observations` may be null.
+    Rounds(env::Env& env, const Settings& settings,
+           std::span<const std::unique_ptr<nodes::Node>> nodes, Observations* observations,
+           Events& events);
+
+    /// These end the lease's earlier round, and return one that is ready to start.
+    Attempt& attempt(Lease& lease) { return take(attempts_, lease); }
+    Extension& extension(Lease& lease);
+    Release& release(Lease& lease) { return take(releases_, lease); }
+    /// Undoes what may be on the nodes, in the background (rule A6). Then forgets the token.
+    void undo(Lease& lease);
+    /// Ends the lease's round and its timer. The nodes keep the lock.
+    void forget(Lease& lease);
+
+    /// Returns true while fewer than half of max_backlog renewals are open. After a pause of the
+    /// process or of its nodes, many come due together, and must not fill the nodes' backlogs (rule
+    /// N7). A decided renewal no longer counts, so a slow node does not hold up the others.
+    bool can_renew() const noexcept {
+        return open_renewals_ < std::max<std::size_t>(settings_.options.max_backlog / 2, 1);
+    }
+    const std::vector<std::string>& labels() const noexcept { return labels_; }
+    std::size_t pooled_bytes() const noexcept {
+        return attempts_.bytes() + extensions_.bytes() + releases_.bytes();
+    }
+
+  private:
+    friend class Round;
+    friend class Attempt;
+    friend class Extension;
+    friend class Release;
+
+    template <class Kind>
+    Kind& take(Pool<Kind>& pool, Lease& lease) {
+        if (lease.round != nullptr) lease.round->end();
+        Kind& round = pool.take(*this);
+        round.lease_ = &lease;
+        lease.round = &round;
+        return round;
+    }
+    template <class Kind>
+    static void give_back(Pool<Kind>& pool, Kind& round);
+    static void end_if_over(Lease& lease);
+    nodes::Node& node(int i) const noexcept { return *nodes_[static_cast<std::size_t>(i)]; }
+    int count() const noexcept { return static_cast<int>(nodes_.size()); }
+    /// The note for a lock that is acquired now (nodes::Ask::note).
+    std::string_view note();
+
+    env::Env& env_;
+    const Settings& settings_;
+    const std::span<const std::unique_ptr<nodes::Node>> nodes_;
+    const NodeSet all_;
+    Observations* const observations_;
+    Events& events_;
+    std::vector<std::string> labels_;
+    Pool<Attempt> attempts_;
+    Pool<Extension> extensions_;
+    Pool<Release> releases_;
+    std::size_t open_renewals_ = 0;
+    std::string note_;
+    Nanos noted_at_{0};  ///< When note_ was made, in whole seconds.
 };
 
 }  // namespace quorumlock::detail

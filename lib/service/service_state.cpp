@@ -35,13 +35,7 @@ OperationState& ServiceState::new_operation(Verb verb) {
     OperationState* operation = spare_.exchange(nullptr, std::memory_order_acq_rel);
     if (operation == nullptr) {
         const std::lock_guard lock(pool_mutex_);
-        if (free_operations_.empty()) {
-            all_operations_.push_back(std::make_unique<OperationState>(this));
-            free_operations_.reserve(all_operations_.capacity());
-            free_operations_.push_back(all_operations_.back().get());
-        }
-        operation = free_operations_.back();
-        free_operations_.pop_back();
+        operation = &operations_.take(this);
     }
     operation->begin(verb, shared_from_this());
     return *operation;
@@ -54,7 +48,7 @@ void ServiceState::recycle(OperationState& operation) {
     OperationState* nobody = nullptr;
     if (spare_.compare_exchange_strong(nobody, &operation, std::memory_order_acq_rel)) return;
     const std::lock_guard lock(pool_mutex_);
-    free_operations_.push_back(&operation);
+    operations_.give_back(operation);
 }
 
 OperationState& ServiceState::closed_operation(Verb verb) {
@@ -72,9 +66,8 @@ ServiceStats ServiceState::stats() {
     if (runner_->forked()) return stats;
     const std::lock_guard lock(pool_mutex_);
     const std::size_t spare = spare_.load(std::memory_order_relaxed) != nullptr ? 1 : 0;
-    stats.operations = all_operations_.size() - free_operations_.size() - spare;
-    stats.pooled_bytes = all_operations_.size() * sizeof(OperationState) +
-                         pooled_bytes_.load(std::memory_order_relaxed);
+    stats.operations = operations_.in_use() - spare;
+    stats.pooled_bytes = operations_.bytes() + pooled_bytes_.load(std::memory_order_relaxed);
     stats.leases = live_leases_.load(std::memory_order_relaxed);
     return stats;
 }

@@ -87,8 +87,7 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
     /// The operation that was recycled last. The next one to start takes it without the mutex.
     std::atomic<OperationState*> spare_{nullptr};
     std::mutex pool_mutex_;  // guards the pool of operations
-    std::vector<std::unique_ptr<OperationState>> all_operations_;
-    std::vector<OperationState*> free_operations_;
+    Pool<OperationState> operations_;
     std::mutex lost_mutex_;  // guards every Lease::lost_source
 };
 

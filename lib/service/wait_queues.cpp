@@ -280,7 +280,7 @@ void WaitQueues::on_change(int node, std::string_view resource) {
 /// The time rises slowly. Otherwise, after one slow round, this process would come after all others
 /// for a while.
 void WaitQueues::note_round(const Lease& lease) {
-    const Nanos took = env_.event_now() - lease.round_started();
+    const Nanos took = env_.event_now() - lease.round->started();
     const bool faster = round_takes_ == Nanos{0} || took < round_takes_;
     round_takes_ = faster ? took : round_takes_ + (took - round_takes_) / 8;
 }
@@ -359,13 +359,7 @@ WaitQueue* WaitQueues::find(std::string_view resource, bool shared) noexcept {
 
 WaitQueue& WaitQueues::make(std::string_view resource, bool shared) {
     if (queues_.size() >= buckets_.size()) grow();
-    if (free_.empty()) {
-        all_.push_back(std::make_unique<WaitQueue>(*this));
-        free_.reserve(all_.size());
-        free_.push_back(all_.back().get());
-    }
-    WaitQueue& queue = *free_.back();
-    free_.pop_back();
+    WaitQueue& queue = pool_.take(*this);
     queue.resource.assign(resource);
     queue.last_error.reset();
     queue.shared = shared;
@@ -382,7 +376,7 @@ void WaitQueues::drop(WaitQueue& queue) noexcept {
     while (*place != &queue) place = &(*place)->next_;
     *place = queue.next_;
     queues_.remove(queue);
-    free_.push_back(&queue);
+    pool_.give_back(queue);
 }
 
 void WaitQueues::grow() {

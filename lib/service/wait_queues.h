@@ -7,7 +7,6 @@
 #pragma once
 
 #include <array>
-#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -15,6 +14,7 @@
 #include <quorumlock/error.h>
 
 #include "lib/base/list.h"
+#include "lib/base/pool.h"
 #include "lib/base/small_bytes.h"
 #include "lib/env/env.h"
 #include "lib/protocol/ask_window.h"
@@ -136,8 +136,7 @@ class WaitQueues {
     env::Env& env_;
     List<WaitQueue> queues_;
     std::vector<WaitQueue*> buckets_;  // their number is a power of two
-    std::vector<std::unique_ptr<WaitQueue>> all_;
-    std::vector<WaitQueue*> free_;
+    Pool<WaitQueue> pool_;
 
     protocol::AskWindow window_;
     List<WaitQueue::Slot> slot_queue_;  ///< Queues that wait until the window is not full.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "lib/service/lease.h"
+#include "lib/service/round.h"
 
 namespace quorumlock::sim {
 
@@ -54,7 +54,7 @@ void Bounds::look(const SimService& service, int clients) {
     const std::size_t instances = service.instances();
     const std::size_t bytes =
         instances * most *
-        (sizeof(detail::Lease) + sizeof(detail::Round) + sizeof(detail::OperationState));
+        (sizeof(detail::Lease) + sizeof(detail::Attempt) + sizeof(detail::OperationState));
     if (stats.pooled_bytes > bytes) {
         report(service.process(), "has pools of " + std::to_string(stats.pooled_bytes) + " bytes");
     }

@@ -12,13 +12,12 @@ namespace {
 
 using detail::Lease;
 using detail::OperationState;
-using detail::Round;
 using Mode = ScriptedNode::Mode;
 
 // With 64-bit pointers. The allocator adds 8 bytes to a lease, and the tables of the pools and the
 // timers add three pointers. Together this is below 512 bytes.
 static_assert(sizeof(void*) != 8 || sizeof(Lease) <= 432);
-static_assert(sizeof(void*) != 8 || sizeof(Round) <= 1200);
+static_assert(sizeof(void*) != 8 || sizeof(detail::Attempt) <= 1200);
 static_assert(sizeof(void*) != 8 || sizeof(OperationState) <= 912);
 
 std::size_t pooled(const ServiceWorld& world) { return world.locks->stats().pooled_bytes; }
@@ -54,7 +53,7 @@ TEST(service_memory, renewals_take_turns_with_the_rounds) {
     for (const Lock& lock : locks) EXPECT_TRUE(lock.held());
     // The jitter spreads the renewals over a tenth of the time between two of them, which is 330
     // ms. So some 33 of 1000 fall into a step of 10 ms.
-    EXPECT_LT(pooled(world) - before, 100 * sizeof(Round));
+    EXPECT_LT(pooled(world) - before, 100 * sizeof(detail::Attempt));
 }
 
 TEST(service_memory, an_unresponsive_node_keeps_rounds_until_they_are_given_up) {
@@ -64,10 +63,10 @@ TEST(service_memory, an_unresponsive_node_keeps_rounds_until_they_are_given_up) 
     world.nodes[4]->mode = Mode::hang;
     const std::size_t before = pooled(world);
     const auto first = hold(world, 1, 101, {.ttl = 10s});
-    EXPECT_EQ(pooled(world) - before, 100 * sizeof(Lease) + 99 * sizeof(Round));
+    EXPECT_EQ(pooled(world) - before, 100 * sizeof(Lease) + 99 * sizeof(detail::Attempt));
     world.env.advance(500ms);
     const auto second = hold(world, 101, 201, {.ttl = 10s});
-    EXPECT_EQ(pooled(world) - before, 200 * sizeof(Lease) + 99 * sizeof(Round));
+    EXPECT_EQ(pooled(world) - before, 200 * sizeof(Lease) + 99 * sizeof(detail::Attempt));
 }
 
 /// Rule H1: the reply to a REPAIR belongs to the lease that sent it, however late it comes.

@@ -1,0 +1,38 @@
+// Keeps as many objects as were ever needed at once, so that nothing is allocated in steady state.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <vector>
+
+namespace quorumlock {
+
+template <class T>
+class Pool {
+  public:
+    /// Returns an object as it was given back, or a new T(owner).
+    template <class Owner>
+    T& take(Owner&& owner) {
+        if (free_.empty()) return make(owner);
+        T& object = *free_.back();
+        free_.pop_back();
+        return object;
+    }
+    void give_back(T& object) noexcept { free_.push_back(&object); }
+
+    std::size_t in_use() const noexcept { return all_.size() - free_.size(); }
+    std::size_t bytes() const noexcept { return all_.size() * sizeof(T); }
+
+  private:
+    template <class Owner>
+    [[gnu::noinline]] T& make(Owner& owner) {
+        all_.push_back(std::make_unique<T>(owner));
+        free_.reserve(all_.capacity());  // so that give_back() does not allocate
+        return *all_.back();
+    }
+
+    std::vector<std::unique_ptr<T>> all_;
+    std::vector<T*> free_;
+};
+
+}  // namespace quorumlock

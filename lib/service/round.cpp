@@ -1,0 +1,421 @@
+#include "lib/service/round.h"
+
+#include <utility>
+
+#include "lib/base/inline.h"
+#include "lib/service/holder_note.h"
+#include "lib/service/observations.h"
+
+namespace quorumlock::detail {
+
+using nodes::Outcome;
+using nodes::Step;
+using protocol::AcquireDecision;
+using protocol::ExtendDecision;
+using protocol::ReleaseDecision;
+using protocol::Votes;
+
+namespace {
+
+/// Added to the tag of a REPAIR.
+constexpr std::uint32_t kRepairTag = limits::kMaxNodes;
+
+constexpr NodeVote vote_of(Outcome outcome) {
+    switch (outcome) {
+        case Outcome::granted:
+        case Outcome::raised:
+        case Outcome::extended:
+        case Outcome::repaired:
+        case Outcome::released:
+            return NodeVote::granted;
+        case Outcome::refused:
+        case Outcome::absent:
+        case Outcome::taken:
+            return NodeVote::refused;
+        case Outcome::failed:
+            return NodeVote::failed;
+        case Outcome::unknown:
+            break;
+    }
+    return NodeVote::unknown;
+}
+
+}  // namespace
+
+// ---- the beginning and the end of a round ----
+
+Rounds::Rounds(env::Env& env, const Settings& settings,
+               std::span<const std::unique_ptr<nodes::Node>> nodes, Observations* observations,
+               Events& events)
+    : env_(env),
+      settings_(settings),
+      nodes_(nodes),
+      all_(NodeSet::first(count())),
+      observations_(observations),
+      events_(events) {
+    for (const auto& node : nodes) labels_.push_back(node->label());
+}
+
+/// An earlier extension is used again, because its repairs go on.
+Extension& Rounds::extension(Lease& lease) {
+    const bool again = lease.round != nullptr && lease.round->step_ == Step::extend;
+    return again ? static_cast<Extension&>(*lease.round) : take(extensions_, lease);
+}
+
+void Rounds::undo(Lease& lease) {
+    lease.may_hold.each([&](int i) { node(i).undo(lease.resource(), lease.token(), lease.ttl); });
+    forget(lease);
+}
+
+void Rounds::forget(Lease& lease) {
+    if (lease.round != nullptr) lease.round->end();
+    if (lease.timer().armed()) env_.disarm(lease.timer());
+    lease.may_hold.clear();
+}
+
+QL_INLINE void Rounds::end_if_over(Lease& lease) {
+    Round* const round = lease.round;
+    if (round != nullptr && round->decided_ && (round->open_ | round->repairing_).empty())
+        round->end();
+}
+
+template <class Kind>
+void Rounds::give_back(Pool<Kind>& pool, Kind& round) {
+    if (!round.open_.empty() || round.timer_.armed()) round.give_up(false);
+    std::exchange(round.lease_, nullptr)->round = nullptr;
+    pool.give_back(round);
+}
+
+std::string_view Rounds::note() {
+    if (settings_.options.label.empty()) return {};
+    const Nanos second = std::chrono::floor<std::chrono::seconds>(env_.wall_now());
+    if (std::exchange(noted_at_, second) != second) {
+        note_ = holder_note(second, settings_.options.label);
+    }
+    return note_;
+}
+
+// ---- questions and replies ----
+
+Round::Round(Rounds& rounds, Step step)
+    : rounds_(rounds), env_(rounds.env_), step_(step), replies_(rounds.nodes_.size()) {}
+
+QL_INLINE void Round::ask(const nodes::Ask& question, int node) {
+    NodeReply& its = reply(node);
+    its.step = question.step;
+    its.answered = false;
+    its.asked = true;
+    its.cause.kind = CauseClass::none;
+    its.ticket = rounds_.node(node).ask(question, *this, static_cast<std::uint32_t>(node));
+    open_.add(node);
+}
+
+/// Rule A4: all nodes at once. They answer in later events, so nothing changes meanwhile.
+void Round::ask(const nodes::Ask& question, NodeSet to, Nanos time_limit) {
+    decided_ = false;
+    to.each([&](int node) { ask(question, node); });
+    started_ = env_.event_now();
+    time_limit_ = time_limit;
+    env_.arm(timer_, started_ + time_limit);
+}
+
+QL_INLINE NodeSet Votes::*Round::record(int node, const nodes::Answer& answer) {
+    NodeReply& its = reply(node);
+    its.answered = true;
+    its.outcome = answer.outcome;
+    if (rounds_.observations_ != nullptr) observe(node, its.step, answer);
+    open_.remove(node);
+    if (open_.empty()) env_.disarm(timer_);
+    const NodeVote vote = vote_of(answer.outcome);
+    if (vote == NodeVote::granted) return &Votes::yes;
+    its.value = answer.value;
+    its.subscribed = answer.subscribed;
+    its.note.assign(answer.note);
+    static const Cause kNone;
+    its.cause = answer.cause != nullptr ? *answer.cause : kNone;
+    if (vote == NodeVote::refused) return &Votes::no;
+    return vote == NodeVote::failed ? &Votes::failed : &Votes::unknown;
+}
+
+void Round::on_timer() {
+    Lease& lease = *lease_;
+    give_up(true);
+    on_time_limit();
+    Rounds::end_if_over(lease);
+}
+
+void Round::give_up(bool unresponsive) {
+    env_.disarm(timer_);
+    open_.each([&](int node) {
+        const NodeReply& its = reply(node);
+        rounds_.node(node).give_up(its.ticket, unresponsive);
+        if (!unresponsive || rounds_.observations_ == nullptr) return;
+        const Cause late{CauseClass::unresponsive, "no reply in time"};
+        observe(node, its.step, {.cause = its.cause.kind == CauseClass::none ? &late : &its.cause});
+    });
+    open_.clear();
+}
+
+/// Includes why nodes that have not answered are not connected.
+RoundReport Round::report(const Votes& votes) {
+    votes.open.each([&](int i) {
+        if (!rounds_.node(i).ready()) reply(i).cause = rounds_.node(i).status().cause;
+    });
+    return {rounds_.labels_, replies_, votes, time_limit_, env_.wall_now()};
+}
+
+void Round::observe(int node, Step step, const nodes::Answer& answer) {
+    static_assert(static_cast<NodeStep>(Step::release) == NodeStep::release);
+    NodeAnswerEvent event;
+    event.duration = env_.event_now() - started_;
+    event.node = rounds_.labels_[static_cast<std::size_t>(node)];
+    event.step = static_cast<NodeStep>(step);
+    event.vote = vote_of(answer.outcome);
+    if (event.vote >= NodeVote::failed && answer.cause != nullptr) event.cause = answer.cause->text;
+    rounds_.observations_->add(lease_->resource(), std::move(event));
+}
+
+// ---- an attempt ----
+
+void Attempt::start(const Plan& plan) {
+    deadline_ = plan.deadline;
+    fence_ = plan.fence;
+    one_first_ = plan.first >= 0;
+    raised_ = false;
+    // Rule A3: the clock is read before the first byte is handed to any node.
+    machine_.begin(rounds_.count(), env_.event_now(), rounds_.settings_.terms(lease_->ttl), fence_);
+    lease_->may_hold = one_first_ ? NodeSet::only(plan.first) : rounds_.all_;
+    ask_for_lock(lease_->may_hold, plan.want_remaining, plan.wake, plan.time_limit);
+}
+
+QL_INLINE void Attempt::ask_for_lock(NodeSet to, bool want_remaining, bool wake, Nanos time_limit) {
+    ask({.step = Step::acquire,
+         .resource = lease_->resource(),
+         .token = &lease_->token(),
+         .ttl = lease_->ttl,
+         .want_remaining = want_remaining,
+         .fence = fence_,
+         .wake = wake,
+         .note = rounds_.note()},
+        to, within_deadline(time_limit));
+}
+
+QL_INLINE Nanos Attempt::within_deadline(Nanos time_limit) {
+    const Nanos left = deadline_ - env_.event_now();
+    cut_by_caller_ = deadline_ != Instant::max() && left < time_limit;
+    return cut_by_caller_ ? std::max(left, Nanos{0}) : time_limit;
+}
+
+void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
+    if (lease_ == nullptr) return;  // Memory ran out within ask(), so it was never given up.
+    Lease& lease = *lease_;
+    const int node = static_cast<int>(tag);
+    const auto to = record(node, answer);
+    const Instant now = env_.event_now();
+    if (reply(node).step == Step::raise) {
+        apply(machine_.on_raise(node, answer.outcome == Outcome::raised, now));
+        return Rounds::end_if_over(lease);
+    }
+    if (to == &Votes::no || to == &Votes::failed) lease.may_hold.remove(node);
+    if (one_first_) {
+        if (to != &Votes::yes) return rounds_.events_.on_first_failed(lease, node, answer);
+        ask_the_others(node);
+    }
+    if (to == &Votes::yes) lease.add_holder(node);  // also after the decision
+    apply(machine_.on_vote(node, to, now, answer.counter));
+    Rounds::end_if_over(lease);
+}
+
+/// Rule W4. The lease counts from when the first node was asked (rule T3). So asking in two steps
+/// is safe, and only costs validity. The other nodes have their own time limit (rule T5).
+void Attempt::ask_the_others(int first) {
+    one_first_ = false;
+    lease_->may_hold = rounds_.all_;
+    const Instant started = started_;
+    ask_for_lock(rounds_.all_.minus(NodeSet::only(first)), true, true,
+                 rounds_.settings_.time_limit(lease_->ttl));
+    started_ = started;
+}
+
+void Attempt::on_time_limit() {
+    if (one_first_) return rounds_.events_.on_first_failed(*lease_, -1, {});
+    apply(machine_.on_time_limit(env_.event_now()));
+}
+
+QL_INLINE void Attempt::apply(AcquireDecision decision) {
+    if (decided_ || decision == AcquireDecision::open) {
+        if (fence_ && (!decided_ || lease_->hold() == Hold::held)) raise();
+        return;
+    }
+    decided_ = true;
+    if (decision != AcquireDecision::acquired) return rounds_.events_.on_not_acquired(*this);
+    lease_->grant(machine_.validity_end(), machine_.fence());
+    if (fence_) raise();
+    rounds_.events_.on_acquired(*lease_);
+}
+
+/// Raises the counters that are below the fencing number. While the round is open, it waits for the
+/// answers (rule F2). After that it does not, because they only save the next acquire a round trip
+/// (rule F4).
+void Attempt::raise() {
+    const NodeSet to = machine_.to_raise();
+    if (to.empty()) return;
+    const nodes::Ask question{.step = Step::raise,
+                              .resource = lease_->resource(),
+                              .token = &lease_->token(),
+                              .ttl = lease_->ttl,
+                              .counter = machine_.fence_target()};
+    to.each([&](int node) {
+        machine_.on_raise_asked(node);
+        if (decided_) {
+            (void)rounds_.node(node).ask(question, nodes::nobody(), 0);
+        } else {
+            ask(question, node);
+        }
+    });
+    if (decided_) return;
+    // Only the first RAISE gets a new time limit.
+    if (std::exchange(raised_, true)) return env_.arm(timer_, timer_.when());
+    time_limit_ = within_deadline(time_limit_);
+    env_.arm(timer_, env_.event_now() + time_limit_);
+}
+
+void Attempt::end() { Rounds::give_back(rounds_.attempts_, *this); }
+
+// ---- an extension ----
+
+Extension::Extension(Rounds& rounds)
+    : Round(rounds, Step::extend), repair_tickets_(replies_.size(), 0) {}
+
+void Extension::start(Nanos ttl, Nanos time_limit, bool renewal) {
+    give_up(false);  // Late answers to the extension before must not count for this one.
+    set_renewal(renewal);
+    const bool bare = lease_->hold() == Hold::none;
+    // Rule T3: an extension also counts from before its first byte.
+    machine_.begin(rounds_.count(), env_.event_now(), rounds_.settings_.terms(ttl),
+                   bare ? Instant::max() : lease_->validity_end());
+    lease_->ttl = std::max(lease_->ttl, ttl);
+    ttl_ = ttl;
+    ask({.step = Step::extend,
+         .resource = lease_->resource(),
+         .token = &lease_->token(),
+         .ttl = bare ? ttl : whole_ttl()},
+        rounds_.all_, time_limit);
+}
+
+/// Covers the whole validity, which a shorter extension does not shorten (rule E2). So a node that
+/// missed an earlier, longer extension gets the rest of it.
+Nanos Extension::whole_ttl() const {
+    const Nanos left = lease_->validity_end() - env_.event_now();
+    return std::max(ttl_, left + protocol::drift(rounds_.settings_.terms(lease_->ttl)));
+}
+
+void Extension::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
+    if (lease_ == nullptr) return;  // See Attempt.
+    Lease& lease = *lease_;
+    const int node = static_cast<int>(tag % kRepairTag);
+    if (tag >= kRepairTag) {
+        on_repair_answer(node, answer);
+    } else {
+        const auto to = record(node, answer);
+        if (to == &Votes::yes) lease.add_holder(node);
+        if (decided_) repair(NodeSet::only(node));
+        apply(machine_.on_vote(node, to, env_.event_now()));
+    }
+    Rounds::end_if_over(lease);
+}
+
+void Extension::on_time_limit() { apply(machine_.on_time_limit(env_.event_now())); }
+
+void Extension::apply(ExtendDecision decision) {
+    if (decided_ || decision == ExtendDecision::open) return;
+    decided_ = true;
+    set_renewal(false);
+    if (decision == ExtendDecision::extended) {
+        lease_->extend(machine_.validity_end(), machine_.votes().yes);
+        repair(machine_.votes().no);
+    }
+    rounds_.events_.on_extended(*this);
+}
+
+/// Rule H1: those of these nodes that have answered `absent` get a REPAIR. Nobody waits for it.
+void Extension::repair(NodeSet nodes) {
+    // Rule H2: only while the lock is valid, even if its loss has not been reported yet. A bare
+    // token is not held here, and its end is unknown.
+    const bool held = decision() == ExtendDecision::extended && lease_->hold() == Hold::held;
+    if (!held || env_.event_now() >= lease_->validity_end()) return;
+    (nodes & rounds_.settings_.repairers).minus(repairing_).each([&](int node) {
+        if (reply(node).outcome != Outcome::absent) return;
+        lease_->may_hold.add(node);  // rule A6: it is undone like an acquire
+        const nodes::Ask question{.step = Step::repair,
+                                  .resource = lease_->resource(),
+                                  .token = &lease_->token(),
+                                  .ttl = whole_ttl(),
+                                  .note = rounds_.note()};
+        const auto i = static_cast<std::uint32_t>(node);
+        repair_tickets_[i] = rounds_.node(node).ask(question, *this, kRepairTag + i);
+        repairing_.add(node);
+    });
+}
+
+void Extension::on_repair_answer(int node, const nodes::Answer& answer) {
+    repairing_.remove(node);
+    if (answer.outcome == Outcome::repaired) lease_->add_holder(node);
+    if (rounds_.observations_ != nullptr) observe(node, Step::repair, answer);
+}
+
+void Extension::set_renewal(bool renewal) noexcept {
+    if (std::exchange(renewal_, renewal)) --rounds_.open_renewals_;
+    if (renewal) ++rounds_.open_renewals_;
+}
+
+void Extension::end() {
+    set_renewal(false);
+    std::exchange(repairing_, {}).each([&](int node) {
+        rounds_.node(node).give_up(repair_tickets_[static_cast<std::size_t>(node)], false);
+    });
+    Rounds::give_back(rounds_.extensions_, *this);
+}
+
+// ---- a release ----
+
+void Release::start(Nanos time_limit) {
+    Lease& lease = *lease_;
+    env_.disarm(lease.timer());
+    // Rule R1: nodes that certainly never held the token are not asked.
+    rounds_.all_.minus(lease.may_hold).each([&](int node) {
+        reply(node).answered = true;
+        reply(node).asked = false;
+        reply(node).outcome = Outcome::absent;
+    });
+    machine_.begin(rounds_.count(), lease.may_hold);
+    ask({.step = Step::release,
+         .resource = lease.resource(),
+         .token = &lease.token(),
+         .ttl = lease.ttl},
+        lease.may_hold, time_limit);
+    lease.may_hold.clear();
+    apply(machine_.decision());
+}
+
+void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
+    if (lease_ == nullptr) return;  // See Attempt.
+    const int node = static_cast<int>(tag);
+    apply(machine_.on_vote(node, record(node, answer)));
+}
+
+void Release::on_time_limit() { apply(machine_.on_time_limit()); }
+
+QL_INLINE void Release::apply(ReleaseDecision decision) {
+    if (decision == ReleaseDecision::open) return;
+    Lease& lease = *lease_;
+    decided_ = true;
+    // Nobody waits for the other answers. The nodes still carry out the release (rule N5).
+    give_up(false);
+    rounds_.events_.on_released(*this);
+    Rounds::end_if_over(lease);
+}
+
+void Release::end() { Rounds::give_back(rounds_.releases_, *this); }
+
+}  // namespace quorumlock::detail
