@@ -11,4 +11,9 @@ Timer::~Timer() {
 
 Task::~Task() { QL_CHECK(!queued); }
 
+Instant Env::read_event_now() noexcept {
+    event_now_known_ = has_events_;
+    return event_now_ = now();
+}
+
 }  // namespace quorumlock::env

@@ -165,7 +165,13 @@ class Env {
     /// The time of the event that the loop is handling. It is read once per event and is never
     /// later than now(). Data from this event has arrived by then, and whatever is sent now is sent
     /// after it. On the loop only.
-    virtual Instant event_now() noexcept { return now(); }
+    Instant event_now() noexcept { return event_now_known_ ? event_now_ : read_event_now(); }
+    /// Begins an event: event_now() reads the clock again. An Env that never calls this reads it
+    /// each time.
+    void new_event() noexcept {
+        has_events_ = true;
+        event_now_known_ = false;
+    }
     /// Nanoseconds since 1970, for display and for fencing counters. No lease depends on it. Any
     /// thread.
     virtual Nanos wall_now() const noexcept = 0;
@@ -196,6 +202,13 @@ class Env {
     /// Reads an environment variable or a small file, for passwords. Called at each (re)connect.
     virtual FileContent variable(const std::string& name) = 0;
     virtual FileContent file(const std::string& path) = 0;
+
+  private:
+    [[gnu::cold]] Instant read_event_now() noexcept;
+
+    Instant event_now_{};
+    bool event_now_known_ = false;
+    bool has_events_ = false;
 };
 
 }  // namespace quorumlock::env

@@ -3,13 +3,17 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <ctime>
 #include <utility>
 
 #include <fcntl.h>
 #include <unistd.h>
 
 #include "lib/base/check.h"
+#include "lib/env/http_client.h"
 #include "lib/env/name_question.h"
+#include "lib/env/socket.h"
+#include "lib/env/tls_stream.h"
 #include "lib/env/uv_lookup.h"
 #include "lib/env/uv_stream.h"
 #include "lib/env/uv_tls.h"
@@ -39,6 +43,16 @@ int need_descriptors(int any) {
     return error;
 }
 
+/// Jitter needs no secrecy, so the clock will do if the generator fails.
+FastRandom seeded() noexcept {
+    std::array<std::uint64_t, 4> seed{};
+    if (!fill_random({reinterpret_cast<std::uint8_t*>(seed.data()), sizeof seed})) {
+        seed[0] = static_cast<std::uint64_t>(boot_now().time_since_epoch().count());
+        seed[1] = reinterpret_cast<std::uintptr_t>(&seed);
+    }
+    return FastRandom(seed);
+}
+
 UvCore& core_of(const void* data) { return *static_cast<UvCore*>(const_cast<void*>(data)); }
 
 template <class T>
@@ -51,10 +65,19 @@ void take_out(std::vector<T*>& from, T* what) noexcept {
 
 }  // namespace
 
+Result<std::unique_ptr<UvEnv>> UvEnv::create(uv_loop_s* loop, TurnEvents& events) {
+    auto core = std::make_unique<UvCore>(events);
+    if (const int error = core->open(loop); error != 0) {
+        return Error(Errc::no_quorum, "cannot open an event loop: " + error_words(error));
+    }
+    return std::unique_ptr<UvEnv>(std::move(core));
+}
+
 UvCore::UvCore(UvEnv::TurnEvents& events)
-    : events_(events), read_buffer_(std::make_unique<char[]>(kReadBytes)) {}
+    : events_(events), read_buffer_(std::make_unique<char[]>(kReadBytes)), fast_(seeded()) {}
 
 UvCore::~UvCore() {
+    if (own_loop_ != nullptr && handles_ != 0 && !closing_) close_handles({});
     QL_CHECK(handles_ == 0);
     if (own_loop_ != nullptr) QL_CHECK(uv_loop_close(own_loop_.get()) == 0);
 }
@@ -116,9 +139,24 @@ void UvCore::turn(bool wait) {
     in_turn_ = false;
 }
 
-Instant UvCore::event_now() noexcept {
-    if (!std::exchange(event_now_known_, true)) event_now_ = boot_now();
-    return event_now_;
+Nanos UvCore::wall_now() const noexcept {
+    timespec now{};
+    clock_gettime(CLOCK_REALTIME, &now);
+    return std::chrono::seconds(now.tv_sec) + Nanos(now.tv_nsec);
+}
+
+std::unique_ptr<Lookup> UvCore::look_up(const std::string& host, LookupEvents& events) {
+    return std::make_unique<UvLookup>(*this, host, events);
+}
+
+std::unique_ptr<Stream> UvCore::connect(const Endpoint& to, StreamEvents& events) {
+    if (to.tls) return std::make_unique<TlsStream>(*this, to, events);
+    return std::make_unique<UvStream>(*this, to, events);
+}
+
+std::unique_ptr<HttpCall> UvCore::request(const HttpRequest& request, HttpEvents& events) {
+    if (http_ == nullptr) http_ = std::make_unique<HttpClient>(*this);
+    return http_->request(request, events);
 }
 
 void UvCore::before_wait() {
@@ -189,8 +227,9 @@ void UvCore::close_handle(uv_handle_t* handle) {
     uv_close(handle, [](uv_handle_t* h) { core_of(h->data).gone(); });
 }
 
-void UvCore::close(std::function<void()> done) {
+void UvCore::close_handles(std::function<void()> done) {
     QL_CHECK(!closing_ && !in_turn_);
+    http_.reset();
     closing_ = true;
     if (tls_ != nullptr) tls_->shut();
     while (!streams_.empty()) streams_.back()->shut();

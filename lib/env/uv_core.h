@@ -1,5 +1,5 @@
-// The state that UvEnv, its streams and its look-ups share: the loop's handles, the queues, and the
-// order of steps within a turn. Internal to lib/env. Everything except wake() belongs to the loop.
+// The real Env: the loop's handles, its queues, and the order of steps within a turn. Internal to
+// lib/env. Everything except wake() and the clocks belongs to the loop.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +12,8 @@
 #include <uv.h>
 
 #include "lib/env/env.h"
+#include "lib/env/random.h"
+#include "lib/env/small_file.h"
 #include "lib/env/task_queue.h"
 #include "lib/env/timer_queue.h"
 #include "lib/env/uv_env.h"
@@ -19,36 +21,45 @@
 
 namespace quorumlock::env {
 
+class HttpClient;
 class UvStream;
 class NameQuestion;
 class UvLookup;
 class UvTls;
 
-class UvCore {
+class UvCore final : public UvEnv {
   public:
     explicit UvCore(UvEnv::TurnEvents& events);
     UvCore(const UvCore&) = delete;
     UvCore& operator=(const UvCore&) = delete;
-    ~UvCore();
+    ~UvCore() override;
 
     /// `loop` null: creates its own. Returns 0 or an errno value. After an error nothing is left
     /// open.
     int open(uv_loop_t* loop);
     uv_loop_t* loop() noexcept { return loop_; }
 
-    void turn(bool wait);
-    void flush();
-    void wake() noexcept { uv_async_send(&async_); }
-    /// The time of the current event. The clock is read at the first call after new_event().
-    Instant event_now() noexcept;
-    void new_event() noexcept { event_now_known_ = false; }
-    void close(std::function<void()> done);
+    void turn(bool wait) override;
+    void flush() override;
+    void wake() noexcept override { uv_async_send(&async_); }
+    void close_handles(std::function<void()> done) override;
     bool closing() const noexcept { return closing_; }
-    bool owns_loop() const noexcept { return own_loop_ != nullptr; }
+    void run(Task& task) noexcept override {
+        guarded([&] { task.run(); });
+    }
 
-    void arm(Timer& timer, Instant when);
-    void disarm(Timer& timer) noexcept { timers_.disarm(timer); }
-    void post(Task& task) noexcept;
+    Instant now() const noexcept override { return boot_now(); }
+    Nanos wall_now() const noexcept override;
+    bool random_bytes(std::span<std::uint8_t> out) noexcept override { return fill_random(out); }
+    std::uint64_t random_u64() noexcept override { return fast_.next(); }
+    std::unique_ptr<Lookup> look_up(const std::string& host, LookupEvents& events) override;
+    std::unique_ptr<Stream> connect(const Endpoint& to, StreamEvents& events) override;
+    std::unique_ptr<HttpCall> request(const HttpRequest& request, HttpEvents& events) override;
+    FileContent variable(const std::string& name) override { return read_variable(name); }
+    FileContent file(const std::string& path) override { return read_small_file(path); }
+    void arm(Timer& timer, Instant when) override;
+    void disarm(Timer& timer) noexcept override { timers_.disarm(timer); }
+    void post(Task& task) noexcept override;
     void unpost(Task& task) noexcept { tasks_.remove(task); }
 
     /// Every event from the loop calls this first: the loop has stopped waiting.
@@ -64,7 +75,7 @@ class UvCore {
             wake();
         }
     }
-    bool out_of_memory() const noexcept { return out_of_memory_; }
+    bool out_of_memory() const noexcept override { return out_of_memory_; }
     /// Counts a handle of the loop and keeps it from keeping the loop alive. Call gone() after its
     /// close.
     void opened(uv_handle_t* handle) noexcept;
@@ -111,8 +122,8 @@ class UvCore {
     std::unique_ptr<char[]> read_buffer_;
     std::function<void()> done_;
     std::size_t handles_ = 0;
-    Instant event_now_{};
-    bool event_now_known_ = false;
+    FastRandom fast_;
+    std::unique_ptr<HttpClient> http_;  ///< Made on first use.
     bool in_turn_ = false;
     bool waiting_ = false;
     bool timers_due_ = false;

@@ -1,4 +1,5 @@
-// Env on libuv (loop, poll, look-up), timerfd (BOOTTIME) and getrandom. One per loop.
+// Env on libuv (loop, poll, look-up), timerfd (BOOTTIME) and getrandom. One per loop. This is what
+// its owner sees; UvCore implements it, so that only lib/env needs the headers of libuv.
 #pragma once
 
 #include <functional>
@@ -12,7 +13,7 @@ struct uv_loop_s;
 
 namespace quorumlock::env {
 
-class UvEnv final : public Env {
+class UvEnv : public Env {
   public:
     /// Callbacks in each turn, on the loop.
     class TurnEvents {
@@ -32,47 +33,24 @@ class UvEnv final : public Env {
 
     /// `loop` null: creates its own loop, driven by turn(). Otherwise the caller runs `loop`.
     static Result<std::unique_ptr<UvEnv>> create(uv_loop_s* loop, TurnEvents& events);
-    ~UvEnv() override;
 
     /// One turn of the own loop: handles events and fires timers. If `wait`, it waits for events
     /// first.
-    void turn(bool wait);
+    virtual void turn(bool wait) = 0;
     /// Hands all buffered bytes to the kernel now, without a turn.
-    void flush();
+    virtual void flush() = 0;
     /// Ends the wait of the current turn, or makes a caller's loop take a turn. Any thread, any
     /// time before close_handles().
-    void wake() noexcept;
+    virtual void wake() noexcept = 0;
     /// Closes the handles. Runs the own loop until they are gone. In a caller's loop this is
     /// asynchronous: `done` is called from the loop when the last handle is gone. This object may
     /// be destroyed then.
-    void close_handles(std::function<void()> done);
+    virtual void close_handles(std::function<void()> done) = 0;
 
     /// Runs the task. If memory runs out in it, that is noted.
-    void run(Task& task) noexcept;
+    virtual void run(Task& task) noexcept = 0;
     /// Whether something on the loop was broken off because memory ran out.
-    bool out_of_memory() const noexcept;
-
-    /// Starts a new event in this thread: event_now() reads the clock again. On the loop only.
-    void new_event() noexcept;
-
-    Instant now() const noexcept override;
-    Instant event_now() noexcept override;
-    Nanos wall_now() const noexcept override;
-    void arm(Timer& timer, Instant when) override;
-    void disarm(Timer& timer) noexcept override;
-    void post(Task& task) override;
-    bool random_bytes(std::span<std::uint8_t> out) noexcept override;
-    std::uint64_t random_u64() noexcept override;
-    std::unique_ptr<Lookup> look_up(const std::string& host, LookupEvents& events) override;
-    std::unique_ptr<Stream> connect(const Endpoint& to, StreamEvents& events) override;
-    std::unique_ptr<HttpCall> request(const HttpRequest& request, HttpEvents& events) override;
-    FileContent variable(const std::string& name) override;
-    FileContent file(const std::string& path) override;
-
-  private:
-    struct Impl;
-    explicit UvEnv(std::unique_ptr<Impl> impl);
-    std::unique_ptr<Impl> impl_;
+    virtual bool out_of_memory() const noexcept = 0;
 };
 
 }  // namespace quorumlock::env

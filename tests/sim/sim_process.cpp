@@ -33,7 +33,9 @@ SimProcess::SimProcess(World& world, Network& network, Names& names, std::uint64
       clock_(traits.boot_reading, traits.ppm),
       luck_(seed, Luck::process, static_cast<std::uint64_t>(index)),
       entropy_(seed, Luck::entropy, static_cast<std::uint64_t>(index)),
-      jitter_(seed, Luck::jitter, static_cast<std::uint64_t>(index)) {}
+      jitter_(seed, Luck::jitter, static_cast<std::uint64_t>(index)) {
+    new_event();
+}
 
 SimProcess::~SimProcess() = default;
 
@@ -52,11 +54,6 @@ Instant SimProcess::now() const noexcept {
     const Instant read{Nanos(reading())};
     maybe_preempt();
     return read;
-}
-
-Instant SimProcess::event_now() noexcept {
-    if (!std::exchange(event_now_known_, true)) event_now_ = now();
-    return event_now_;
 }
 
 Nanos SimProcess::wall_now() const noexcept {

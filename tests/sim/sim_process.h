@@ -43,7 +43,6 @@ class SimProcess final : public env::Env {
 
     // ---- Env ----
     Instant now() const noexcept override;
-    Instant event_now() noexcept override;
     Nanos wall_now() const noexcept override;
     void arm(env::Timer& timer, Instant when) override;
     void disarm(env::Timer& timer) noexcept override { timers_.disarm(timer); }
@@ -105,8 +104,6 @@ class SimProcess final : public env::Env {
     bool in_loop() const noexcept { return in_loop_; }
     /// Called before and after each reading of the clock, and before each write.
     void maybe_preempt() const noexcept;
-    /// A new event begins, so event_now() reads the clock again.
-    void new_event() noexcept { event_now_known_ = false; }
     bool empty() const noexcept {
         return timers_.empty() && tasks_.empty() && streams_.empty() && inputs_.empty();
     }
@@ -153,8 +150,6 @@ class SimProcess final : public env::Env {
     std::vector<Input*> inputs_, delivering_;
     std::vector<SimStream*> streams_, dirty_;
     bool in_loop_ = false;
-    Instant event_now_{};
-    bool event_now_known_ = false;
     bool dead_ = false;
     bool buried_ = false;
     mutable Time busy_until_ = 0;
