@@ -119,11 +119,11 @@ void Round::ask(const nodes::Ask& question, NodeSet to, Nanos time_limit) {
     env_.arm(timer_, started_ + time_limit);
 }
 
-QL_INLINE NodeSet Votes::*Round::record(int node, const nodes::Answer& answer) {
+QL_INLINE NodeSet Votes::*Round::record(int node, const nodes::Answer& answer, Instant now) {
     NodeReply& its = reply(node);
     its.answered = true;
     its.outcome = answer.outcome;
-    if (rounds_.observations_ != nullptr) observe(node, its.step, answer);
+    if (rounds_.observations_ != nullptr) observe(node, its.step, answer, now);
     open_.remove(node);
     if (open_.empty()) env_.disarm(timer_);
     const NodeVote vote = vote_of(answer.outcome);
@@ -151,7 +151,8 @@ void Round::give_up(bool unresponsive) {
         rounds_.node(node).give_up(its.ticket, unresponsive);
         if (!unresponsive || rounds_.observations_ == nullptr) return;
         const Cause late{CauseClass::unresponsive, "no reply in time"};
-        observe(node, its.step, {.cause = its.cause.kind == CauseClass::none ? &late : &its.cause});
+        observe(node, its.step, {.cause = its.cause.kind == CauseClass::none ? &late : &its.cause},
+                env_.event_now());
     });
     open_.clear();
 }
@@ -164,10 +165,10 @@ RoundReport Round::report(const Votes& votes) {
     return {rounds_.labels_, replies_, votes, time_limit_, env_.wall_now()};
 }
 
-void Round::observe(int node, Step step, const nodes::Answer& answer) {
+void Round::observe(int node, Step step, const nodes::Answer& answer, Instant now) {
     static_assert(static_cast<NodeStep>(Step::release) == NodeStep::release);
     NodeAnswerEvent event;
-    event.duration = env_.event_now() - started_;
+    event.duration = now - started_;
     event.node = rounds_.labels_[static_cast<std::size_t>(node)];
     event.step = static_cast<NodeStep>(step);
     event.vote = vote_of(answer.outcome);
@@ -210,8 +211,8 @@ void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     if (lease_ == nullptr) return;  // Memory ran out within ask(), so it was never given up.
     Lease& lease = *lease_;
     const int node = static_cast<int>(tag);
-    const auto to = record(node, answer);
     const Instant now = env_.event_now();
+    const auto to = record(node, answer, now);
     if (reply(node).step == Step::raise) {
         apply(machine_.on_raise(node, answer.outcome == Outcome::raised, now));
         return Rounds::end_if_over(lease);
@@ -317,10 +318,11 @@ void Extension::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     if (tag >= kRepairTag) {
         on_repair_answer(node, answer);
     } else {
-        const auto to = record(node, answer);
+        const Instant now = env_.event_now();
+        const auto to = record(node, answer, now);
         if (to == &Votes::yes) lease.add_holder(node);
         if (decided_) repair(NodeSet::only(node));
-        apply(machine_.on_vote(node, to, env_.event_now()));
+        apply(machine_.on_vote(node, to, now));
     }
     Rounds::end_if_over(lease);
 }
@@ -361,7 +363,7 @@ void Extension::repair(NodeSet nodes) {
 void Extension::on_repair_answer(int node, const nodes::Answer& answer) {
     repairing_.remove(node);
     if (answer.outcome == Outcome::repaired) lease_->add_holder(node);
-    if (rounds_.observations_ != nullptr) observe(node, Step::repair, answer);
+    if (rounds_.observations_ != nullptr) observe(node, Step::repair, answer, env_.event_now());
 }
 
 void Extension::set_renewal(bool renewal) noexcept {
@@ -401,7 +403,7 @@ void Release::start(Nanos time_limit) {
 void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     if (lease_ == nullptr) return;  // See Attempt.
     const int node = static_cast<int>(tag);
-    apply(machine_.on_vote(node, record(node, answer)));
+    apply(machine_.on_vote(node, record(node, answer, env_.event_now())));
 }
 
 void Release::on_time_limit() { apply(machine_.on_time_limit()); }

@@ -44,11 +44,11 @@ class Round : protected nodes::AnswerEvents {
     void ask(const nodes::Ask& question, NodeSet to, Nanos time_limit);
     void ask(const nodes::Ask& question, int node);
     /// Keeps the answer for the report. Returns the votes that the node belongs to.
-    NodeSet protocol::Votes::*record(int node, const nodes::Answer& answer);
+    NodeSet protocol::Votes::*record(int node, const nodes::Answer& answer, Instant now);
     /// `unresponsive`: the time limit has passed, so the nodes may be probed. Rules A5, N8.
     void give_up(bool unresponsive);
     RoundReport report(const protocol::Votes& votes);
-    void observe(int node, nodes::Step step, const nodes::Answer& answer);
+    void observe(int node, nodes::Step step, const nodes::Answer& answer, Instant now);
 
     NodeReply& reply(int node) noexcept { return replies_[static_cast<std::size_t>(node)]; }
     void on_timer();
