@@ -23,10 +23,10 @@ class LatencyHistogram {
   public:
     LatencyHistogram() : counts_(kBuckets) {}
 
-    void add(std::int64_t nanos) noexcept {
+    void add(std::int64_t nanos, std::uint64_t times = 1) noexcept {
         const auto value = static_cast<std::uint64_t>(std::max<std::int64_t>(nanos, 0));
-        ++counts_[bucket(value)];
-        ++total_;
+        counts_[bucket(value)] += times;
+        total_ += times;
         min_ = std::min(min_, value);
         max_ = std::max(max_, value);
     }

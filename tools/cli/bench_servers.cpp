@@ -15,15 +15,17 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::AnswerEv
         : node_(std::move(node)), env_(env), watch_(watch), record_(record) {}
 
     nodes::Ticket ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) override {
-        if (free_.empty()) {
-            free_.push_back(static_cast<std::uint32_t>(questions_.size()));
+        if (free_ == kNone) {
             questions_.emplace_back();
+            free_ = static_cast<std::uint32_t>(questions_.size() - 1);
         }
-        const std::uint32_t place = free_.back();
-        free_.pop_back();
+        const std::uint32_t place = free_;
         Question& question = questions_[place];
-        question = {&to, node_->ask(ask, *this, place), now(), tag, question.turn + 1};
-        return std::uint64_t{question.turn} << 32U | place;
+        free_ = std::exchange(question.tag, tag);
+        question.to = &to;
+        question.asked = now();
+        question.ticket = node_->ask(ask, *this, place);
+        return std::uint64_t{++question.turn} << 32U | place;
     }
 
     void give_up(nodes::Ticket ticket, bool unresponsive) override {
@@ -49,17 +51,26 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::AnswerEv
         node_->undo(resource, token, ttl);
     }
     std::size_t pending_undos() const noexcept override { return node_->pending_undos(); }
-    void close() override { node_->close(); }
+    void close() override {
+        node_->close();
+        end_batch();
+    }
     nodes::NodeStatus status() const override { return node_->status(); }
     const std::string& label() const noexcept override { return node_->label(); }
 
   private:
+    static constexpr std::uint32_t kNone = ~std::uint32_t{0};
+    /// Questions of one write that were answered in one read. They are recorded together.
+    struct Batch {
+        std::int64_t asked = -1, answered = -1;
+        std::uint64_t count = 0;
+    };
     struct Question {
         nodes::AnswerEvents* to = nullptr;  ///< Null: nobody waits for the answer.
         nodes::Ticket ticket = 0;
         std::int64_t asked = 0;
-        std::uint32_t tag = 0;
-        std::uint32_t turn = 0;  ///< Counts the uses of this place; old tickets don't match.
+        std::uint32_t tag = kNone;  ///< Of a free place: the next free one.
+        std::uint32_t turn = 0;     ///< Counts the uses of this place; old tickets don't match.
     };
 
     std::int64_t now() const noexcept { return env_.event_now().time_since_epoch().count(); }
@@ -73,14 +84,27 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::AnswerEv
 
     /// If there was no answer, the time so far counts.
     void end(std::uint32_t place, nodes::Outcome outcome) {
-        free_.push_back(place);
-        const std::int64_t asked = questions_[place].asked;
+        Question& question = questions_[place];
+        question.tag = std::exchange(free_, place);
+        if (outcome < nodes::Outcome::failed && question.asked == batch_.asked &&
+            now() == batch_.answered) {
+            ++batch_.count;
+        } else {
+            begin_batch(question.asked, outcome);
+        }
+    }
+
+    [[gnu::noinline]] void begin_batch(std::int64_t asked, nodes::Outcome outcome) {
+        end_batch();
         const std::int64_t from = watch_.from_.load(std::memory_order_relaxed);
         if (asked < from || asked >= watch_.until_.load(std::memory_order_relaxed)) return;
         if (outcome >= nodes::Outcome::failed) ++record_.unanswered;
-        if (outcome == nodes::Outcome::failed) return;
-        const std::int64_t answered = now();
-        record_.answers.add(answered - from, answered - asked);
+        if (outcome != nodes::Outcome::failed) batch_ = {asked, now(), 1};
+    }
+
+    void end_batch() {
+        const auto [asked, answered, count] = std::exchange(batch_, {});
+        if (count > 0) record_.answers.add(answered - watch_.from_, answered - asked, count);
     }
 
     const std::unique_ptr<nodes::Node> node_;
@@ -88,7 +112,8 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::AnswerEv
     const ServerWatch& watch_;
     ServerRecord& record_;
     std::vector<Question> questions_;
-    std::vector<std::uint32_t> free_;  ///< Places in questions_ that are free.
+    std::uint32_t free_ = kNone;  ///< The first free place in questions_.
+    Batch batch_;
 };
 
 std::unique_ptr<nodes::Node> ServerWatch::watch(std::unique_ptr<nodes::Node> node, env::Env& env) {

@@ -15,9 +15,9 @@ class Timeline {
     using Slices = std::map<std::int64_t, PackedLatencies>;  ///< By start time.
 
     /// Adds something that took `nanos` and ended `at` that time.
-    void add(std::int64_t at, std::int64_t nanos) {
+    void add(std::int64_t at, std::int64_t nanos, std::uint64_t times = 1) {
         if (at >= end_) begin_slice(at);
-        open_.add(nanos);
+        open_.add(nanos, times);
     }
     /// Adds the slices of another thread or process that began at the same time.
     void merge(const Slices& slices);
