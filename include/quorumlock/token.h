@@ -32,12 +32,17 @@ struct Token {
     }
 
     static Token from_random(std::span<const std::uint8_t, kRandomBytes> random) noexcept {
-        constexpr char kDigits[] = "0123456789abcdef";
-        Token token;
+        // Arithmetic instead of a table, so that the compiler does all digits at once.
+        const auto digit = [](std::uint8_t n) {
+            return static_cast<char>(n + (n < 10 ? '0' : 'a' - 10));
+        };
+        std::array<std::uint8_t, kLength> halves{};
         for (std::size_t i = 0; i < kRandomBytes; ++i) {
-            token.hex[2 * i] = kDigits[random[i] >> 4];
-            token.hex[2 * i + 1] = kDigits[random[i] & 0x0f];
+            halves[2 * i] = static_cast<std::uint8_t>(random[i] >> 4);
+            halves[2 * i + 1] = static_cast<std::uint8_t>(random[i] & 0x0f);
         }
+        Token token;
+        for (std::size_t i = 0; i < kLength; ++i) token.hex[i] = digit(halves[i]);
         return token;
     }
 

@@ -1,6 +1,7 @@
 // A set of nodes of one service: bit i is node i. Small enough to copy, no allocation.
 #pragma once
 
+#include <array>
 #include <bit>
 #include <cstdint>
 
@@ -20,11 +21,9 @@ class NodeSet {
     constexpr void remove(int node) { bits_ &= ~(std::uint32_t{1} << node); }
     constexpr std::uint32_t bits() const { return bits_; }
     static constexpr NodeSet from_bits(std::uint32_t bits) { return NodeSet(bits); }
-    /// Counts the bits itself: std::popcount is a library call in builds for a generic processor.
+    /// std::popcount is a library call in builds for a generic processor, so few nodes use a table.
     constexpr int size() const {
-        std::uint32_t pairs = bits_ - ((bits_ >> 1) & 0x55555555U);
-        pairs = (pairs & 0x33333333U) + ((pairs >> 2) & 0x33333333U);
-        return static_cast<int>((((pairs + (pairs >> 4)) & 0x0f0f0f0fU) * 0x01010101U) >> 24);
+        return bits_ < kSizes.size() ? kSizes[bits_] : std::popcount(bits_);
     }
     constexpr bool empty() const { return bits_ == 0; }
     constexpr void clear() { bits_ = 0; }
@@ -40,6 +39,13 @@ class NodeSet {
     }
 
   private:
+    static constexpr std::array<std::uint8_t, 128> kSizes = [] {
+        std::array<std::uint8_t, 128> sizes{};
+        for (unsigned i = 0; i < sizes.size(); ++i)
+            sizes[i] = static_cast<std::uint8_t>(std::popcount(i));
+        return sizes;
+    }();
+
     constexpr explicit NodeSet(std::uint32_t bits) : bits_(bits) {}
     std::uint32_t bits_ = 0;
 };

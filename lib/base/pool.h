@@ -21,18 +21,20 @@ class Pool {
     void give_back(T& object) noexcept { free_.push_back(&object); }
 
     std::size_t in_use() const noexcept { return all_.size() - free_.size(); }
-    std::size_t bytes() const noexcept { return all_.size() * sizeof(T); }
+    std::size_t bytes() const noexcept { return bytes_; }
 
   private:
     template <class Owner>
     [[gnu::noinline]] T& make(Owner& owner) {
         all_.push_back(std::make_unique<T>(owner));
         free_.reserve(all_.capacity());  // so that give_back() does not allocate
+        bytes_ += sizeof(T);
         return *all_.back();
     }
 
     std::vector<std::unique_ptr<T>> all_;
     std::vector<T*> free_;
+    std::size_t bytes_ = 0;
 };
 
 }  // namespace quorumlock

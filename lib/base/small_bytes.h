@@ -9,6 +9,8 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/inline.h"
+
 namespace quorumlock {
 
 class SmallBytes {
@@ -30,19 +32,23 @@ class SmallBytes {
     ~SmallBytes() = default;
 
     /// `bytes`: less than 4 GiB, and not part of this object.
-    void assign(std::string_view bytes) {
-        if (bytes.size() > kInPlace && bytes.size() > room_) {
-            long_ = std::make_unique<char[]>(bytes.size());
-            room_ = static_cast<std::uint32_t>(bytes.size());
-        }
+    QL_INLINE void assign(std::string_view bytes) {
+        char* const to = bytes.size() <= kInPlace ? place_ : room_for(bytes.size());
         size_ = static_cast<std::uint32_t>(bytes.size());
-        if (size_ != 0) std::memcpy(size_ <= kInPlace ? place_ : long_.get(), bytes.data(), size_);
+        if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());
     }
     std::string_view view() const noexcept {
         return {size_ <= kInPlace ? place_ : long_.get(), size_};
     }
 
   private:
+    [[gnu::noinline]] char* room_for(std::size_t size) {
+        if (size > room_) {
+            long_ = std::make_unique<char[]>(size);
+            room_ = static_cast<std::uint32_t>(size);
+        }
+        return long_.get();
+    }
     /// Leaves `other` empty.
     void take(SmallBytes& other) noexcept {
         size_ = std::exchange(other.size_, 0);

@@ -165,7 +165,11 @@ class Env {
     /// The time of the event that the loop is handling. It is read once per event and is never
     /// later than now(). Data from this event has arrived by then, and whatever is sent now is sent
     /// after it. On the loop only.
-    Instant event_now() noexcept { return event_now_known_ ? event_now_ : read_event_now(); }
+    Instant event_now() noexcept {
+        if (event_now_known_) [[likely]]
+            return event_now_;
+        return read_event_now();
+    }
     /// Begins an event: event_now() reads the clock again. An Env that never calls this reads it
     /// each time.
     void new_event() noexcept {
@@ -204,7 +208,7 @@ class Env {
     virtual FileContent file(const std::string& path) = 0;
 
   private:
-    [[gnu::cold]] Instant read_event_now() noexcept;
+    [[gnu::noinline]] Instant read_event_now() noexcept;
 
     Instant event_now_{};
     bool event_now_known_ = false;

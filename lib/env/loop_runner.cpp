@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/inline.h"
 #include "lib/env/own_thread.h"
 
 namespace quorumlock::env {
@@ -109,7 +110,7 @@ void LoopRunner::run_later(Task& task) {
 }
 
 /// Unlocks `lock`.
-void LoopRunner::queue(Task& task, TaskQueue& where, Lock& lock) {
+QL_INLINE void LoopRunner::queue(Task& task, TaskQueue& where, Lock& lock) {
     where.push(task);
     const bool wake = std::exchange(polling_, false);
     lock.unlock();

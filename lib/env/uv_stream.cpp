@@ -1,6 +1,7 @@
 #include "lib/env/uv_stream.h"
 
 #include <cerrno>
+#include <cstring>
 #include <memory>
 #include <utility>
 
@@ -105,13 +106,21 @@ void UvStream::run() {
 }
 
 void UvStream::write(std::string_view bytes) {
-    QL_CHECK(state_ != State::connecting && state_ != State::connected);
     accepted_ += bytes.size();
+    // Most writes follow another one in the same turn.
+    if (!dirty_ || bytes.size() > buffer_.size() - buffered_) return write_first(bytes);
+    bytes.copy(buffer_.data() + std::exchange(buffered_, buffered_ + bytes.size()), bytes.size());
+}
+
+[[gnu::noinline]] void UvStream::write_first(std::string_view bytes) {
+    QL_CHECK(state_ != State::connecting && state_ != State::connected);
     if (state_ != State::open || bytes.empty()) return;
-    if (buffer_sent_ >= kCutBytes && buffer_sent_ >= buffer_.size() / 2) {
-        buffer_.erase(0, std::exchange(buffer_sent_, 0));
+    if (buffer_sent_ >= kCutBytes && buffer_sent_ >= buffered_ / 2) {
+        buffered_ -= buffer_sent_;
+        std::memmove(buffer_.data(), buffer_.data() + std::exchange(buffer_sent_, 0), buffered_);
     }
-    buffer_.append(bytes);
+    if (bytes.size() > buffer_.size() - buffered_) buffer_.resize(buffered_ + bytes.size());
+    buffered_ += bytes.copy(buffer_.data() + buffered_, bytes.size());
     if (dirty_ || full_) return;
     dirty_ = true;
     core_->add_dirty(*this);
@@ -119,8 +128,8 @@ void UvStream::write(std::string_view bytes) {
 
 void UvStream::flush() {
     dirty_ = false;
-    if (state_ != State::open || buffer_.empty()) return;
-    const ssize_t left = send(fd_, buffer_.data() + buffer_sent_, buffer_.size() - buffer_sent_,
+    if (state_ != State::open || buffered_ == 0) return;
+    const ssize_t left = send(fd_, buffer_.data() + buffer_sent_, buffered_ - buffer_sent_,
                               MSG_NOSIGNAL | MSG_DONTWAIT);
     if (left < 0 && errno != EAGAIN && errno != EINTR) return fail_later(error_words(errno));
     if (left > 0) {
@@ -128,11 +137,8 @@ void UvStream::flush() {
         buffer_sent_ += static_cast<std::size_t>(left);
     }
     const bool was_full = full_;
-    full_ = buffer_sent_ != buffer_.size();
-    if (!full_) {
-        buffer_.clear();
-        buffer_sent_ = 0;
-    }
+    full_ = buffer_sent_ != buffered_;
+    if (!full_) buffered_ = buffer_sent_ = 0;
     if (full_ != was_full) watch();
 }
 

@@ -50,6 +50,7 @@ class UvStream final : public Stream, private Task {
 
     static void on_poll(uv_poll_t* poll, int status, int events);
     void start(const Endpoint& to);
+    void write_first(std::string_view bytes);
     void run() override;
     void on_ready(int status, int events);
     void finish_connect();
@@ -71,7 +72,8 @@ class UvStream final : public Stream, private Task {
     bool dirty_ = false;
     bool full_ = false;  ///< The kernel's buffer is full: the rest waits for WRITABLE.
     std::string buffer_;
-    std::size_t buffer_sent_ = 0;  ///< How much of buffer_ has been sent.
+    std::size_t buffered_ = 0;     ///< How much of buffer_ is in use.
+    std::size_t buffer_sent_ = 0;  ///< How much of that has been sent.
     std::uint64_t accepted_ = 0;
     std::uint64_t sent_ = 0;
     std::string why_;

@@ -1,7 +1,5 @@
 #include "lib/nodes/redis_commands.h"
 
-#include <initializer_list>
-
 #include "lib/base/check.h"
 #include "lib/nodes/redis_shared.h"
 #include "lib/resp/writer.h"
@@ -165,69 +163,56 @@ KeyValue split_value(std::string_view value) noexcept {
                  : KeyValue{value.substr(0, 64), {}};
 }
 
-void RedisCommands::write_anew(const VoteCommand& command) {
-    bytes_.clear();
-    write(command);
-    last_ = command;
-    last_.token = &(token_ = *command.token);
-    last_.note = note_.assign(command.note);
-    last_.resource = resource_.assign(command.resource);
+void RedisCommands::write_last() {
+    bytes_ = {};
+    last_.token = &(token_ = *last_.token);
+    if (!last_.note.empty()) last_.note = note_.assign(last_.note);
+    resource_.assign(last_.resource);
+    last_.resource = resource_.view();
+    bytes_ = write(last_);
 }
 
-void RedisCommands::write(const VoteCommand& command) {
-    if (command.token->shared()) return append_shared(bytes_, command, life_, counts_from_);
+QL_INLINE std::string_view RedisCommands::write(const VoteCommand& command) {
+    if (command.token->shared()) {
+        room_.clear();
+        append_shared(room_, command, life_, counts_from_);
+        return room_;
+    }
+    const auto run = [&](std::string_view text, std::string_view sha, const auto&... rest)
+        __attribute__((always_inline)) {
+        if (!command.by_text) return resp::write_command(room_, "EVALSHA", sha, rest...);
+        room_.clear();
+        resp::append_command(room_, {"EVAL", text, rest...});
+        return std::string_view(room_);
+    };
     const std::string_view resource = command.resource;
     std::string_view token = command.token->view();
-    if (!command.note.empty()) {
-        value_.assign(token);
-        value_ += ' ';
-        value_ += command.note;
-        token = value_;
-    }
-    const auto run = [&](std::string_view text, std::string_view sha,
-                         std::initializer_list<std::string_view> rest) {
-        const bool by_text = command.by_text;
-        resp::append_command(bytes_, {by_text ? "EVAL" : "EVALSHA", by_text ? text : sha}, rest);
-    };
     if (command.step == Step::release)
-        return run(kReleaseScript, kReleaseSha, {"1", resource, token});
-    const resp::Decimal ttl(whole_ms(command.ttl));
+        return run(kReleaseScript, kReleaseSha, "1", resource, token);
+    const resp::Decimal ms(whole_ms(command.ttl));
+    const std::string_view ttl = ms.view();
+    if (command.step == Step::extend)
+        return run(kExtendScript, kExtendSha, "1", resource, token, ttl);
+    if (!command.note.empty()) token = value_.assign(token).append(" ").append(command.note);
+    if (command.step == Step::repair || (command.step == Step::acquire && !command.fence)) {
+        if (command.tells_more) return run(kAcquireScript, kAcquireSha, "1", resource, token, ttl);
+        return resp::write_command(room_, "SET", resource, token, "NX", "PX", ttl);
+    }
     const resp::Decimal counter(command.counter);
-    if (command.fence || command.step == Step::raise) {
-        counter_key_.clear();
-        append_key(counter_key_, kCounterPrefix, resource);
+    counter_key_.clear();
+    append_key(counter_key_, kCounterPrefix, resource);
+    if (command.step == Step::raise) {
+        return run(kRaiseScript, kRaiseSha, "2", resource, counter_key_, token, counter.view(),
+                   life_);
     }
-    switch (command.step) {
-        case Step::acquire:
-            if (command.fence && counts_from_ > 0) {
-                run(kAcquireScript, kAcquireSha,
-                    {"2", resource, counter_key_, token, ttl.view(), life_, counter.view(),
-                     command.judges ? "1" : "0", resp::Decimal(counts_from_).view()});
-            } else if (command.fence && command.judges) {
-                run(kAcquireScript, kAcquireSha,
-                    {"2", resource, counter_key_, token, ttl.view(), life_, counter.view(), "1"});
-            } else if (command.fence) {
-                run(kAcquireScript, kAcquireSha,
-                    {"2", resource, counter_key_, token, ttl.view(), life_, counter.view()});
-            } else if (command.tells_more) {
-                run(kAcquireScript, kAcquireSha, {"1", resource, token, ttl.view()});
-            } else {
-                resp::append_command(bytes_, {"SET", resource, token, "NX", "PX", ttl.view()});
-            }
-            break;
-        case Step::repair:
-            resp::append_command(bytes_, {"SET", resource, token, "NX", "PX", ttl.view()});
-            break;
-        case Step::raise:
-            run(kRaiseScript, kRaiseSha,
-                {"2", resource, counter_key_, token, counter.view(), life_});
-            break;
-        case Step::extend:
-            run(kExtendScript, kExtendSha, {"1", resource, token, ttl.view()});
-            break;
-        default:
-            QL_CHECK(false);
-    }
+    QL_CHECK(command.step == Step::acquire);
+    const auto count = [&](const auto&... rest) {
+        return run(kAcquireScript, kAcquireSha, "2", resource, counter_key_, token, ttl, life_,
+                   counter.view(), rest...);
+    };
+    if (counts_from_ > 0)
+        return count(command.judges ? "1" : "0", resp::Decimal(counts_from_).view());
+    return command.judges ? count("1") : count();
 }
 
 }  // namespace quorumlock::nodes

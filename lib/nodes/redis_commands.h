@@ -1,13 +1,19 @@
 // The commands with which a Redis node asks for a vote, and their scripts.
 #pragma once
 
+#include <array>
+#include <bit>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
 #include <quorumlock/node.h>
 #include <quorumlock/time.h>
 #include <quorumlock/token.h>
+
+#include "lib/base/inline.h"
+#include "lib/base/small_bytes.h"
 
 namespace quorumlock::nodes {
 
@@ -82,11 +88,18 @@ struct VoteCommand {
     std::int64_t counter = 0;
     std::string_view note{};  ///< acquire, repair: stored with the token. May be empty.
 
-    bool is_same_as(const VoteCommand& other) const noexcept {
-        return step == other.step && *token == *other.token && ttl == other.ttl &&
-               counter == other.counter && by_text == other.by_text && fence == other.fence &&
-               tells_more == other.tells_more && judges == other.judges &&
-               resource == other.resource && note == other.note;
+    QL_INLINE bool is_same_as(const VoteCommand& other) const noexcept {
+        const auto same =
+            [](std::string_view a, std::string_view b) __attribute__((always_inline)) {
+            return a.size() == b.size() &&
+                   (a.empty() || std::memcmp(a.data(), b.data(), a.size()) == 0);
+        };
+        using Words = std::array<std::uint64_t, 4>;
+        const auto a = std::bit_cast<Words>(*token), b = std::bit_cast<Words>(*other.token);
+        return a[0] == b[0] && a[1] == b[1] && a[2] == b[2] && a[3] == b[3] && step == other.step &&
+               ttl == other.ttl && counter == other.counter && by_text == other.by_text &&
+               fence == other.fence && tells_more == other.tells_more && judges == other.judges &&
+               same(note, other.note) && same(resource, other.resource);
     }
 };
 
@@ -105,29 +118,33 @@ class RedisCommands {
     void count_from(std::int64_t us) noexcept {
         if (us <= counts_from_) return;
         counts_from_ = us;
-        bytes_.clear();
+        bytes_ = {};
     }
 
     /// Valid until the next call.
-    std::string_view compose(const VoteCommand& command) {
+    QL_INLINE std::string_view compose(const VoteCommand& command) {
         // Usually another node was asked the same just before.
-        if (bytes_.empty() || !command.is_same_as(last_)) write_anew(command);
+        if (bytes_.empty() || !command.is_same_as(last_)) {
+            last_ = command;
+            write_last();
+        }
         return bytes_;
     }
 
   private:
-    void write_anew(const VoteCommand& command);
-    void write(const VoteCommand& command);
+    void write_last();
+    std::string_view write(const VoteCommand& command);
 
     const Nanos counter_life_;
     const std::string life_;  ///< counter_life_ in ms.
     std::int64_t counts_from_ = 0;
-    std::string bytes_;
-    VoteCommand last_;  ///< The command in bytes_. It points to the members below.
+    std::string room_;
+    std::string_view bytes_;  ///< In room_.
+    VoteCommand last_;        ///< The command in bytes_. It points to the members below.
     Token token_{};
     std::string note_;
     std::string value_;  ///< Token and note.
-    std::string resource_;
+    SmallBytes resource_;
     std::string counter_key_;
 };
 

@@ -509,48 +509,49 @@ NodeStatus RedisNode::status() const {
 Ticket RedisNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
     const bool votes = ask.step < Step::inspect;
     QL_CHECK(ask.token != nullptr || !votes);
-    QL_CHECK(ask.step != Step::raise || ask.counter > 0);
+    Outstanding* entry = nullptr;
     if (ask.step == Step::release && takes_commands()) {
         // Rule N7: its acquire has reserved the place. Rule N8: an unresponsive node gets it too.
-        write_undo(Command::release, ask.resource, *ask.token, ask.ttl,
-                   undos_.plan_for(*ask.token, env_.event_now()));
-        Outstanding& entry = pipeline_.at(pipeline_.size() - 1);
-        entry.to = &to;
-        entry.tag = tag;
-        return entry.ticket;
-    }
-    if (const auto why = why_not(ask)) {
-        // The release must still be done later. The bound is for releases by bare token: a caller
-        // may ask for any number of them.
-        if (ask.step == Step::release && !unsent_.has_acquire(*ask.token) &&
-            undos_.size() < kUndosPerBacklog * options_.max_backlog) {
-            undos_.add(ask.resource, *ask.token, ask.ttl);
-        }
+        entry = &write_undo(Command::release, ask.resource, *ask.token, ask.ttl);
+    } else if (const auto why = why_not(ask)) {
         return answer_later(ask, to, tag, *why);
+    } else {
+        entry = votes ? &ask_for_vote(ask) : &ask_without_vote(ask);
     }
-    if (votes) ask_history();
+    entry->to = &to;
+    entry->tag = tag;
+    return entry->ticket;
+}
+
+QL_INLINE Outstanding& RedisNode::ask_for_vote(const Ask& ask) {
+    QL_CHECK(ask.step != Step::raise || ask.counter > 0);
+    if (env_.event_now() - asked_at_ > kHistoryLasts) ask_history();
+    const bool shared = ask.token->shared();
     const bool arms = ask.wake && tracking_;
-    if (arms) write_caching();  // In the same write, so it costs no round trip.
-    if (arms && ask.token->shared()) wakeups_->expect();  // A reader's acquire has two more keys.
+    if (arms) write_caching();               // In the same write, so it costs no round trip.
+    if (arms && shared) wakeups_->expect();  // A reader's acquire has two more keys.
     Outstanding& entry = push(static_cast<Command>(ask.step));
-    entry.to = &to;
-    entry.tag = tag;
     entry.ttl = ask.ttl;
-    if (votes) {
-        entry.token = *ask.token;
-        entry.is.fence = ask.fence;
-        entry.is.tells_more =
-            (ask.step == Step::acquire && (ask.fence || arms || ask.want_remaining)) ||
-            ask.token->shared();
-        if (arms) entry.subscription = subscriptions_;
-        entry.counter = ask.fence ? wall_seconds() : ask.counter;
-        entry.is.judging = ask.fence && !clock_trusted_;
-        // The handshake does not load the readers' script, so its text is sent once. After
-        // NOSCRIPT, the command would be repeated without the note.
-        const bool by_text =
-            ask.step == Step::acquire && ask.token->shared() && !std::exchange(shares_, true);
-        write_vote(entry, ask.resource, ask.note, by_text);
-    } else if (ask.step == Step::inspect) {
+    entry.token = *ask.token;
+    entry.counter = ask.counter;
+    entry.is.tells_more =
+        shared || (ask.step == Step::acquire && (ask.fence || arms || ask.want_remaining));
+    if (arms) entry.subscription = subscriptions_;
+    if (ask.fence) {
+        entry.is.fence = true;
+        entry.is.judging = !clock_trusted_;
+        entry.counter = wall_seconds();
+    }
+    // The handshake does not load the readers' script, so its text is sent once. After
+    // NOSCRIPT, the command would be repeated without the note.
+    const bool by_text = shared && ask.step == Step::acquire && !std::exchange(shares_, true);
+    write_vote(entry, ask.resource, ask.note, by_text);
+    return entry;
+}
+
+Outstanding& RedisNode::ask_without_vote(const Ask& ask) {
+    Outstanding& entry = push(static_cast<Command>(ask.step));
+    if (ask.step == Step::inspect) {
         write(entry, {"EVAL", kInspectScript, "1", ask.resource, counter_key(ask.resource)});
     } else if (ask.step == Step::read_mark) {
         write(entry, {"EVAL", kReadMarkScript, "1", mark_key(ask.resource)});
@@ -562,7 +563,7 @@ Ticket RedisNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
         write(entry, {"EVAL", kMarkScript, "1", mark_key(ask.resource),
                       resp::Decimal(whole_ms(end)).view(), ask.mark->text});
     }
-    return entry.ticket;
+    return entry;
 }
 
 Ticket RedisNode::ask_importing(const Ask& ask_, AnswerEvents& to, std::uint32_t tag) {
@@ -575,7 +576,7 @@ Ticket RedisNode::ask_importing(const Ask& ask_, AnswerEvents& to, std::uint32_t
     return ask(alone, to, tag);
 }
 
-std::optional<Unasked> RedisNode::why_not(const Ask& ask) const noexcept {
+QL_INLINE std::optional<Unasked> RedisNode::why_not(const Ask& ask) const noexcept {
     if (!takes_commands()) return Unasked::down;  // Rule N1
     if (quarantined_ && ask.step < Step::inspect && !(renews_ && ask.step == Step::extend)) {
         return Unasked::quarantined;  // Rule G1
@@ -585,7 +586,7 @@ std::optional<Unasked> RedisNode::why_not(const Ask& ask) const noexcept {
     return std::nullopt;
 }
 
-Outstanding& RedisNode::push(Command command) {
+QL_INLINE Outstanding& RedisNode::push(Command command) {
     if (pipeline_.empty()) {
         quiet_since_ = env_.event_now();
         if (alarm_.when() > quiet_since_ + limit_) env_.arm(alarm_, quiet_since_ + limit_);
@@ -596,8 +597,8 @@ Outstanding& RedisNode::push(Command command) {
     return entry;
 }
 
-void RedisNode::write(Outstanding& entry, std::string_view bytes) {
-    if (phase_ == Phase::ready) {
+QL_INLINE void RedisNode::write(Outstanding& entry, std::string_view bytes) {
+    if (phase_ == Phase::ready) [[likely]] {
         session_.write(bytes);
     } else {
         waiting_ += bytes;
@@ -611,8 +612,8 @@ void RedisNode::write(Outstanding& entry, std::initializer_list<std::string_view
     write(entry, bytes);
 }
 
-void RedisNode::write_vote(Outstanding& entry, std::string_view resource, std::string_view note,
-                           bool by_text) {
+QL_INLINE void RedisNode::write_vote(Outstanding& entry, std::string_view resource,
+                                     std::string_view note, bool by_text) {
     // Kept to repeat the command by text, or to undo it on another connection.
     const bool by_script = entry.is.tells_more || !entry.sets_key();
     if (by_script) entry.resource.assign(resource);
@@ -630,14 +631,17 @@ void RedisNode::write_vote(Outstanding& entry, std::string_view resource, std::s
                                      .note = note}));
 }
 
-void RedisNode::write_undo(Command command, std::string_view resource, const Token& token,
-                           Nanos ttl, const UndoPlan& plan) {
+QL_INLINE Outstanding& RedisNode::write_undo(Command command, std::string_view resource,
+                                             const Token& token, Nanos ttl) {
+    const Instant now = env_.event_now();
     Outstanding& entry = push(command);
     entry.token = token;
     entry.ttl = ttl;
     entry.counter = 0;
-    entry.plan = plan;
-    write_vote(entry, resource);
+    if (undos_.has_unanswered()) entry.plan = undos_.plan_for(token, now);
+    entry.resource.assign(resource);
+    write(entry, commands_->compose({.resource = resource, .token = &token}));
+    return entry;
 }
 
 /// Sends the commands that have waited for this connection, except those that nobody waits for any
@@ -700,6 +704,21 @@ void RedisNode::give_up(Ticket ticket, bool unresponsive) {
 // ---- replies ----
 
 void RedisNode::on_reply(const resp::Value& reply) {
+    if (phase_ != Phase::ready || pipeline_.empty() || demoted_) return on_any_reply(reply);
+    // A shortcut for the two most frequent replies, if nothing else is to be done about them.
+    static constexpr Answer kGranted{.outcome = Outcome::granted};
+    static constexpr Answer kReleased{.outcome = Outcome::released, .value = -1};
+    const Outstanding& entry = pipeline_.front();
+    if (entry.command == Command::acquire) {
+        if (reply.type == Type::status && !entry.is.fence && entry.subscription == 0)
+            return deliver(kGranted);
+    } else if (entry.must_be_done() && !entry.plan.unsure) {
+        if (reply.type == Type::integer && reply.integer == 1) return deliver(kReleased);
+    }
+    on_any_reply(reply);
+}
+
+void RedisNode::on_any_reply(const resp::Value& reply) {
     if (phase_ == Phase::settling) return on_kill_reply(reply);
     if (phase_ == Phase::dating) return on_promotion_reply(reply);
     if (phase_ != Phase::ready) return on_handshake_reply(reply);
@@ -817,9 +836,7 @@ void RedisNode::on_bad_reply() {
 
 void RedisNode::finish(const Answer& answer) {
     const Outstanding& entry = pipeline_.front();
-    AnswerEvents* const to = entry.to;
-    const std::uint32_t tag = entry.tag;
-    if (to == nullptr && entry.subscription != 0 && entry.command == Command::acquire &&
+    if (entry.to == nullptr && entry.subscription != 0 && entry.command == Command::acquire &&
         !answer.subscribed && phase_ == Phase::ready) {
         // Rule W1: nobody gets this answer, so a waiter may expect a notification that will not
         // come.
@@ -827,6 +844,12 @@ void RedisNode::finish(const Answer& answer) {
         pipeline_.pop();
         return on_wakeup(resource);
     }
+    deliver(answer);
+}
+
+QL_INLINE void RedisNode::deliver(const Answer& answer) {
+    AnswerEvents* const to = pipeline_.front().to;
+    const std::uint32_t tag = pipeline_.front().tag;
     pipeline_.pop();
     if (to != nullptr) to->on_answer(tag, answer);
 }
@@ -836,8 +859,7 @@ void RedisNode::finish(const Answer& answer) {
 void RedisNode::undo(std::string_view resource, const Token& token, Nanos ttl) {
     if (unsent_.has_acquire(token)) return;  // Rule A6: neither granted nor unknown
     if (takes_commands()) {
-        write_undo(Command::undo, resource, token, ttl,
-                   undos_.plan_for(token, env_.event_now()));  // Rule N5
+        write_undo(Command::undo, resource, token, ttl);  // Rule N5
     } else {
         undos_.add(resource, token, ttl);  // Rule N6
     }
@@ -869,7 +891,7 @@ void RedisNode::send_undos() {
     undos_.drop_ended(now);
     if (phase_ == Phase::ready) {
         undos_.take_due(now, [this](const UndoList::Undo& undo) {
-            write_undo(Command::undo, undo.resource.view(), undo.token, undo.ttl, undo.plan);
+            write_undo(Command::undo, undo.resource.view(), undo.token, undo.ttl).plan = undo.plan;
         });
     }
     arm_undos();
@@ -966,6 +988,12 @@ void RedisNode::on_wakeups_refused(const Cause& why) {
 // ---- answers to questions that were not sent ----
 
 Ticket RedisNode::answer_later(const Ask& ask, AnswerEvents& to, std::uint32_t tag, Unasked why) {
+    // A release must still be done later. The bound is for releases by bare token: a caller
+    // may ask for any number of them.
+    if (ask.step == Step::release && !unsent_.has_acquire(*ask.token) &&
+        undos_.size() < kUndosPerBacklog * options_.max_backlog) {
+        undos_.add(ask.resource, *ask.token, ask.ttl);
+    }
     env_.post(*later_);
     return unsent_.add(ask, to, tag, why);
 }

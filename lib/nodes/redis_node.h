@@ -127,14 +127,16 @@ class RedisNode final : public Node,
     /// connection.
     bool takes_commands() const noexcept { return phase_ == Phase::ready || reopening_; }
     std::optional<Unasked> why_not(const Ask& ask) const noexcept;
+    Outstanding& ask_for_vote(const Ask& ask);
+    Outstanding& ask_without_vote(const Ask& ask);
     Outstanding& push(Command command);
     void write(Outstanding& entry, std::string_view bytes);
     void write(Outstanding& entry, std::initializer_list<std::string_view> words);
     void write_vote(Outstanding& entry, std::string_view resource, std::string_view note = {},
                     bool by_text = false);
     void write_waiting();
-    void write_undo(Command command, std::string_view resource, const Token& token, Nanos ttl,
-                    const UndoPlan& plan);
+    Outstanding& write_undo(Command command, std::string_view resource, const Token& token,
+                            Nanos ttl);
     void ask_history();
     void ping();
     std::int64_t wall_seconds() const noexcept;
@@ -142,12 +144,14 @@ class RedisNode final : public Node,
 
     // Replies. Each one belongs to the oldest command.
     void on_reply(const resp::Value& reply) override;
+    void on_any_reply(const resp::Value& reply);
     void on_error_reply(std::string_view text);
     void on_bad_reply();
     void on_history(std::string_view info);
     void spare_undo(const Token& token);
     bool repeat_by_text();
     void finish(const Answer& answer);
+    void deliver(const Answer& answer);
 
     // Undos that cannot be sent now.
     void undo_answered(const Outstanding& entry);

@@ -11,6 +11,7 @@
 #include <quorumlock/token.h>
 
 #include "lib/base/check.h"
+#include "lib/base/inline.h"
 #include "lib/base/small_bytes.h"
 #include "lib/nodes/undo_list.h"
 
@@ -80,10 +81,10 @@ class RedisPipeline {
     std::size_t undos() const noexcept { return undos_; }
     Outstanding& front() noexcept { return at(0); }
     /// From the oldest (0) to the newest.
-    Outstanding& at(std::size_t i) noexcept { return slots_[(first_ + i) & (slots_.size() - 1)]; }
+    Outstanding& at(std::size_t i) noexcept { return slots_[(first_ + i) & mask_]; }
 
     /// Appends an entry with a new ticket. References to other entries become invalid.
-    Outstanding& push(Command command) {
+    QL_INLINE Outstanding& push(Command command) {
         Outstanding& entry = make_room();
         entry.to = nullptr;
         // Tickets are even here. UnsentQuestions uses the odd ones.
@@ -106,7 +107,7 @@ class RedisPipeline {
         if (entry.must_be_done()) ++undos_;
         return entry;
     }
-    void pop() noexcept {
+    QL_INLINE void pop() noexcept {
         QL_CHECK(count_ > 0);
         const Outstanding& entry = front();
         if (entry.must_be_done()) --undos_;
@@ -126,19 +127,21 @@ class RedisPipeline {
 
   private:
     Outstanding& make_room() {
-        if (count_ == slots_.size()) grow();
+        if (count_ > mask_) grow();
         return at(count_++);
     }
-    void grow() {
+    [[gnu::noinline]] void grow() {
         std::vector<Outstanding> larger(2 * slots_.size());
         for (std::size_t i = 0; i < count_; ++i) {
             larger[(first_ + i) & (larger.size() - 1)] = std::move(at(i));
         }
         slots_ = std::move(larger);
+        mask_ = slots_.size() - 1;
     }
 
     std::vector<Outstanding> slots_;  ///< The size is a power of two.
-    std::uint64_t first_ = 1;         ///< Serial number of the oldest entry.
+    std::size_t mask_ = slots_.size() - 1;
+    std::uint64_t first_ = 1;  ///< Serial number of the oldest entry.
     std::size_t count_ = 0;
     std::size_t undos_ = 0;
     std::size_t moved_ = 0;

@@ -65,7 +65,7 @@ void UndoList::on_ready(Instant now, Former former) {
     }
 }
 
-UndoPlan UndoList::plan_for_unanswered(const Token& token, Instant now) const {
+UndoPlan UndoList::plan_for(const Token& token, Instant now) const {
     for (const Unanswered& each : unanswered_) {
         if (now < each.until && each.token == token) {
             return {Instant::max(), ready_since_, true, 0};

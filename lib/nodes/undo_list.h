@@ -65,9 +65,9 @@ class UndoList {
     /// killed, repetitions that an earlier connection requires keep their time.
     void on_ready(Instant now, Former former);
     /// Returns the plan for an undo whose acquire was sent on this connection or on an earlier one.
-    UndoPlan plan_for(const Token& token, Instant now) const {
-        return unanswered_.empty() ? UndoPlan{} : plan_for_unanswered(token, now);
-    }
+    UndoPlan plan_for(const Token& token, Instant now) const;
+    /// If not, plan_for() returns the default plan.
+    bool has_unanswered() const noexcept { return !unanswered_.empty(); }
 
     /// Drops the undos whose lease has certainly ended.
     void drop_ended(Instant now);
@@ -94,7 +94,6 @@ class UndoList {
         /// Until then it may be executed; max(): no connection has been ready since.
         Instant until;
     };
-    UndoPlan plan_for_unanswered(const Token& token, Instant now) const;
     void remove(std::size_t i);
 
     std::vector<Undo> undos_;

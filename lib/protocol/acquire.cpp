@@ -1,6 +1,7 @@
 #include "lib/protocol/acquire.h"
 
 #include "lib/base/check.h"
+#include "lib/base/inline.h"
 #include "lib/base/told.h"
 
 namespace quorumlock::protocol {
@@ -70,7 +71,7 @@ AcquireDecision AcquireRound::on_time_limit(Instant now) {
     return decide(now);
 }
 
-AcquireDecision AcquireRound::decide(Instant now) {
+QL_INLINE AcquireDecision AcquireRound::decide(Instant now) {
     if (decision_ != AcquireDecision::open) return decision_;
     const int needed = quorum(nodes_);
     const bool granted = (votes_.yes | raising_).size() >= needed;

@@ -80,6 +80,18 @@ void Reader::keep_rest() {
     end_ = at_ + rest;
 }
 
+/// A shortcut for fencing numbers. 18 digits cannot overflow.
+Reader::Next Reader::next_number() {
+    const char* const first = at_ + 1;
+    const char* const last = first + std::min<std::ptrdiff_t>(18, end_ - first - 2);
+    const char* at = first;
+    std::int64_t number = 0;
+    for (; at < last && *at >= '0' && *at <= '9'; ++at) number = 10 * number + (*at - '0');
+    const bool plain = at - first == 1 || (at > first && *first != '0');
+    if (!plain || at[0] != '\r' || at[1] != '\n') return next_of_any_kind();
+    return take({.type = Type::integer, .integer = number}, at + 2 - at_);
+}
+
 Reader::Next Reader::next_of_any_kind() {
     if (!error_.empty()) return Next::broken;
     if (large_ && parsed_ == 0) give_back();

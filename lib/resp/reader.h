@@ -39,12 +39,12 @@ class Reader {
     /// Reads the next complete reply into value(), which is valid until the next call of next() or
     /// feed(). After `broken`, there are no more replies, and error() is the reason, in one line.
     Next next() {
-        // Nearly every reply is ":1", "+OK" or "$-1".
-        if (parsed_ == 0 && end_ - at_ >= 5 && !large_) {
-            if (at_[0] == ':' && at_[2] == '\r' && at_[3] == '\n' && at_[1] >= '0' &&
-                at_[1] <= '9') {
-                return take({.type = Type::integer, .integer = at_[1] - '0'}, 4);
-            }
+        // Nearly every reply is a number, "+OK" or "$-1".
+        if (parsed_ == 0 && end_ - at_ >= 4 && !large_) {
+            if (std::memcmp(at_, ":1\r\n", 4) == 0)
+                return take({.type = Type::integer, .integer = 1}, 4);
+            if (at_[0] == ':') return next_number();
+            if (end_ - at_ == 4) return next_of_any_kind();
             if (std::memcmp(at_, "+OK\r\n", 5) == 0) {
                 return take({.type = Type::status, .text = {at_ + 1, 2}}, 5);
             }
@@ -69,6 +69,7 @@ class Reader {
         at_ += size;
         return Next::value;
     }
+    Next next_number();
     Next next_of_any_kind();
     bool take_part();
     bool take_string(Part part, std::string_view line);

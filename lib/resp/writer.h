@@ -1,12 +1,53 @@
 // Appends RESP2 commands to a buffer. Allocates nothing once the buffer has grown.
 #pragma once
 
+#include <charconv>
 #include <cstdint>
+#include <cstring>
 #include <initializer_list>
 #include <string>
 #include <string_view>
 
+#include "lib/base/inline.h"
+
 namespace quorumlock::resp {
+
+/// Upper bound for a header and the line end after the argument.
+inline constexpr std::size_t kAroundArgument = 28;
+
+/// These two write at `to`, and return the end.
+QL_INLINE char* put_header(char* to, char type, std::size_t value) noexcept {
+    *to++ = type;
+    if (value < 100) {
+        if (value >= 10) *to++ = static_cast<char>('0' + value / 10);
+        *to++ = static_cast<char>('0' + value % 10);
+    } else {
+        to = std::to_chars(to, to + 20, value).ptr;
+    }
+    *to++ = '\r';
+    *to++ = '\n';
+    return to;
+}
+QL_INLINE char* put_argument(char* to, std::string_view argument) noexcept {
+    to = put_header(to, '$', argument.size());
+    if (!argument.empty()) std::memcpy(to, argument.data(), argument.size());
+    to += argument.size();
+    *to++ = '\r';
+    *to++ = '\n';
+    return to;
+}
+
+/// Writes one command at the beginning of `room`, which grows as needed, and returns it. The
+/// compiler composes the arguments that are constants.
+template <class... Texts>
+QL_INLINE std::string_view write_command(std::string& room, const Texts&... args) {
+    const std::size_t most =
+        (kAroundArgument + ... + (std::string_view(args).size() + kAroundArgument));
+    if (room.size() < most) room.resize(most);
+    char* to = put_header(room.data(), '*', sizeof...(args));
+    ((to = put_argument(to, args)), ...);
+    return {room.data(), to};
+}
 
 /// Appends one command with the arguments of both lists: `*N\r\n$len\r\narg\r\n...`. Binary safe.
 void append_command(std::string& out, std::initializer_list<std::string_view> args,
@@ -16,11 +57,11 @@ void append_command(std::string& out, std::initializer_list<std::string_view> ar
 class Decimal {
   public:
     explicit Decimal(std::int64_t value) noexcept;
-    std::string_view view() const noexcept { return {text_ + start_, sizeof(text_) - start_}; }
+    std::string_view view() const noexcept { return {text_, size_}; }
 
   private:
     char text_[20];
-    unsigned char start_;
+    unsigned char size_;
 };
 
 }  // namespace quorumlock::resp

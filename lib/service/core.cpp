@@ -522,7 +522,6 @@ void Core::on_extended(Extension& extension) {
 
 /// The lock was given up, so the current extension and those that wait for it fail.
 void Core::fail_extensions(Lease& lease) {
-    if (lease.operation == nullptr && lease.next_extension == nullptr) return;
     OperationState* next = std::exchange(lease.next_extension, nullptr);
     if (OperationState* current = lease.operation; current != nullptr && is_extending(lease)) {
         detach(lease, *current);
