@@ -218,6 +218,14 @@ if(TARGET quorumlock_alone)
     endforeach()
 endif()
 
+# For tools/mutants: the library with an object for each file, so that a mutant compiles only one.
+add_library(quorumlock_separate STATIC EXCLUDE_FROM_ALL ${lib_sources})
+quorumlock_library_options(quorumlock_separate)
+target_compile_options(quorumlock_separate PRIVATE -Og -g0)
+target_compile_definitions(quorumlock_separate PRIVATE QUORUMLOCK_DAPR=1)
+target_link_libraries(quorumlock_separate PRIVATE nlohmann_json::nlohmann_json)
+target_precompile_headers(quorumlock_separate PRIVATE <algorithm> <array> <atomic> <charconv> <chrono>
+    <functional> <map> <memory> <mutex> <optional> <span> <stop_token> <string> <variant> <vector>)
 # That the mutants still fit the code; tools/mutants runs them.
 add_test(NAME mutants.match COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/mutants --check-only)
 add_test(NAME mutants.self_test
