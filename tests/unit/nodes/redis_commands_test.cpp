@@ -102,6 +102,15 @@ TEST_F(RedisCommandsTest, write_anew_whatever_has_changed) {
     }
 }
 
+TEST_F(RedisCommandsTest, every_digit_of_the_token_makes_another_command) {
+    for (std::size_t i = 0; i < Token::kLength; ++i) {
+        Token other = token_;
+        other.hex[i] = other.hex[i] == '0' ? '1' : '0';
+        const std::string before = written({});
+        EXPECT_NE(commands_.compose({.resource = "r", .token = &other}), before) << i;
+    }
+}
+
 TEST(RedisCommands, whole_milliseconds_are_rounded_up) {
     EXPECT_EQ(whole_ms(Nanos(0)), 0);
     EXPECT_EQ(whole_ms(Nanos(1)), 1);

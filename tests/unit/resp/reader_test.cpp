@@ -83,6 +83,19 @@ TEST(Reader, reads_every_type) {
     EXPECT_EQ(read_one("*2\r\n$1\r\na\r\n:2\r\n"), "[string(a) integer(2)]");
 }
 
+TEST(Reader, reads_numbers_of_every_length_wherever_they_are_cut) {
+    for (std::size_t digits = 1; digits <= 19; ++digits) {
+        const std::string number("9223372036854775807", digits);
+        const std::string bytes = ":" + number + "\r\n";
+        EXPECT_EQ(read_one(bytes), "integer(" + number + ")");
+        for (std::size_t cut = 1; cut < bytes.size(); ++cut) {
+            EXPECT_EQ(read_one(std::string_view(bytes).substr(0, cut)), "...") << bytes << cut;
+        }
+        EXPECT_TRUE(read_one(":" + number + "\r1\r\n").starts_with("broken"));
+    }
+    EXPECT_TRUE(read_one(":9223372036854775808\r\n").starts_with("broken"));
+}
+
 TEST(Reader, strings_hold_any_bytes) {
     const std::string bytes("a\0\r\n+OK\r\n\xff", 10);
     EXPECT_EQ(read_one("$10\r\n" + bytes + "\r\n"), "string(" + bytes + ")");

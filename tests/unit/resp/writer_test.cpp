@@ -48,6 +48,15 @@ TEST(Writer, a_grown_buffer_is_used_again) {
     EXPECT_EQ(out.data(), place);
 }
 
+TEST(Writer, a_command_replaces_the_one_before_it_in_its_room) {
+    std::string room;
+    for (const std::size_t size : {0U, 9U, 10U, 99U, 100U, 4096U, 1U}) {
+        const std::string key(size, '\0');
+        EXPECT_EQ(write_command(room, "GET", key),
+                  "*2\r\n$3\r\nGET\r\n$" + std::to_string(size) + "\r\n" + key + "\r\n");
+    }
+}
+
 TEST(Decimal, writes_every_width) {
     EXPECT_EQ(Decimal(0).view(), "0");
     EXPECT_EQ(Decimal(-1).view(), "-1");
