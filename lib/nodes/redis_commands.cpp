@@ -189,11 +189,11 @@ QL_INLINE std::string_view RedisCommands::write(const VoteCommand& command) {
     std::string_view token = command.token->view();
     if (command.step == Step::release)
         return run(kReleaseScript, kReleaseSha, "1", resource, token);
+    if (!command.note.empty()) token = value_.assign(token).append(" ").append(command.note);
     const resp::Decimal ms(whole_ms(command.ttl));
     const std::string_view ttl = ms.view();
     if (command.step == Step::extend)
         return run(kExtendScript, kExtendSha, "1", resource, token, ttl);
-    if (!command.note.empty()) token = value_.assign(token).append(" ").append(command.note);
     if (command.step == Step::repair || (command.step == Step::acquire && !command.fence)) {
         if (command.tells_more) return run(kAcquireScript, kAcquireSha, "1", resource, token, ttl);
         return resp::write_command(room_, "SET", resource, token, "NX", "PX", ttl);

@@ -240,7 +240,6 @@ void Core::tell_nodes(OperationState& operation) {
 QL_INLINE Lease& Core::new_lease(OperationState& operation, const Token& token, Nanos ttl) {
     Lease& lease = leases_.take(*this);
     live_leases_.push_back(lease);
-    tell_leases();
     lease.begin(operation.resource.view(), token, ttl);
     attach(lease, operation);
     return lease;
@@ -308,6 +307,7 @@ void Core::begin_attempt(OperationState& operation, int first, int turn_left) {
          // Not after our own release: nobody comes between it and this acquire.
          .wake = operation.wait > Nanos{0} && turn_left == 0,
          .first = first});
+    tell_leases();
 }
 
 void Core::on_acquired(Lease& lease) {
@@ -546,6 +546,7 @@ void Core::start_release(OperationState& operation, Lease& lease) {
     attach(lease, operation);
     const NodeSet refused = all_nodes().minus(lease.may_hold);
     rounds_.release(lease).start(settings_.time_limit(lease.ttl));
+    tell_leases();
     queues_.on_free(lease, refused, true);
 }
 
@@ -574,6 +575,7 @@ void Core::start_bare(OperationState& operation) {
     } else {
         rounds_.release(lease).start(settings_.time_limit(ttl));
     }
+    tell_leases();
 }
 
 void Core::on_handle_dropped(Lease& lease) {

@@ -123,8 +123,8 @@ QL_INLINE NodeSet Votes::*Round::record(int node, const nodes::Answer& answer, I
     NodeReply& its = reply(node);
     its.answered = true;
     its.outcome = answer.outcome;
-    if (rounds_.observations_ != nullptr) observe(node, its.step, answer, now);
     open_.remove(node);
+    if (rounds_.observations_ != nullptr) observe(node, its.step, answer, now);
     if (open_.empty()) env_.disarm(timer_);
     const NodeVote vote = vote_of(answer.outcome);
     if (vote == NodeVote::granted) return &Votes::yes;
@@ -388,6 +388,7 @@ void Release::start(Nanos time_limit) {
     rounds_.all_.minus(lease.may_hold).each([&](int node) {
         reply(node).answered = true;
         reply(node).asked = false;
+        reply(node).cause.kind = CauseClass::none;
         reply(node).outcome = Outcome::absent;
     });
     machine_.begin(rounds_.count(), lease.may_hold);
