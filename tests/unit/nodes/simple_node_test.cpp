@@ -31,7 +31,7 @@ class Store final : public SimpleNode {
     Abilities abilities() const noexcept override { return can; }
     using SimpleNode::set_ready;
 
-    void reply(std::size_t i, Outcome outcome) { replies[i](Answer{.outcome = outcome}); }
+    void reply(std::size_t i, Outcome outcome) { replies.at(i)(Answer{.outcome = outcome}); }
 
     std::vector<std::string> asked;
     std::vector<Reply> replies;
