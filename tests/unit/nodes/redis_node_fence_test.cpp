@@ -180,6 +180,17 @@ TEST_F(RedisNodeFence, no_time_that_a_server_tells_of_itself_overflows) {
     EXPECT_EQ(identities[0].clock_ahead, kHundredYears - env.wall_now());
 }
 
+TEST_F(RedisNodeFence, a_quarantined_server_lets_no_reader_in) {
+    admission.quarantined_until = env.now() + s(60);
+    open();
+    const Token reader = token('a').for_reader();
+    node->ask({.step = Step::acquire, .resource = "r", .token = &reader, .ttl = s(10)}, *this, 1);
+    ASSERT_EQ(node->status().backlog, 0U);
+    env.run();
+    EXPECT_THAT(redis.take(), IsEmpty());
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::busy}));
+}
+
 TEST_F(RedisNodeFence, a_guarded_server_has_no_vote_of_any_kind_until_its_time_is_over) {
     // Rule G1
     redis.server_lines = "uptime_in_seconds:7\r\n";

@@ -258,6 +258,13 @@ TEST_F(RedisNodeWake, tells_of_the_keys_in_a_message_but_not_of_counters) {
     EXPECT_THAT(woken, ElementsAre("r", "other"));
 }
 
+TEST_F(RedisNodeWake, a_refusal_after_tracking_was_forbidden_is_not_subscribed) {
+    watch();
+    acquire_subscribed('a', true);
+    feed(0, std::string(kForbidden) + "*2\r\n:0\r\n:77\r\n");
+    EXPECT_THAT(subscribed, ElementsAre(false));
+}
+
 TEST_F(RedisNodeWake, a_message_of_no_key_tells_of_any) {
     watch();
     feed(1, message("*-1\r\n"));

@@ -170,6 +170,18 @@ TEST(service_acquire, every_attempt_has_a_fresh_token) {
     EXPECT_EQ(operation.get().error().code(), Errc::contended);
 }
 
+TEST(service_acquire, every_digit_of_a_token_is_random) {
+    ServiceWorld world(1);
+    world.open();
+    std::vector<std::set<char>> digits(Token::kLength);
+    for (int i = 0; i < 400; ++i) {
+        const auto lock = world.try_acquire(std::to_string(i));
+        ASSERT_TRUE(lock);
+        for (std::size_t at = 0; at < Token::kLength; ++at) digits[at].insert(lock->token()[at]);
+    }
+    for (const auto& seen : digits) EXPECT_EQ(seen.size(), 16U);
+}
+
 TEST(service_acquire, failing_random_generator_locks_nothing) {
     ServiceWorld world(3);
     world.open();

@@ -84,6 +84,22 @@ TEST_F(ServiceFence, an_unresponsive_raise_has_a_time_limit_of_its_own_and_is_un
     EXPECT_EQ(node(1).count("undo"), 1u);
 }
 
+TEST_F(ServiceFence, a_raise_that_fails_is_no_vote) {
+    open({4, 9, 0});
+    node(2).mode = Mode::fail;
+    node(1).mode = Mode::hang;
+    auto pending = world->locks->try_acquire("r", {.ttl = 1s});
+    world->env.run();
+    node(0).mode = Mode::fail;  // after its grant
+    node(1).wake();
+    world->env.run();
+    ASSERT_TRUE(pending.done());
+    const auto result = pending.get();
+    ASSERT_FALSE(result);
+    EXPECT_EQ(result.error().code(), Errc::no_quorum);
+    EXPECT_EQ(node(1).count("undo"), 1u);
+}
+
 TEST_F(ServiceFence, a_raise_that_is_asked_again_is_not_waited_for_without_end) {
     open({4, 9, 11});
     node(0).mode = node(2).mode = Mode::hang;

@@ -51,7 +51,9 @@ TEST(SeveralNames, max_hold_counts_from_the_last_one) {
     ASSERT_TRUE(world.after(Nanos{0}, other->release()));
     world.env.advance(500ms);
     ASSERT_TRUE(both.done());
-    const std::vector<Lock> held = both.get().value();
+    const auto result = both.get();
+    ASSERT_TRUE(result);
+    const std::vector<Lock>& held = *result;
     world.env.advance(1s);
     EXPECT_TRUE(held[0].held() && held[1].held());
 }
@@ -162,7 +164,9 @@ TEST(SeveralInTime, names_that_are_lost_while_another_is_awaited_are_acquired_ag
     EXPECT_EQ(world.holding("a"), 0);
     EXPECT_FALSE(both.done());
     b = Lock();
-    const auto held = world.after(1s, std::move(both)).value();
+    const auto result = world.after(1s, std::move(both));
+    ASSERT_TRUE(result);
+    const std::vector<Lock>& held = *result;
     EXPECT_TRUE(held[0].held() && held[1].held());
     EXPECT_EQ(world.holding("a"), 3);
 }
