@@ -6,7 +6,7 @@
 #include <ctime>
 #include <utility>
 
-#include <fcntl.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "lib/base/check.h"
@@ -27,12 +27,13 @@ constexpr std::size_t kTasksPerTurn = 1000;
 
 /// libuv aborts if it cannot open the descriptors of its first loop, so check. Returns an errno
 /// value.
-int need_descriptors(int any) {
+int need_descriptors() {
     std::array<int, 10> spare{};
     int error = 0;
     std::size_t opened = 0;
     while (error == 0 && opened < spare.size()) {
-        spare[opened] = ::fcntl(any, F_DUPFD_CLOEXEC, 0);
+        // Not F_DUPFD: ThreadSanitizer misses it, and takes the number for that of an earlier loop.
+        spare[opened] = ::eventfd(0, EFD_CLOEXEC);
         if (spare[opened] < 0) {
             error = errno;
         } else {
@@ -85,7 +86,7 @@ UvCore::~UvCore() {
 int UvCore::open(uv_loop_t* loop) {
     if (const int error = timer_fd_.open(); error != 0) return error;
     if (loop == nullptr) {
-        if (const int error = need_descriptors(timer_fd_.fd()); error != 0) return error;
+        if (const int error = need_descriptors(); error != 0) return error;
         auto own = std::make_unique<uv_loop_t>();
         if (const int error = uv_loop_init(own.get()); error != 0) return -error;
         own_loop_ = std::move(own);
