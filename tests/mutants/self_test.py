@@ -36,7 +36,7 @@ class Reading(unittest.TestCase):
         mutant = mutants.parse("m", GOOD)
         self.assertEqual(mutant, ("m", "lib/a.cpp", ["exclusion", "loss"],
                                   "It is wrong in two lines.",
-                                  [("int a = 1;", "int a = 2;"), ("int b;", "")], ""))
+                                  [("int a = 1;", "int a = 2;"), ("int b;", "")], "", ""))
 
     def test_takes_a_unit_test_in_place_of_a_checker(self):
         text = GOOD.replace("checker: exclusion loss", "test: Suite.name")
