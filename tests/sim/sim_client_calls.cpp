@@ -63,7 +63,11 @@ void SimClient::share(Attempt& attempt, bool released) {
     if (!released) return;
     attempt.released_by |= 1U << process_.index();
     // The holder is not asked. It will notice the loss.
-    attempt.broken = attempt.broken || is_held(attempt);
+    // A preempted holder is ahead of the world: the end of its belief may be known, but yet to
+    // come.
+    const bool ends_later =
+        attempt.belief != nullptr && attempt.belief->end > process_.world().now();
+    attempt.broken = attempt.broken || is_held(attempt) || ends_later;
 }
 
 Operation<void> SimClient::use_token(Attempt* attempt, std::uint64_t way, Nanos ttl) {
