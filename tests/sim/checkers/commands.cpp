@@ -203,10 +203,11 @@ Attempt* Commands::key_set(SimServer& server, Link* link, std::string_view, std:
         verdict_.report("commands", "the undo of token " + attempt->name() +
                                         " was overtaken by its SET at " + server.name());
     }
-    if (vote.state == Vote::State::present && expires < vote.expires) {
+    if (vote.state == Vote::State::present && expires < vote.last_expiry) {
         verdict_.report("commands", "the lease of token " + attempt->name() + " at " +
                                         server.name() + " was shortened");
     }
+    vote.last_expiry = expires;
     const Time end = server.clock().when(expires * kMicro);
     if (!vote.there) {  // The key was set for the first time, or put back by a REPAIR.
         vote.set_at = world_.now();

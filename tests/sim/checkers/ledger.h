@@ -43,6 +43,7 @@ struct Vote {
     Time honest_end = 0;             ///< When it should end, in the world's time.
     Time applied = 0;                ///< When it was last set or extended.
     WallMicros expires = 0;          ///< By the server's clock. Never goes down.
+    WallMicros last_expiry = 0;      ///< As last set. Less after a restart with older data.
     /// Until when the client may hold the lock because of this vote, by its own clock: rule T3.
     std::int64_t promise = 0;
 };
