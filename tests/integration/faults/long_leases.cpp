@@ -63,10 +63,13 @@ void LongLeases::let_go(int number) {
 std::string LongLeases::close() {
     ended_ = true;
     thread_.join();
+    // `ready` alone is not enough: a server whose answers no round has waited for stays ready while
+    // TCP still waits to send its packets again. close() gives a minority only a moment.
     const auto reaches_all = [this] {
         const auto nodes = service_.nodes().get();
-        return nodes && std::all_of(nodes->begin(), nodes->end(),
-                                    [](const NodeInfo& node) { return node.ready; });
+        return nodes && std::all_of(nodes->begin(), nodes->end(), [](const NodeInfo& node) {
+                   return node.ready && node.backlog == 0;
+               });
     };
     if (!eventually(reaches_all, 30s)) return "it does not reach all servers any more";
     const auto closed = service_.close().get();
