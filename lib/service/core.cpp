@@ -694,8 +694,10 @@ void Core::consider_closed() {
     }
     if (!lines.empty()) {
         left_behind_ = Error(Errc::timed_out,
-                             "closed, but some locks may stay until their ttl ends: not every node "
-                             "answered within drain_timeout",
+                             std::string("closed, but some locks may stay until their ttl ends: ") +
+                                 (minority ? "a minority of the nodes has not answered, which "
+                                             "keeps nobody from these locks"
+                                           : "not every node answered within drain_timeout"),
                              std::move(lines));
     }
     phase_ = Phase::closed;
