@@ -60,6 +60,7 @@ std::vector<SlotRange> slot_ranges(const resp::Value& reply, const NodeUri& seed
         if (part[0].type != Type::integer || part[1].type != Type::integer ||
             primary.type != Type::array || primary.size < 2 ||
             primary.elements[1].type != Type::integer || part[0].integer < 0 ||
+            part[1].integer < part[0].integer ||
             part[1].integer >= static_cast<std::int64_t>(kSlots)) {
             return {};
         }

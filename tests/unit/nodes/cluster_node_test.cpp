@@ -15,5 +15,21 @@ TEST(ClusterSlot, is_that_of_the_key_or_of_its_hash_tag) {
     EXPECT_EQ(cluster_slot("quorumlock:fence:{orders:7}"), cluster_slot("orders:7"));
 }
 
+TEST(ClusterSlot, a_range_outside_the_slots_is_refused) {
+    const auto ranges = [](int first, int last) {
+        const std::string reply = "*1\r\n*3\r\n:" + std::to_string(first) +
+                                  "\r\n:" + std::to_string(last) + "\r\n*2\r\n$1\r\na\r\n:1\r\n";
+        resp::Reader reader;
+        reader.feed(reply.data(), reply.size());
+        EXPECT_EQ(reader.next(), resp::Reader::Next::value);
+        return slot_ranges(reader.value(), {}).size();
+    };
+    EXPECT_EQ(ranges(0, 16383), 1U);
+    EXPECT_EQ(ranges(7, 7), 1U);
+    EXPECT_EQ(ranges(0, -1), 0U);
+    EXPECT_EQ(ranges(-1, 0), 0U);
+    EXPECT_EQ(ranges(0, 16384), 0U);
+}
+
 }  // namespace
 }  // namespace quorumlock::nodes
