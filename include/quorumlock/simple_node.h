@@ -104,7 +104,7 @@ class SimpleNode : public Node {
     struct PendingUndo;  // a release that is not done yet
 
     void start_or_hold(Open& open);
-    void replied(Ticket ticket, Answer answer, const std::string& text, const Cause& cause);
+    void replied(Ticket ticket, const Answer& answer);
     bool must_wait(const Open& open) const noexcept;
     void resume();
     void pay(const std::shared_ptr<PendingUndo>& undo);

@@ -27,8 +27,8 @@ struct SimpleNode::Open {
     Ticket ticket;
     AnswerEvents* to;  ///< Null: given up, or the node's own undo.
     std::uint32_t tag;
-    Ask ask;  ///< Use the resource and token below instead of its own.
-    std::string resource;
+    Ask ask;  ///< Use the resource, note and token below instead of its own.
+    std::string resource, note{};
     Token token;
     bool held_back = false;                  ///< Not performed yet; see must_wait().
     std::shared_ptr<PendingUndo> undo = {};  ///< release: the undo that it completes.
@@ -67,8 +67,13 @@ void Reply::operator()(const Answer& answer) {
     if (loop_ == nullptr) return;
     const auto loop = std::exchange(loop_, nullptr);
     loop->post([node = node_, ticket = ticket_, answer, text = std::string(answer.text),
+                note = std::string(answer.note),
                 cause = answer.cause != nullptr ? *answer.cause : Cause{}] {
-        node->replied(ticket, answer, text, cause);
+        Answer copy = answer;
+        copy.text = text;
+        copy.note = note;
+        copy.cause = has_an_answer(answer.outcome) ? nullptr : &cause;
+        node->replied(ticket, copy);
     });
 }
 
@@ -123,6 +128,7 @@ Ticket SimpleNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
                      .tag = tag,
                      .ask = ask,
                      .resource = std::string(ask.resource),
+                     .note = std::string(ask.note),
                      .token = ask.token != nullptr ? *ask.token : Token{}});
     if (ask.step == Step::release && undos_.size() < kMostUndos) {
         open_.back().undo = add_undo(ask.resource, open_.back().token, ask.ttl);
@@ -161,6 +167,7 @@ void SimpleNode::start_or_hold(Open& open) {
     }
     Ask ask = open.ask;
     ask.resource = open.resource;
+    ask.note = open.note;
     ask.token = &open.token;
     perform(ask, Reply(loop_, *this, open.ticket));
 }
@@ -171,15 +178,12 @@ void SimpleNode::resume() {
     }
 }
 
-void SimpleNode::replied(Ticket ticket, Answer answer, const std::string& text,
-                         const Cause& cause) {
+void SimpleNode::replied(Ticket ticket, const Answer& answer) {
     const auto at = std::find_if(open_.begin(), open_.end(),
                                  [ticket](const Open& one) { return one.ticket == ticket; });
     if (at == open_.end()) return;
     const Open open = std::move(*at);
     open_.erase(at);
-    answer.text = text;
-    answer.cause = has_an_answer(answer.outcome) ? nullptr : &cause;
     if (open.to != nullptr) open.to->on_answer(open.tag, answer);
     if (open.undo != nullptr) {
         if (has_an_answer(answer.outcome)) {

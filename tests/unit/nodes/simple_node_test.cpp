@@ -25,7 +25,8 @@ class Store final : public SimpleNode {
         static constexpr const char* kNames[] = {"acquire", "raise",   "extend",
                                                  "heal",    "release", "inspect"};
         asked.push_back(kNames[static_cast<int>(ask.step)] + std::string(" ") +
-                        std::string(ask.resource) + " " + ask.token->hex[0]);
+                        std::string(ask.resource) + " " + ask.token->hex[0] +
+                        std::string(ask.note));
         replies.emplace_back(std::move(reply));
     }
     Abilities abilities() const noexcept override { return can; }
@@ -47,9 +48,9 @@ class SimpleNodeTest : public ::testing::Test, public AnswerEvents, public NodeE
     }
 
     void on_answer(std::uint32_t its_tag, const Answer& answer) override {
-        heard.push_back(std::to_string(its_tag) + " " +
-                        std::to_string(static_cast<int>(answer.outcome)) +
-                        (answer.cause != nullptr ? " " + answer.cause->text : ""));
+        heard.push_back(
+            std::to_string(its_tag) + " " + std::to_string(static_cast<int>(answer.outcome)) +
+            (answer.cause != nullptr ? " " + answer.cause->text : "") + std::string(answer.note));
     }
     void on_node_changed(int) override { ++changes; }
 
@@ -96,6 +97,21 @@ TEST_F(SimpleNodeTest, a_reply_that_is_dropped_says_unknown) {
     env.run();
     EXPECT_EQ(heard,
               Words{is(1, Outcome::unknown, "the node dropped the request without an answer")});
+}
+
+TEST_F(SimpleNodeTest, notes_need_to_be_valid_only_during_the_call) {
+    node.undo("r", token('a'), 10s);  // The acquire waits for it.
+    const Token its = token('b');
+    std::string note = " mine";
+    node.ask({.resource = "r", .token = &its, .ttl = 10s, .note = note}, *this, 1);
+    note = " ours";
+    node.reply(0, Outcome::released);
+    env.run();
+    EXPECT_EQ(node.asked.back(), "acquire r b mine");
+    node.replies.back()(Answer{.outcome = Outcome::refused, .note = note});
+    note = " gone";
+    env.run();
+    EXPECT_EQ(heard, Words{is(1, Outcome::refused, "ours")});
 }
 
 TEST_F(SimpleNodeTest, what_is_given_up_stays_silent) {
