@@ -90,6 +90,8 @@ struct NodeOptions {
     bool dates_promotions = false;
 };
 
+/// Returns uri.tls, with the name that the certificate must have: that of sni=, else the host.
+env::TlsOptions tls_options_for(const NodeUri& uri);
 /// Checks the TLS files of a node without its server. Errors are like those of parse_node_uri(). It
 /// reads the files, so it may block. Files with passwords are not checked.
 std::optional<Error> check_files(const NodeUri& uri);

@@ -52,17 +52,24 @@ Parser::Failed Parser::tls() {
     if (tls.cert.empty() != tls.key.empty()) {
         return at(tls.key.empty() ? "cert without key; give both" : "key without cert; give both");
     }
-    const bool address = uri_.host.find(':') != uri_.host.npos || is_ipv4(uri_.host);
-    std::string host = uri_.host;
-    // A certificate contains neither the dot at the end of a name nor the zone of an address.
-    if (address) host.erase(std::min(host.find('%'), host.size()));
-    if (!address && host.size() > 1 && host.back() == '.') host.pop_back();
-    if (tls.sni.empty() && !address) tls.sni = host;
-    tls.name = tls.sni.empty() ? host : tls.sni;
+    tls = tls_options_for(uri_);
     return {};
 }
 
 }  // namespace uri
+
+env::TlsOptions tls_options_for(const NodeUri& uri) {
+    env::TlsOptions tls = *uri.tls;
+    if (!tls.name.empty()) return tls;
+    std::string host = uri.host;
+    const bool address = host.find(':') != host.npos || uri::is_ipv4(host);
+    // A certificate contains neither the dot at the end of a name nor the zone of an address.
+    if (address) host.erase(std::min(host.find('%', 1), host.size()));
+    if (!address && host.size() > 1 && host.back() == '.') host.pop_back();
+    if (tls.sni.empty() && !address) tls.sni = host;
+    tls.name = tls.sni.empty() ? host : tls.sni;
+    return tls;
+}
 
 std::optional<Error> check_files(const NodeUri& uri) {
     if (!uri.tls) return std::nullopt;

@@ -29,11 +29,7 @@ class RedisSession::PlainProbe final : private env::StreamEvents {
 };
 
 RedisSession::RedisSession(const NodeUri& uri, Nanos limit, env::Env& env, SessionEvents& events)
-    : uri_(uri),
-      limit_(limit),
-      env_(env),
-      events_(events),
-      tls_(uri.tls ? std::make_shared<env::TlsServer>(*uri.tls) : nullptr) {}
+    : uri_(uri), limit_(limit), env_(env), events_(events) {}
 
 RedisSession::~RedisSession() = default;
 
@@ -48,6 +44,10 @@ void RedisSession::connect() {
         to.path = uri_.path;
         start(to);
         return;
+    }
+    // With Sentinels or a cluster, the host may change from one attempt to the next.
+    if (uri_.tls && (!tls_ || tls_->options().name != tls_options_for(uri_).name)) {
+        tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_));
     }
     looking_up_ = true;
     env_.arm(timer_, env_.event_now() + limit_);

@@ -57,7 +57,7 @@ class RedisSession final : private env::StreamEvents, private env::LookupEvents 
     bool unheard() const noexcept { return heard_ == heard_before_; }
 
     const std::string& password() const noexcept { return password_; }
-    /// Null: no TLS.
+    /// Null without TLS, and before connect().
     const std::shared_ptr<env::TlsServer>& tls() const noexcept { return tls_; }
     /// All addresses of the name. address() is the one in use.
     const std::vector<std::string>& addresses() const noexcept { return addresses_; }
@@ -89,7 +89,7 @@ class RedisSession final : private env::StreamEvents, private env::LookupEvents 
     const Nanos limit_;
     env::Env& env_;
     SessionEvents& events_;
-    const std::shared_ptr<env::TlsServer> tls_;
+    std::shared_ptr<env::TlsServer> tls_;
     env::TimerOf<&RedisSession::on_limit> timer_{*this};
     env::TimerOf<&RedisSession::on_silence> probe_timer_{*this};
     std::unique_ptr<PlainProbe> probe_;

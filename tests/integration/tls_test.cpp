@@ -1,4 +1,5 @@
 // Locks over TLS, and the errors if there is no TLS connection.
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <memory>
@@ -11,6 +12,7 @@
 #include "tests/integration/notices.h"
 #include "tests/integration/tls_fixture.h"
 #include "tests/support/fault_proxy.h"
+#include "tests/support/free_port.h"
 #include "tests/support/resp_client.h"
 #include "tests/support/tls_flood.h"
 
@@ -37,6 +39,37 @@ TEST_F(TlsTest, five_servers_hold_a_lock) {
     EXPECT_TRUE(is_ok(other.try_acquire("r").get()));
     EXPECT_TRUE(empty());
     for (const auto& server : servers_) EXPECT_TRUE(info_of(service, server->label()).ready);
+}
+
+TEST_F(TlsTest, a_cluster_is_reached_over_tls) {
+    const RedisServer member({.config = {"cluster-enabled yes", "tls-cluster yes",
+                                         "cluster-port " + std::to_string(free_port())},
+                              .tls = tls(files_)});
+    ASSERT_EQ(member.command({"CLUSTER", "ADDSLOTSRANGE", "0", "16383"}), "OK");
+    LockService service = open_service({"rediss+cluster://" + member.label() + "?" + ca()});
+    EXPECT_TRUE(is_ok(service.acquire("r", {.wait = 60s}).get()));
+}
+
+TEST_F(TlsTest, a_primary_needs_a_certificate_for_the_host_that_its_sentinel_names) {
+    RedisServer& right = add(tls(files_));
+    RedisServer& wrong = add(tls(authority_.issue("other", {.names = "DNS:redis.example"})));
+    const TempDir dir;
+    dir.write("sentinel", "#!/bin/sh\nexec redis-server \"$@\" --sentinel\n");
+    std::filesystem::permissions(dir.file("sentinel"), std::filesystem::perms::owner_all);
+    const auto monitor = [](const std::string& name, const RedisServer& primary) {
+        return "sentinel monitor " + name + " 127.0.0.1 " + std::to_string(primary.tls_port()) +
+               " 1";
+    };
+    const RedisServer sentinel(
+        {.config = {"tls-replication yes", monitor("right", right), monitor("wrong", wrong)},
+         .tls = tls(files_),
+         .program = dir.file("sentinel")});
+    const std::string base = "rediss+sentinel://" + sentinel.label();
+    LockService service = open_service({base + "/right?" + ca()});
+    EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
+    LockService misled = open_service({base + "/wrong?" + ca()});
+    const std::string said = text_of(misled.try_acquire("r").get());
+    EXPECT_NE(said.find("certificate is not for 127.0.0.1"), std::string::npos) << said;
 }
 
 TEST_F(TlsTest, a_password_goes_over_tls_and_is_never_shown) {
