@@ -8,8 +8,7 @@
 #include <ostream>
 #include <utility>
 
-#include "lib/base/not_needed.h"
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 
 namespace quorumlock {
 

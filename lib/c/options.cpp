@@ -4,13 +4,13 @@
 #include <cstring>
 #include <string>
 
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 
 namespace quorumlock::c {
 
 namespace {
 
-Nanos ms(std::int64_t count) { return told<std::chrono::milliseconds>(count); }
+Nanos ms(std::int64_t count) { return clamped<std::chrono::milliseconds>(count); }
 
 void set(Nanos& option, std::int64_t given) {
     if (given != 0) option = ms(given);

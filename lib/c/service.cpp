@@ -7,7 +7,7 @@
 #include <system_error>
 #include <utility>
 
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 #include "lib/c/options.h"
 #include "lib/c/ticket.h"
 #include "lib/env/own_thread.h"
@@ -17,7 +17,7 @@ using c::ticket_for;
 
 namespace {
 
-Nanos ms(std::int64_t count) { return told<std::chrono::milliseconds>(count); }
+Nanos ms(std::int64_t count) { return clamped<std::chrono::milliseconds>(count); }
 
 /// Turns NULL into an empty name or token, which is refused with a message. NULL itself would crash
 /// the program.

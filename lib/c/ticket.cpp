@@ -8,7 +8,7 @@
 
 #include <quorumlock/version.h>
 
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 
 using namespace quorumlock;
 
@@ -99,8 +99,9 @@ int ql_wait(ql_ticket* ticket, int64_t timeout) {
         ticket->changed.wait(guard, is_done);
         return 1;
     }
-    return ticket->changed.wait_for(guard, told<std::chrono::milliseconds>(timeout), is_done) ? 1
-                                                                                              : 0;
+    return ticket->changed.wait_for(guard, clamped<std::chrono::milliseconds>(timeout), is_done)
+               ? 1
+               : 0;
 }
 
 void ql_enqueue(ql_ticket* ticket, void* tag) {

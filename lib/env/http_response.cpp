@@ -4,7 +4,7 @@
 #include <charconv>
 #include <utility>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 
 namespace quorumlock::env {
 
@@ -14,26 +14,6 @@ constexpr std::size_t kMaxHeadBytes = 64 * 1024;
 constexpr std::size_t kMostWords = 200;
 /// No server means a longer pause, and this one can be added to any instant.
 constexpr std::uint64_t kMostRetryAfterSeconds = 24 * 60 * 60;
-
-std::string_view trimmed(std::string_view text) {
-    const auto first = text.find_first_not_of(" \t");
-    if (first == text.npos) return {};
-    return text.substr(first, text.find_last_not_of(" \t") - first + 1);
-}
-
-std::string lower(std::string_view text) {
-    std::string result(text);
-    for (char& c : result) {
-        if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    }
-    return result;
-}
-
-/// Accepts digits only, and only a number that fits.
-bool read_number(std::string_view text, int base, std::uint64_t& number) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-    return !text.empty() && error == std::errc() && end == text.data() + text.size();
-}
 
 }  // namespace
 
@@ -104,12 +84,10 @@ void HttpResponse::take_line(std::string_view line) {
 
 /// "HTTP/1.1 200 OK"
 void HttpResponse::take_status(std::string_view line) {
-    std::uint64_t status = 0;
-    const bool understood = line.starts_with("HTTP/1.") && line.size() >= 12 && line[8] == ' ' &&
-                            (line.size() == 12 || line[12] == ' ') &&
-                            read_number(line.substr(9, 3), 10, status) && status >= 100;
+    const std::string_view digits = cut(cut(line, ' ').after, ' ').before;
+    status_ = digits.size() == 3 ? parse_number<int>(digits).value_or(0) : 0;
+    const bool understood = line.starts_with("HTTP/1.") && line.find(' ') == 8 && status_ >= 100;
     if (!understood) return fail("this is not an HTTP/1.1 answer: " + std::string(line));
-    status_ = static_cast<int>(status);
     keep_ = line[7] != '0';
     at_ = At::header;
 }
@@ -122,19 +100,17 @@ void HttpResponse::take_header(std::string_view line) {
     if (name == "content-type") {
         type_ = value;
     } else if (name == "content-length") {
-        std::uint64_t length = 0;
-        if (!read_number(value, 10, length) || (has_length_ && length != length_)) {
+        const auto length = parse_number<std::uint64_t>(value);
+        if (!length || (length_ && length != length_)) {
             return fail("its Content-Length is not a number: " + std::string(value));
         }
-        has_length_ = true;
         length_ = length;
     } else if (name == "transfer-encoding") {
         chunked_ = lower(value).ends_with("chunked");
     } else if (name == "connection") {
         if (lower(value).find("close") != std::string::npos) keep_ = false;
     } else if (name == "retry-after") {
-        std::uint64_t seconds = 0;
-        if (!read_number(value, 10, seconds)) return;  // a date: our own back-off applies
+        const auto seconds = parse_number<std::uint64_t>(value).value_or(0);  // or a date
         retry_after_ = std::chrono::seconds(std::min(seconds, kMostRetryAfterSeconds));
     }
 }
@@ -148,8 +124,8 @@ void HttpResponse::end_of_headers() {
         at_ = At::done;
     } else if (chunked_) {
         at_ = At::chunk_size;
-    } else if (has_length_) {
-        left_ = length_;
+    } else if (length_) {
+        left_ = *length_;
         at_ = left_ == 0 ? At::done : At::sized_body;
     } else {
         keep_ = false;
@@ -159,9 +135,9 @@ void HttpResponse::end_of_headers() {
 
 /// The size is hexadecimal. Extensions may follow it.
 void HttpResponse::take_chunk_size(std::string_view line) {
-    if (!read_number(trimmed(line.substr(0, line.find(';'))), 16, left_)) {
-        return fail("a chunk of the answer has no size: " + std::string(line));
-    }
+    const auto size = parse_number<std::uint64_t>(trimmed(cut(line, ';').before), 16);
+    if (!size) return fail("a chunk of the answer has no size: " + std::string(line));
+    left_ = *size;
     at_ = left_ == 0 ? At::trailer : At::chunk;
 }
 

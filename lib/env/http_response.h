@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -46,11 +47,11 @@ class HttpResponse {
     void fail(std::string why);
 
     At at_ = At::status_line;
-    std::string line_;            ///< A line that is not complete yet.
-    std::size_t head_bytes_ = 0;  ///< All header lines so far.
-    std::uint64_t left_ = 0;      ///< Still to come of the body or the chunk.
-    std::uint64_t length_ = 0;    ///< From Content-Length.
-    bool has_length_ = false, chunked_ = false;
+    std::string line_;                     ///< A line that is not complete yet.
+    std::size_t head_bytes_ = 0;           ///< All header lines so far.
+    std::uint64_t left_ = 0;               ///< Still to come of the body or the chunk.
+    std::optional<std::uint64_t> length_;  ///< From Content-Length.
+    bool chunked_ = false;
     bool keep_ = true, extra_ = false, cut_ = false;
     int status_ = 0;
     Nanos retry_after_{0};

@@ -1,7 +1,6 @@
 #include "lib/nodes/cluster_node.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "lib/nodes/redis_errors.h"
@@ -143,7 +142,7 @@ void ClusterNode::on_alarm() {
 
 int ClusterNode::member_at(const std::string& host, std::uint16_t port) {
     for (std::size_t m = 0; m < members_.size(); ++m) {
-        const NodeUri::Place& place = members_[m].place;
+        const HostAndPort& place = members_[m].place;
         if (place.host == host && place.port == port) return static_cast<int>(m);
     }
     NodeUri uri = uri_;
@@ -302,15 +301,11 @@ bool ClusterNode::moved(std::uint32_t place, std::string_view error) {
     if (!for_good && !error.starts_with("ASK ")) return false;
     Question& question = questions_[place];
     if (++question.moves > kMostMoves) return false;
-    error.remove_prefix(error.find(' ') + 1);
-    error = error.substr(error.find(' ') + 1);
-    error = error.substr(0, error.find(' '));
+    error = cut(cut(cut(error, ' ').after, ' ').after, ' ').before;
     const auto colon = error.rfind(':');
-    std::uint16_t port = 0;
-    if (colon == error.npos) return false;
-    std::from_chars(error.data() + colon + 1, error.data() + error.size(), port);
-    if (port == 0) return false;
-    const NodeUri::Place& asked = members_[static_cast<std::size_t>(question.member)].place;
+    const auto port = parse_number<std::uint16_t>(error.substr(colon + 1)).value_or(0);
+    if (colon == error.npos || port == 0) return false;
+    const HostAndPort& asked = members_[static_cast<std::size_t>(question.member)].place;
     const std::string host = colon == 0 ? asked.host : std::string(error.substr(0, colon));
     const int owner = member_at(host, port);
     RedisNode& node = *members_[static_cast<std::size_t>(owner)].node;

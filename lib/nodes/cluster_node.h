@@ -24,7 +24,7 @@ std::string tag_of_slot(std::size_t slot);
 /// A range of slots that one primary has.
 struct SlotRange {
     std::size_t first = 0, last = 0;
-    NodeUri::Place owner;
+    HostAndPort owner;
 };
 /// The command CLUSTER SLOTS, as RESP.
 std::string slots_question();
@@ -61,7 +61,7 @@ class ClusterNode final : public Node,
 
   private:
     struct Member {
-        NodeUri::Place place;
+        HostAndPort place;
         std::unique_ptr<RedisNode> node;
         bool owns = false;              ///< It has at least one slot.
         std::ptrdiff_t last_slot = -1;  ///< The last slot that it has.

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 #include "lib/nodes/redis_errors.h"
 
 namespace quorumlock::nodes::dapr {
@@ -23,14 +23,7 @@ constexpr int kNotFound = 404;
 
 /// Makes text from the sidecar printable in one line, without our secrets.
 std::string without_secrets(std::string_view said, const Context& context) {
-    std::string text(said);
-    for (const std::string& secret : context.secrets) {
-        if (secret.empty()) continue;
-        for (std::size_t at = 0; (at = text.find(secret, at)) != text.npos; at += 3) {
-            text.replace(at, secret.size(), "***");
-        }
-    }
-    return printable(std::move(text), kMostSaid);
+    return quorumlock::without_secrets(said, context.secrets, kMostSaid);
 }
 
 std::string member(const json& object, const char* name) {
@@ -162,9 +155,7 @@ std::string target(std::string_view verb, std::string_view store) {
     std::string text = "/v1.0-alpha1/" + std::string(verb) + "/";
     for (const char c : store) {
         const auto byte = static_cast<unsigned char>(c);
-        const bool plain = (byte >= '0' && byte <= '9') || (byte >= 'a' && byte <= 'z') ||
-                           (byte >= 'A' && byte <= 'Z') || c == '-' || c == '_' || c == '.';
-        if (plain) {
+        if (is_name({&c, 1})) {
             text += c;
         } else {
             text += {'%', kHex[byte >> 4], kHex[byte & 15]};

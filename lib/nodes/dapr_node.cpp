@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "lib/nodes/dapr_endpoint.h"
 
 namespace quorumlock::nodes {
 
@@ -15,10 +14,31 @@ using std::chrono::seconds;
 
 constexpr Nanos kLeastLimit = milliseconds(500);
 
-/// "host:port", or the socket's path.
-std::string place(const NodeUri& uri) {
-    const std::string address = uri.address();
-    return address.substr(0, address.size() - uri.store.size() - 1);
+/// Fills in a missing host, port and label from the variables that Dapr sets for an application.
+/// Returns the error if one is invalid, otherwise a cause of class `none`.
+Cause complete_dapr_uri(NodeUri& uri, env::Env& env) {
+    if (uri.kind != NodeUri::Kind::dapr_tcp || uri.port != 0) return {};
+    const bool named = !uri.label.empty() && uri.label != uri.address();
+    std::string endpoint = uri.host.empty() ? env.variable("DAPR_HTTP_ENDPOINT").bytes : "";
+    const std::string port = env.variable("DAPR_HTTP_PORT").bytes;
+    HostAndPort place{uri.host.empty() ? "127.0.0.1" : uri.host, 3500};
+    std::string wrong;
+    if (!endpoint.empty()) {
+        if (endpoint.ends_with('/')) endpoint.pop_back();
+        place.port = 80;
+        if (!endpoint.starts_with("http://") ||
+            !parse_host_and_port(endpoint.substr(7), place).empty()) {
+            wrong = "DAPR_HTTP_ENDPOINT is not http://host:port";
+        }
+    } else if (!port.empty()) {
+        place.port = parse_number<std::uint16_t>(port).value_or(0);
+        if (place.port == 0) wrong = "DAPR_HTTP_PORT is not a port, 1..65535";
+    }
+    uri.host = place.host;
+    uri.port = place.port;
+    if (!named) uri.label = uri.address();
+    if (wrong.empty()) return {};
+    return {CauseClass::rejected, wrong + "; correct it, or name host and port in the node URI"};
 }
 
 /// By then, the sidecar's Redis client has given up, and the sidecar reports the error. Rule D6.
@@ -37,7 +57,7 @@ DaprNode::DaprNode(NodeUri uri, const NodeOptions& options, env::Env& env)
       wrong_environment_(complete_dapr_uri(uri_, env)),
       lock_target_(dapr::target("lock", uri_.store)),
       unlock_target_(dapr::target("unlock", uri_.store)),
-      host_(uri_.kind == NodeUri::Kind::dapr_unix ? std::string() : place(uri_)),
+      host_(uri_.kind == NodeUri::Kind::dapr_unix ? std::string() : uri_.place()),
       unreachable_backoff_(milliseconds(50), seconds(5)),
       rejected_backoff_(seconds(1), seconds(10)),
       store_backoff_(milliseconds(250), seconds(4)),
@@ -63,7 +83,7 @@ Abilities DaprNode::abilities() const noexcept {
 }
 
 std::string DaprNode::where() const {
-    std::string text = place(uri_);
+    std::string text = uri_.place();
     if (address_ < addresses_.size() && addresses_[address_] != uri_.host) {
         text += " at " + addresses_[address_];
     }
@@ -86,8 +106,12 @@ void DaprNode::open(int index, NodeEvents& events) {
 
 void DaprNode::start_attempt() {
     Cause why = wrong_environment_;
-    if (why.kind != CauseClass::none || !read_dapr_token(uri_, env_, token_, why)) {
+    if (why.kind != CauseClass::none || !read_secret(uri_, env_, token_, why)) {
         return attempt_failed(std::move(why));
+    }
+    if (token_.empty()) token_ = env_.variable("DAPR_API_TOKEN").bytes;
+    if (has_control(token_)) {  // A line break would end the header and begin another one.
+        return attempt_failed({CauseClass::rejected, "the API token contains a control character"});
     }
     headers_.clear();
     if (!token_.empty()) headers_.push_back("dapr-api-token: " + token_);

@@ -1,7 +1,6 @@
 #include "lib/nodes/former_server.h"
 
-#include "lib/base/cut_off_primary.h"
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 
 namespace quorumlock::nodes {
 
@@ -9,7 +8,7 @@ ServerIdentity FormerServer::compare(const ServerInfo& server, std::optional<Ins
                                      bool promotions_are_dated, Instant now) const {
     ServerIdentity identity{.run_id = server.run_id};
     if (server.uptime_s >= 0) {
-        identity.started = now - told<std::chrono::seconds>(server.uptime_s);
+        identity.started = now - clamped<std::chrono::seconds>(server.uptime_s);
     }
     const bool other = comparable(server) && run_id_ != server.run_id;
     // If this server was already running while the former one was, the address has moved. The

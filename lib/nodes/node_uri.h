@@ -9,10 +9,12 @@
 #include <string_view>
 #include <vector>
 
+#include <quorumlock/cause.h>
 #include <quorumlock/node.h>
 #include <quorumlock/options.h>
 #include <quorumlock/result.h>
 
+#include "lib/base/text.h"
 #include "lib/env/env.h"
 #include "lib/env/tls.h"
 
@@ -38,13 +40,9 @@ struct NodeUri {
     /// environment defines it.
     std::string host;
     std::uint16_t port = 6379;
-    struct Place {
-        std::string host;
-        std::uint16_t port = 0;
-    };
     /// Sentinels or members of a cluster, which know the server's address. Empty: it is host and
     /// port.
-    std::vector<Place> seeds;
+    std::vector<HostAndPort> seeds;
     std::string primary;  ///< The primary's name, if the seeds are Sentinels.
     std::string sentinel_user, sentinel_password_file, sentinel_password_env;
     bool in_cluster = false;  ///< A cluster member, as ClusterNode asks it.
@@ -62,7 +60,9 @@ struct NodeUri {
     bool is_dapr() const noexcept { return kind == Kind::dapr_tcp || kind == Kind::dapr_unix; }
     bool by_sentinel() const noexcept { return !primary.empty(); }
     bool is_cluster() const noexcept { return !seeds.empty() && primary.empty(); }
-    /// "host:port", "[v6]:port" or the path. Dapr: followed by "/store". With seeds: the name of
+    /// "host:port", "[v6]:port" or the path.
+    std::string place() const { return path.empty() ? HostAndPort{host, port}.text() : path; }
+    /// place(). Dapr: followed by "/store". With seeds: the name of
     /// the primary, or "cluster host:port" of the first seed.
     std::string address() const;
     /// Equal for URIs that certainly mean the same node. Empty if they cannot be compared.
@@ -99,5 +99,10 @@ std::optional<Error> check_files(const NodeUri& uri);
 std::string warning_about(const NodeUri& uri);
 
 std::unique_ptr<Node> make_node(NodeUri uri, const NodeOptions& options, env::Env& env);
+
+/// Reads the secret: from the URI, else the first line of its file, else that of its environment
+/// variable. It is empty if the URI names none. Returns false if it cannot be read, and sets `why`,
+/// which never contains the secret.
+bool read_secret(const NodeUri& uri, env::Env& env, std::string& secret, Cause& why);
 
 }  // namespace quorumlock::nodes

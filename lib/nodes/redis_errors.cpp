@@ -1,6 +1,6 @@
 #include "lib/nodes/redis_errors.h"
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 
 namespace quorumlock::nodes {
 

@@ -1,31 +1,21 @@
 #include "lib/nodes/redis_info.h"
 
-#include <charconv>
-
+#include "lib/base/text.h"
 #include "lib/nodes/redis_errors.h"
 
 namespace quorumlock::nodes {
 
 std::string_view info_field(std::string_view info, std::string_view key) {
-    while (!info.empty()) {
-        const auto end = info.find('\n');
-        std::string_view line = info.substr(0, end);
-        info.remove_prefix(end == std::string_view::npos ? info.size() : end + 1);
-        if (!line.starts_with(key) || line.size() <= key.size() || line[key.size()] != ':') {
-            continue;
-        }
-        line.remove_prefix(key.size() + 1);
-        if (line.ends_with('\r')) line.remove_suffix(1);
-        return line;
+    for (Cut line = cut(info, '\n');; line = cut(line.after, '\n')) {
+        const Cut field = cut(line.before, ':');
+        if (field.found && field.before == key) return cut(field.after, '\r').before;
+        if (!line.found) return {};
     }
-    return {};
 }
 
 std::int64_t info_number(std::string_view info, std::string_view key, std::int64_t otherwise) {
-    const std::string_view text = info_field(info, key);
-    std::int64_t value = 0;
-    const auto [end, bad] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return bad == std::errc() && end == text.data() + text.size() && value >= 0 ? value : otherwise;
+    const auto value = parse_number<std::int64_t>(info_field(info, key)).value_or(-1);
+    return value >= 0 ? value : otherwise;
 }
 
 std::int64_t uptime_seconds(std::string_view info) {

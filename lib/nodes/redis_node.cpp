@@ -4,10 +4,9 @@
 #include <cstdio>
 #include <utility>
 
+#include "lib/base/bounds.h"
 #include "lib/base/check.h"
-#include "lib/base/cut_off_primary.h"
-#include "lib/base/hash.h"
-#include "lib/base/told.h"
+#include "lib/base/text.h"
 #include "lib/nodes/redis_errors.h"
 #include "lib/nodes/redis_info.h"
 #include "lib/nodes/redis_replies.h"
@@ -169,7 +168,7 @@ void RedisNode::on_promotion_reply(const resp::Value& reply) {
         return admit();
     }
     if (reply.type != Type::integer || reply.integer < 0) return on_bad_reply();
-    promoted_at_ = env_.event_now() - told<milliseconds>(reply.integer);
+    promoted_at_ = env_.event_now() - clamped<milliseconds>(reply.integer);
     admit();
 }
 
@@ -190,7 +189,7 @@ void RedisNode::admit() {
     read_wall_clock();
     server_clock_ = wall_base_;
     if (server_.wall_us > 0) {
-        clock_ahead_ = told<std::chrono::microseconds>(server_.wall_us) - env_.wall_now();
+        clock_ahead_ = clamped<std::chrono::microseconds>(server_.wall_us) - env_.wall_now();
         identity.clock_ahead = clock_ahead_;
         server_clock_ = wall_base_ + *clock_ahead_;
     }
@@ -231,7 +230,7 @@ std::int64_t RedisNode::first_sure_count(Instant now) const {
     } else {
         // The true uptime may be a second shorter. But the result is never in the future, because
         // counts from now on are certain.
-        const Nanos up = told<seconds>(std::max<std::int64_t>(server_.uptime_s - 1, 0));
+        const Nanos up = clamped<seconds>(std::max<std::int64_t>(server_.uptime_s - 1, 0));
         if (server_.uptime_s < 0 || up >= commands_->counter_life()) return 0;
         sure -= up;
     }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 #include "lib/nodes/redis_commands.h"
 #include "lib/nodes/redis_errors.h"
 
@@ -104,7 +104,7 @@ std::optional<Answer> answer_in(const resp::Value& reply, const Outstanding& ent
             context.text = one_line({text, static_cast<std::size_t>(end - text)});
             return Answer{.outcome = Outcome::taken,
                           .text = context.text,
-                          .until = Instant(told<milliseconds>(end_ms) - context.server_clock)};
+                          .until = Instant(clamped<milliseconds>(end_ms) - context.server_clock)};
         }
         case Command::write_mark:
         case Command::announce:

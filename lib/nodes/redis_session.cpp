@@ -1,7 +1,7 @@
 #include "lib/nodes/redis_session.h"
 
 #include "lib/env/tls.h"
-#include "lib/nodes/node_secret.h"
+#include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis_errors.h"
 
 namespace quorumlock::nodes {
@@ -77,11 +77,7 @@ void RedisSession::drop() {
 }
 
 std::string RedisSession::where() const {
-    if (uri_.kind == NodeUri::Kind::redis_unix) return uri_.path;
-    const bool v6 = uri_.host.find(':') != std::string::npos;
-    std::string text = (v6 ? "[" + uri_.host + "]" : uri_.host) + ":" + std::to_string(uri_.port);
-    if (next_ > 0 && address() != uri_.host) text += ", " + address();
-    return text;
+    return uri_.place() + (by_name() ? ", " + address() : "");
 }
 
 std::string RedisSession::place() const {

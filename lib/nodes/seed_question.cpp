@@ -1,6 +1,5 @@
 #include "lib/nodes/seed_question.h"
 
-#include <charconv>
 #include <utility>
 
 #include "lib/nodes/redis_errors.h"
@@ -56,7 +55,7 @@ void SeedQuestion::stop() {
 }
 
 void SeedQuestion::connect() {
-    const NodeUri::Place& place = places_[(first_ + asked_++) % places_.size()];
+    const HostAndPort& place = places_[(first_ + asked_++) % places_.size()];
     seed_.host = place.host;
     seed_.port = place.port;
     Cause why;
@@ -116,9 +115,7 @@ std::string primary_question(const NodeUri& uri) {
 
 bool take_primary(const resp::Value& reply, NodeUri& uri) {
     if (reply.type != resp::Type::array || reply.size != 2) return false;
-    const std::string_view digits = reply.elements[1].text;
-    std::uint16_t port = 0;
-    std::from_chars(digits.data(), digits.data() + digits.size(), port);
+    const auto port = parse_number<std::uint16_t>(reply.elements[1].text).value_or(0);
     if (reply.elements[0].text.empty() || port == 0) return false;
     uri.host.assign(reply.elements[0].text);
     uri.port = port;

@@ -43,7 +43,7 @@ class SeedQuestion final : private SessionEvents {
     void connect();
     void try_next(const Cause& cause);
 
-    const std::vector<NodeUri::Place> places_;
+    const std::vector<HostAndPort> places_;
     const std::string command_;
     const Nanos limit_;
     env::Env& env_;

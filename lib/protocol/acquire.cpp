@@ -1,8 +1,8 @@
 #include "lib/protocol/acquire.h"
 
+#include "lib/base/bounds.h"
 #include "lib/base/check.h"
 #include "lib/base/inline.h"
-#include "lib/base/told.h"
 
 namespace quorumlock::protocol {
 

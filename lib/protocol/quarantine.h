@@ -10,7 +10,7 @@
 #include <quorumlock/server_identity.h>
 #include <quorumlock/time.h>
 
-#include "lib/base/cut_off_primary.h"
+#include "lib/base/bounds.h"
 #include "lib/base/node_set.h"
 
 namespace quorumlock::protocol {

@@ -5,6 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include "lib/base/text.h"
+
 namespace quorumlock::resp {
 
 namespace {
@@ -41,11 +43,7 @@ std::string not_a_reply(std::string_view bytes) {
 std::optional<std::int64_t> number_in(std::string_view line) {
     const std::string_view digits = line.substr(line.starts_with('-') ? 1 : 0);
     if (digits.empty() || (digits.front() == '0' && line.size() > 1)) return std::nullopt;
-    std::int64_t number = 0;
-    const char* const end = line.data() + line.size();
-    const auto [rest, error] = std::from_chars(line.data(), end, number);
-    if (error != std::errc() || rest != end) return std::nullopt;
-    return number;
+    return parse_number<std::int64_t>(line);
 }
 
 std::string too_many(std::int64_t count, const char* what) {

@@ -4,9 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/bounds.h"
 #include "lib/base/check.h"
 #include "lib/base/inline.h"
-#include "lib/base/told.h"
 #include "lib/service/holder_note.h"
 #include "lib/service/inspector.h"
 #include "lib/service/run_marks.h"

@@ -5,7 +5,7 @@
 
 #include <quorumlock/options.h>
 
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 #include "lib/service/holder_note.h"
 
 namespace quorumlock::detail {
@@ -51,7 +51,7 @@ std::string cause_of(const NodeReply& reply, const RoundReport& report) {
         case Outcome::refused:
             if (reply.note == kWriterWaits) return "a writer waits for the lock, and goes first";
             return reply.value > 0 ? "another holder; its lease ends in " +
-                                         time_text(told<std::chrono::milliseconds>(reply.value))
+                                         time_text(clamped<std::chrono::milliseconds>(reply.value))
                                    : "another holder";
         case Outcome::failed:
         case Outcome::unknown:
@@ -155,7 +155,7 @@ std::optional<Nanos> holder_remaining(const RoundReport& report) {
     const int must_end = protocol::quorum(total) - (total - refused - mute);
     if (must_end <= 0 || static_cast<std::size_t>(must_end) > count) return std::nullopt;
     std::sort(left.begin(), left.begin() + static_cast<std::ptrdiff_t>(count));
-    return told<std::chrono::milliseconds>(left[static_cast<std::size_t>(must_end) - 1]);
+    return clamped<std::chrono::milliseconds>(left[static_cast<std::size_t>(must_end) - 1]);
 }
 
 Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,

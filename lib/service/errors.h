@@ -11,7 +11,7 @@
 #include <quorumlock/error.h>
 #include <quorumlock/node.h>
 
-#include "lib/base/not_needed.h"
+#include "lib/base/text.h"
 #include "lib/protocol/acquire.h"
 #include "lib/protocol/extend.h"
 #include "lib/protocol/release.h"

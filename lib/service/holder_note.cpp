@@ -5,9 +5,8 @@
 #include <chrono>
 #include <cstdint>
 
-#include "lib/base/rough_duration.h"
-#include "lib/base/told.h"
-#include "lib/base/utf8.h"
+#include "lib/base/bounds.h"
+#include "lib/base/text.h"
 
 namespace quorumlock::detail {
 
@@ -38,7 +37,7 @@ std::optional<Holder> read_holder_note(std::string_view note, Nanos wall) {
     const auto [rest, error] = std::from_chars(note.data(), end, since);
     if (error != std::errc{} || rest == end || *rest != ' ' || rest + 1 == end) return std::nullopt;
     return Holder{printable(std::string(rest + 1, end)),
-                  std::max<Nanos>(std::chrono::floor<seconds>(wall) - told<seconds>(since), {})};
+                  std::max<Nanos>(std::chrono::floor<seconds>(wall) - clamped<seconds>(since), {})};
 }
 
 std::string text_of(const Holder& holder) {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 #include "lib/service/core.h"
 #include "lib/service/operation_state.h"
 
@@ -73,7 +73,8 @@ bool Inspector::hear(int index, const nodes::Answer& answer) {
             node.token = std::string(answer.text);
             told_[static_cast<std::size_t>(index)] =
                 read_holder_note(answer.note, core_.env().wall_now());
-            if (answer.value >= 0) node.remaining = told<std::chrono::milliseconds>(answer.value);
+            if (answer.value >= 0)
+                node.remaining = clamped<std::chrono::milliseconds>(answer.value);
             node.cause.clear();
             break;
         case nodes::Outcome::absent:

@@ -7,7 +7,7 @@
 
 #include <quorumlock/detail/late_use.h>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 #include "lib/env/host.h"
 #include "lib/env/loop_runner.h"
 #include "lib/env/small_file.h"
@@ -124,24 +124,17 @@ std::optional<Error> set_token(OperationState& operation, std::string_view token
 
 /// A comma may also separate the hosts of one URI. Then no scheme follows it.
 std::vector<std::string> detail::split_uris(std::string_view uris) {
-    std::vector<std::string> split;
-    for (std::size_t from = 0; from < uris.size();) {
-        const std::size_t comma = std::min(uris.find(',', from), uris.size());
-        std::string_view part = uris.substr(from, comma - from);
-        part.remove_prefix(std::min(part.find_first_not_of(' '), part.size()));
-        part = part.substr(0, part.find_last_not_of(' ') + 1);
-        const bool begins = part.find(':') != part.npos &&
-                            (part.find("://") != part.npos || part.starts_with("memory:"));
-        if (begins || split.empty()) {
-            split.emplace_back(part);
+    std::vector<std::string> all;
+    if (uris.empty()) return all;
+    for (std::string_view part : split(uris, ',')) {
+        part = trimmed(part);
+        if (all.empty() || part.find("://") != part.npos || part.starts_with("memory:")) {
+            all.emplace_back(part);
         } else {
-            split.back().append(",").append(part);
+            all.back().append(",").append(part);
         }
-        from = comma + 1;
     }
-    // Keep a trailing comma, so that it is reported as a mistake.
-    if (uris.ends_with(',')) split.back() += ',';
-    return split;
+    return all;
 }
 
 Result<LockService> LockService::open(std::vector<std::string> uris, ServiceOptions options) {

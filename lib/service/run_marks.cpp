@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 #include "lib/protocol/quorum.h"
 #include "lib/service/core.h"
 #include "lib/service/operation_state.h"
@@ -22,7 +22,7 @@ Run run_of(const nodes::Mark& mark, Instant now) {
     const char* const end = mark.text.data() + mark.text.size();
     const char* by = std::from_chars(mark.text.data(), end, started).ptr;
     if (by != end && *by == ' ') ++by;
-    return {std::string(by, end), told<std::chrono::milliseconds>(started), mark.until - now};
+    return {std::string(by, end), clamped<std::chrono::milliseconds>(started), mark.until - now};
 }
 
 RunMarks::RunMarks(Core& core, OperationState& operation)

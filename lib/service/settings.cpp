@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <string>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 #include "lib/protocol/quorum.h"
 
 namespace quorumlock::detail {

@@ -14,7 +14,7 @@
 #include <quorumlock/detail/open_operation.h>
 #include <quorumlock/lock_service.h>
 
-#include "lib/base/hash.h"
+#include "lib/base/text.h"
 #include "lib/service/errors.h"
 #include "lib/service/service_state.h"
 #include "lib/service/slot_name.h"

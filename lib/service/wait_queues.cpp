@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "lib/base/hash.h"
+#include "lib/base/text.h"
 #include "lib/service/core.h"
 
 namespace quorumlock::detail {

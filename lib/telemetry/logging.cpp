@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 
 namespace quorumlock {
 

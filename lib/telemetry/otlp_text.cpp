@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 
 namespace quorumlock::telemetry {
 
@@ -92,28 +92,13 @@ std::string request_of(const std::string& kind, const char* name, json list,
     return request.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
-std::string without_secrets(std::string text, std::span<const std::string> secrets) {
-    for (const std::string& secret : secrets) {
-        for (std::size_t at = 0; (at = text.find(secret, at)) != text.npos; at += 3) {
-            text.replace(at, secret.size(), "***");
-        }
-    }
-    return printable(std::move(text), kMostSaid);
-}
-
 /// protobuf's JSON writes 64-bit numbers as text, but some receivers write them as numbers.
 std::size_t count_of(const json& object, const char* name) {
     const auto found = object.find(name);
     if (found == object.end()) return 0;
     if (found->is_number_unsigned()) return found->get<std::size_t>();
-    std::size_t count = 0;
-    if (found->is_string()) {
-        for (const char c : found->get<std::string>()) {
-            if (c < '0' || c > '9' || count > 1'000'000'000) return 0;
-            count = count * 10 + static_cast<std::size_t>(c - '0');
-        }
-    }
-    return count;
+    if (!found->is_string()) return 0;
+    return parse_number<std::uint32_t>(found->get<std::string>()).value_or(0);
 }
 
 std::string text_of(const json& object, const char* name) {
@@ -126,7 +111,7 @@ void read_success(const env::HttpAnswer& answer, std::span<const std::string> se
     const json body = json::parse(answer.body, nullptr, false);
     if (answer.cut || (!answer.body.empty() && !body.is_object())) {
         verdict.why = "unexpected answer " + std::to_string(answer.status) + ": " +
-                      without_secrets(std::string(answer.body.substr(0, 100)), secrets) +
+                      without_secrets(std::string(answer.body.substr(0, 100)), secrets, kMostSaid) +
                       " (is this an OTLP/HTTP receiver?)";
         return;
     }
@@ -136,7 +121,7 @@ void read_success(const env::HttpAnswer& answer, std::span<const std::string> se
     if (partial == body.end() || !partial->is_object()) return;
     verdict.rejected =
         count_of(*partial, "rejectedSpans") + count_of(*partial, "rejectedDataPoints");
-    verdict.why = without_secrets(text_of(*partial, "errorMessage"), secrets);
+    verdict.why = without_secrets(text_of(*partial, "errorMessage"), secrets, kMostSaid);
     if (verdict.rejected > 0 && verdict.why.empty()) verdict.why = "the receiver gives no reason";
 }
 
@@ -205,7 +190,7 @@ std::string otlp_request(const Figures& figures, Nanos since, Nanos now,
 OtlpVerdict read_otlp_answer(const env::HttpAnswer& answer, std::span<const std::string> secrets) {
     OtlpVerdict verdict;
     if (answer.status == 0) {
-        verdict.why = without_secrets(std::string(answer.why), secrets);
+        verdict.why = without_secrets(std::string(answer.why), secrets, kMostSaid);
         const bool may_be_taken = answer.timed_out && answer.may_be_sent;
         if (!may_be_taken) verdict.what = OtlpVerdict::What::again;
         return verdict;
@@ -217,17 +202,10 @@ OtlpVerdict read_otlp_answer(const env::HttpAnswer& answer, std::span<const std:
     const json body = json::parse(answer.body, nullptr, false);
     const std::string said = body.is_object() ? text_of(body, "message") : std::string(answer.body);
     verdict.why = std::to_string(answer.status);
-    if (!said.empty()) verdict.why += " " + without_secrets(said, secrets);
-    switch (answer.status) {
-        case 429:
-        case 502:
-        case 503:
-        case 504:
-            verdict.what = OtlpVerdict::What::again;
-            verdict.pause = answer.retry_after;
-            break;
-        default:
-            break;
+    if (!said.empty()) verdict.why += " " + without_secrets(said, secrets, kMostSaid);
+    if (answer.status == 429 || (answer.status >= 502 && answer.status <= 504)) {
+        verdict.what = OtlpVerdict::What::again;
+        verdict.pause = answer.retry_after;
     }
     return verdict;
 }

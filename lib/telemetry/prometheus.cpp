@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 #include "lib/telemetry/figures.h"
 
 namespace quorumlock {

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "lib/nodes/node_uri_parts.h"
+#include "lib/base/text.h"
 #include "lib/protocol/timing.h"
 #include "lib/service/settings.h"
 #include "lib/telemetry/otlp_settings.h"
@@ -165,7 +165,7 @@ void exporter(Input& input) {
     for (const telemetry::OtlpRoute& route : {settings->spans, settings->metrics}) {
         for (std::string header : route.headers) {
             std::replace(header.begin(), header.end(), '\t', ' ');  // allowed within a value
-            FUZZ_CHECK(!header.empty() && !nodes::uri::has_control(header));
+            FUZZ_CHECK(!header.empty() && !has_control(header));
         }
         FUZZ_CHECK(is_one_line(route.to.target) && route.to.port != 0);
         FUZZ_CHECK(is_one_line(route.to.authority) && !route.to.host.empty());

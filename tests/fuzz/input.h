@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 
 /// One input. libFuzzer and the replay driver call it; 0 always.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size);

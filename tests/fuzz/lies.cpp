@@ -5,7 +5,7 @@
 #include <iterator>
 #include <optional>
 
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 
 namespace quorumlock::fuzz {
 

@@ -7,7 +7,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "lib/base/not_needed.h"
+#include "lib/base/text.h"
 #include "lib/nodes/node_uri.h"
 #include "tools/cli/cluster_server.h"
 #include "tools/cli/config.h"

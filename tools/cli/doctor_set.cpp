@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 #include "lib/nodes/redis_info.h"
 #include "lib/protocol/quarantine.h"
 #include "lib/service/settings.h"
@@ -257,7 +257,7 @@ class SetJudge {
             const auto up = nodes::uptime_seconds(facts(i)->info);
             nodes::ServerIdentity server;
             const Instant now = facts(i)->asked;
-            if (up >= 0) server.started = now - told<seconds>(up);
+            if (up >= 0) server.started = now - clamped<seconds>(up);
             left[i] =
                 quarantines.on_handshake(static_cast<int>(i), server, now).quarantined_until - now;
             if (left[i] <= Nanos{0}) voters.add(static_cast<int>(i));

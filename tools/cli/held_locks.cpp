@@ -8,8 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/base/rough_duration.h"
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 #include "lib/nodes/redis_commands.h"
 #include "lib/service/inspector.h"
 #include "tools/cli/node_text.h"

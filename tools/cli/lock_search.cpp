@@ -10,7 +10,7 @@
 #include <quorumlock/node.h>
 #include <quorumlock/token.h>
 
-#include "lib/base/told.h"
+#include "lib/base/bounds.h"
 #include "lib/nodes/redis_commands.h"
 #include "lib/nodes/redis_errors.h"
 #include "lib/resp/writer.h"
@@ -189,7 +189,8 @@ void LockSearch::take_key(std::size_t index, const resp::Value& reply) {
         case 1:
             key.end.reset();
             if (reply.integer == -2) key.value.clear();  // It has just expired.
-            if (reply.integer >= 0) key.end = now + told<std::chrono::milliseconds>(reply.integer);
+            if (reply.integer >= 0)
+                key.end = now + clamped<std::chrono::milliseconds>(reply.integer);
             break;
         default:
             key.counter = 0;

@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 #include "lib/service/errors.h"
 
 namespace quorumlock::cli {

@@ -16,7 +16,7 @@
 #include <quorumlock/telemetry/otlp.h>
 #include <quorumlock/token.h>
 
-#include "lib/base/rough_duration.h"
+#include "lib/base/text.h"
 #include "tools/cli/durations.h"
 #include "tools/cli/output.h"
 #include "tools/cli/verbs.h"

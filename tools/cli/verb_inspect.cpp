@@ -12,7 +12,7 @@
 
 #include <quorumlock/token.h>
 
-#include "lib/base/rough_duration.h"
+#include "lib/base/text.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/durations.h"
 #include "tools/cli/output.h"

@@ -14,8 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "lib/base/rough_duration.h"
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 #include "lib/service/settings.h"
 #include "tools/cli/bench_progress.h"
 #include "tools/cli/doctor_ask.h"

@@ -16,7 +16,7 @@
 
 #include <quorumlock/observer.h>
 
-#include "lib/base/rough_duration.h"
+#include "lib/base/text.h"
 #include "lib/env/host.h"
 #include "lib/service/run_marks.h"
 #include "lib/service/slot_name.h"

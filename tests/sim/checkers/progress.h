@@ -9,7 +9,7 @@
 //   succeeds: waiters that collide back off at random.
 #pragma once
 
-#include "lib/base/cut_off_primary.h"
+#include "lib/base/bounds.h"
 #include "tests/sim/checkers/ledger.h"
 
 namespace quorumlock::sim {

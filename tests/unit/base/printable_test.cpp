@@ -3,7 +3,7 @@
 
 #include <quorumlock/error.h>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 
 namespace quorumlock {
 namespace {

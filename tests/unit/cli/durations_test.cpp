@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "lib/base/rough_duration.h"
+#include "lib/base/text.h"
 
 namespace quorumlock::cli {
 namespace {

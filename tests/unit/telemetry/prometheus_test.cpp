@@ -6,7 +6,7 @@
 #include <chrono>
 #include <string>
 
-#include "lib/base/utf8.h"
+#include "lib/base/text.h"
 #include "lib/telemetry/histogram.h"
 
 namespace quorumlock {
