@@ -186,6 +186,8 @@ class Env {
     virtual void disarm(Timer& timer) noexcept = 0;
     /// Runs the task on the loop before it next waits for events.
     virtual void post(Task& task) = 0;
+    /// Takes a posted task back, so that it can be destroyed.
+    virtual void unpost(Task& task) noexcept = 0;
 
     /// Fills `out` from a cryptographic generator. If it returns false, no token may be made.
     virtual bool random_bytes(std::span<std::uint8_t> out) noexcept = 0;

@@ -60,7 +60,7 @@ class UvCore final : public UvEnv {
     void arm(Timer& timer, Instant when) override;
     void disarm(Timer& timer) noexcept override { timers_.disarm(timer); }
     void post(Task& task) noexcept override;
-    void unpost(Task& task) noexcept { tasks_.remove(task); }
+    void unpost(Task& task) noexcept override { tasks_.remove(task); }
 
     /// Every event from the loop calls this first: the loop has stopped waiting.
     void event();

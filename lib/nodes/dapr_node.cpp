@@ -60,18 +60,11 @@ DaprNode::DaprNode(NodeUri uri, const NodeOptions& options, env::Env& env)
       host_(uri_.kind == NodeUri::Kind::dapr_unix ? std::string() : uri_.place()),
       unreachable_backoff_(milliseconds(50), seconds(5)),
       rejected_backoff_(seconds(1), seconds(10)),
-      store_backoff_(milliseconds(250), seconds(4)),
-      later_(new Later(*this)) {
+      store_backoff_(milliseconds(250), seconds(4)) {
     cause_ = {CauseClass::unreachable, "not reached yet (" + where() + ")"};
 }
 
-DaprNode::~DaprNode() {
-    if (later_->queued) {
-        later_->node = nullptr;  // It deletes itself when it runs.
-    } else {
-        delete later_;
-    }
-}
+DaprNode::~DaprNode() { env_.unpost(later_); }
 
 Abilities DaprNode::abilities() const noexcept {
     Abilities abilities;
@@ -235,7 +228,7 @@ void DaprNode::judge(const dapr::Reply& reply) {
 
 void DaprNode::notify() {
     notify_ = true;
-    env_.post(*later_);
+    env_.post(later_);
 }
 
 void DaprNode::close() {
@@ -472,15 +465,7 @@ Cause DaprNode::why_not_ready() const {
 
 void DaprNode::answer_later(const Asker& asker, Cause cause, Outcome outcome) {
     local_.push_back({asker, std::move(cause), outcome});
-    env_.post(*later_);
-}
-
-void DaprNode::Later::run() {
-    if (node == nullptr) {
-        delete this;
-        return;
-    }
-    node->run_later();
+    env_.post(later_);
 }
 
 void DaprNode::run_later() {

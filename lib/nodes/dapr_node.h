@@ -93,13 +93,6 @@ class DaprNode final : public Node, private env::LookupEvents {
         Cause cause;
         Outcome outcome = Outcome::failed;
     };
-    /// Calls run_later() on the loop. Deletes itself if the node is destroyed while it is queued.
-    class Later final : public env::Task {
-      public:
-        explicit Later(DaprNode& owner) : node(&owner) {}
-        void run() override;
-        DaprNode* node;
-    };
 
     // The sidecar's state.
     void start_attempt();
@@ -182,7 +175,7 @@ class DaprNode final : public Node, private env::LookupEvents {
     Backoff unreachable_backoff_, rejected_backoff_, store_backoff_;
     env::TimerOf<&DaprNode::on_alarm> alarm_{*this};
     env::TimerOf<&DaprNode::pay> undo_alarm_{*this};
-    Later* later_;
+    env::TaskOf<&DaprNode::run_later> later_{*this};
     std::vector<LocalAnswer> local_;
 };
 

@@ -1,5 +1,6 @@
 #include "lib/nodes/memory_node.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -7,36 +8,8 @@
 
 namespace quorumlock::nodes {
 
-namespace {
-
-std::int64_t rounded_up_ms(Nanos left) {
-    return std::chrono::ceil<std::chrono::milliseconds>(left).count();
-}
-
-}  // namespace
-
-struct MemoryNode::Delivery final : env::Task {
-    explicit Delivery(MemoryNode* owner) : node(owner) {}
-    void run() override {
-        if (node != nullptr) {
-            node->deliver();
-        } else {
-            delete this;
-        }
-    }
-    MemoryNode* node;
-};
-
 MemoryNode::MemoryNode(NodeUri uri, const NodeOptions& options, env::Env& env)
-    : label_(std::move(uri.label)),
-      env_(env),
-      counters_(options.fence_retention),
-      delivery_(std::make_unique<Delivery>(this)) {}
-
-MemoryNode::~MemoryNode() {
-    delivery_->node = nullptr;
-    if (delivery_->queued) (void)delivery_.release();  // it deletes itself when it runs
-}
+    : label_(std::move(uri.label)), retention_(options.fence_retention), env_(env) {}
 
 void MemoryNode::open(int index, NodeEvents& events) {
     QL_CHECK(state_ == State::fresh);
@@ -44,98 +17,129 @@ void MemoryNode::open(int index, NodeEvents& events) {
     events_ = &events;
     state_ = State::open;
     cause_ = {};
-    env_.post(*delivery_);
+    env_.post(delivery_);
 }
 
 Ticket MemoryNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
-    Pending pending{};
-    if (state_ == State::open) {
-        pending = perform(ask);
-    } else {
-        // Rule N3: a step that was never sent was certainly not applied.
-        pending.outcome = Outcome::failed;
-    }
-    pending.to = &to;
-    pending.tag = tag;
-    pending_.push_back(pending);
-    env_.post(*delivery_);
+    pending_.push_back({&to, tag});  // Rule N3: `failed`, unless it is performed.
+    if (state_ == State::open) perform(ask, pending_.back());
+    env_.post(delivery_);
     return first_ticket_ + pending_.size() - 1;
 }
 
-MemoryNode::Pending MemoryNode::perform(const Ask& ask) {
-    const auto now = env_.event_now();
-    const bool shared = ask.token != nullptr && ask.token->shared();
-    MemoryStore::Found found;
-    std::int64_t counter = 0;
-    switch (ask.step) {
-        case Step::acquire:
-            found = shared ? readers_.acquire(ask.resource, *ask.token, ask.ttl, now)
-                           : store_.acquire(ask.resource, *ask.token, ask.ttl, now);
-            if (found.outcome == Outcome::granted && ask.fence) {
-                counter = counters_.count(ask.resource, now, env_.wall_now());  // Rule F1
-            }
-            break;
-        case Step::raise:  // Rules F2 and C4
-            found = store_.inspect(ask.resource, now);
-            found.outcome = found.holder == (shared ? kReaders : *ask.token) &&
-                                    found.outcome == Outcome::taken &&
-                                    ((shared && counters_.of(ask.resource, now) >= ask.counter) ||
-                                     counters_.raise(ask.resource, ask.counter, now))
-                                ? Outcome::raised
-                                : Outcome::absent;
-            break;
-        case Step::repair:  // Rule H1: the counter is left alone
-            found = shared ? readers_.acquire(ask.resource, *ask.token, ask.ttl, now, true)
-                           : store_.acquire(ask.resource, *ask.token, ask.ttl, now);
-            found.outcome = found.outcome == Outcome::granted ? Outcome::repaired : Outcome::taken;
-            break;
-        case Step::extend:
-            found = shared ? readers_.extend(ask.resource, *ask.token, ask.ttl, now)
-                           : store_.extend(ask.resource, *ask.token, ask.ttl, now);
-            break;
-        case Step::release:
-            found = shared ? readers_.release(ask.resource, *ask.token, now)
-                           : store_.release(ask.resource, *ask.token, now);
-            break;
-        case Step::inspect:
-            found = store_.inspect(ask.resource, now);
-            counter = counters_.of(ask.resource, now);
-            break;
-        case Step::read_mark:
-        case Step::write_mark:
-            return perform_on_marks(ask);
-        case Step::announce:
-            readers_.announce(ask.resource, ask.ttl, now);
-            found.outcome = Outcome::granted;
-            break;
+void MemoryNode::perform(const Ask& ask, Pending& result) {
+    auto at = resources_.find(ask.resource);
+    if (at == resources_.end() && spare_.empty()) {
+        at = resources_.emplace(ask.resource, Resource{}).first;
+    } else if (at == resources_.end()) {
+        spare_.back().key().assign(ask.resource);
+        at = resources_.insert(std::move(spare_.back())).position;
+        spare_.pop_back();
     }
-    Pending pending{};
-    pending.outcome = found.outcome;
-    pending.counter = counter;
-    pending.holder = found.holder;
-    if (found.outcome == Outcome::refused) {
-        pending.value = ask.want_remaining ? rounded_up_ms(found.remaining) : -1;
-    } else if (ask.step == Step::inspect && found.outcome == Outcome::taken) {
-        pending.value = rounded_up_ms(found.remaining);
+    result.answer.outcome = step(ask, at->second, result);
+    sweep(at);
+    // Each step adds at most one resource and checks three, so expired ones cannot pile up.
+    for (int i = 0; i < 3 && !resources_.empty(); ++i) {
+        if (cursor_ == resources_.end()) cursor_ = resources_.begin();
+        sweep(cursor_++);
     }
-    return pending;
 }
 
-MemoryNode::Pending MemoryNode::perform_on_marks(const Ask& ask) {
+/// "One node, one atomic step" of docs/internals/protocol.md.
+Outcome MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
+    using std::chrono::milliseconds;
     const Instant now = env_.event_now();
-    std::erase_if(marks_, [now](const auto& each) { return each.second.until <= now; });
-    const auto found = marks_.find(ask.resource);
-    Pending pending{};
-    if (ask.step == Step::read_mark) {
-        pending.outcome = found == marks_.end() ? Outcome::absent : Outcome::taken;
-        if (found != marks_.end()) pending.mark = found->second;
-        return pending;
+    const bool shared = ask.token != nullptr && ask.token->shared();
+    const bool held = its.end > now, by_readers = held && its.holder == kReaders;
+    const bool ours =
+        shared ? by_readers : held && ask.token != nullptr && its.holder == *ask.token;
+    const bool counts = its.counter_end > now;
+    const auto blocked = [&](Outcome outcome, Instant until) {
+        const bool wanted = ask.want_remaining || ask.step == Step::inspect;
+        result.answer.value = wanted ? std::chrono::ceil<milliseconds>(until - now).count() : -1;
+        result.answer.note = shared && (by_readers || !held) ? "writer"
+                             : by_readers                    ? "readers"
+                                                             : "";
+        result.holder = its.holder;
+        return outcome;
+    };
+    const auto count = [&](std::int64_t counter) {
+        its.counter_end = now + retention_;
+        return its.counter = counter;
+    };
+    switch (ask.step) {
+        case Step::acquire:
+            if (held && !(shared && ours)) return blocked(Outcome::refused, its.end);
+            if (shared && its.writer_end > now) return blocked(Outcome::refused, its.writer_end);
+            if (ask.fence) {  // Rules F1, F3: a new counter starts at the time in microseconds.
+                const std::int64_t least = counts ? 0 : env_.wall_now().count() / 1000;
+                result.answer.counter = count(std::max(least, its.counter + 1));
+            }
+            return set_lease(ask, its);
+        case Step::raise:  // Rules F2 and C4
+            if (!ours || !counts || (!shared && its.counter > ask.counter)) return Outcome::absent;
+            count(std::max(its.counter, ask.counter));
+            return Outcome::raised;
+        case Step::repair:  // Rule H1: the counter is left alone.
+            if (held && !(shared && ours)) return blocked(Outcome::taken, its.end);
+            return set_lease(ask, its);
+        case Step::extend:
+        case Step::release:
+            if (ours) return set_lease(ask, its);
+            break;
+        case Step::inspect:
+            result.answer.counter = counts ? its.counter : 0;
+            break;
+        case Step::read_mark:
+            if (!its.mark || its.mark->until <= now) return Outcome::absent;
+            result.mark = its.mark->text;
+            result.answer.until = its.mark->until;
+            return Outcome::taken;
+        case Step::write_mark:
+            if (!its.mark || its.mark->until < ask.mark->until) its.mark.reset(new Mark(*ask.mark));
+            return Outcome::granted;
+        case Step::announce:  // When a writer gives up, others get time to announce themselves.
+            if (ask.ttl > Nanos{0} && by_readers) its.writer_end = now + ask.ttl;
+            if (ask.ttl == Nanos{0} && its.writer_end > now)
+                its.writer_end = now + milliseconds(100);
+            return Outcome::granted;
     }
-    pending.outcome = Outcome::granted;
-    if (found == marks_.end() || found->second.until < ask.mark->until) {
-        marks_.insert_or_assign(std::string(ask.resource), *ask.mark);
+    return held ? blocked(Outcome::taken, its.end) : Outcome::absent;
+}
+
+/// Begins, extends or ends the lease of the token. A shared lock ends with its last lease.
+Outcome MemoryNode::set_lease(const Ask& ask, Resource& its) {
+    const Instant now = env_.event_now();
+    const bool begins = ask.step == Step::acquire || ask.step == Step::repair;
+    const auto set = [&](Instant& end) {  // Rule E2: an extension never shortens.
+        end = ask.step == Step::release ? Instant{} : std::max(end, now + ask.ttl);
+    };
+    its.holder = ask.token->shared() ? kReaders : *ask.token;
+    if (its.holder == *ask.token) {  // A writer, or all readers at once.
+        its.readers.clear();
+        set(its.end);
+    } else {
+        auto lease = std::ranges::find(its.readers, *ask.token, &std::pair<Token, Instant>::first);
+        if (lease == its.readers.end() && !begins) return Outcome::absent;
+        if (lease == its.readers.end()) lease = its.readers.emplace(lease, *ask.token, now);
+        set(lease->second);
+        std::erase_if(its.readers, [now](const auto& each) { return each.second <= now; });
+        its.end = {};
+        for (const auto& each : its.readers) its.end = std::max(its.end, each.second);
     }
-    return pending;
+    if (begins) return ask.step == Step::acquire ? Outcome::granted : Outcome::repaired;
+    return ask.step == Step::extend ? Outcome::extended : Outcome::released;
+}
+
+/// Removes the resource if all of its parts have ended.
+void MemoryNode::sweep(Resources::iterator at) {
+    Resource& its = at->second;
+    const Instant mark_end = its.mark ? its.mark->until : Instant{};
+    if (std::max({its.end, its.writer_end, its.counter_end, mark_end}) > env_.event_now()) return;
+    its = {};
+    if (cursor_ == at) ++cursor_;
+    auto node = resources_.extract(at);
+    if (spare_.size() < 1024) spare_.push_back(std::move(node));
 }
 
 void MemoryNode::deliver() {
@@ -147,24 +151,15 @@ void MemoryNode::deliver() {
     // loop.
     const auto count = pending_.size();
     for (std::size_t i = 0; i < count; ++i) {
-        const auto pending = std::move(pending_[i]);
-        if (pending.to == nullptr) continue;
-        Answer answer{.outcome = pending.outcome, .value = pending.value};
-        answer.counter = pending.counter;
-        if (pending.outcome == Outcome::taken) answer.text = pending.holder.view();
-        if (pending.holder == kReaders) answer.note = "readers";
-        if (pending.outcome == Outcome::refused && pending.holder == Token{})
-            answer.note = "writer";
-        if (pending.mark.until != Instant{}) {
-            answer.text = pending.mark.text;
-            answer.until = pending.mark.until;
-        }
-        if (pending.outcome == Outcome::failed) answer.cause = &cause_;
-        pending.to->on_answer(pending.tag, answer);
+        auto [to, tag, answer, holder, mark] = std::move(pending_[i]);
+        if (answer.outcome == Outcome::taken)
+            answer.text = holder == Token{} ? mark : holder.view();
+        if (answer.outcome == Outcome::failed) answer.cause = &cause_;
+        if (to != nullptr) to->on_answer(tag, answer);
     }
     first_ticket_ += count;
     pending_.erase(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(count));
-    if (!pending_.empty()) env_.post(*delivery_);
+    if (!pending_.empty()) env_.post(delivery_);
 }
 
 void MemoryNode::give_up(Ticket ticket, bool /*unresponsive*/) {
@@ -175,11 +170,8 @@ void MemoryNode::give_up(Ticket ticket, bool /*unresponsive*/) {
 
 void MemoryNode::undo(std::string_view resource, const Token& token, Nanos /*ttl*/) {
     // Rule A6. This works even after close().
-    if (token.shared()) {
-        (void)readers_.release(resource, token, env_.event_now());
-    } else {
-        (void)store_.release(resource, token, env_.event_now());
-    }
+    Pending ignored;
+    perform({.step = Step::release, .resource = resource, .token = &token}, ignored);
 }
 
 void MemoryNode::close() {

@@ -10,9 +10,6 @@
 #include <quorumlock/node.h>
 
 #include "lib/env/env.h"
-#include "lib/nodes/memory_counters.h"
-#include "lib/nodes/memory_readers.h"
-#include "lib/nodes/memory_store.h"
 #include "lib/nodes/node_uri.h"
 
 namespace quorumlock::nodes {
@@ -21,7 +18,7 @@ class MemoryNode : public Node {
   public:
     MemoryNode(NodeUri uri, const NodeOptions& options, env::Env& env);
     /// Drops the answers that are not delivered yet.
-    ~MemoryNode() override;
+    ~MemoryNode() override { env_.unpost(delivery_); }
 
     void open(int index, NodeEvents& events) override;
     bool ready() const noexcept override { return state_ == State::open; }
@@ -37,44 +34,49 @@ class MemoryNode : public Node {
     NodeStatus status() const override;
     const std::string& label() const noexcept override { return label_; }
 
-    /// Keys in memory, expired ones included until they are swept. For tests.
-    std::size_t keys() const noexcept { return store_.size(); }
+    /// Resources in memory, expired ones included until they are swept. For tests.
+    std::size_t keys() const noexcept { return resources_.size(); }
 
   private:
     enum class State : std::uint8_t { fresh, open, closed };
-
-    /// The posted task. It outlives a node that is destroyed while it is queued.
-    struct Delivery;
-
+    /// Everything that a server would keep for one name. Each part counts until its end.
+    struct Resource {
+        Token holder{};  ///< kReaders while readers have it.
+        Instant end{}, writer_end{}, counter_end{};
+        std::int64_t counter = 0;
+        std::vector<std::pair<Token, Instant>> readers;
+        std::unique_ptr<Mark> mark;
+    };
+    using Resources = std::map<std::string, Resource, std::less<>>;
     /// A step is executed at once. Its answer waits here for the next event.
     struct Pending {
-        AnswerEvents* to;  ///< null: given up
-        std::uint32_t tag;
-        Outcome outcome;
-        std::int64_t value;
-        std::int64_t counter;
-        Token holder;
-        Mark mark{};
+        AnswerEvents* to = nullptr;  ///< Null: given up.
+        std::uint32_t tag = 0;
+        Answer answer{.outcome = Outcome::failed};
+        Token holder{};  ///< This or the next is the answer's text.
+        std::string mark{};
     };
 
-    Pending perform(const Ask& ask);
-    Pending perform_on_marks(const Ask& ask);
+    void perform(const Ask& ask, Pending& result);
+    Outcome step(const Ask& ask, Resource& its, Pending& result);
+    Outcome set_lease(const Ask& ask, Resource& its);
+    void sweep(Resources::iterator at);
     void deliver();
 
     const std::string label_;
+    const Nanos retention_;
     env::Env& env_;
     NodeEvents* events_ = nullptr;
     int index_ = 0;
     State state_ = State::fresh;
     bool settled_ = false;
-    MemoryStore store_;
-    MemoryReaders readers_{store_};
-    MemoryCounters counters_;
-    std::map<std::string, Mark, std::less<>> marks_;
+    Resources resources_;
+    Resources::iterator cursor_ = resources_.end();  ///< The next one to sweep.
+    std::vector<Resources::node_type> spare_;        ///< For reuse, to save allocations.
     std::vector<Pending> pending_;
-    Ticket first_ticket_ = 1;  ///< of pending_.front()
+    Ticket first_ticket_ = 1;  ///< Of pending_.front().
     Cause cause_{CauseClass::unreachable, "the node is not open yet"};
-    std::unique_ptr<Delivery> delivery_;
+    env::TaskOf<&MemoryNode::deliver> delivery_{*this};
 };
 
 }  // namespace quorumlock::nodes

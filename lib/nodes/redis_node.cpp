@@ -52,8 +52,7 @@ RedisNode::RedisNode(NodeUri uri, const NodeOptions& options, env::Env& env)
                                  : std::make_shared<RedisCommands>(options.fence_retention)),
       session_(uri_, options.connect_timeout, env, *this),
       unreachable_backoff_(milliseconds(50), seconds(5)),
-      rejected_backoff_(seconds(1), seconds(10)),
-      later_(new Later(*this)) {
+      rejected_backoff_(seconds(1), seconds(10)) {
     if (!uri_.in_cluster) promotion_key_ = kPromotionPrefix;
     if (uri_.by_sentinel()) {
         SeedQuestion::Events& events = *this;
@@ -65,13 +64,7 @@ RedisNode::RedisNode(NodeUri uri, const NodeOptions& options, env::Env& env)
     cause_ = {CauseClass::unreachable, "has not answered yet" + session_.place()};
 }
 
-RedisNode::~RedisNode() {
-    if (later_->queued) {
-        later_->node = nullptr;  // It deletes itself when it runs.
-    } else {
-        delete later_;
-    }
-}
+RedisNode::~RedisNode() { env_.unpost(later_); }
 
 // ---- the connection ----
 
@@ -450,7 +443,7 @@ void RedisNode::become_unresponsive() {
 
 void RedisNode::notify() {
     notify_ = true;
-    env_.post(*later_);
+    env_.post(later_);
 }
 
 void RedisNode::close() {
@@ -993,16 +986,8 @@ Ticket RedisNode::answer_later(const Ask& ask, AnswerEvents& to, std::uint32_t t
         undos_.size() < kUndosPerBacklog * options_.max_backlog) {
         undos_.add(ask.resource, *ask.token, ask.ttl);
     }
-    env_.post(*later_);
+    env_.post(later_);
     return unsent_.add(ask, to, tag, why);
-}
-
-void RedisNode::Later::run() {
-    if (node == nullptr) {
-        delete this;
-        return;
-    }
-    node->run_later();
 }
 
 void RedisNode::run_later() {

@@ -86,13 +86,6 @@ class RedisNode final : public Node,
         ready,
         closed,
     };
-    /// Deletes itself if the node is destroyed while it is queued.
-    class Later final : public env::Task {
-      public:
-        explicit Later(RedisNode& owner) : node(&owner) {}
-        void run() override;
-        RedisNode* node;
-    };
 
     // The connection: from the first attempt to its end.
     void start_attempt();
@@ -242,7 +235,7 @@ class RedisNode final : public Node,
     env::TimerOf<&RedisNode::on_alarm> alarm_{*this};
     env::TimerOf<&RedisNode::send_undos> undo_alarm_{*this};
     env::TimerOf<&RedisNode::end_quarantine> quarantine_alarm_{*this};
-    Later* later_;
+    env::TaskOf<&RedisNode::run_later> later_{*this};
     UnsentQuestions unsent_;
 };
 

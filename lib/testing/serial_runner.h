@@ -19,7 +19,7 @@ class SerialRunner final : public env::Runner {
         : kept_(std::move(env)), env_(*kept_), blocks_(true) {}
     ~SerialRunner() override {
         drain();
-        env_.withdraw(turn_);
+        env_.unpost(turn_);
     }
 
     void run_in_loop(env::Task& task) override {
@@ -59,12 +59,6 @@ class SerialRunner final : public env::Runner {
     }
 
   private:
-    struct Turn final : env::Task {
-        explicit Turn(SerialRunner& r) : runner(r) {}
-        void run() override { runner.drain(); }
-        SerialRunner& runner;
-    };
-
     void drain_inbox() {
         inside_ = true;
         while (env::Task* task = inbox_.pop()) task->run();
@@ -73,7 +67,7 @@ class SerialRunner final : public env::Runner {
 
     const std::shared_ptr<VirtualEnv> kept_;
     VirtualEnv& env_;
-    Turn turn_{*this};
+    env::TaskOf<&SerialRunner::drain> turn_{*this};
     env::TaskQueue inbox_;
     env::TaskQueue later_;
     env::TaskQueue callbacks_;

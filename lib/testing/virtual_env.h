@@ -22,6 +22,7 @@ class VirtualEnv : public env::Env {
     void arm(env::Timer& timer, Instant when) override { timers_.arm(timer, when); }
     void disarm(env::Timer& timer) noexcept override { timers_.disarm(timer); }
     void post(env::Task& task) override { tasks_.push(task); }
+    void unpost(env::Task& task) noexcept override { tasks_.remove(task); }
     bool random_bytes(std::span<std::uint8_t> out) noexcept override;
     std::uint64_t random_u64() noexcept override;
     std::unique_ptr<env::Lookup> look_up(const std::string& host,
@@ -42,8 +43,6 @@ class VirtualEnv : public env::Env {
     bool advance_to_next();
     /// Advances the time without doing anything, as if the process was stopped.
     void skip(Nanos by) { now_ += by; }
-    /// Removes a posted task that has not run.
-    void withdraw(env::Task& task) noexcept { tasks_.remove(task); }
     /// Returns true during run().
     bool in_event() const noexcept { return depth_ > 0; }
 

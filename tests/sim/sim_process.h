@@ -47,6 +47,7 @@ class SimProcess final : public env::Env {
     void arm(env::Timer& timer, Instant when) override;
     void disarm(env::Timer& timer) noexcept override { timers_.disarm(timer); }
     void post(env::Task& task) override;
+    void unpost(env::Task& task) noexcept override { tasks_.remove(task); }
     bool random_bytes(std::span<std::uint8_t> out) noexcept override;
     std::uint64_t random_u64() noexcept override { return jitter_.next(); }
     /// Sends a request to the sidecar. There must be one.
