@@ -26,6 +26,11 @@ std::string printable(std::string text, std::size_t most = std::string::npos);
 std::string without_secrets(std::string_view text, std::span<const std::string> secrets,
                             std::size_t most);
 
+/// Appends a remark, if there is one. A semicolon separates it from the one before.
+inline void add_remark(std::string& to, std::string_view remark) {
+    to.append(to.empty() || remark.empty() ? "" : "; ").append(remark);
+}
+
 struct Cut {
     std::string_view before, after;
     bool found;

@@ -43,11 +43,7 @@ std::string tag_of_slot(std::size_t slot) {
     }
 }
 
-std::string slots_question() {
-    std::string command;
-    resp::append_command(command, {"CLUSTER", "SLOTS"});
-    return command;
-}
+std::string slots_question() { return resp::command({"CLUSTER", "SLOTS"}); }
 
 std::vector<SlotRange> slot_ranges(const resp::Value& reply, const NodeUri& seed) {
     using resp::Type;

@@ -4,11 +4,19 @@
 #include "lib/nodes/memory_node.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis_node.h"
+
 #if QUORUMLOCK_DAPR
 #include "lib/nodes/dapr_node.h"
 #endif
 
 namespace quorumlock::nodes {
+
+AnswerEvents& nobody() noexcept {
+    static struct Nobody final : AnswerEvents {
+        void on_answer(std::uint32_t, const Answer&) override {}
+    } nobody;
+    return nobody;
+}
 
 std::unique_ptr<Node> make_node(NodeUri uri, const NodeOptions& options, env::Env& env) {
     if (uri.kind == NodeUri::Kind::memory) {

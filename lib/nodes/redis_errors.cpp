@@ -126,11 +126,7 @@ Cause cause_of(std::string_view text) {
     const ErrorMeaning& meaning = classify(text);
     const auto arguments = text.find(", with args beginning with");
     Cause cause{meaning.kind, one_line(text.substr(0, arguments))};
-    if (!meaning.advice.empty()) {
-        cause.text += " (";
-        cause.text += meaning.advice;
-        cause.text += ')';
-    }
+    if (!meaning.advice.empty()) cause.text += " (" + std::string(meaning.advice) + ")";
     return cause;
 }
 

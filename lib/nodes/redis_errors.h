@@ -37,6 +37,11 @@ struct ErrorMeaning {
     /// Rule N4: raised before anything was written, so the command was certainly not applied.
     bool not_applied = false;
     std::string_view advice{};  ///< What to do about it. May be empty.
+
+    /// This user may not run the command, or the server does not have it.
+    bool forbidden() const noexcept {
+        return what == ServerError::noperm || what == ServerError::unknown_command;
+    }
 };
 
 /// `text`: the error reply without its leading '-'.

@@ -7,10 +7,9 @@
 #include "lib/base/bounds.h"
 #include "lib/base/check.h"
 #include "lib/base/text.h"
+#include "lib/nodes/redis_commands.h"
 #include "lib/nodes/redis_errors.h"
-#include "lib/nodes/redis_info.h"
-#include "lib/nodes/redis_replies.h"
-#include "lib/nodes/redis_shared.h"
+#include "lib/nodes/redis_handshake.h"
 #include "lib/resp/writer.h"
 
 namespace quorumlock::nodes {
@@ -143,10 +142,8 @@ void RedisNode::on_one_server() {
     promoted_at_ = env_.event_now();
     if (promotion_key_.empty()) return admit();
     phase_ = Phase::dating;  // within the handshake's time limit
-    std::string ask;
-    resp::append_command(ask,
-                         {"EVAL", kPromotionScript, "1", promotion_key_, server_.replication_id});
-    session_.write(ask);
+    session_.write(
+        resp::command({"EVAL", kPromotionScript, "1", promotion_key_, server_.replication_id}));
 }
 
 /// The first client of a promoted server records when it was promoted. Programs that start later
@@ -154,9 +151,9 @@ void RedisNode::on_one_server() {
 void RedisNode::on_promotion_reply(const resp::Value& reply) {
     if (reply.type == Type::error) {
         if (classify(reply.text).what == ServerError::noperm) {
-            server_.note += server_.note.empty() ? "" : "; ";
-            server_.note += "it was promoted, and may not record when (allow the key " +
-                            promotion_key_ + "), so each program that starts waits a quarantine";
+            add_remark(server_.note, "it was promoted, and may not record when (allow the key " +
+                                         promotion_key_ +
+                                         "), so each program that starts waits a quarantine");
         }
         return admit();
     }
@@ -256,19 +253,15 @@ void RedisNode::settle() {
         return become_ready(needed && unkillable_ ? Former::unsure : Former::killed);
     }
     phase_ = Phase::settling;  // within the handshake's time limit
-    std::string kill;
-    resp::append_command(kill, {"CLIENT", "KILL", "ID", resp::Decimal(to_kill_).view()});
-    session_.write(kill);
+    session_.write(resp::command({"CLIENT", "KILL", "ID", resp::Decimal(to_kill_).view()}));
 }
 
 void RedisNode::on_kill_reply(const resp::Value& reply) {
     if (reply.type == Type::error && !reply.text.starts_with("ERR No such client")) {
-        const ServerError what = classify(reply.text).what;
+        const ErrorMeaning& meaning = classify(reply.text);
         const Cause cause = cause_of(reply.text);
-        if (what != ServerError::noperm && what != ServerError::unknown_command &&
-            what != ServerError::other) {
+        if (!meaning.forbidden() && meaning.what != ServerError::other)
             return attempt_failed(cause);
-        }
         unkillable_ = true;
         kill_note_ =
             "CLIENT KILL is refused, so after a broken connection a lock may be left for "
@@ -481,8 +474,7 @@ NodeStatus RedisNode::status() const {
         status.quarantined = quarantine_alarm_.when() - env_.event_now();
     } else {
         for (const std::string& note : {server_.note, kill_note_, wake_note_}) {
-            if (!note.empty() && !status.cause.text.empty()) status.cause.text += "; ";
-            status.cause.text += note;
+            add_remark(status.cause.text, note);
         }
     }
     status.version = server_.version;
@@ -599,9 +591,7 @@ QL_INLINE void RedisNode::write(Outstanding& entry, std::string_view bytes) {
 }
 
 void RedisNode::write(Outstanding& entry, std::initializer_list<std::string_view> words) {
-    std::string bytes;
-    resp::append_command(bytes, words);
-    write(entry, bytes);
+    write(entry, resp::command(words));
 }
 
 QL_INLINE void RedisNode::write_vote(Outstanding& entry, std::string_view resource,
@@ -726,12 +716,81 @@ void RedisNode::on_any_reply(const resp::Value& reply) {
         return on_history(reply.text);
     }
     if (demoted_) return lose(kWasReplica);
-    const std::optional<Answer> answer = answer_in(
-        reply, entry, {quarantined_, tracking_ ? subscriptions_ : 0, server_clock_, text_});
+    const auto answer = entry.has_token() ? vote_in(reply, entry) : data_in(reply, entry);
     if (!answer) return on_bad_reply();
     if (entry.command == Command::ping) round_trip_ = quiet_since_ - asked_at_;
     if (entry.must_be_done()) undo_answered(entry);
     finish(*answer);
+}
+
+/// Returns nullopt if the command cannot have such a reply.
+std::optional<Answer> RedisNode::vote_in(const resp::Value& reply, const Outstanding& entry) const {
+    const auto vote = [](Outcome outcome) { return Answer{.outcome = outcome, .value = -1}; };
+    const bool done = reply.type == Type::status, is_nil = reply.type == Type::nil;
+    const bool is_number = reply.type == Type::integer;
+    if (entry.command == Command::acquire) {
+        if (done && !entry.is.fence) return Answer{.outcome = Outcome::granted};
+        if (is_nil && !entry.is.tells_more) return vote(Outcome::refused);
+        // Rule F1. Other commands reply 1 at most, and a counter is always larger.
+        if (is_number && entry.is.fence && reply.integer > 1 && reply.integer <= kMaxFence) {
+            return Answer{.outcome = Outcome::granted, .counter = reply.integer};
+        }
+        const bool has_note = reply.is_array_of({Type::integer, Type::integer, Type::string});
+        if (!has_note && !reply.is_array_of({Type::integer, Type::integer})) return std::nullopt;
+        if (!entry.is.tells_more || reply.elements[0].integer != 0) return std::nullopt;
+        // The notification comes only if the subscription has not changed since.
+        return Answer{.outcome = Outcome::refused,
+                      .value = std::max<std::int64_t>(reply.elements[1].integer, -1),
+                      .note = has_note ? reply.elements[2].text : std::string_view{},
+                      .subscribed = tracking_ && entry.subscription == subscriptions_};
+    }
+    if (entry.command == Command::repair ? !done && !is_nil : !is_number) return std::nullopt;
+    if (entry.command == Command::repair) return vote(done ? Outcome::repaired : Outcome::taken);
+    if (entry.command == Command::raise)
+        return Answer{.outcome = reply.integer == 1 ? Outcome::raised : Outcome::absent};
+    const bool extends = entry.command == Command::extend;
+    if (extends && reply.integer == 0 && quarantined_) {
+        // Rule G1: the restart has lost the key, but the lock may still be valid. Another client's
+        // key proves that it is lost.
+        static const Cause kLost{CauseClass::busy, "restarted, and has lost this lock"};
+        return Answer{.outcome = Outcome::failed, .cause = &kLost};
+    }
+    if (reply.integer == 1) return vote(extends ? Outcome::extended : Outcome::released);
+    return vote(reply.integer == 0 ? Outcome::absent : Outcome::taken);
+}
+
+/// The same for commands without a token.
+std::optional<Answer> RedisNode::data_in(const resp::Value& reply, const Outstanding& entry) {
+    const auto is_text = [](const resp::Value& value) {
+        return value.type == Type::string || value.type == Type::nil;
+    };
+    const resp::Value* const parts = reply.elements;
+    if (entry.command == Command::inspect && reply.type == Type::array && reply.size == 3 &&
+        is_text(parts[0]) && parts[1].type == Type::integer && is_text(parts[2])) {
+        const auto counter = parse_number<std::int64_t>(parts[2].text).value_or(0);
+        if (parts[0].type == Type::nil)
+            return Answer{.outcome = Outcome::absent, .counter = counter};
+        const KeyValue found = split_value(parts[0].text);
+        return Answer{Outcome::taken, parts[1].integer, found.token, found.note, nullptr, counter};
+    }
+    if (entry.command == Command::read_mark && reply.type == Type::nil) {
+        static const Cause kLost{CauseClass::busy,
+                                 "restarted, and may have lost the record of a run"};
+        if (quarantined_) return Answer{.outcome = Outcome::failed, .cause = &kLost};  // Rule G1
+        return Answer{.outcome = Outcome::absent};
+    }
+    if (entry.command == Command::read_mark && reply.type == Type::string) {
+        const Cut mark = cut(reply.text, ' ');
+        const Nanos end =
+            clamped<milliseconds>(parse_number<std::int64_t>(mark.before).value_or(0));
+        text_ = one_line(mark.after);
+        return Answer{
+            .outcome = Outcome::taken, .text = text_, .until = Instant(end - server_clock_)};
+    }
+    const bool writes = entry.command == Command::write_mark || entry.command == Command::announce;
+    if (writes && reply.type == Type::integer) return Answer{.outcome = Outcome::granted};
+    if (entry.command == Command::ping && reply.type == Type::status) return Answer{};
+    return std::nullopt;
 }
 
 /// Rule G1. A server that was a replica in the meantime has no vote, so all later replies are
@@ -947,12 +1006,12 @@ void RedisNode::on_arming_reply(const resp::Value& reply) {
     const bool is_current = pipeline_.front().subscription == subscriptions_;
     if (reply.type == Type::error) {
         const Cause why = cause_of(reply.text);
-        const ServerError what = classify(reply.text).what;
+        const bool forbidden = classify(reply.text).forbidden();
         finish({});
         if (!is_current) return;
         // If the server forbids it, the node tries again only on its next connection. Any other
         // error may pass, so it subscribes again after a pause.
-        if (what == ServerError::noperm || what == ServerError::unknown_command) {
+        if (forbidden) {
             stop_wakeups();
             on_wakeups_refused(why);
         } else {

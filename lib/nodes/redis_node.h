@@ -20,7 +20,6 @@
 
 #include "lib/env/env.h"
 #include "lib/nodes/backoff.h"
-#include "lib/nodes/former_server.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/other_addresses.h"
 #include "lib/nodes/redis_commands.h"
@@ -30,7 +29,6 @@
 #include "lib/nodes/redis_wakeups.h"
 #include "lib/nodes/seed_question.h"
 #include "lib/nodes/undo_list.h"
-#include "lib/nodes/unsent_questions.h"
 
 namespace quorumlock::nodes {
 
@@ -138,6 +136,8 @@ class RedisNode final : public Node,
     // Replies. Each one belongs to the oldest command.
     void on_reply(const resp::Value& reply) override;
     void on_any_reply(const resp::Value& reply);
+    std::optional<Answer> vote_in(const resp::Value& reply, const Outstanding& entry) const;
+    std::optional<Answer> data_in(const resp::Value& reply, const Outstanding& entry);
     void on_error_reply(std::string_view text);
     void on_bad_reply();
     void on_history(std::string_view info);

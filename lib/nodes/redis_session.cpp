@@ -39,12 +39,7 @@ void RedisSession::connect() {
     drop();
     addresses_.clear();
     next_ = 0;
-    if (uri_.kind == NodeUri::Kind::redis_unix) {
-        env::Endpoint to;
-        to.path = uri_.path;
-        start(to);
-        return;
-    }
+    if (uri_.kind == NodeUri::Kind::redis_unix) return start({{}, 0, uri_.path});
     // With Sentinels or a cluster, the host may change from one attempt to the next.
     if (uri_.tls && (!tls_ || tls_->options().name != tls_options_for(uri_).name)) {
         tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_));
@@ -57,7 +52,7 @@ void RedisSession::connect() {
 bool RedisSession::try_next() {
     drop();
     if (next_ >= addresses_.size()) return false;
-    start_tcp(addresses_[next_++]);
+    start({addresses_[next_++], uri_.port, {}, tls_});
     return true;
 }
 
@@ -85,14 +80,6 @@ std::string RedisSession::place() const {
     return text == uri_.label ? "" : " (" + text + ")";
 }
 
-void RedisSession::start_tcp(const std::string& address) {
-    env::Endpoint to;
-    to.address = address;
-    to.port = uri_.port;
-    to.tls = tls_;
-    start(to);
-}
-
 void RedisSession::start(const env::Endpoint& to) {
     const Instant now = env_.event_now();
     env_.arm(timer_, now + limit_);
@@ -109,7 +96,7 @@ void RedisSession::on_addresses(std::span<const std::string> addresses, std::str
     if (addresses_.empty()) {
         return end(why.empty() ? "the name has no address" : one_line(why));
     }
-    start_tcp(addresses_[next_++]);
+    start({addresses_[next_++], uri_.port, {}, tls_});
 }
 
 void RedisSession::on_open() {
@@ -141,10 +128,7 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
 }
 
 void RedisSession::on_silence() {
-    env::Endpoint to;
-    to.address = address();
-    to.port = uri_.port;
-    probe_ = std::make_unique<PlainProbe>(*this, to);
+    probe_ = std::make_unique<PlainProbe>(*this, env::Endpoint{address(), uri_.port, {}});
 }
 
 void RedisSession::on_limit() {

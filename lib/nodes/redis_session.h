@@ -81,7 +81,6 @@ class RedisSession final : private env::StreamEvents, private env::LookupEvents 
     void on_limit();
     void on_silence();
     void start(const env::Endpoint& to);
-    void start_tcp(const std::string& address);
     void settle();
     void end(const std::string& why, CauseClass kind = CauseClass::unreachable);
 

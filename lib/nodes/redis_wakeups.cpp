@@ -83,73 +83,41 @@ void RedisWakeups::on_heard() {
     if (phase_ == Phase::subscribed) env_.arm(alarm_, env_.event_now() + kIdle);
 }
 
-void RedisWakeups::on_reply(const resp::Value& reply) {
-    if (phase_ == Phase::handshaking) {
-        on_handshake(reply);
-    } else {
-        on_message(reply);
-    }
-}
-
 void RedisWakeups::on_handshake(const resp::Value& reply) {
     const Part part = parts_[next_++];
+    if (part == Part::set_name) return;  // The name is only for people.
     if (reply.type == resp::Type::error) {
-        const ServerError what = classify(reply.text).what;
-        const bool forbidden = what == ServerError::noperm || what == ServerError::unknown_command;
-        if (part == Part::set_name) return;  // The name is only for people.
-        if (forbidden) {
-            refuse(cause_of(reply.text));
-        } else {
-            lose();
-        }
-        return;
+        if (!classify(reply.text).forbidden()) return lose();
+        const Cause why = cause_of(reply.text);
+        stop();
+        return events_.on_wakeups_refused(why);
     }
-    switch (part) {
-        case Part::auth:
-        case Part::set_name:
-            break;
-        case Part::client_id:
-            client_id_ = reply.integer;
-            break;
-        case Part::info:
-            // Client ids are unique only within a server. Another server would notify a different
-            // client.
-            if (reply.type != resp::Type::string || reply.text.find(run_id_) == reply.text.npos) {
-                lose();
-            }
-            break;
-        case Part::subscribe:
-            if (reply.type != resp::Type::array || client_id_ <= 0) {
-                lose();
-                break;
-            }
-            phase_ = Phase::subscribed;
-            budget_ = kSpare;
-            env_.arm(alarm_, env_.event_now() + kIdle);
-            events_.on_subscribed(client_id_);
-            break;
-    }
+    if (part == Part::client_id) client_id_ = reply.integer;
+    // Client ids are unique only within a server. Another server would notify a different client.
+    if (part == Part::info && reply.text.find(run_id_) == reply.text.npos) return lose();
+    if (part != Part::subscribe) return;
+    if (reply.type != resp::Type::array || client_id_ <= 0) return lose();
+    phase_ = Phase::subscribed;
+    budget_ = kSpare;
+    env_.arm(alarm_, env_.event_now() + kIdle);
+    events_.on_subscribed(client_id_);
 }
 
 /// {"message", channel, {key, ...}}, with nil instead of the keys after FLUSHALL; or {"pong", ""}.
-void RedisWakeups::on_message(const resp::Value& reply) {
-    if (reply.type != resp::Type::array || reply.size < 2) {
-        lose();
-        return;
-    }
-    const std::size_t told = reply.size == 3 ? std::max<std::size_t>(reply.elements[2].size, 1) : 1;
-    if (told > budget_) return rest();
-    budget_ -= told;
+void RedisWakeups::on_reply(const resp::Value& reply) {
+    if (phase_ == Phase::handshaking) return on_handshake(reply);
+    if (reply.type != resp::Type::array || reply.size < 2) return lose();
+    const std::size_t count =
+        reply.size == 3 ? std::max<std::size_t>(reply.elements[2].size, 1) : 1;
+    if (count > budget_) return rest();
+    budget_ -= count;
     if (reply.size != 3 || !says(reply.elements[0], "message") ||
         !says(reply.elements[1], kChannel)) {
         return;
     }
     const resp::Value& keys = reply.elements[2];
     const std::uint64_t connection = session_.number();
-    if (keys.type != resp::Type::array) {
-        events_.on_wakeup({});
-        return;
-    }
+    if (keys.type != resp::Type::array) return events_.on_wakeup({});
     for (std::size_t i = 0; i < keys.size && connection == session_.number(); ++i) {
         const resp::Value& key = keys.elements[i];
         // The counter was subscribed together with the resource's key, but nobody waits for it.
@@ -163,9 +131,7 @@ void RedisWakeups::on_alarm() {
         connect();
     } else if (phase_ == Phase::subscribed && !std::exchange(pinged_, true)) {
         ++budget_;
-        std::string ping;
-        resp::append_command(ping, {"PING"});
-        session_.write(ping);
+        session_.write(resp::command({"PING"}));
         env_.arm(alarm_, env_.event_now() + limit_);
     } else {
         lose();
@@ -194,11 +160,6 @@ void RedisWakeups::rest() {
                                 "it sent more notifications than were asked for; the client "
                                 "subscribes again in a minute"});
     events_.on_unsubscribed();
-}
-
-void RedisWakeups::refuse(const Cause& why) {
-    stop();
-    events_.on_wakeups_refused(why);
 }
 
 }  // namespace quorumlock::nodes

@@ -65,9 +65,7 @@ class RedisWakeups final : private SessionEvents {
     void on_alarm();
     void on_reply(const resp::Value& reply) override;
     void on_handshake(const resp::Value& reply);
-    void on_message(const resp::Value& reply);
     void lose();
-    void refuse(const Cause& why);
     void rest();
 
     const NodeUri& uri_;

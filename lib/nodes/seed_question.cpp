@@ -108,9 +108,7 @@ void SeedQuestion::try_next(const Cause& cause) {
 }
 
 std::string primary_question(const NodeUri& uri) {
-    std::string command;
-    resp::append_command(command, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", uri.primary});
-    return command;
+    return resp::command({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", uri.primary});
 }
 
 bool take_primary(const resp::Value& reply, NodeUri& uri) {

@@ -2,10 +2,12 @@
 // only if it arrives in several parts. Its size is checked while it arrives: rule N11.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,6 +23,11 @@ struct Value {
     std::string_view text{};          ///< status, error, string
     const Value* elements = nullptr;  ///< array
     std::size_t size = 0;             ///< array
+
+    bool is_array_of(std::initializer_list<Type> types) const noexcept {
+        return type == Type::array &&
+               std::ranges::equal(std::span(elements, size), types, {}, &Value::type);
+    }
 };
 
 inline constexpr int kMaxDepth = 7;

@@ -53,6 +53,12 @@ QL_INLINE std::string_view write_command(std::string& room, const Texts&... args
 void append_command(std::string& out, std::initializer_list<std::string_view> args,
                     std::initializer_list<std::string_view> more = {});
 
+inline std::string command(std::initializer_list<std::string_view> args) {
+    std::string bytes;
+    append_command(bytes, args);
+    return bytes;
+}
+
 /// A number as decimal text, for an argument. Needs no allocation.
 class Decimal {
   public:

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/nodes/redis_shared.h"
+#include "lib/nodes/redis_commands.h"
 #include "lib/resp/writer.h"
 
 namespace quorumlock::sim {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "lib/nodes/redis_shared.h"
+#include "lib/nodes/redis_commands.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/sim_process.h"
 

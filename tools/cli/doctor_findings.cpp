@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "lib/nodes/redis_info.h"
+#include "lib/nodes/redis_handshake.h"
 #include "tools/cli/cluster_server.h"
 
 namespace quorumlock::cli {

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <cstdio>
 
-#include "lib/nodes/redis_info.h"
+#include "lib/nodes/redis_handshake.h"
 #include "tools/cli/doctor_findings.h"
 #include "tools/cli/durations.h"
 #include "tools/cli/output.h"

@@ -7,7 +7,7 @@
 #include <cstdlib>
 
 #include "lib/base/bounds.h"
-#include "lib/nodes/redis_info.h"
+#include "lib/nodes/redis_handshake.h"
 #include "lib/protocol/quarantine.h"
 #include "lib/service/settings.h"
 #include "tools/cli/doctor_findings.h"

@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/nodes/redis_info.h"
+#include "lib/nodes/redis_handshake.h"
 #include "tools/cli/node_text.h"
 #include "tools/cli/output.h"
 #include "tools/cli/table.h"

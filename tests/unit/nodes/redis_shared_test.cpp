@@ -1,4 +1,4 @@
-#include "lib/nodes/redis_shared.h"
+#include "lib/nodes/redis_commands.h"
 
 #include <gtest/gtest.h>
 
@@ -76,7 +76,8 @@ TEST(RedisShared, calls_scripts_by_their_sha_1) {
          {std::pair(std::string_view(acquire_shared_script()), kAcquireSharedSha),
           std::pair(std::string_view(raise_shared_script()), kRaiseSharedSha),
           std::pair(kSharedScript, kSharedSha)}) {
-        EXPECT_EQ(sim::sha1_hex(script), expected) << "write this into lib/nodes/redis_shared.cpp";
+        EXPECT_EQ(sim::sha1_hex(script), expected)
+            << "write this into lib/nodes/redis_commands.cpp";
     }
 }
 
