@@ -107,9 +107,9 @@ class SimpleNode : public Node {
     void replied(Ticket ticket, const Answer& answer);
     bool must_wait(const Open& open) const noexcept;
     void resume();
-    void pay(const std::shared_ptr<PendingUndo>& undo);
-    void pay_again(const std::shared_ptr<PendingUndo>& undo);
-    void forgive(const Open& failed);
+    void send_undo(const std::shared_ptr<PendingUndo>& undo);
+    void repeat_undo(const std::shared_ptr<PendingUndo>& undo);
+    void spare_undo(const Open& failed);
     bool has_pending_undo(const Open& acquire) const noexcept;
     std::shared_ptr<PendingUndo> add_undo(std::string_view resource, const Token& token, Nanos ttl);
     /// Why this step cannot be done now. `none` if it can.

@@ -72,15 +72,9 @@ std::optional<std::string_view> words_of_redis(std::string_view message) {
 
 Reply without_answer(const env::HttpAnswer& answer, const Context& context) {
     const std::string text = std::string(answer.why) + " (" + context.where + ")";
-    Reply reply;
-    reply.answered = false;
-    if (!answer.may_be_sent) {
-        reply.outcome = Outcome::failed;
-        reply.cause = {CauseClass::unreachable, text};
-    } else {
-        reply.cause = {answer.timed_out ? CauseClass::unresponsive : CauseClass::broken, text};
-    }
-    return reply;
+    if (!answer.may_be_sent) return {Outcome::failed, {CauseClass::unreachable, text}, false};
+    const CauseClass kind = answer.timed_out ? CauseClass::unresponsive : CauseClass::broken;
+    return {Outcome::unknown, {kind, text}, false};
 }
 
 Reply not_understood(const env::HttpAnswer& answer, const Context& context) {
@@ -90,13 +84,6 @@ Reply not_understood(const env::HttpAnswer& answer, const Context& context) {
                                            without_secrets(answer.body.substr(0, 100), context) +
                                            " (is this a Dapr sidecar's HTTP port? " +
                                            context.where + ")"};
-    return reply;
-}
-
-Reply rejected(std::string text, const char* advice) {
-    Reply reply;
-    reply.outcome = Outcome::failed;  // Rule D3: raised before the store is asked
-    reply.cause = {CauseClass::rejected, std::move(text) + " (" + advice + ")"};
     return reply;
 }
 
@@ -121,7 +108,9 @@ Reply error_of(const env::HttpAnswer& answer, const Context& context) {
     std::string text = said.text(answer.status, context);
     const bool asked_in_vain = answer.status >= 400 && answer.status < 500;
     if (asked_in_vain || said.code == "ERR_LOCK_STORE_NOT_CONFIGURED") {
-        return rejected(std::move(text), advice_for_rejected(answer.status, said.code));
+        // Rule D3: raised before the store is asked
+        const char* const advice = advice_for_rejected(answer.status, said.code);
+        return {Outcome::failed, {CauseClass::rejected, text + " (" + advice + ")"}};
     }
     if (answer.status < 500) return not_understood(answer, context);
     // Rule D3: the sidecar's Redis client repeats commands, so an error may follow a lock that
@@ -182,10 +171,8 @@ Reply read_lock_answer(const env::HttpAnswer& answer, const Context& context) {
     if (answer.cut || success == body.end() || !success->is_boolean()) {
         return not_understood(answer, context);
     }
-    Reply reply;
-    reply.outcome = success->get<bool>() ? Outcome::granted : Outcome::refused;
-    reply.store_spoke = true;
-    return reply;
+    return {.outcome = success->get<bool>() ? Outcome::granted : Outcome::refused,
+            .store_spoke = true};
 }
 
 Reply read_unlock_answer(const env::HttpAnswer& answer, const Context& context) {
@@ -196,18 +183,10 @@ Reply read_unlock_answer(const env::HttpAnswer& answer, const Context& context) 
     if (answer.cut || status == body.end() || !status->is_number_integer()) {
         return not_understood(answer, context);
     }
-    Reply reply;
-    reply.store_spoke = true;
-    if (*status == 0) {
-        reply.outcome = Outcome::released;
-    } else if (*status == 1) {
-        reply.outcome = Outcome::absent;
-    } else if (*status == 2) {
-        reply.outcome = Outcome::taken;
-    } else {
-        return not_understood(answer, context);
-    }
-    return reply;
+    if (*status == 0) return {.outcome = Outcome::released, .store_spoke = true};
+    if (*status == 1) return {.outcome = Outcome::absent, .store_spoke = true};
+    if (*status == 2) return {.outcome = Outcome::taken, .store_spoke = true};
+    return not_understood(answer, context);
 }
 
 Cause read_health(const env::HttpAnswer& answer, const Context& context) {

@@ -48,6 +48,16 @@ constexpr Nanos kRetryPause = std::chrono::milliseconds(250);
 /// Bounds the tokens of detached locks, which are never undone.
 constexpr std::size_t kMostUnknown = 4096;
 
+template <class T>
+std::unique_ptr<T> take(std::vector<std::unique_ptr<T>>& all, const T& one) {
+    const auto found = std::ranges::find(all, &one, &std::unique_ptr<T>::get);
+    QL_CHECK(found != all.end());
+    found->swap(all.back());
+    auto taken = std::move(all.back());
+    all.pop_back();
+    return taken;
+}
+
 }  // namespace
 
 DaprNode::DaprNode(NodeUri uri, const NodeOptions& options, env::Env& env)
@@ -67,12 +77,7 @@ DaprNode::DaprNode(NodeUri uri, const NodeOptions& options, env::Env& env)
 DaprNode::~DaprNode() { env_.unpost(later_); }
 
 Abilities DaprNode::abilities() const noexcept {
-    Abilities abilities;
-    abilities.extend = abilities.inspect = false;
-    abilities.any_name = false;
-    // Rule D6: by then, the sidecar's Redis client has given up, and the sidecar reports the error.
-    abilities.patience = seconds(8);
-    return abilities;
+    return {.extend = false, .inspect = false, .any_name = false, .patience = kLimit};
 }
 
 std::string DaprNode::where() const {
@@ -84,10 +89,7 @@ std::string DaprNode::where() const {
 }
 
 dapr::Context DaprNode::context(const Token* token) const {
-    dapr::Context context{where(), {}};
-    if (!token_.empty()) context.secrets.push_back(token_);
-    if (token != nullptr) context.secrets.emplace_back(token->view());
-    return context;
+    return {where(), {token_, token != nullptr ? std::string(token->view()) : ""}};
 }
 
 void DaprNode::open(int index, NodeEvents& events) {
@@ -129,22 +131,14 @@ void DaprNode::on_addresses(std::span<const std::string> addresses, std::string_
 
 void DaprNode::probe(bool metadata) {
     phase_ = Phase::asking;
-    probe_.metadata = metadata;
-    env::HttpRequest request;
-    if (!addresses_.empty()) request.address = addresses_[address_];
-    request.port = uri_.port;
-    request.socket_path = uri_.path;
-    request.host = host_;
-    request.target = metadata ? "/v1.0/metadata" : "/v1.0/healthz";
-    request.headers = headers_;
-    request.time_limit = std::max(options_.connect_timeout, kLeastLimit);
+    probes_metadata_ = metadata;
     asked_at_ = env_.event_now();
-    probe_.call = env_.request(request, probe_);
+    probe_ = request(metadata ? "/v1.0/metadata" : "/v1.0/healthz", "", *this);
 }
 
-void DaprNode::on_probe(const env::HttpAnswer& answer) {
-    const auto done = std::move(probe_.call);
-    if (probe_.metadata) {
+void DaprNode::on_answer(const env::HttpAnswer& answer) {
+    const auto done = std::move(probe_);
+    if (probes_metadata_) {
         metadata_ = dapr::read_metadata(answer, uri_.store, context(nullptr));
         if (metadata_.refused.kind != CauseClass::none) return attempt_failed(metadata_.refused);
         return become_ready();
@@ -169,7 +163,7 @@ void DaprNode::become_ready() {
     rejected_backoff_.reset();
     // Rule D5: waiting undos are sent first. They show whether the store answers.
     next_probe_ = env_.event_now();
-    pay();
+    send_undos();
     notify();
 }
 
@@ -238,24 +232,19 @@ void DaprNode::close() {
     env_.disarm(alarm_);
     env_.disarm(undo_alarm_);
     lookup_.reset();
-    probe_.call.reset();
+    probe_.reset();
     cause_ = {CauseClass::closed, "the service is closed"};
     const Cause why = cause_;
     const auto acquires = std::exchange(acquires_, {});
     const auto undos = std::exchange(undos_, {});
-    const auto tell = [&why](const Asker& asker, bool sent) {
-        const Outcome outcome = sent ? Outcome::unknown : Outcome::failed;
-        if (asker.to != nullptr)
-            asker.to->on_answer(asker.tag, {.outcome = outcome, .cause = &why});
-    };
     for (const auto& one : acquires) {
         const bool sent = std::exchange(one->call, nullptr) != nullptr;
-        tell(one->asker, sent);
-        tell(one->releaser, sent);
+        one->asker.answer(sent ? Outcome::unknown : Outcome::failed, why);
+        one->releaser.answer(sent ? Outcome::unknown : Outcome::failed, why);
     }
     for (const auto& one : undos) {
         one->call.reset();
-        tell(one->asker, one->tried);
+        one->asker.answer(one->tried ? Outcome::unknown : Outcome::failed, why);
     }
     answer_local(local_.size());
 }
@@ -265,11 +254,7 @@ NodeStatus DaprNode::status() const {
     status.label = uri_.label;
     status.kind = "dapr";
     status.ready = ready();
-    if (!ready()) {
-        status.cause = why_not_ready();
-    } else {
-        status.cause.text = metadata_.note;
-    }
+    status.cause = ready() ? Cause{CauseClass::none, metadata_.note} : why_not_ready();
     status.version = metadata_.version;
     status.app_id = metadata_.app_id;
     if (round_trip_ > Nanos{0}) status.round_trip = round_trip_;
@@ -281,7 +266,7 @@ NodeStatus DaprNode::status() const {
 // ---- questions and answers ----
 
 Ticket DaprNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
-    const Asker asker = fresh_asker(to, tag);
+    const Asker asker{++last_ticket_, &to, tag};
     if (ask.step == Step::release) {
         release(ask, asker);
     } else if (ask.step != Step::acquire) {
@@ -303,7 +288,7 @@ Ticket DaprNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
         acquire->ttl = ask.ttl;
         acquires_.push_back(std::move(acquire));
         Acquire& made = *acquires_.back();
-        if (!behind_an_undo(made)) send(made);
+        if (!waits_for_undo(made)) send(made);
     }
     return asker.ticket;
 }
@@ -322,13 +307,14 @@ void DaprNode::release(const Ask& ask, const Asker& asker) {
         return;
     }
     add_undo(ask.resource, *ask.token, ask.ttl, origin_of(*ask.token)).asker = asker;
-    pay();
+    send_undos();
 }
 
-std::unique_ptr<env::HttpCall> DaprNode::post(const std::string& target, const std::string& body,
-                                              env::HttpEvents& events) {
+/// Without a body, it is a probe.
+std::unique_ptr<env::HttpCall> DaprNode::request(const std::string& target, const std::string& body,
+                                                 env::HttpEvents& events) {
     env::HttpRequest request;
-    request.method = env::HttpRequest::Method::post;
+    if (!body.empty()) request.method = env::HttpRequest::Method::post;
     if (!addresses_.empty()) request.address = addresses_[address_];
     request.port = uri_.port;
     request.socket_path = uri_.path;
@@ -336,19 +322,19 @@ std::unique_ptr<env::HttpCall> DaprNode::post(const std::string& target, const s
     request.target = target;
     request.headers = headers_;
     request.body = body;
-    request.time_limit = kLimit;
+    request.time_limit = body.empty() ? std::max(options_.connect_timeout, kLeastLimit) : kLimit;
     return env_.request(request, events);
 }
 
 void DaprNode::send(Acquire& acquire) {
     acquire.call =
-        post(lock_target_, dapr::lock_body(acquire.resource.view(), acquire.token, acquire.ttl),
-             acquire);
+        request(lock_target_, dapr::lock_body(acquire.resource.view(), acquire.token, acquire.ttl),
+                acquire);
 }
 
 /// Rule D4: requests use several connections and may overtake each other. So an acquire waits for
 /// an undo of its resource, even if that undo itself still waits for the answer to its acquire.
-bool DaprNode::behind_an_undo(const Acquire& acquire) const noexcept {
+bool DaprNode::waits_for_undo(const Acquire& acquire) const noexcept {
     const std::string_view resource = acquire.resource.view();
     return std::any_of(undos_.begin(), undos_.end(),
                        [&](const auto& undo) {
@@ -364,15 +350,15 @@ bool DaprNode::behind_an_undo(const Acquire& acquire) const noexcept {
 void DaprNode::send_waiting() {
     for (std::size_t i = 0; i < acquires_.size();) {
         Acquire& acquire = *acquires_[i];
-        if (acquire.call != nullptr || behind_an_undo(acquire)) {
+        if (acquire.call != nullptr || waits_for_undo(acquire)) {
             ++i;
         } else if (acquire.undo_wanted || acquire.asker.to == nullptr) {
-            const auto done = take(acquire);  // never sent
+            const auto done = take(acquires_, acquire);  // never sent
             settle(*done, Outcome::failed);
             if (done->asker.to == nullptr) continue;
             answer_later(done->asker, {CauseClass::busy, "was undone before the request was sent"});
         } else if (!ready()) {
-            answer_later(take(acquire)->asker, why_not_ready());
+            answer_later(take(acquires_, acquire)->asker, why_not_ready());
         } else {
             send(acquire);
             ++i;
@@ -380,30 +366,14 @@ void DaprNode::send_waiting() {
     }
 }
 
-std::unique_ptr<DaprNode::Acquire> DaprNode::take(const Acquire& acquire) {
-    const auto found = std::find_if(acquires_.begin(), acquires_.end(),
-                                    [&](const auto& one) { return one.get() == &acquire; });
-    QL_CHECK(found != acquires_.end());
-    auto taken = std::move(*found);
-    *found = std::move(acquires_.back());
-    acquires_.pop_back();
-    return taken;
-}
-
 void DaprNode::on_lock(Acquire& acquire, const env::HttpAnswer& answer) {
-    const auto done = take(acquire);
+    const auto done = take(acquires_, acquire);
     const dapr::Reply reply = dapr::read_lock_answer(answer, context(&acquire.token));
     judge(reply);
     settle(acquire, reply.outcome);
-    pay();
+    send_undos();
     send_waiting();
-    if (acquire.asker.to == nullptr) return;
-    Answer told{.outcome = reply.outcome};
-    if (reply.outcome == Outcome::refused) told.value = -1;
-    if (reply.outcome == Outcome::failed || reply.outcome == Outcome::unknown) {
-        told.cause = &reply.cause;
-    }
-    acquire.asker.to->on_answer(acquire.asker.tag, told);  // A listener may close the node.
+    acquire.asker.answer(reply.outcome, reply.cause);
 }
 
 /// The outcome of an acquire is known: plans the undo, if one is needed now.
@@ -421,7 +391,8 @@ void DaprNode::settle(const Acquire& acquire, Outcome outcome) {
     } else if (outcome == Outcome::unknown && wanted) {
         add_it(Origin::unknown);
     } else if (outcome == Outcome::unknown) {
-        remember_unknown(acquire.token);
+        if (unknown_.size() >= kMostUnknown) unknown_.erase(unknown_.begin());
+        unknown_.push_back(acquire.token);
     } else if (outcome == Outcome::granted && wanted) {
         add_it(Origin::granted);
     }
@@ -449,12 +420,12 @@ void DaprNode::give_up(Ticket ticket, bool unresponsive) {
     acquire.asker.to = nullptr;
     if (!unresponsive || acquire.call == nullptr) return;
     // No answer is expected any more, so the undo need not wait for it.
-    const auto done = take(acquire);
+    const auto done = take(acquires_, acquire);
     settle(*done, Outcome::unknown);
     const Cause why{CauseClass::unresponsive, "no answer within the time limit (" + where() + ")"};
     store_fell_unresponsive(why);
     lose(why);
-    pay();
+    send_undos();
     send_waiting();
 }
 
@@ -481,10 +452,7 @@ void DaprNode::answer_local(std::size_t count) {
     for (std::size_t i = 0; i < count && !local_.empty(); ++i) {
         const LocalAnswer answer = std::move(local_.front());
         local_.erase(local_.begin());
-        if (answer.asker.to == nullptr) continue;
-        Answer told{.outcome = answer.outcome};
-        if (answer.cause.kind != CauseClass::none) told.cause = &answer.cause;
-        answer.asker.to->on_answer(answer.asker.tag, told);
+        answer.asker.answer(answer.outcome, answer.cause);
     }
 }
 
@@ -497,7 +465,7 @@ void DaprNode::undo(std::string_view resource, const Token& token, Nanos ttl) {
         return;
     }
     add_undo(resource, token, ttl, origin_of(token));
-    pay();
+    send_undos();
 }
 
 DaprNode::Origin DaprNode::origin_of(const Token& token) {
@@ -505,11 +473,6 @@ DaprNode::Origin DaprNode::origin_of(const Token& token) {
     if (found == unknown_.end()) return Origin::granted;
     unknown_.erase(found);
     return Origin::unknown;
-}
-
-void DaprNode::remember_unknown(const Token& token) {
-    if (unknown_.size() >= kMostUnknown) unknown_.erase(unknown_.begin());
-    unknown_.push_back(token);
 }
 
 DaprNode::Undo& DaprNode::add_undo(std::string_view resource, const Token& token, Nanos ttl,
@@ -529,14 +492,6 @@ DaprNode::Undo& DaprNode::add_undo(std::string_view resource, const Token& token
     return *undos_.back();
 }
 
-void DaprNode::remove(const Undo& undo) {
-    const auto found = std::find_if(undos_.begin(), undos_.end(),
-                                    [&](const auto& one) { return one.get() == &undo; });
-    if (found == undos_.end()) return;
-    *found = std::move(undos_.back());
-    undos_.pop_back();
-}
-
 std::size_t DaprNode::pending_undos() const noexcept {
     const auto undos = std::count_if(undos_.begin(), undos_.end(), [](const auto& undo) {
         return undo->origin != Origin::refused || undo->plan.times == 0;
@@ -551,15 +506,10 @@ void DaprNode::on_unlock(Undo& undo, const env::HttpAnswer& answer) {
     const dapr::Reply reply = dapr::read_unlock_answer(answer, context(&undo.token));
     judge(reply);
     const Asker asker = std::exchange(undo.asker, Asker{});
-    if (!plan_next(undo, reply)) remove(undo);
+    if (!plan_next(undo, reply)) take(undos_, undo);
     send_waiting();
-    pay();
-    if (asker.to == nullptr) return;
-    Answer told{.outcome = reply.outcome};
-    if (reply.outcome == Outcome::failed || reply.outcome == Outcome::unknown) {
-        told.cause = &reply.cause;
-    }
-    asker.to->on_answer(asker.tag, told);  // A listener may close the node.
+    send_undos();
+    asker.answer(reply.outcome, reply.cause);
 }
 
 bool DaprNode::plan_next(Undo& undo, const dapr::Reply& reply) {
@@ -584,7 +534,7 @@ bool DaprNode::plan_next(Undo& undo, const dapr::Reply& reply) {
     return true;
 }
 
-void DaprNode::pay() {
+void DaprNode::send_undos() {
     const Instant now = env_.event_now();
     std::erase_if(
         undos_, [&](const auto& undo) { return undo->call == nullptr && undo->plan.until <= now; });
@@ -596,7 +546,9 @@ void DaprNode::pay() {
             // While the store is unresponsive, one undo at a time probes it. A new undo is sent at
             // once.
             if (store_down_ && undo->tried && (now < next_probe_ || any_undo_asked())) continue;
-            send(*undo);
+            undo->tried = true;
+            undo->call = request(unlock_target_,
+                                 dapr::unlock_body(undo->resource.view(), undo->token), *undo);
         }
     } else if (phase_ != Phase::closed) {
         for (const auto& undo : undos_) {
@@ -604,11 +556,6 @@ void DaprNode::pay() {
         }
     }
     arm_undos();
-}
-
-void DaprNode::send(Undo& undo) {
-    undo.tried = true;
-    undo.call = post(unlock_target_, dapr::unlock_body(undo.resource.view(), undo.token), undo);
 }
 
 bool DaprNode::any_undo_asked() const noexcept {
@@ -619,7 +566,7 @@ bool DaprNode::any_undo_asked() const noexcept {
 void DaprNode::arm_undos() {
     Instant next = Instant::max();
     if (store_down_ && undos_.empty()) next = next_probe_;
-    const bool answer_comes = store_down_ && any_undo_asked();  // and then pay() is called
+    const bool answer_comes = store_down_ && any_undo_asked();  // and then send_undos() is called
     for (const auto& undo : undos_) {
         if (undo->call != nullptr) continue;
         next = std::min(next, undo->plan.until);

@@ -17,7 +17,7 @@
 
 namespace quorumlock::nodes {
 
-class DaprNode final : public Node, private env::LookupEvents {
+class DaprNode final : public Node, private env::LookupEvents, private env::HttpEvents {
   public:
     /// `env` must outlive the node.
     DaprNode(NodeUri uri, const NodeOptions& options, env::Env& env);
@@ -41,19 +41,19 @@ class DaprNode final : public Node, private env::LookupEvents {
   private:
     enum class Phase : std::uint8_t { fresh, waiting, looking_up, asking, ready, closed };
 
-    /// The node's own requests: health and metadata.
-    struct Probe final : env::HttpEvents {
-        explicit Probe(DaprNode& n) : node(n) {}
-        void on_answer(const env::HttpAnswer& answer) override { node.on_probe(answer); }
-        DaprNode& node;
-        bool metadata = false;
-        std::unique_ptr<env::HttpCall> call;
-    };
     /// The caller that waits for an answer.
     struct Asker {
         Ticket ticket = 0;
         AnswerEvents* to = nullptr;  ///< Null: nobody wants the answer.
         std::uint32_t tag = 0;
+
+        /// The listener may close the node.
+        void answer(Outcome outcome, const Cause& cause) const {
+            if (to == nullptr) return;
+            to->on_answer(tag, {.outcome = outcome,
+                                .value = outcome == Outcome::refused ? -1 : 0,
+                                .cause = outcome >= Outcome::failed ? &cause : nullptr});
+        }
     };
     struct Acquire final : env::HttpEvents {
         explicit Acquire(DaprNode& n) : node(n) {}
@@ -98,7 +98,7 @@ class DaprNode final : public Node, private env::LookupEvents {
     void start_attempt();
     void on_addresses(std::span<const std::string> addresses, std::string_view why) override;
     void probe(bool metadata);
-    void on_probe(const env::HttpAnswer& answer);
+    void on_answer(const env::HttpAnswer& answer) override;
     void become_ready();
     void attempt_failed(Cause cause);
     void on_alarm();
@@ -111,33 +111,26 @@ class DaprNode final : public Node, private env::LookupEvents {
     dapr::Context context(const Token* token) const;
 
     // Questions and answers.
-    std::unique_ptr<env::HttpCall> post(const std::string& target, const std::string& body,
-                                        env::HttpEvents& events);
+    std::unique_ptr<env::HttpCall> request(const std::string& target, const std::string& body,
+                                           env::HttpEvents& events);
     Cause why_not_ready() const;
     void release(const Ask& ask, const Asker& asker);
     void send(Acquire& acquire);
     void send_waiting();
-    bool behind_an_undo(const Acquire& acquire) const noexcept;
+    bool waits_for_undo(const Acquire& acquire) const noexcept;
     void on_lock(Acquire& acquire, const env::HttpAnswer& answer);
     void settle(const Acquire& acquire, Outcome outcome);
     void answer_later(const Asker& asker, Cause cause, Outcome outcome = Outcome::failed);
-    Asker fresh_asker(AnswerEvents& to, std::uint32_t tag) noexcept {
-        return {++last_ticket_, &to, tag};
-    }
-    std::unique_ptr<Acquire> take(const Acquire& acquire);
     void run_later();
     void answer_local(std::size_t count);
 
     // Undos: rules D4 and D5.
     Undo& add_undo(std::string_view resource, const Token& token, Nanos ttl, Origin origin);
     Origin origin_of(const Token& token);
-    void remember_unknown(const Token& token);
     void on_unlock(Undo& undo, const env::HttpAnswer& answer);
     /// Returns false if the undo is done.
     bool plan_next(Undo& undo, const dapr::Reply& reply);
-    void remove(const Undo& undo);
-    void pay();
-    void send(Undo& undo);
+    void send_undos();
     void arm_undos();
     bool any_undo_asked() const noexcept;
 
@@ -158,8 +151,9 @@ class DaprNode final : public Node, private env::LookupEvents {
     std::string token_;
     std::unique_ptr<env::Lookup> lookup_;
     std::vector<std::string> addresses_;
-    std::size_t address_ = 0;  ///< Index of the address in use.
-    Probe probe_{*this};
+    std::size_t address_ = 0;               ///< Index of the address in use.
+    std::unique_ptr<env::HttpCall> probe_;  ///< For the health, and after that for the metadata.
+    bool probes_metadata_ = false;
     Instant asked_at_{};
     Nanos round_trip_{0};
     dapr::Metadata metadata_;
@@ -174,7 +168,7 @@ class DaprNode final : public Node, private env::LookupEvents {
     std::vector<Token> unknown_;  ///< Tokens of unknown acquires that are not undone yet.
     Backoff unreachable_backoff_, rejected_backoff_, store_backoff_;
     env::TimerOf<&DaprNode::on_alarm> alarm_{*this};
-    env::TimerOf<&DaprNode::pay> undo_alarm_{*this};
+    env::TimerOf<&DaprNode::send_undos> undo_alarm_{*this};
     env::TaskOf<&DaprNode::run_later> later_{*this};
     std::vector<LocalAnswer> local_;
 };

@@ -189,10 +189,10 @@ void SimpleNode::replied(Ticket ticket, const Answer& answer) {
         if (has_an_answer(answer.outcome)) {
             std::erase(undos_, open.undo);
         } else {
-            pay_again(open.undo);
+            repeat_undo(open.undo);
         }
     } else if (open.ask.step == Step::acquire && answer.outcome == Outcome::failed) {
-        forgive(open);
+        spare_undo(open);
     }
     resume();
 }
@@ -225,10 +225,10 @@ void SimpleNode::undo(std::string_view resource, const Token& token, Nanos ttl) 
         open_.erase(acquire);  // never performed
         return;
     }
-    pay(add_undo(resource, token, ttl));
+    send_undo(add_undo(resource, token, ttl));
 }
 
-void SimpleNode::pay(const std::shared_ptr<PendingUndo>& undo) {
+void SimpleNode::send_undo(const std::shared_ptr<PendingUndo>& undo) {
     open_.push_back({.ticket = ++last_ticket_,
                      .to = nullptr,
                      .tag = 0,
@@ -239,18 +239,18 @@ void SimpleNode::pay(const std::shared_ptr<PendingUndo>& undo) {
     start_or_hold(open_.back());
 }
 
-void SimpleNode::pay_again(const std::shared_ptr<PendingUndo>& undo) {
+void SimpleNode::repeat_undo(const std::shared_ptr<PendingUndo>& undo) {
     if (undo->until == Instant{}) undo->until = loop_->now() + lease_end(undo->ttl);
     if (closed_ || loop_->now() + undo->pause > undo->until) {
         std::erase(undos_, undo);
         return;
     }
-    loop_->after(undo->pause, [this, undo] { pay(undo); });
+    loop_->after(undo->pause, [this, undo] { send_undo(undo); });
     undo->pause = std::min(2 * undo->pause, kLongestPause);
 }
 
 /// The acquire was certainly not applied, so an undo that waits for it is not needed.
-void SimpleNode::forgive(const Open& failed) {
+void SimpleNode::spare_undo(const Open& failed) {
     std::erase_if(open_, [&](const Open& one) {
         if (!one.held_back || one.undo == nullptr || one.token != failed.token) return false;
         if (one.to != nullptr) return false;  // somebody waits for its answer
