@@ -10,7 +10,7 @@
 #include "lib/base/bounds.h"
 #include "lib/c/options.h"
 #include "lib/c/ticket.h"
-#include "lib/env/own_thread.h"
+#include "lib/env/system.h"
 
 using namespace quorumlock;
 using c::ticket_for;

@@ -16,7 +16,7 @@
 #include <quorumlock/lock_service.h>
 
 #include "lib/base/list.h"
-#include "lib/env/fork_guard.h"
+#include "lib/env/system.h"
 
 namespace quorumlock::c {
 

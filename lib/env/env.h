@@ -15,6 +15,7 @@
 
 #include <quorumlock/time.h>
 
+#include "lib/base/check.h"
 #include "lib/env/http.h"
 
 namespace quorumlock::env {
@@ -55,7 +56,7 @@ class Task {
     Task() = default;
     Task(const Task&) = delete;
     Task& operator=(const Task&) = delete;
-    virtual ~Task();
+    virtual ~Task() { QL_CHECK(!queued); }
     virtual void run() = 0;
 
     Task* next = nullptr;  ///< Used by the queue that holds it.
@@ -89,6 +90,17 @@ class TaskOf<Action> final : public Task {
   private:
     Owner& owner_;
 };
+
+/// Returns a task that calls `f` once, and then deletes itself.
+template <class F>
+Task& new_task(F f) {
+    struct Once final : Task {
+        explicit Once(F&& action) : f(std::move(action)) {}
+        void run() override { std::unique_ptr<Once>(this)->f(); }
+        F f;
+    };
+    return *new Once(std::move(f));
+}
 
 /// What a stream connects to. Exactly one of address and path is set.
 struct Endpoint {
@@ -210,7 +222,10 @@ class Env {
     virtual FileContent file(const std::string& path) = 0;
 
   private:
-    [[gnu::noinline]] Instant read_event_now() noexcept;
+    [[gnu::noinline]] Instant read_event_now() noexcept {
+        event_now_known_ = has_events_;
+        return event_now_ = now();
+    }
 
     Instant event_now_{};
     bool event_now_known_ = false;

@@ -5,7 +5,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/inline.h"
-#include "lib/env/own_thread.h"
+#include "lib/env/system.h"
 
 namespace quorumlock::env {
 

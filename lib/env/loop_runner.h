@@ -16,8 +16,8 @@
 
 #include <quorumlock/result.h>
 
-#include "lib/env/fork_guard.h"
 #include "lib/env/runner.h"
+#include "lib/env/system.h"
 #include "lib/env/task_queue.h"
 #include "lib/env/uv_env.h"
 

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <bit>
+#include <cerrno>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -13,8 +14,16 @@ namespace quorumlock::env {
 
 /// Cryptographic random bytes from getrandom(2), or from a test's `source`. Returns false if the
 /// kernel refuses; don't use `out` then.
-bool fill_random(std::span<std::uint8_t> out,
-                 ssize_t (*source)(void*, std::size_t, unsigned) = ::getrandom) noexcept;
+inline bool fill_random(std::span<std::uint8_t> out,
+                        ssize_t (*source)(void*, std::size_t, unsigned) = ::getrandom) noexcept {
+    while (!out.empty()) {
+        const ssize_t got = source(out.data(), out.size(), 0);
+        if (got < 0 && errno == EINTR) continue;
+        if (got <= 0) return false;
+        out = out.subspan(static_cast<std::size_t>(got));
+    }
+    return true;
+}
 
 /// xoshiro256** (Blackman, Vigna 2018).
 class FastRandom {

@@ -11,6 +11,10 @@ namespace {
 constexpr std::uint32_t kHeldBack = ~(~std::uint32_t{0} >> 1);
 }  // namespace
 
+Timer::~Timer() {
+    if (queue_ != nullptr) queue_->remove(*this);
+}
+
 TimerQueue::~TimerQueue() {
     QL_CHECK(!firing_);
     clear();

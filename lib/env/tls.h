@@ -10,6 +10,7 @@
 
 struct ssl_ctx_st;
 struct ssl_session_st;
+struct x509_st;
 
 namespace quorumlock::env {
 
@@ -41,6 +42,8 @@ struct TlsCertificate {
 
     bool operator==(const TlsCertificate&) const = default;
 };
+TlsCertificate describe_certificate(const x509_st* certificate);
+
 struct TlsFileCertificates {
     std::vector<TlsCertificate> own;  ///< From `cert`: the client's own, then its issuers.
     std::vector<TlsCertificate> ca;   ///< From `ca`, if that is a file.
@@ -113,6 +116,21 @@ class TlsServer {
     std::vector<TlsCertificate> certificates_;
     Context context_;
     Session session_;
+};
+
+/// OpenSSL's contexts, shared by servers whose files are the same. One is made again only when its
+/// files have changed, because reading all public authorities takes about 20 ms.
+class TlsContexts {
+  public:
+    /// Reads the files and gives the server the context for them. Returns an error, or nothing.
+    std::string renew(TlsServer& server);
+
+  private:
+    struct Known {
+        std::string fingerprint;
+        std::weak_ptr<ssl_ctx_st> context;
+    };
+    std::vector<Known> known_;
 };
 
 }  // namespace quorumlock::env

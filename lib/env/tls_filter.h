@@ -87,7 +87,7 @@ class TlsFilter {
     void take_certificates();
     void keep(ssl_session_st* session);
     bool refused(const OpensslUse& use);
-    bool flooded() const noexcept { return owed_ > kMostMessages * kDataForMessage; }
+    bool flooded() const noexcept { return missing_data_ > kMostMessages * kDataForMessage; }
     void fail(std::string why, bool rejected);
     void take_error(int result);
 
@@ -96,7 +96,7 @@ class TlsFilter {
     Wire& wire_;
     std::unique_ptr<ssl_st, OpensslFree<&TlsFilter::free>> ssl_;
     std::string_view input_;
-    std::size_t owed_ = 0;                     ///< Data needed to make up for messages.
+    std::size_t missing_data_ = 0;             ///< Data needed to make up for messages.
     std::chrono::seconds resumable_until_{0};  ///< For this connection's sessions.
     State state_ = State::handshaking;
     bool heard_ = false;

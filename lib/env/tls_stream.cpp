@@ -6,7 +6,6 @@
 
 #include "lib/base/check.h"
 #include "lib/env/uv_core.h"
-#include "lib/env/uv_tls.h"
 
 namespace quorumlock::env {
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,6 +11,8 @@
 #include <vector>
 
 #include "lib/env/env.h"
+#include "lib/env/task_queue.h"
+#include "lib/env/tls.h"
 #include "lib/env/tls_filter.h"
 #include "lib/env/uv_stream.h"
 
@@ -80,6 +83,49 @@ class TlsStream final : public Stream, private StreamEvents, private Task, priva
     std::uint64_t accepted_ = 0;
     std::uint64_t sent_ = 0;  ///< As of the last encrypt().
     std::string why_;
+};
+
+/// What the TLS streams of one loop share. Made with the first of them: most services have none.
+class UvTls {
+  public:
+    /// Runs a few handshake steps, in order. Each takes 0.3 ms of arithmetic or more. Returns true
+    /// if more are waiting.
+    bool run_steps() {
+        steps_.run(2);
+        return !steps_.empty();
+    }
+
+    /// Encrypts what the streams have buffered. Called before the lower streams are flushed.
+    void encrypt() {
+        while (!dirty_.empty()) {
+            TlsStream* const stream = dirty_.back();
+            dirty_.pop_back();  // first, so that it does not stay in the list if memory runs out
+            stream->encrypt();
+        }
+    }
+
+    void shut() {
+        while (!streams_.empty()) streams_.back()->shut();
+    }
+
+    void add(TlsStream& stream) { streams_.push_back(&stream); }
+    void remove(TlsStream& stream) noexcept { std::erase(streams_, &stream); }
+    void add_dirty(TlsStream& stream) { dirty_.push_back(&stream); }
+    void remove_dirty(TlsStream& stream) noexcept { std::erase(dirty_, &stream); }
+    void queue(Task& step) noexcept { steps_.push(step); }
+    void unqueue(Task& step) noexcept { steps_.remove(step); }
+
+    TlsContexts& contexts() noexcept { return contexts_; }
+    /// For one on_data() call at a time.
+    static constexpr std::size_t kBufferBytes = 64 * 1024;
+    char* buffer() noexcept { return buffer_; }
+
+  private:
+    TlsContexts contexts_;
+    TaskQueue steps_;
+    std::vector<TlsStream*> streams_;
+    std::vector<TlsStream*> dirty_;
+    char buffer_[kBufferBytes];
 };
 
 }  // namespace quorumlock::env

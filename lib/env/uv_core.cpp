@@ -1,22 +1,20 @@
 #include "lib/env/uv_core.h"
 
+#include <sys/eventfd.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <ctime>
 #include <utility>
 
-#include <sys/eventfd.h>
-#include <unistd.h>
-
 #include "lib/base/check.h"
 #include "lib/env/http_client.h"
-#include "lib/env/name_question.h"
 #include "lib/env/socket.h"
 #include "lib/env/tls_stream.h"
 #include "lib/env/uv_lookup.h"
 #include "lib/env/uv_stream.h"
-#include "lib/env/uv_tls.h"
 
 namespace quorumlock::env {
 
@@ -48,20 +46,18 @@ int need_descriptors() {
 FastRandom seeded() noexcept {
     std::array<std::uint64_t, 4> seed{};
     if (!fill_random({reinterpret_cast<std::uint8_t*>(seed.data()), sizeof seed})) {
-        seed[0] = static_cast<std::uint64_t>(boot_now().time_since_epoch().count());
+        seed[0] = static_cast<std::uint64_t>(BootClock::now().time_since_epoch().count());
         seed[1] = reinterpret_cast<std::uintptr_t>(&seed);
     }
     return FastRandom(seed);
 }
 
-UvCore& core_of(const void* data) { return *static_cast<UvCore*>(const_cast<void*>(data)); }
+UvCore& core_of(void* data) { return *static_cast<UvCore*>(data); }
 
-template <class T>
-void take_out(std::vector<T*>& from, T* what) noexcept {
-    const auto found = std::find(from.begin(), from.end(), what);
-    if (found == from.end()) return;
-    *found = from.back();
-    from.pop_back();
+Nanos read_clock(clockid_t clock) noexcept {
+    timespec now{};
+    clock_gettime(clock, &now);
+    return std::chrono::seconds(now.tv_sec) + Nanos(now.tv_nsec);
 }
 
 }  // namespace
@@ -80,11 +76,13 @@ UvCore::UvCore(UvEnv::TurnEvents& events)
 UvCore::~UvCore() {
     if (own_loop_ != nullptr && handles_ != 0 && !closing_) close_handles({});
     QL_CHECK(handles_ == 0);
+    if (timer_fd_ >= 0) ::close(timer_fd_);
     if (own_loop_ != nullptr) QL_CHECK(uv_loop_close(own_loop_.get()) == 0);
 }
 
 int UvCore::open(uv_loop_t* loop) {
-    if (const int error = timer_fd_.open(); error != 0) return error;
+    timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
+    if (timer_fd_ < 0) return errno;
     if (loop == nullptr) {
         if (const int error = need_descriptors(); error != 0) return error;
         auto own = std::make_unique<uv_loop_t>();
@@ -93,7 +91,7 @@ int UvCore::open(uv_loop_t* loop) {
         loop = own_loop_.get();
     }
     loop_ = loop;
-    if (const int error = uv_poll_init(loop_, &timer_poll_, timer_fd_.fd()); error != 0) {
+    if (const int error = uv_poll_init(loop_, &timer_poll_, timer_fd_); error != 0) {
         return -error;
     }
     // None of these can fail on a loop that is initialised.
@@ -101,18 +99,16 @@ int UvCore::open(uv_loop_t* loop) {
                  UvCore& core = core_of(h->data);
                  core.guarded([&] {
                      core.event();
-                     core.look_for_answers();
+                     for (UvLookup* const lookup : core.lookups_) lookup->look();
                  });
              }) == 0);
     QL_CHECK(uv_prepare_init(loop_, &prepare_) == 0);
     QL_CHECK(uv_check_init(loop_, &check_) == 0);
     QL_CHECK(uv_idle_init(loop_, &idle_) == 0);
-    timer_poll_.data = async_.data = prepare_.data = check_.data = idle_.data = this;
-    opened(reinterpret_cast<uv_handle_t*>(&timer_poll_));
-    opened(reinterpret_cast<uv_handle_t*>(&async_));
-    opened(reinterpret_cast<uv_handle_t*>(&prepare_));
-    opened(reinterpret_cast<uv_handle_t*>(&check_));
-    opened(reinterpret_cast<uv_handle_t*>(&idle_));
+    for (uv_handle_t* const handle : own_handles()) {
+        handle->data = this;
+        opened(handle);
+    }
     // Only this handle keeps the loop alive until it is closed, like any libuv handle.
     uv_ref(reinterpret_cast<uv_handle_t*>(&async_));
     uv_prepare_start(&prepare_, [](uv_prepare_t* h) {
@@ -127,7 +123,9 @@ int UvCore::open(uv_loop_t* loop) {
         UvCore& core = core_of(h->data);
         core.event();
         if (core.closing_) return;
-        core.timer_fd_.drain();
+        std::uint64_t expirations = 0;
+        (void)!::read(core.timer_fd_, &expirations, sizeof expirations);
+        core.wakes_at_ = Instant::max();
         core.timers_due_ = true;
     });
     return 0;
@@ -140,11 +138,7 @@ void UvCore::turn(bool wait) {
     in_turn_ = false;
 }
 
-Nanos UvCore::wall_now() const noexcept {
-    timespec now{};
-    clock_gettime(CLOCK_REALTIME, &now);
-    return std::chrono::seconds(now.tv_sec) + Nanos(now.tv_nsec);
-}
+Nanos UvCore::wall_now() const noexcept { return read_clock(CLOCK_REALTIME); }
 
 std::unique_ptr<Lookup> UvCore::look_up(const std::string& host, LookupEvents& events) {
     return std::make_unique<UvLookup>(*this, host, events);
@@ -169,11 +163,14 @@ void UvCore::before_wait() {
     if (closing_) return;
     bool stay_awake = steps_wait || !tasks_.empty();
     const Instant next = timers_.not_before();
-    if (!timer_fd_.wakes_by(next)) {
-        if (next <= boot_now()) {
+    if (next < wakes_at_) {  // Often it is still set to an earlier time that no longer matters.
+        if (next <= BootClock::now()) {
             timers_due_ = stay_awake = true;
         } else {
-            timer_fd_.wake_by(next);
+            const auto ns = next.time_since_epoch().count();
+            const itimerspec at{{}, {ns / 1'000'000'000, ns % 1'000'000'000}};
+            QL_CHECK(timerfd_settime(timer_fd_, TFD_TIMER_ABSTIME, &at, nullptr) == 0);
+            wakes_at_ = next;
         }
     }
     if (events_.about_to_wait()) stay_awake = true;
@@ -224,8 +221,9 @@ void UvCore::gone() {
     if (auto done = std::exchange(done_, nullptr)) done();  // May destroy this.
 }
 
-void UvCore::close_handle(uv_handle_t* handle) {
-    uv_close(handle, [](uv_handle_t* h) { core_of(h->data).gone(); });
+std::array<uv_handle_t*, 5> UvCore::own_handles() noexcept {
+    const auto any = [](auto& handle) { return reinterpret_cast<uv_handle_t*>(&handle); };
+    return {any(timer_poll_), any(async_), any(prepare_), any(check_), any(idle_)};
 }
 
 void UvCore::close_handles(std::function<void()> done) {
@@ -239,35 +237,27 @@ void UvCore::close_handles(std::function<void()> done) {
     questions_.clear();
     tasks_.clear();
     timers_.clear();
-    close_handle(reinterpret_cast<uv_handle_t*>(&timer_poll_));
-    timer_fd_.close();
-    close_handle(reinterpret_cast<uv_handle_t*>(&async_));
-    close_handle(reinterpret_cast<uv_handle_t*>(&prepare_));
-    close_handle(reinterpret_cast<uv_handle_t*>(&check_));
-    close_handle(reinterpret_cast<uv_handle_t*>(&idle_));
+    for (uv_handle_t* const handle : own_handles()) {
+        uv_close(handle, [](uv_handle_t* h) { core_of(h->data).gone(); });
+    }
+    ::close(std::exchange(timer_fd_, -1));
     if (own_loop_ == nullptr) {
         done_ = std::move(done);  // The handles close in later turns.
         return;
     }
-    run_until_closed();
+    while (handles_ != 0) uv_run(loop_, UV_RUN_NOWAIT);
     if (done) done();
 }
 
-void UvCore::run_until_closed() {
-    while (handles_ != 0) uv_run(loop_, UV_RUN_NOWAIT);
-}
-
 std::shared_ptr<NameQuestion> UvCore::ask(const std::string& host) {
-    for (const auto& question : questions_) {
-        if (question->host() == host && !question->answered()) return question;
-    }
-    questions_.push_back(NameQuestion::ask(host, *this));
-    return questions_.back();
-}
-
-void UvCore::look_for_answers() {
-    for (UvLookup* const lookup : lookups_) lookup->look();
-    std::erase_if(questions_, [](const auto& question) { return question->answered(); });
+    std::erase_if(questions_, [](const auto& question) {
+        const std::lock_guard lock(question->mutex);  // Its thread may still be waking this loop.
+        return question->answered.load();
+    });
+    const auto same = std::ranges::find(questions_, host, &NameQuestion::host);
+    if (same != questions_.end()) return *same;
+    questions_.reserve(questions_.size() + 1);  // A running query must not be lost.
+    return questions_.emplace_back(NameQuestion::ask(host, *this));
 }
 
 UvTls& UvCore::tls() {
@@ -275,10 +265,8 @@ UvTls& UvCore::tls() {
     return *tls_;
 }
 
-void UvCore::remove(UvStream& stream) noexcept { take_out(streams_, &stream); }
-
-void UvCore::remove(UvLookup& lookup) noexcept { take_out(lookups_, &lookup); }
-
-void UvCore::remove_dirty(UvStream& stream) noexcept { take_out(dirty_, &stream); }
-
 }  // namespace quorumlock::env
+
+quorumlock::Instant quorumlock::BootClock::now() noexcept {
+    return Instant(env::read_clock(CLOCK_BOOTTIME));
+}

@@ -2,6 +2,7 @@
 // lib/env. Everything except wake() and the clocks belongs to the loop.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -13,17 +14,16 @@
 
 #include "lib/env/env.h"
 #include "lib/env/random.h"
-#include "lib/env/small_file.h"
+#include "lib/env/system.h"
 #include "lib/env/task_queue.h"
 #include "lib/env/timer_queue.h"
 #include "lib/env/uv_env.h"
-#include "lib/env/uv_timer_fd.h"
 
 namespace quorumlock::env {
 
 class HttpClient;
 class UvStream;
-class NameQuestion;
+struct NameQuestion;
 class UvLookup;
 class UvTls;
 
@@ -48,7 +48,7 @@ class UvCore final : public UvEnv {
         guarded([&] { task.run(); });
     }
 
-    Instant now() const noexcept override { return boot_now(); }
+    Instant now() const noexcept override { return BootClock::now(); }
     Nanos wall_now() const noexcept override;
     bool random_bytes(std::span<std::uint8_t> out) noexcept override { return fill_random(out); }
     std::uint64_t random_u64() noexcept override { return fast_.next(); }
@@ -83,13 +83,13 @@ class UvCore final : public UvEnv {
 
     // Streams and look-ups to shut when the core closes, and streams with bytes to send.
     void add(UvStream& stream) { streams_.push_back(&stream); }
-    void remove(UvStream& stream) noexcept;
+    void remove(UvStream& stream) noexcept { std::erase(streams_, &stream); }
     void add(UvLookup& lookup) { lookups_.push_back(&lookup); }
     /// Starts a query, or joins the one that is in progress for the same name.
     std::shared_ptr<NameQuestion> ask(const std::string& host);
-    void remove(UvLookup& lookup) noexcept;
+    void remove(UvLookup& lookup) noexcept { std::erase(lookups_, &lookup); }
     void add_dirty(UvStream& stream) { dirty_.push_back(&stream); }
-    void remove_dirty(UvStream& stream) noexcept;
+    void remove_dirty(UvStream& stream) noexcept { std::erase(dirty_, &stream); }
     /// Made on first use: most services don't need it.
     UvTls& tls();
 
@@ -100,9 +100,7 @@ class UvCore final : public UvEnv {
   private:
     void before_wait();
     void after_wait();
-    void close_handle(uv_handle_t* handle);
-    void run_until_closed();
-    void look_for_answers();
+    std::array<uv_handle_t*, 5> own_handles() noexcept;
 
     UvEnv::TurnEvents& events_;
     std::unique_ptr<uv_loop_t> own_loop_;
@@ -112,7 +110,9 @@ class UvCore final : public UvEnv {
     uv_idle_t idle_{};  ///< Runs while the loop must not wait.
     uv_async_t async_{};
     uv_poll_t timer_poll_{};
-    TimerFd timer_fd_;
+    /// On BOOTTIME, so that a deadline that passed in suspend is seen at once.
+    int timer_fd_ = -1;
+    Instant wakes_at_ = Instant::max();  ///< What timer_fd_ is set to.
     TimerQueue timers_;
     TaskQueue tasks_;
     std::vector<UvStream*> streams_;

@@ -1,50 +1,80 @@
 #include "lib/env/uv_lookup.h"
 
+#include <netdb.h>
+
+#include <algorithm>
 #include <system_error>
 #include <utility>
 
-#include "lib/env/name_question.h"
 #include "lib/env/socket.h"
+#include "lib/env/system.h"
 #include "lib/env/uv_core.h"
 
 namespace quorumlock::env {
 
-UvLookup::UvLookup(UvCore& core, LookupEvents& events) : core_(&core), events_(events) {
-    core_->add(*this);
-}
-
-/// Delegates to the other constructor, so that the destructor runs if this one throws.
-UvLookup::UvLookup(UvCore& core, const std::string& host, LookupEvents& events)
-    : UvLookup(core, events) {
-    if (core_->closing()) {
-        shut();
-    } else if (numeric_address(host, 0)) {
-        addresses_.push_back(host);
-        core_->post(*this);
-    } else {
-        try {
-            question_ = core_->ask(host);
-        } catch (const std::system_error& error) {
-            why_ = std::string("the name look-up needs a thread: ") + error.what();
-            core_->post(*this);
+std::shared_ptr<NameQuestion> NameQuestion::ask(const std::string& host, UvCore& core) {
+    auto question = std::make_shared<NameQuestion>();
+    question->host = host;
+    question->core = &core;
+    try {
+        if (!numeric_address(host, 0)) {
+            start_thread("ql-resolver", [question] { question->resolve(); }).detach();
+            return question;
         }
+        question->addresses.push_back(host);
+    } catch (const std::system_error& error) {
+        question->why = std::string("the name look-up needs a thread: ") + error.what();
     }
+    question->answered = true;
+    return question;
 }
 
-UvLookup::~UvLookup() { shut(); }
+void NameQuestion::resolve() {
+    addrinfo hints{};
+    hints.ai_family = AF_UNSPEC;
+    hints.ai_socktype = SOCK_STREAM;
+    addrinfo* found = nullptr;
+    const int status = getaddrinfo(host.c_str(), nullptr, &hints, &found);
+    try {
+        for (const addrinfo* one = found; status == 0 && one != nullptr; one = one->ai_next) {
+            std::string text = numeric_text(*one->ai_addr);
+            if (text.empty() || std::count(addresses.begin(), addresses.end(), text) != 0) {
+                continue;
+            }
+            addresses.push_back(std::move(text));
+        }
+        const bool unknown = status == 0 || status == EAI_NONAME || status == EAI_NODATA;
+        if (addresses.empty()) {
+            why = unknown ? "name not found"
+                  : status == EAI_AGAIN
+                      ? "the name look-up failed for now"
+                      : std::string("the name look-up failed: ") + gai_strerror(status);
+        }
+    } catch (const std::bad_alloc&) {
+        addresses.clear();
+        why = "out of memory";  // short enough to need no allocation
+    }
+    if (status == 0) freeaddrinfo(found);
+    const std::lock_guard lock(mutex);
+    answered = true;
+    if (core != nullptr) core->wake();
+}
+
+UvLookup::UvLookup(UvCore& core, const std::string& host, LookupEvents& events)
+    : core_(core.closing() ? nullptr : &core), events_(events) {
+    if (core_ == nullptr) return;
+    question_ = core.ask(host);
+    core.add(*this);
+    look();
+}
 
 void UvLookup::look() {
-    if (question_ == nullptr || !question_->answered()) return;
-    addresses_ = question_->addresses();
-    why_ = question_->why();
-    question_.reset();
-    core_->post(*this);
+    if (question_ != nullptr && question_->answered) core_->post(*this);
 }
 
 void UvLookup::run() {
-    const std::vector<std::string> addresses = std::move(addresses_);
-    const std::string why = std::move(why_);
-    events_.on_addresses(addresses, why);  // May destroy this.
+    const auto question = std::move(question_);
+    events_.on_addresses(question->addresses, question->why);  // May destroy this.
 }
 
 void UvLookup::shut() noexcept {

@@ -2,7 +2,9 @@
 // is never joined. libuv's thread pool would be joined when the program ends.
 #pragma once
 
+#include <atomic>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -14,12 +16,27 @@ class UvCore;
 
 /// One query to the resolver, shared with the thread that runs it. Look-ups of a name that is
 /// already being resolved join its query, so a resolver that hangs costs one thread per name.
-class NameQuestion;
+struct NameQuestion {
+    /// Starts the query. Wakes `core` when it is answered, unless forget() came first.
+    static std::shared_ptr<NameQuestion> ask(const std::string& host, UvCore& core);
+    void resolve();
+    void forget() {
+        const std::lock_guard lock(mutex);
+        core = nullptr;
+    }
+
+    std::string host;
+    std::atomic<bool> answered = false;
+    std::vector<std::string> addresses;  ///< After the answer: these, or why there are none.
+    std::string why;
+    std::mutex mutex;  // guards `core`
+    UvCore* core = nullptr;
+};
 
 class UvLookup final : public Lookup, private Task {
   public:
     UvLookup(UvCore& core, const std::string& host, LookupEvents& events);
-    ~UvLookup() override;
+    ~UvLookup() override { shut(); }
 
     /// Cancels the look-up without a callback: the loop is going away.
     void shut() noexcept;
@@ -27,14 +44,11 @@ class UvLookup final : public Lookup, private Task {
     void look();
 
   private:
-    UvLookup(UvCore& core, LookupEvents& events);
     void run() override;
 
     UvCore* core_;
     LookupEvents& events_;
     std::shared_ptr<NameQuestion> question_;
-    std::vector<std::string> addresses_;
-    std::string why_;
 };
 
 }  // namespace quorumlock::env

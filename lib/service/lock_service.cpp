@@ -8,9 +8,8 @@
 #include <quorumlock/detail/late_use.h>
 
 #include "lib/base/text.h"
-#include "lib/env/host.h"
 #include "lib/env/loop_runner.h"
-#include "lib/env/small_file.h"
+#include "lib/env/system.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis_commands.h"
 #include "lib/service/errors.h"

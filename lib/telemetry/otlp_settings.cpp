@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "lib/base/text.h"
-#include "lib/env/host.h"
+#include "lib/env/system.h"
 
 namespace quorumlock::telemetry {
 

@@ -2,7 +2,7 @@
 // within its bounds.
 #include <string>
 
-#include "lib/env/http_response.h"
+#include "lib/env/http_client.h"
 #include "tests/fuzz/input.h"
 
 namespace quorumlock::fuzz {

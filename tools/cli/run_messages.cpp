@@ -9,7 +9,7 @@
 #include <system_error>
 #include <utility>
 
-#include "lib/env/own_thread.h"
+#include "lib/env/system.h"
 
 namespace quorumlock::cli {
 

@@ -17,7 +17,7 @@
 #include <quorumlock/observer.h>
 
 #include "lib/base/text.h"
-#include "lib/env/host.h"
+#include "lib/env/system.h"
 #include "lib/service/run_marks.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/durations.h"

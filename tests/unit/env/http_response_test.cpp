@@ -1,4 +1,4 @@
-#include "lib/env/http_response.h"
+#include "lib/env/http_client.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "lib/env/own_thread.h"
+#include "lib/env/system.h"
 
 #include <pthread.h>
 #include <signal.h>

@@ -1,4 +1,4 @@
-#include "lib/env/small_file.h"
+#include "lib/env/system.h"
 
 #include <cstdlib>
 

@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 
 #include "lib/env/random.h"
-#include "lib/env/tls_context.h"
+#include "lib/env/tls.h"
 #include "tests/support/process.h"
 #include "tests/support/temp_dir.h"
 #include "tests/unit/env/tls_partner.h"

@@ -1,15 +1,24 @@
-#include "lib/env/small_file.h"
+#include "lib/env/system.h"
+
+#include <fcntl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstdlib>
-
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
+#include <utility>
 
 #include "lib/env/socket.h"
 
 namespace quorumlock::env {
+
+std::string this_process() {
+    char name[65] = "";
+    (void)::gethostname(name, sizeof name - 1);
+    return std::string(name) + ", pid " + std::to_string(::getpid());
+}
 
 namespace {
 
@@ -56,6 +65,35 @@ FileContent read_variable(const std::string& name) {
         return {.ok = false, .bytes = {}, .why = "it is not set"};
     }
     return {.ok = true, .bytes = value, .why = {}};
+}
+
+namespace {
+
+class BlockedSignals {
+  public:
+    BlockedSignals() noexcept {
+        sigset_t blocked;
+        sigfillset(&blocked);
+        for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT}) {
+            sigdelset(&blocked, fault);
+        }
+        pthread_sigmask(SIG_SETMASK, &blocked, &before_);
+    }
+    BlockedSignals(const BlockedSignals&) = delete;
+    BlockedSignals& operator=(const BlockedSignals&) = delete;
+    ~BlockedSignals() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+
+  private:
+    sigset_t before_{};
+};
+
+}  // namespace
+
+std::thread start_thread(const char* name, std::function<void()> run) {
+    const BlockedSignals blocked;  // A new thread inherits the mask.
+    std::thread thread(std::move(run));
+    pthread_setname_np(thread.native_handle(), name);
+    return thread;
 }
 
 }  // namespace quorumlock::env
