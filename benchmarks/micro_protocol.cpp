@@ -6,7 +6,7 @@
 #include "lib/protocol/acquire.h"
 #include "lib/protocol/extend.h"
 #include "lib/protocol/release.h"
-#include "lib/protocol/retry.h"
+#include "lib/protocol/waiting.h"
 
 namespace {
 
@@ -22,7 +22,7 @@ void acquire_round(benchmark::State& state) {
     for (auto _ : state) {
         round.begin(kNodes, kStart, terms);
         for (int node = 0; node < kNodes; ++node) {
-            benchmark::DoNotOptimize(round.on_vote(node, &protocol::Votes::yes, kStart + 1ms));
+            benchmark::DoNotOptimize(round.on_vote(node, NodeVote::granted, kStart + 1ms));
         }
     }
 }
@@ -34,7 +34,7 @@ void refused_round(benchmark::State& state) {
     for (auto _ : state) {
         round.begin(kNodes, kStart, terms);
         for (int node = 0; node < kNodes; ++node) {
-            benchmark::DoNotOptimize(round.on_vote(node, &protocol::Votes::no, kStart + 1ms));
+            benchmark::DoNotOptimize(round.on_vote(node, NodeVote::refused, kStart + 1ms));
         }
     }
 }
@@ -46,7 +46,7 @@ void extend_round(benchmark::State& state) {
     for (auto _ : state) {
         round.begin(kNodes, kStart, terms, kStart + 20s);
         for (int node = 0; node < kNodes; ++node) {
-            benchmark::DoNotOptimize(round.on_vote(node, &protocol::Votes::yes, kStart + 1ms));
+            benchmark::DoNotOptimize(round.on_vote(node, NodeVote::granted, kStart + 1ms));
         }
     }
 }
@@ -57,7 +57,7 @@ void release_round(benchmark::State& state) {
     for (auto _ : state) {
         round.begin(kNodes, NodeSet::first(kNodes));
         for (int node = 0; node < kNodes; ++node) {
-            benchmark::DoNotOptimize(round.on_vote(node, &protocol::Votes::yes));
+            benchmark::DoNotOptimize(round.on_vote(node, NodeVote::granted));
         }
     }
 }

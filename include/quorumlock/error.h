@@ -57,6 +57,21 @@ enum class NodeVote : std::uint8_t {
 /// The name of the vote as it is written in the enum.
 const char* node_vote_name(NodeVote vote) noexcept;
 
+/// What a node can be asked to do, each atomically.
+enum class NodeStep : std::uint8_t {
+    acquire,     ///< Set the lock's key, if there is none.
+    raise,       ///< Raise the fencing counter to that of the other nodes.
+    extend,      ///< Make the lease longer.
+    repair,      ///< Restore the key of a held lock, which this node has lost.
+    release,     ///< Delete the key.
+    inspect,     ///< Report who holds the lock.
+    read_mark,   ///< Report whether a job has run.
+    write_mark,  ///< Record that it has.
+    announce,    ///< Refuse new readers, because a writer waits.
+};
+/// The name of the step in logs and metrics: as in the enum, but "heal" for `repair`.
+const char* node_step_name(NodeStep step) noexcept;
+
 /// The part of one server in a failure.
 struct NodeReport {
     std::string node;  ///< The server's `?name=`, or else its address. Never contains a password.

@@ -18,24 +18,14 @@
 #include <string_view>
 
 #include <quorumlock/cause.h>
+#include <quorumlock/error.h>
 #include <quorumlock/server_identity.h>
 #include <quorumlock/time.h>
 #include <quorumlock/token.h>
 
 namespace quorumlock::nodes {
 
-/// What a node can be asked to do, each atomically.
-enum class Step : std::uint8_t {
-    acquire,
-    raise,
-    extend,
-    repair,
-    release,
-    inspect,
-    read_mark,
-    write_mark,
-    announce,
-};
+using Step = NodeStep;
 
 /// The record that a job has run. LockService::once() explains it.
 struct Mark {

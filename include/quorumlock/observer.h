@@ -73,14 +73,11 @@ struct HoldEvent : ObservedEvent {
     HoldEnd end = HoldEnd::released;
 };
 
-enum class NodeStep : std::uint8_t { acquire, raise, extend, repair, release };
-const char* node_step_name(NodeStep step) noexcept;
-
 /// A server has replied, or did not reply in time (`unknown`). `duration` is the round trip.
 /// Replies that no longer matter are not reported.
 struct NodeAnswerEvent : ObservedEvent {
-    std::string_view node;  ///< Its name. Never contains a password.
-    NodeStep step = NodeStep::acquire;
+    std::string_view node;              ///< Its name. Never contains a password.
+    NodeStep step = NodeStep::acquire;  ///< From `acquire` to `release`: the steps with a vote.
     NodeVote vote = NodeVote::unknown;
     std::string cause{};  ///< Why the vote is `failed` or `unknown`, in one line. Otherwise empty.
 };

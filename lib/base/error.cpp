@@ -70,17 +70,12 @@ const char* errc_name(Errc code) noexcept {
 }
 
 const char* node_vote_name(NodeVote vote) noexcept {
-    switch (vote) {
-        case NodeVote::granted:
-            return "granted";
-        case NodeVote::refused:
-            return "refused";
-        case NodeVote::failed:
-            return "failed";
-        case NodeVote::unknown:
-            return "unknown";
-    }
-    return "unknown";
+    return enum_name(vote, {"granted", "refused", "failed", "unknown"});
+}
+
+const char* node_step_name(NodeStep step) noexcept {
+    return enum_name(step, {"acquire", "raise", "extend", "heal", "release", "inspect", "read_mark",
+                            "write_mark", "announce"});
 }
 
 struct Error::Detail {

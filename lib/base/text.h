@@ -31,6 +31,13 @@ inline void add_remark(std::string& to, std::string_view remark) {
     to.append(to.empty() || remark.empty() ? "" : "; ").append(remark);
 }
 
+/// `names`: those of an enum that counts from 0, in order.
+template <class Enum>
+const char* enum_name(Enum value, std::initializer_list<const char*> names) noexcept {
+    const auto index = static_cast<std::size_t>(value);
+    return index < names.size() ? names.begin()[index] : "unknown";
+}
+
 struct Cut {
     std::string_view before, after;
     bool found;

@@ -7,9 +7,7 @@
 namespace quorumlock::protocol {
 
 void AcquireRound::begin(int nodes, Instant t0, const Terms& terms, bool fenced) {
-    QL_CHECK(nodes >= 1 && nodes <= 32);
-    votes_ = Votes{};
-    votes_.open = NodeSet::first(nodes);
+    votes_ = Votes::begin(nodes);
     validity_end_ = protocol::validity_end(t0, terms);  // Rule A3.
     min_validity_ = terms.min_validity;
     nodes_ = static_cast<std::int8_t>(nodes);
@@ -20,15 +18,14 @@ void AcquireRound::begin(int nodes, Instant t0, const Terms& terms, bool fenced)
     decision_ = AcquireDecision::open;
 }
 
-AcquireDecision AcquireRound::on_vote(int node, NodeSet Votes::*to, Instant now,
-                                      std::int64_t counter) {
-    QL_CHECK(node >= 0 && node < nodes_ && to != &Votes::open);
+AcquireDecision AcquireRound::on_vote(int node, NodeVote vote, Instant now, std::int64_t counter) {
+    QL_CHECK(node >= 0 && node < nodes_);
     // Rule F1: a grant without a valid counter is not a vote. A user's own kind of node may send
     // one, and a number that is too large would spread to all other nodes.
     const bool counts = counter > 0 && counter <= kMaxFence;
-    if (fenced_ && to == &Votes::yes && !counts) to = &Votes::unknown;
-    votes_.move(node, to);
-    if (fenced_ && to == &Votes::yes) count_.on_granted(node, counter);
+    if (fenced_ && vote == NodeVote::granted && !counts) vote = NodeVote::unknown;
+    votes_.move(node, vote);
+    if (fenced_ && vote == NodeVote::granted) count_.on_granted(node, counter);
     return decide(now);
 }
 
@@ -49,7 +46,7 @@ void AcquireRound::on_raise_asked(int node) {
     count_.on_raise_asked(node, fence_target());
     if (decision_ != AcquireDecision::open) return;  // Rule F4: nobody waits for these.
     raising_.add(node);
-    votes_.move(node, &Votes::open);
+    votes_.reopen(node);
 }
 
 AcquireDecision AcquireRound::on_raise(int node, bool raised, Instant now) {
@@ -57,7 +54,7 @@ AcquireDecision AcquireRound::on_raise(int node, bool raised, Instant now) {
     raising_.remove(node);
     // Rule F2: until the decision, a node counts only if its RAISE is known to have succeeded.
     const bool counts = raised || decision_ != AcquireDecision::open;
-    votes_.move(node, counts ? &Votes::yes : &Votes::unknown);
+    votes_.move(node, counts ? NodeVote::granted : NodeVote::unknown);
     if (raised) {
         count_.on_raised(node);
     } else {

@@ -1,11 +1,86 @@
 // One round of ACQUIRE as a pure state machine from votes to a decision. Rules A3..A8, F1, F2.
 #pragma once
 
-#include "lib/protocol/fence.h"
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+#include <quorumlock/options.h>
+
+#include "lib/base/node_set.h"
 #include "lib/protocol/quorum.h"
 #include "lib/protocol/timing.h"
 
 namespace quorumlock::protocol {
+
+/// Finds the fencing number of a round from the counters that its nodes have reached. Pure.
+/// Rules F1 and F2.
+class FenceCount {
+  public:
+    void begin() {
+        std::fill_n(nodes_.begin(), end_, Reach{});
+        highest_ = 0;
+        end_ = 0;
+    }
+
+    /// The node granted our token, with its counter at `counter` (> 0).
+    void on_granted(int node, std::int64_t counter) {
+        nodes_[static_cast<std::size_t>(node)] = {counter, 0, 0};
+        highest_ = std::max(highest_, counter);
+        end_ = std::max(end_, node + 1);
+    }
+
+    /// RAISE(counter) is sent to this node.
+    void on_raise_asked(int node, std::int64_t counter) {
+        nodes_[static_cast<std::size_t>(node)].asked = counter;
+    }
+
+    /// The node answered the RAISE with `raised`.
+    void on_raised(int node) {
+        Reach& reach = nodes_[static_cast<std::size_t>(node)];
+        reach.raised = reach.asked;
+    }
+
+    /// The node's counter no longer counts: the key was lost, or the result of the RAISE is
+    /// unknown.
+    void drop(int node) { nodes_[static_cast<std::size_t>(node)] = {}; }
+
+    /// The number that `needed` nodes have reached under our token, or 0. Rule F1.
+    std::int64_t won(int needed) const {
+        for (int i = 0; i < end_; ++i) {
+            const Reach& reach = nodes_[static_cast<std::size_t>(i)];
+            // Check the larger number first: a quorum may have reached both.
+            if (reach.raised > 0 && reached(reach.raised) >= needed) return reach.raised;
+            if (reach.granted > 0 && reached(reach.granted) >= needed) return reach.granted;
+        }
+        return 0;
+    }
+
+    /// The largest counter that a node has reported. The other nodes are raised to it. Rule F2.
+    std::int64_t highest() const { return highest_; }
+    /// Returns true if this node has reached at least `counter`, or was asked to.
+    bool is_at_least(int node, std::int64_t counter) const {
+        const Reach& reach = nodes_[static_cast<std::size_t>(node)];
+        return std::max({reach.granted, reach.asked, reach.raised}) >= counter;
+    }
+
+  private:
+    /// A node's counter when it granted the key, and the value that it was last raised to. The node
+    /// has reached both, but not necessarily the numbers between them.
+    struct Reach {
+        std::int64_t granted = 0, asked = 0, raised = 0;
+    };
+    int reached(std::int64_t counter) const {
+        return static_cast<int>(
+            std::count_if(nodes_.begin(), nodes_.begin() + end_, [counter](const Reach& reach) {
+                return reach.granted == counter || reach.raised == counter;
+            }));
+    }
+
+    std::array<Reach, limits::kMaxNodes> nodes_{};
+    std::int64_t highest_ = 0;
+    int end_ = 0;  ///< One past the last node that granted.
+};
 
 enum class AcquireDecision : std::uint8_t {
     open,
@@ -21,8 +96,8 @@ class AcquireRound {
     /// `fenced`: rules F1 and F2 apply, and each grant brings its node's counter.
     void begin(int nodes, Instant t0, const Terms& terms, bool fenced = false);
     /// A node has answered. A late `yes` counts until the round is decided. After that, an answer
-    /// only moves the node to the right set. `to`: &Votes::yes, no, failed or unknown.
-    AcquireDecision on_vote(int node, NodeSet Votes::*to, Instant now, std::int64_t counter = 0);
+    /// only moves the node to the right set.
+    AcquireDecision on_vote(int node, NodeVote vote, Instant now, std::int64_t counter = 0);
     /// Returns the nodes that need RAISE(fence_target()) now. Rules F2 and F4.
     NodeSet to_raise() const;
     std::int64_t fence_target() const;

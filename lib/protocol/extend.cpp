@@ -7,9 +7,7 @@
 namespace quorumlock::protocol {
 
 void ExtendRound::begin(int nodes, Instant t0, const Terms& terms, Instant current_end) {
-    QL_CHECK(nodes >= 1 && nodes <= 32);
-    votes_ = Votes{};
-    votes_.open = NodeSet::first(nodes);
+    votes_ = Votes::begin(nodes);
     const bool bare = current_end == Instant::max();
     const Instant asked_end = protocol::validity_end(t0, terms);  // Rule T3.
     current_end_ = current_end;
@@ -19,9 +17,9 @@ void ExtendRound::begin(int nodes, Instant t0, const Terms& terms, Instant curre
     decision_ = ExtendDecision::open;
 }
 
-ExtendDecision ExtendRound::on_vote(int node, NodeSet Votes::*to, Instant now) {
-    QL_CHECK(node >= 0 && node < nodes_ && to != &Votes::open);
-    votes_.move(node, to);
+ExtendDecision ExtendRound::on_vote(int node, NodeVote vote, Instant now) {
+    QL_CHECK(node >= 0 && node < nodes_);
+    votes_.move(node, vote);
     return decide(now);
 }
 

@@ -19,9 +19,9 @@ class ExtendRound {
     /// `nodes`: 1..32. `t0` was read before the first byte was handed to any node (rule T3).
     /// `current_end`: when the current validity ends, or Instant::max() for a bare token.
     void begin(int nodes, Instant t0, const Terms& terms, Instant current_end);
-    /// `to`: &Votes::yes (extended), no (absent or taken), failed or unknown. The round is decided
+    /// `granted` is extended, and `refused` is absent or taken. The round is decided
     /// when no open answer can change the result, so the order of the answers does not matter.
-    ExtendDecision on_vote(int node, NodeSet Votes::*to, Instant now);
+    ExtendDecision on_vote(int node, NodeVote vote, Instant now);
     ExtendDecision on_time_limit(Instant now);
 
     ExtendDecision decision() const { return decision_; }

@@ -4,6 +4,9 @@
 #include <array>
 #include <cstdint>
 
+#include <quorumlock/error.h>
+
+#include "lib/base/check.h"
 #include "lib/base/node_set.h"
 
 namespace quorumlock::protocol {
@@ -19,14 +22,22 @@ struct Votes {
     NodeSet failed;   ///< certainly not applied
     NodeSet unknown;  ///< perhaps applied
 
-    /// Moves `node` from its set to `to`.
-    void move(int node, NodeSet Votes::*to) {
+    /// All of 1..32 nodes are asked.
+    static Votes begin(int nodes) {
+        QL_CHECK(nodes >= 1 && nodes <= 32);
+        return {NodeSet::first(nodes), {}, {}, {}, {}};
+    }
+    /// Moves `node` from its set to that of its vote.
+    void move(int node, NodeVote vote) {
+        if (!open.has(node)) [[unlikely]]
+            reopen(node);
         open.remove(node);
-        yes.remove(node);
-        no.remove(node);
-        failed.remove(node);
-        unknown.remove(node);
-        (this->*to).add(node);
+        if (vote == NodeVote::granted) return yes.add(node);
+        (vote == NodeVote::refused ? no : vote == NodeVote::failed ? failed : unknown).add(node);
+    }
+    void reopen(int node) {
+        for (NodeSet* const set : {&yes, &no, &failed, &unknown}) set->remove(node);
+        open.add(node);
     }
     /// The time limit has passed: nodes that have not answered are unknown (rule A5).
     void close() {

@@ -5,21 +5,20 @@
 
 namespace quorumlock::protocol {
 
-void ReleaseRound::begin(int nodes, NodeSet told) {
-    QL_CHECK(nodes >= 1 && nodes <= 32);
-    const NodeSet all = NodeSet::first(nodes);
-    QL_CHECK(told.minus(all).empty());
-    votes_ = Votes{};
-    votes_.open = told;
-    votes_.no = all.minus(told);  // Rule R1: nodes that never held the token are not asked.
+void ReleaseRound::begin(int nodes, NodeSet asked) {
+    votes_ = Votes::begin(nodes);
+    const NodeSet all = votes_.open;
+    QL_CHECK(asked.minus(all).empty());
+    votes_.open = asked;
+    votes_.no = all.minus(asked);  // Rule R1: nodes that never held the token are not asked.
     nodes_ = static_cast<std::int8_t>(nodes);
     decision_ = ReleaseDecision::open;
     decide();
 }
 
-ReleaseDecision ReleaseRound::on_vote(int node, NodeSet Votes::*to) {
-    QL_CHECK(node >= 0 && node < nodes_ && to != &Votes::open);
-    votes_.move(node, to);
+ReleaseDecision ReleaseRound::on_vote(int node, NodeVote vote) {
+    QL_CHECK(node >= 0 && node < nodes_);
+    votes_.move(node, vote);
     return decide();
 }
 

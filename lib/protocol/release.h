@@ -14,13 +14,13 @@ enum class ReleaseDecision : std::uint8_t {
 
 class ReleaseRound {
   public:
-    /// `nodes`: 1..32. `told`: the nodes that get the RELEASE. The others certainly never held the
-    /// token, and count as absent (rule R1). If `told` is smaller than a quorum, the round is
+    /// `nodes`: 1..32. `asked`: the nodes that get the RELEASE. The others certainly never held the
+    /// token, and count as absent (rule R1). If `asked` is smaller than a quorum, the round is
     /// decided at once.
-    void begin(int nodes, NodeSet told);
-    /// `to`: &Votes::yes (released), no (absent or taken), failed or unknown. The round is decided
+    void begin(int nodes, NodeSet asked);
+    /// `granted` is released, and `refused` is absent or taken. The round is decided
     /// when no open answer can change the result, so the order of the answers does not matter.
-    ReleaseDecision on_vote(int node, NodeSet Votes::*to);
+    ReleaseDecision on_vote(int node, NodeVote vote);
     /// The round's time limit has passed. Nodes that have not answered are unknown, which decides
     /// the round.
     ReleaseDecision on_time_limit();

@@ -1,6 +1,7 @@
 // Decides when the first waiter of a queue asks the nodes, and which. Rules A9, W1, W2, W4.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -8,9 +9,48 @@
 #include <quorumlock/time.h>
 
 #include "lib/base/node_set.h"
-#include "lib/protocol/retry.h"
 
 namespace quorumlock::protocol {
+
+/// When a waiting acquire asks again. Rule A9.
+class Retry {
+  public:
+    /// `first`: the first pause, doubled after each attempt up to `most`. Zero is allowed.
+    void begin(Nanos first, Nanos most);
+    /// The failed round had no quorum of answers. From now on the pause is at least 1 ms: if no
+    /// node can be asked, retrying at once would be a busy loop.
+    void no_quorum();
+    /// Returns the pause before the next attempt: the back-off times a random factor of 0.5 to 1.5,
+    /// or the holder's remaining time + 1 ms if that is less. At most `left`. nullopt: nothing is
+    /// left, so the error of the last round is the result. `random`: 64 uniform bits.
+    /// `holder_remaining`: negative counts as unknown.
+    std::optional<Nanos> next(std::uint64_t random, std::optional<Nanos> holder_remaining,
+                              Nanos left);
+
+  private:
+    Nanos pause_{0};
+    Nanos most_{0};
+};
+
+/// Grows with each attempt that the nodes decide in time, and halves with each other one.
+class AskWindow {
+  public:
+    static constexpr std::size_t kNarrowest = 16;
+    static constexpr std::size_t kWidest = 256;
+
+    bool full() const noexcept { return asking_ >= size_; }
+    /// The window has shrunk, so more queues ask than should.
+    bool overfull() const noexcept { return asking_ > size_; }
+    void enter() noexcept { ++asking_; }
+    void leave() noexcept { --asking_; }
+    void on_result(bool decided) noexcept {
+        size_ = decided ? std::min(size_ + 1, kWidest) : std::max(size_ / 2, kNarrowest);
+    }
+
+  private:
+    std::size_t size_ = kWidest;
+    std::size_t asking_ = 0;
+};
 
 class Waiting {
   public:

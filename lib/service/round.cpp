@@ -119,7 +119,7 @@ void Round::ask(const nodes::Ask& question, NodeSet to, Nanos time_limit) {
     env_.arm(timer_, started_ + time_limit);
 }
 
-QL_INLINE NodeSet Votes::*Round::record(int node, const nodes::Answer& answer, Instant now) {
+QL_INLINE NodeVote Round::record(int node, const nodes::Answer& answer, Instant now) {
     NodeReply& its = reply(node);
     its.answered = true;
     its.outcome = answer.outcome;
@@ -127,14 +127,13 @@ QL_INLINE NodeSet Votes::*Round::record(int node, const nodes::Answer& answer, I
     if (rounds_.observations_ != nullptr) observe(node, its.step, answer, now);
     if (open_.empty()) env_.disarm(timer_);
     const NodeVote vote = vote_of(answer.outcome);
-    if (vote == NodeVote::granted) return &Votes::yes;
+    if (vote == NodeVote::granted) return vote;
     its.value = answer.value;
     its.subscribed = answer.subscribed;
     its.note.assign(answer.note);
     static const Cause kNone;
     its.cause = answer.cause != nullptr ? *answer.cause : kNone;
-    if (vote == NodeVote::refused) return &Votes::no;
-    return vote == NodeVote::failed ? &Votes::failed : &Votes::unknown;
+    return vote;
 }
 
 void Round::on_timer() {
@@ -166,11 +165,10 @@ RoundReport Round::report(const Votes& votes) {
 }
 
 void Round::observe(int node, Step step, const nodes::Answer& answer, Instant now) {
-    static_assert(static_cast<NodeStep>(Step::release) == NodeStep::release);
     NodeAnswerEvent event;
     event.duration = now - started_;
     event.node = rounds_.labels_[static_cast<std::size_t>(node)];
-    event.step = static_cast<NodeStep>(step);
+    event.step = step;
     event.vote = vote_of(answer.outcome);
     if (event.vote >= NodeVote::failed && answer.cause != nullptr) event.cause = answer.cause->text;
     rounds_.observations_->add(lease_->resource(), std::move(event));
@@ -212,18 +210,18 @@ void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     Lease& lease = *lease_;
     const int node = static_cast<int>(tag);
     const Instant now = env_.event_now();
-    const auto to = record(node, answer, now);
+    const auto vote = record(node, answer, now);
     if (reply(node).step == Step::raise) {
         apply(machine_.on_raise(node, answer.outcome == Outcome::raised, now));
         return Rounds::end_if_over(lease);
     }
-    if (to == &Votes::no || to == &Votes::failed) lease.may_hold.remove(node);
+    if (vote == NodeVote::refused || vote == NodeVote::failed) lease.may_hold.remove(node);
     if (one_first_) {
-        if (to != &Votes::yes) return rounds_.events_.on_first_failed(lease, node, answer);
+        if (vote != NodeVote::granted) return rounds_.events_.on_first_failed(lease, node, answer);
         ask_the_others(node);
     }
-    if (to == &Votes::yes) lease.add_holder(node);  // also after the decision
-    apply(machine_.on_vote(node, to, now, answer.counter));
+    if (vote == NodeVote::granted) lease.add_holder(node);  // also after the decision
+    apply(machine_.on_vote(node, vote, now, answer.counter));
     Rounds::end_if_over(lease);
 }
 
@@ -319,10 +317,10 @@ void Extension::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
         on_repair_answer(node, answer);
     } else {
         const Instant now = env_.event_now();
-        const auto to = record(node, answer, now);
-        if (to == &Votes::yes) lease.add_holder(node);
+        const auto vote = record(node, answer, now);
+        if (vote == NodeVote::granted) lease.add_holder(node);
         if (decided_) repair(NodeSet::only(node));
-        apply(machine_.on_vote(node, to, now));
+        apply(machine_.on_vote(node, vote, now));
     }
     Rounds::end_if_over(lease);
 }

@@ -43,8 +43,8 @@ class Round : protected nodes::AnswerEvents {
     /// Asks these nodes, and starts the time limit.
     void ask(const nodes::Ask& question, NodeSet to, Nanos time_limit);
     void ask(const nodes::Ask& question, int node);
-    /// Keeps the answer for the report. Returns the votes that the node belongs to.
-    NodeSet protocol::Votes::*record(int node, const nodes::Answer& answer, Instant now);
+    /// Keeps the answer for the report. Returns the vote that it stands for.
+    NodeVote record(int node, const nodes::Answer& answer, Instant now);
     /// `unresponsive`: the time limit has passed, so the nodes may be probed. Rules A5, N8.
     void give_up(bool unresponsive);
     RoundReport report(const protocol::Votes& votes);

@@ -17,7 +17,6 @@
 #include "lib/base/pool.h"
 #include "lib/base/small_bytes.h"
 #include "lib/env/env.h"
-#include "lib/protocol/ask_window.h"
 #include "lib/protocol/waiting.h"
 
 namespace quorumlock::detail {

@@ -42,17 +42,7 @@ LogLevel level_of(const std::optional<Errc>& error) {
 }  // namespace
 
 const char* log_level_name(LogLevel level) noexcept {
-    switch (level) {
-        case LogLevel::debug:
-            return "debug";
-        case LogLevel::info:
-            return "info";
-        case LogLevel::warning:
-            return "warning";
-        case LogLevel::error:
-            return "error";
-    }
-    return "?";
+    return enum_name(level, {"debug", "info", "warning", "error"});
 }
 
 LoggingObserver::LoggingObserver(Write write, LogOptions options)

@@ -2,38 +2,12 @@
 
 #include <quorumlock/observer.h>
 
+#include "lib/base/text.h"
+
 namespace quorumlock {
 
 const char* hold_end_name(HoldEnd end) noexcept {
-    switch (end) {
-        case HoldEnd::released:
-            return "released";
-        case HoldEnd::dropped:
-            return "dropped";
-        case HoldEnd::detached:
-            return "detached";
-        case HoldEnd::lost:
-            return "lost";
-        case HoldEnd::closed:
-            return "closed";
-    }
-    return "?";
-}
-
-const char* node_step_name(NodeStep step) noexcept {
-    switch (step) {
-        case NodeStep::acquire:
-            return "acquire";
-        case NodeStep::raise:
-            return "raise";
-        case NodeStep::repair:
-            return "heal";
-        case NodeStep::extend:
-            return "extend";
-        case NodeStep::release:
-            return "release";
-    }
-    return "?";
+    return enum_name(end, {"released", "dropped", "detached", "lost", "closed"});
 }
 
 Observers::Observers(std::vector<std::shared_ptr<Observer>> observers)

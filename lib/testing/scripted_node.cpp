@@ -60,10 +60,7 @@ ScriptedNode::Mode ScriptedNode::take_mode() {
 }
 
 nodes::Ticket ScriptedNode::ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) {
-    static constexpr const char* kNames[] = {"acquire",   "raise",      "extend",
-                                             "heal",      "release",    "inspect",
-                                             "read_mark", "write_mark", "announce"};
-    log.emplace_back(kNames[static_cast<int>(ask.step)]);
+    log.emplace_back(node_step_name(ask.step));
     if (ask.step == Step::acquire) tokens.emplace_back(ask.token->view());
     const Asked asked{.ticket = ++last_ticket_,
                       .to = &to,

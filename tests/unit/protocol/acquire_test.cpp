@@ -39,9 +39,9 @@ TEST(AcquireRound, needs_a_majority_of_all_nodes) {
     for (const auto& [nodes, needed] : majorities) {
         AcquireRound round = begun(nodes);
         for (int node = 0; node < needed - 1; ++node) {
-            ASSERT_EQ(round.on_vote(node, &Votes::yes, kStart + 1ms), open) << nodes;
+            ASSERT_EQ(round.on_vote(node, NodeVote::granted, kStart + 1ms), open) << nodes;
         }
-        EXPECT_EQ(round.on_vote(nodes - 1, &Votes::yes, kStart + 1ms), acquired) << nodes;
+        EXPECT_EQ(round.on_vote(nodes - 1, NodeVote::granted, kStart + 1ms), acquired) << nodes;
         EXPECT_EQ(round.votes().yes.size(), needed);
         EXPECT_EQ(round.votes().open.size(), nodes - needed);
     }
@@ -97,10 +97,13 @@ TEST(AcquireRound, settles_with_many_nodes_in_either_order) {
 
 TEST(AcquireRound, two_refusals_of_four_nodes_settle_it) {
     AcquireRound round = begun(4);
-    EXPECT_EQ(round.on_vote(3, &Votes::no, kStart), open);
-    EXPECT_EQ(round.on_vote(0, &Votes::no, kStart), contended);
+    EXPECT_EQ(round.on_vote(3, NodeVote::refused, kStart), open);
+    EXPECT_EQ(round.on_vote(0, NodeVote::refused, kStart), contended);
     AcquireRound tied = begun(4);
-    const Event tie[] = {{0, &Votes::yes}, {1, &Votes::no}, {2, &Votes::yes}, {3, &Votes::no}};
+    const Event tie[] = {{0, NodeVote::granted},
+                         {1, NodeVote::refused},
+                         {2, NodeVote::granted},
+                         {3, NodeVote::refused}};
     EXPECT_EQ(play(tied, tie), contended);
 }
 
@@ -119,18 +122,18 @@ TEST(AcquireRound, tells_contention_from_outage) {
     for (const Case& c : cases) {
         AcquireRound round = begun(c.nodes);
         int node = 0;
-        for (int i = 0; i < c.failed; ++i) round.on_vote(node++, &Votes::failed, kStart);
-        for (int i = 0; i < c.unknown; ++i) round.on_vote(node++, &Votes::unknown, kStart);
-        for (int i = 0; i < c.no; ++i) round.on_vote(node++, &Votes::no, kStart);
+        for (int i = 0; i < c.failed; ++i) round.on_vote(node++, NodeVote::failed, kStart);
+        for (int i = 0; i < c.unknown; ++i) round.on_vote(node++, NodeVote::unknown, kStart);
+        for (int i = 0; i < c.no; ++i) round.on_vote(node++, NodeVote::refused, kStart);
         EXPECT_EQ(round.decision(), c.decision) << "case " << &c - cases;
     }
 }
 
 TEST(AcquireRound, unresponsive_nodes_are_unknown_at_the_time_limit_and_get_an_undo) {
     AcquireRound round = begun(5);
-    round.on_vote(0, &Votes::yes, kStart + 1ms);
-    round.on_vote(1, &Votes::no, kStart + 1ms);
-    round.on_vote(2, &Votes::failed, kStart + 1ms);
+    round.on_vote(0, NodeVote::granted, kStart + 1ms);
+    round.on_vote(1, NodeVote::refused, kStart + 1ms);
+    round.on_vote(2, NodeVote::failed, kStart + 1ms);
     ASSERT_EQ(round.decision(), open);
     EXPECT_EQ(round.on_time_limit(kStart + 50ms), no_quorum);
     NodeSet expected;
@@ -152,22 +155,22 @@ TEST(AcquireRound, nobody_answering_is_no_quorum) {
 
 TEST(AcquireRound, a_node_given_up_may_still_grant_while_the_round_is_open) {
     AcquireRound round = begun(3);
-    EXPECT_EQ(round.on_vote(0, &Votes::unknown, kStart + 5ms), open);
-    EXPECT_EQ(round.on_vote(1, &Votes::yes, kStart + 6ms), open);
-    EXPECT_EQ(round.on_vote(0, &Votes::yes, kStart + 7ms), acquired);
+    EXPECT_EQ(round.on_vote(0, NodeVote::unknown, kStart + 5ms), open);
+    EXPECT_EQ(round.on_vote(1, NodeVote::granted, kStart + 6ms), open);
+    EXPECT_EQ(round.on_vote(0, NodeVote::granted, kStart + 7ms), acquired);
     EXPECT_TRUE(round.votes().unknown.empty());
     EXPECT_EQ(round.votes().yes.size(), 2);
 }
 
 TEST(AcquireRound, answers_after_a_failure_only_move_the_node) {
     AcquireRound round = begun(3);
-    round.on_vote(0, &Votes::no, kStart + 1ms);
-    ASSERT_EQ(round.on_vote(1, &Votes::no, kStart + 1ms), contended);
+    round.on_vote(0, NodeVote::refused, kStart + 1ms);
+    ASSERT_EQ(round.on_vote(1, NodeVote::refused, kStart + 1ms), contended);
     EXPECT_TRUE(round.to_undo().has(2));
-    EXPECT_EQ(round.on_vote(2, &Votes::yes, kStart + 2ms), contended);
+    EXPECT_EQ(round.on_vote(2, NodeVote::granted, kStart + 2ms), contended);
     EXPECT_EQ(round.votes().yes.size(), 1);
     EXPECT_TRUE(round.to_undo().has(2));
-    EXPECT_EQ(round.on_vote(2, &Votes::no, kStart + 3ms), contended);
+    EXPECT_EQ(round.on_vote(2, NodeVote::refused, kStart + 3ms), contended);
     EXPECT_TRUE(round.to_undo().empty());
 }
 
@@ -175,16 +178,16 @@ TEST(AcquireRound, a_quorum_that_comes_after_the_failure_is_no_win) {
     AcquireRound round = begun(3);
     ASSERT_EQ(round.on_time_limit(kStart + 5ms), no_quorum);
     for (int node = 0; node < 3; ++node) {
-        EXPECT_EQ(round.on_vote(node, &Votes::yes, kStart + 6ms), no_quorum);
+        EXPECT_EQ(round.on_vote(node, NodeVote::granted, kStart + 6ms), no_quorum);
     }
     EXPECT_EQ(round.to_undo(), NodeSet::first(3));
 }
 
 TEST(AcquireRound, grants_after_the_win_count_as_votes_held) {
     AcquireRound round = begun(5);
-    for (int node = 0; node < 3; ++node) round.on_vote(node, &Votes::yes, kStart + 1ms);
+    for (int node = 0; node < 3; ++node) round.on_vote(node, NodeVote::granted, kStart + 1ms);
     ASSERT_EQ(round.decision(), acquired);
-    EXPECT_EQ(round.on_vote(3, &Votes::yes, kStart + 2s), acquired);
+    EXPECT_EQ(round.on_vote(3, NodeVote::granted, kStart + 2s), acquired);
     EXPECT_EQ(round.on_time_limit(kStart + 3s), acquired);
     EXPECT_EQ(round.votes().yes.size(), 4);
     EXPECT_EQ(round.votes().unknown.size(), 1);
@@ -197,39 +200,39 @@ TEST(AcquireRound, validity_of_exactly_the_least_is_not_enough) {
         terms.min_validity = least;
         const Instant edge = kStart + kValidity - least;
         AcquireRound late = begun(1, terms);
-        EXPECT_EQ(late.on_vote(0, &Votes::yes, edge), expired);
+        EXPECT_EQ(late.on_vote(0, NodeVote::granted, edge), expired);
         EXPECT_EQ(late.to_undo(), NodeSet::first(1));
         AcquireRound in_time = begun(1, terms);
-        EXPECT_EQ(in_time.on_vote(0, &Votes::yes, edge - 1ns), acquired);
+        EXPECT_EQ(in_time.on_vote(0, NodeVote::granted, edge - 1ns), acquired);
     }
 }
 
 TEST(AcquireRound, a_quorum_won_too_late_stays_expired) {
     AcquireRound round = begun(3);
-    round.on_vote(0, &Votes::yes, kStart + 1ms);
-    EXPECT_EQ(round.on_vote(1, &Votes::yes, kStart + 2s), expired);
-    EXPECT_EQ(round.on_vote(2, &Votes::yes, kStart + 1ms), expired);
+    round.on_vote(0, NodeVote::granted, kStart + 1ms);
+    EXPECT_EQ(round.on_vote(1, NodeVote::granted, kStart + 2s), expired);
+    EXPECT_EQ(round.on_vote(2, NodeVote::granted, kStart + 1ms), expired);
     EXPECT_EQ(round.on_time_limit(kStart + 3s), expired);
     EXPECT_EQ(round.to_undo(), NodeSet::first(3));
 }
 
 TEST(AcquireRound, counts_from_the_start_and_not_from_the_answers) {
     AcquireRound round = begun(3);
-    round.on_vote(0, &Votes::yes, kStart + 400ms);
-    round.on_vote(1, &Votes::yes, kStart + 500ms);
+    round.on_vote(0, NodeVote::granted, kStart + 400ms);
+    round.on_vote(1, NodeVote::granted, kStart + 500ms);
     EXPECT_EQ(round.decision(), acquired);
     EXPECT_EQ(round.validity_end(), kStart + kValidity);
 }
 
 TEST(AcquireRound, holds_at_both_ends_of_the_ttl) {
     AcquireRound shortest = begun(1, {.ttl = 10ms, .drift_ppm = 10'000, .min_validity = 0ns});
-    EXPECT_EQ(shortest.on_vote(0, &Votes::yes, kStart + 7'900'000ns - 1ns), acquired);
+    EXPECT_EQ(shortest.on_vote(0, NodeVote::granted, kStart + 7'900'000ns - 1ns), acquired);
     EXPECT_EQ(shortest.validity_end(), kStart + 7'900'000ns);
     AcquireRound widest = begun(1, {.ttl = 24h, .drift_ppm = 500'000, .min_validity = 11h});
-    EXPECT_EQ(widest.on_vote(0, &Votes::yes, kStart + 59min), acquired);
+    EXPECT_EQ(widest.on_vote(0, NodeVote::granted, kStart + 59min), acquired);
     EXPECT_EQ(widest.validity_end(), kStart + 12h - 2ms);
     AcquireRound missed = begun(1, {.ttl = 24h, .drift_ppm = 500'000, .min_validity = 11h});
-    EXPECT_EQ(missed.on_vote(0, &Votes::yes, kStart + 1h - 2ms), expired);
+    EXPECT_EQ(missed.on_vote(0, NodeVote::granted, kStart + 1h - 2ms), expired);
 }
 
 TEST(AcquireRound, begins_anew_without_a_trace_of_the_last) {
@@ -244,9 +247,8 @@ TEST(AcquireRound, begins_anew_without_a_trace_of_the_last) {
 
 TEST(AcquireRoundDeath, a_vote_of_no_node_stops_the_program) {
     AcquireRound round = begun(3);
-    EXPECT_DEATH(round.on_vote(3, &Votes::yes, kStart), "internal check failed");
-    EXPECT_DEATH(round.on_vote(-1, &Votes::yes, kStart), "internal check failed");
-    EXPECT_DEATH(round.on_vote(0, &Votes::open, kStart), "internal check failed");
+    EXPECT_DEATH(round.on_vote(3, NodeVote::granted, kStart), "internal check failed");
+    EXPECT_DEATH(round.on_vote(-1, NodeVote::granted, kStart), "internal check failed");
     EXPECT_DEATH(round.begin(0, kStart, kTerms), "internal check failed");
     EXPECT_DEATH(round.begin(33, kStart, kTerms), "internal check failed");
 }

@@ -37,10 +37,10 @@ TEST(ExtendRound, needs_a_majority_of_all_nodes) {
         EXPECT_EQ(round.decision(), open);
         EXPECT_EQ(round.votes().open, NodeSet::first(nodes));
         for (int node = 0; node < needed - 1; ++node) {
-            ASSERT_EQ(round.on_vote(node, &Votes::yes, kStart + 1ms), open) << nodes;
+            ASSERT_EQ(round.on_vote(node, NodeVote::granted, kStart + 1ms), open) << nodes;
             ASSERT_EQ(round.validity_end(), kCurrentEnd) << "not extended yet";
         }
-        EXPECT_EQ(round.on_vote(nodes - 1, &Votes::yes, kStart + 1ms), extended) << nodes;
+        EXPECT_EQ(round.on_vote(nodes - 1, NodeVote::granted, kStart + 1ms), extended) << nodes;
         EXPECT_EQ(round.validity_end(), kStart + kValidity);
     }
 }
@@ -84,24 +84,27 @@ TEST(ExtendRound, settles_with_many_nodes_in_either_order) {
 }
 
 TEST(ExtendRound, half_of_an_even_number_gone_is_not_lost) {
-    const Event half_gone[] = {
-        {0, &Votes::no}, {1, &Votes::no}, {2, &Votes::yes}, {3, &Votes::yes}};
+    const Event half_gone[] = {{0, NodeVote::refused},
+                               {1, NodeVote::refused},
+                               {2, NodeVote::granted},
+                               {3, NodeVote::granted}};
     ExtendRound round = begun(4);
     EXPECT_EQ(play(round, half_gone), no_quorum);
     EXPECT_EQ(round.validity_end(), kCurrentEnd);
     ExtendRound pair = begun(2);
-    EXPECT_EQ(pair.on_vote(0, &Votes::no, kStart), open) << "the other may say that it is gone";
-    EXPECT_EQ(pair.on_vote(1, &Votes::yes, kStart), no_quorum);
+    EXPECT_EQ(pair.on_vote(0, NodeVote::refused, kStart), open)
+        << "the other may say that it is gone";
+    EXPECT_EQ(pair.on_vote(1, NodeVote::granted, kStart), no_quorum);
 }
 
 TEST(ExtendRound, waits_for_the_word_that_would_prove_the_loss) {
-    const Event hopeless[] = {{0, &Votes::no}, {1, &Votes::failed}};
+    const Event hopeless[] = {{0, NodeVote::refused}, {1, NodeVote::failed}};
     ExtendRound gone = begun(3);
     EXPECT_EQ(play(gone, hopeless), open);
-    EXPECT_EQ(gone.on_vote(2, &Votes::no, kStart + 2ms), lost);
+    EXPECT_EQ(gone.on_vote(2, NodeVote::refused, kStart + 2ms), lost);
     ExtendRound kept = begun(3);
     play(kept, hopeless);
-    EXPECT_EQ(kept.on_vote(2, &Votes::yes, kStart + 2ms), no_quorum);
+    EXPECT_EQ(kept.on_vote(2, NodeVote::granted, kStart + 2ms), no_quorum);
     ExtendRound unresponsive = begun(3);
     play(unresponsive, hopeless);
     EXPECT_EQ(unresponsive.on_time_limit(kStart + 50ms), no_quorum);
@@ -109,23 +112,24 @@ TEST(ExtendRound, waits_for_the_word_that_would_prove_the_loss) {
 
 TEST(ExtendRound, an_answer_at_the_current_end_is_too_late) {
     ExtendRound late = begun(1);
-    EXPECT_EQ(late.on_vote(0, &Votes::yes, kCurrentEnd), too_late);
+    EXPECT_EQ(late.on_vote(0, NodeVote::granted, kCurrentEnd), too_late);
     EXPECT_EQ(late.validity_end(), kCurrentEnd);
     ExtendRound in_time = begun(1);
-    EXPECT_EQ(in_time.on_vote(0, &Votes::yes, kCurrentEnd - 1ns), extended);
+    EXPECT_EQ(in_time.on_vote(0, NodeVote::granted, kCurrentEnd - 1ns), extended);
     EXPECT_EQ(in_time.validity_end(), kStart + kValidity);
 }
 
 TEST(ExtendRound, the_last_answer_of_the_quorum_decides_whether_it_was_in_time) {
     ExtendRound round = begun(3);
-    EXPECT_EQ(round.on_vote(0, &Votes::yes, kStart + 1ms), open);
-    EXPECT_EQ(round.on_vote(1, &Votes::yes, kCurrentEnd + 1ms), too_late);
-    EXPECT_EQ(round.on_vote(2, &Votes::yes, kStart + 1ms), too_late) << "never revived";
+    EXPECT_EQ(round.on_vote(0, NodeVote::granted, kStart + 1ms), open);
+    EXPECT_EQ(round.on_vote(1, NodeVote::granted, kCurrentEnd + 1ms), too_late);
+    EXPECT_EQ(round.on_vote(2, NodeVote::granted, kStart + 1ms), too_late) << "never revived";
     EXPECT_EQ(round.validity_end(), kCurrentEnd);
 }
 
 TEST(ExtendRound, a_round_that_outlives_the_validity_is_lost_whatever_was_said) {
-    for (NodeSet Votes::*said : {&Votes::yes, &Votes::no, &Votes::failed, &Votes::unknown}) {
+    for (NodeVote said :
+         {NodeVote::granted, NodeVote::refused, NodeVote::failed, NodeVote::unknown}) {
         ExtendRound round = begun(3);
         EXPECT_EQ(round.on_vote(0, said, kCurrentEnd), too_late) << "no answer could save it";
         EXPECT_EQ(round.validity_end(), kCurrentEnd);
@@ -138,13 +142,13 @@ TEST(ExtendRound, a_round_that_outlives_the_validity_is_lost_whatever_was_said) 
 
 TEST(ExtendRound, never_shortens) {
     ExtendRound round = begun(1, kStart + 10s);
-    EXPECT_EQ(round.on_vote(0, &Votes::yes, kStart + 1ms), extended);
+    EXPECT_EQ(round.on_vote(0, NodeVote::granted, kStart + 1ms), extended);
     EXPECT_EQ(round.validity_end(), kStart + 10s);
 }
 
 TEST(ExtendRound, a_short_extension_that_took_long_costs_nothing_of_a_long_validity) {
     ExtendRound round = begun(1, kStart + 10s);
-    EXPECT_EQ(round.on_vote(0, &Votes::yes, kStart + 2s), extended);
+    EXPECT_EQ(round.on_vote(0, NodeVote::granted, kStart + 2s), extended);
     EXPECT_EQ(round.validity_end(), kStart + 10s);
 }
 
@@ -153,7 +157,7 @@ TEST(ExtendRound, failing_throws_nothing_away) {
     EXPECT_EQ(round.on_time_limit(kStart + 50ms), no_quorum);
     EXPECT_EQ(round.validity_end(), kCurrentEnd);
     for (int node = 0; node < 3; ++node) {
-        EXPECT_EQ(round.on_vote(node, &Votes::yes, kStart + 60ms), no_quorum);
+        EXPECT_EQ(round.on_vote(node, NodeVote::granted, kStart + 60ms), no_quorum);
     }
     EXPECT_EQ(round.validity_end(), kCurrentEnd) << "a round is judged once";
     EXPECT_EQ(round.votes().yes, NodeSet::first(3));
@@ -161,17 +165,17 @@ TEST(ExtendRound, failing_throws_nothing_away) {
 
 TEST(ExtendRound, a_quorum_of_absences_is_final) {
     ExtendRound round = begun(3);
-    round.on_vote(0, &Votes::no, kStart + 1ms);
-    EXPECT_EQ(round.on_vote(2, &Votes::no, kStart + 1ms), lost);
-    EXPECT_EQ(round.on_vote(1, &Votes::yes, kStart + 2ms), lost);
+    round.on_vote(0, NodeVote::refused, kStart + 1ms);
+    EXPECT_EQ(round.on_vote(2, NodeVote::refused, kStart + 1ms), lost);
+    EXPECT_EQ(round.on_vote(1, NodeVote::granted, kStart + 2ms), lost);
     EXPECT_EQ(round.votes().yes.size(), 1);
 }
 
 TEST(ExtendRound, answers_after_success_only_move_the_node) {
     ExtendRound round = begun(3);
-    round.on_vote(0, &Votes::yes, kStart + 1ms);
-    ASSERT_EQ(round.on_vote(1, &Votes::yes, kStart + 1ms), extended);
-    EXPECT_EQ(round.on_vote(2, &Votes::no, kStart + 2s), extended);
+    round.on_vote(0, NodeVote::granted, kStart + 1ms);
+    ASSERT_EQ(round.on_vote(1, NodeVote::granted, kStart + 1ms), extended);
+    EXPECT_EQ(round.on_vote(2, NodeVote::refused, kStart + 2s), extended);
     EXPECT_EQ(round.on_time_limit(kStart + 3s), extended);
     EXPECT_EQ(round.votes().no.size(), 1);
     EXPECT_EQ(round.validity_end(), kStart + kValidity);
@@ -179,36 +183,36 @@ TEST(ExtendRound, answers_after_success_only_move_the_node) {
 
 TEST(ExtendRound, a_node_given_up_may_still_answer_while_the_round_is_open) {
     ExtendRound round = begun(3);
-    EXPECT_EQ(round.on_vote(0, &Votes::unknown, kStart + 5ms), open);
-    EXPECT_EQ(round.on_vote(1, &Votes::yes, kStart + 6ms), open);
-    EXPECT_EQ(round.on_vote(0, &Votes::yes, kStart + 7ms), extended);
+    EXPECT_EQ(round.on_vote(0, NodeVote::unknown, kStart + 5ms), open);
+    EXPECT_EQ(round.on_vote(1, NodeVote::granted, kStart + 6ms), open);
+    EXPECT_EQ(round.on_vote(0, NodeVote::granted, kStart + 7ms), extended);
     EXPECT_TRUE(round.votes().unknown.empty());
 }
 
 TEST(ExtendRound, a_bare_token_is_held_from_now_until_the_new_end) {
     ExtendRound round = begun(3, Instant::max());
     EXPECT_EQ(round.validity_end(), kStart) << "nothing is known before the answers";
-    round.on_vote(0, &Votes::yes, kStart + 1ms);
-    EXPECT_EQ(round.on_vote(1, &Votes::yes, kStart + 1ms), extended);
+    round.on_vote(0, NodeVote::granted, kStart + 1ms);
+    EXPECT_EQ(round.on_vote(1, NodeVote::granted, kStart + 1ms), extended);
     EXPECT_EQ(round.validity_end(), kStart + kValidity);
 }
 
 TEST(ExtendRound, a_bare_token_whose_new_end_has_come_is_too_late) {
     ExtendRound late = begun(1, Instant::max());
-    EXPECT_EQ(late.on_vote(0, &Votes::yes, kStart + kValidity), too_late);
+    EXPECT_EQ(late.on_vote(0, NodeVote::granted, kStart + kValidity), too_late);
     EXPECT_EQ(late.validity_end(), kStart);
     ExtendRound in_time = begun(1, Instant::max());
-    EXPECT_EQ(in_time.on_vote(0, &Votes::yes, kStart + kValidity - 1ns), extended);
+    EXPECT_EQ(in_time.on_vote(0, NodeVote::granted, kStart + kValidity - 1ns), extended);
 }
 
 TEST(ExtendRound, holds_at_both_ends_of_the_ttl) {
     const Terms shortest{.ttl = 10ms, .drift_ppm = 10'000, .min_validity = 0ns};
     ExtendRound brief = begun(1, kStart + 1ms, shortest);
-    EXPECT_EQ(brief.on_vote(0, &Votes::yes, kStart + 1ms - 1ns), extended);
+    EXPECT_EQ(brief.on_vote(0, NodeVote::granted, kStart + 1ms - 1ns), extended);
     EXPECT_EQ(brief.validity_end(), kStart + 7'900'000ns);
     const Terms widest{.ttl = 24h, .drift_ppm = 500'000, .min_validity = 0ns};
     ExtendRound wide = begun(1, kStart + 1ms, widest);
-    EXPECT_EQ(wide.on_vote(0, &Votes::yes, kStart), extended);
+    EXPECT_EQ(wide.on_vote(0, NodeVote::granted, kStart), extended);
     EXPECT_EQ(wide.validity_end(), kStart + 12h - 2ms);
 }
 
@@ -219,14 +223,13 @@ TEST(ExtendRound, begins_anew_without_a_trace_of_the_last) {
     EXPECT_EQ(round.decision(), open);
     EXPECT_EQ(round.votes().open, NodeSet::first(1));
     EXPECT_TRUE(round.votes().unknown.empty());
-    EXPECT_EQ(round.on_vote(0, &Votes::yes, kStart + 101ms), extended);
+    EXPECT_EQ(round.on_vote(0, NodeVote::granted, kStart + 101ms), extended);
     EXPECT_EQ(round.validity_end(), kStart + 100ms + kValidity);
 }
 
 TEST(ExtendRoundDeath, a_vote_of_no_node_stops_the_program) {
     ExtendRound round = begun(3);
-    EXPECT_DEATH(round.on_vote(3, &Votes::yes, kStart), "internal check failed");
-    EXPECT_DEATH(round.on_vote(0, &Votes::open, kStart), "internal check failed");
+    EXPECT_DEATH(round.on_vote(3, NodeVote::granted, kStart), "internal check failed");
     EXPECT_DEATH(round.begin(0, kStart, kTerms, kCurrentEnd), "internal check failed");
 }
 

@@ -17,7 +17,7 @@ class Fenced : public ::testing::Test {
   protected:
     void begin(int nodes) { round.begin(nodes, kStart, kTerms, true); }
     AcquireDecision grant(int node, std::int64_t counter, Instant now = kSoon) {
-        return round.on_vote(node, &Votes::yes, now, counter);
+        return round.on_vote(node, NodeVote::granted, now, counter);
     }
     NodeSet raise_all() {
         const NodeSet to = round.to_raise();
@@ -122,7 +122,7 @@ TEST_F(Fenced, a_node_whose_raise_is_not_known_to_be_done_counts_no_more) {
 
 TEST_F(Fenced, without_a_common_number_in_reach_the_round_fails) {
     begin(3);
-    round.on_vote(2, &Votes::failed, kSoon);
+    round.on_vote(2, NodeVote::failed, kSoon);
     grant(0, 5);
     grant(1, 9);
     raise_all();
@@ -132,7 +132,7 @@ TEST_F(Fenced, without_a_common_number_in_reach_the_round_fails) {
 
 TEST_F(Fenced, a_raise_that_is_unresponsive_past_the_limit_fails_the_round) {
     begin(3);
-    round.on_vote(2, &Votes::failed, kSoon);
+    round.on_vote(2, NodeVote::failed, kSoon);
     grant(0, 5);
     grant(1, 9);
     raise_all();
@@ -187,8 +187,8 @@ TEST_F(Fenced, a_round_begun_anew_remembers_nothing) {
 
 TEST_F(Fenced, without_fences_a_grant_needs_no_number) {
     round.begin(3, kStart, kTerms);
-    round.on_vote(0, &Votes::yes, kSoon);
-    EXPECT_EQ(round.on_vote(1, &Votes::yes, kSoon), acquired);
+    round.on_vote(0, NodeVote::granted, kSoon);
+    EXPECT_EQ(round.on_vote(1, NodeVote::granted, kSoon), acquired);
     EXPECT_EQ(round.fence(), 0);
     EXPECT_TRUE(round.to_raise().empty());
 }

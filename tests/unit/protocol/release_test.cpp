@@ -32,9 +32,9 @@ TEST(ReleaseRound, is_released_by_a_majority_of_all_nodes) {
         ReleaseRound round = begun(nodes);
         EXPECT_EQ(round.decision(), open);
         for (int node = 0; node < needed - 1; ++node) {
-            ASSERT_EQ(round.on_vote(node, &Votes::yes), open) << nodes;
+            ASSERT_EQ(round.on_vote(node, NodeVote::granted), open) << nodes;
         }
-        EXPECT_EQ(round.on_vote(nodes - 1, &Votes::yes), released) << nodes;
+        EXPECT_EQ(round.on_vote(nodes - 1, NodeVote::granted), released) << nodes;
     }
 }
 
@@ -88,20 +88,20 @@ TEST(ReleaseRound, nodes_that_refused_the_acquire_are_not_told_and_cost_nothing)
     EXPECT_EQ(round.decision(), open);
     EXPECT_EQ(round.votes().open, NodeSet::first(3));
     EXPECT_EQ(round.votes().no, NodeSet::first(5).minus(NodeSet::first(3)));
-    round.on_vote(0, &Votes::yes);
-    round.on_vote(1, &Votes::yes);
-    EXPECT_EQ(round.on_vote(2, &Votes::yes), released);
+    round.on_vote(0, NodeVote::granted);
+    round.on_vote(1, NodeVote::granted);
+    EXPECT_EQ(round.on_vote(2, NodeVote::granted), released);
 }
 
 TEST(ReleaseRound, one_absence_beyond_the_spare_nodes_is_not_held) {
     ReleaseRound round = begun(5, NodeSet::first(3));
-    EXPECT_EQ(round.on_vote(1, &Votes::no), not_held);
-    EXPECT_EQ(round.on_vote(0, &Votes::yes), not_held);
-    EXPECT_EQ(round.on_vote(2, &Votes::yes), not_held) << "late answers only move the node";
+    EXPECT_EQ(round.on_vote(1, NodeVote::refused), not_held);
+    EXPECT_EQ(round.on_vote(0, NodeVote::granted), not_held);
+    EXPECT_EQ(round.on_vote(2, NodeVote::granted), not_held) << "late answers only move the node";
     EXPECT_EQ(round.votes().yes.size(), 2);
     ReleaseRound tied = begun(4);
-    EXPECT_EQ(tied.on_vote(0, &Votes::no), open);
-    EXPECT_EQ(tied.on_vote(1, &Votes::no), not_held) << "three of four is out of reach";
+    EXPECT_EQ(tied.on_vote(0, NodeVote::refused), open);
+    EXPECT_EQ(tied.on_vote(1, NodeVote::refused), not_held) << "three of four is out of reach";
 }
 
 TEST(ReleaseRound, with_nobody_to_tell_it_is_decided_at_once) {
@@ -117,31 +117,31 @@ TEST(ReleaseRound, outages_alone_leave_it_unknown) {
         EXPECT_EQ(unresponsive.votes().unknown, NodeSet::first(nodes));
     }
     ReleaseRound round = begun(3);
-    EXPECT_EQ(round.on_vote(0, &Votes::failed), open);
-    EXPECT_EQ(round.on_vote(1, &Votes::unknown), unknown) << "nothing can be proved any more";
+    EXPECT_EQ(round.on_vote(0, NodeVote::failed), open);
+    EXPECT_EQ(round.on_vote(1, NodeVote::unknown), unknown) << "nothing can be proved any more";
 }
 
 TEST(ReleaseRound, waits_for_the_word_that_would_prove_that_it_was_not_held) {
-    const Event hopeless[] = {{0, &Votes::no}, {1, &Votes::failed}};
+    const Event hopeless[] = {{0, NodeVote::refused}, {1, NodeVote::failed}};
     ReleaseRound gone = begun(3);
     EXPECT_EQ(play(gone, hopeless), open);
-    EXPECT_EQ(gone.on_vote(2, &Votes::no), not_held);
+    EXPECT_EQ(gone.on_vote(2, NodeVote::refused), not_held);
     ReleaseRound kept = begun(3);
     play(kept, hopeless);
-    EXPECT_EQ(kept.on_vote(2, &Votes::yes), unknown);
+    EXPECT_EQ(kept.on_vote(2, NodeVote::granted), unknown);
 }
 
 TEST(ReleaseRound, a_node_given_up_may_still_answer_while_the_round_is_open) {
     ReleaseRound round = begun(3);
-    EXPECT_EQ(round.on_vote(0, &Votes::unknown), open);
-    EXPECT_EQ(round.on_vote(1, &Votes::yes), open);
-    EXPECT_EQ(round.on_vote(0, &Votes::yes), released);
+    EXPECT_EQ(round.on_vote(0, NodeVote::unknown), open);
+    EXPECT_EQ(round.on_vote(1, NodeVote::granted), open);
+    EXPECT_EQ(round.on_vote(0, NodeVote::granted), released);
 }
 
 TEST(ReleaseRound, answers_after_the_verdict_only_move_the_node) {
     ReleaseRound round = begun(3);
     ASSERT_EQ(round.on_time_limit(), unknown);
-    for (int node = 0; node < 3; ++node) EXPECT_EQ(round.on_vote(node, &Votes::yes), unknown);
+    for (int node = 0; node < 3; ++node) EXPECT_EQ(round.on_vote(node, NodeVote::granted), unknown);
     EXPECT_EQ(round.votes().yes, NodeSet::first(3));
     EXPECT_TRUE(round.votes().unknown.empty());
 }
@@ -153,13 +153,12 @@ TEST(ReleaseRound, begins_anew_without_a_trace_of_the_last) {
     EXPECT_EQ(round.decision(), open);
     EXPECT_TRUE(round.votes().unknown.empty());
     EXPECT_TRUE(round.votes().no.empty());
-    EXPECT_EQ(round.on_vote(0, &Votes::yes), released);
+    EXPECT_EQ(round.on_vote(0, NodeVote::granted), released);
 }
 
 TEST(ReleaseRoundDeath, a_vote_of_no_node_stops_the_program) {
     ReleaseRound round = begun(3);
-    EXPECT_DEATH(round.on_vote(3, &Votes::yes), "internal check failed");
-    EXPECT_DEATH(round.on_vote(0, &Votes::open), "internal check failed");
+    EXPECT_DEATH(round.on_vote(3, NodeVote::granted), "internal check failed");
     EXPECT_DEATH(round.begin(2, NodeSet::first(3)), "internal check failed");
     EXPECT_DEATH(round.begin(33, NodeSet::first(32)), "internal check failed");
 }

@@ -1,4 +1,4 @@
-#include "lib/protocol/retry.h"
+#include "lib/protocol/waiting.h"
 
 #include <gtest/gtest.h>
 

@@ -15,8 +15,9 @@ namespace quorumlock::protocol {
 /// Far from both limits of the clock, as after some hours of uptime.
 inline constexpr Instant kStart{std::chrono::hours(3)};
 
-using To = NodeSet Votes::*;
-inline constexpr To kAnswers[] = {&Votes::yes, &Votes::no, &Votes::failed, &Votes::unknown};
+using To = NodeVote;
+inline constexpr To kAnswers[] = {NodeVote::granted, NodeVote::refused, NodeVote::failed,
+                                  NodeVote::unknown};
 
 struct Event {
     int node;
@@ -28,10 +29,10 @@ inline std::string describe(Sequence sequence) {
     std::string text = "answers:";
     for (const Event& event : sequence) {
         text += " " + std::to_string(event.node) + "=";
-        text += event.to == &Votes::yes      ? "yes"
-                : event.to == &Votes::no     ? "no"
-                : event.to == &Votes::failed ? "failed"
-                                             : "unknown";
+        text += event.to == NodeVote::granted   ? "yes"
+                : event.to == NodeVote::refused ? "no"
+                : event.to == NodeVote::failed  ? "failed"
+                                                : "unknown";
     }
     return text;
 }
@@ -66,7 +67,7 @@ struct Counts {
 
     void count(To to) {
         --open;
-        ++(to == &Votes::yes ? yes : to == &Votes::no ? no : neither);
+        ++(to == NodeVote::granted ? yes : to == NodeVote::refused ? no : neither);
     }
 };
 
@@ -93,13 +94,13 @@ inline std::vector<Event> in_blocks(int yes, int no, int failed, bool reversed) 
         for (int i = 0; i < count; ++i) events.push_back({static_cast<int>(events.size()), to});
     };
     if (reversed) {
-        add(failed, &Votes::failed);
-        add(no, &Votes::no);
-        add(yes, &Votes::yes);
+        add(failed, NodeVote::failed);
+        add(no, NodeVote::refused);
+        add(yes, NodeVote::granted);
     } else {
-        add(yes, &Votes::yes);
-        add(no, &Votes::no);
-        add(failed, &Votes::failed);
+        add(yes, NodeVote::granted);
+        add(no, NodeVote::refused);
+        add(failed, NodeVote::failed);
     }
     return events;
 }
