@@ -25,9 +25,8 @@ class Election::Candidate : public std::enable_shared_from_this<Candidate> {
         const AcquireOptions options{.ttl = options_.ttl, .wait = limits::kMaxWait, .renew = true};
         const auto service = service_.lock();
         if (service) until_ = service->env().now() + options.wait;
-        auto lock = service ? Operation<Lock>(&detail::start_acquire(*service, name_, options,
-                                                                     resigned_.get_token()))
-                            : Operation<Lock>::ready(Error(Errc::closed, "the service is closed"));
+        auto lock = service ? detail::start_acquire(service, name_, options, resigned_.get_token())
+                            : Operation<Lock>::ready(detail::closed_error());
         lock.then([self = shared_from_this()](Result<Lock> result) {
             self->on_result(std::move(result));
         });

@@ -10,7 +10,6 @@
 namespace quorumlock {
 
 using detail::Hold;
-using detail::OperationState;
 using detail::ServiceState;
 using detail::Verb;
 
@@ -34,16 +33,6 @@ void drop_handle(detail::Lease* lease) noexcept {
 Operation<void> no_lock() {
     return Operation<void>::ready(Error(
         Errc::not_held, "this Lock holds nothing: it was detached, or moved to another object"));
-}
-
-Operation<void> start_on(detail::Lease* lease, Verb verb, Nanos ttl, std::optional<Error> refused) {
-    ServiceState& service = *lease->keep;
-    OperationState& operation = service.new_operation(verb);
-    operation.lease = lease;
-    operation.ttl = ttl;
-    operation.refused = std::move(refused);
-    service.start(operation);
-    return Operation<void>(&operation);
 }
 
 }  // namespace
@@ -115,22 +104,20 @@ std::stop_token Lock::lost() const {
 
 Operation<void> Lock::extend(Nanos ttl) {
     if (lease_ == nullptr) return no_lock();
-    ServiceState& service = *lease_->keep;
-    if (service.runner().forked()) {
-        return Operation<void>(&service.closed_operation(Verb::extend_lock));
-    }
-    return start_on(lease_, Verb::extend_lock, ttl,
-                    detail::check_extend(ttl, service.core().settings()));
+    return ServiceState::start<void>(lease_->keep, Verb::extend_lock,
+                                     [&](auto& call, auto& settings) {
+                                         call.lease = lease_;
+                                         call.ttl = ttl;
+                                         call.refuse(detail::check_extend(ttl, settings));
+                                     });
 }
 
 Operation<void> Lock::release() {
     if (lease_ == nullptr) return no_lock();
-    ServiceState& service = *lease_->keep;
-    if (service.runner().forked()) {
-        return Operation<void>(&service.closed_operation(Verb::release_lock));
-    }
-    lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
-    return start_on(lease_, Verb::release_lock, Nanos{0}, std::nullopt);
+    return ServiceState::start<void>(lease_->keep, Verb::release_lock, [&](auto& call, auto&) {
+        lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
+        call.lease = lease_;
+    });
 }
 
 Result<void> detail::end_with_lock(Lock& lock) {

@@ -13,7 +13,6 @@
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis_commands.h"
 #include "lib/service/errors.h"
-#include "lib/service/open_watched.h"
 #include "lib/service/run_marks.h"
 #include "lib/service/service_state.h"
 
@@ -79,22 +78,15 @@ std::optional<Error> check_count(std::size_t nodes) {
                  std::to_string(nodes) + " nodes were given; at most 32 are possible");
 }
 
-/// Returns an error if the service cannot be used at all. While the program exits, a thread may
-/// call a service that is being destroyed, so each call copies the pointer once.
-std::optional<Error> unusable(const std::shared_ptr<ServiceState>& service) {
-    if (service == nullptr) return detail::moved_from_error();
-    if (service->runner().forked()) return detail::forked_error();
-    return std::nullopt;
-}
-
-OperationState& start(ServiceState& service, Verb verb, std::string_view resource,
-                      std::optional<Error> refused) {
-    OperationState& operation = service.new_operation(verb);
-    auto bad_name = detail::check_resource(resource, service.core().settings());
-    operation.resource.assign(bad_name ? std::string_view{} : resource);
-    if (!refused) refused = std::move(bad_name);
-    operation.refused = std::move(refused);
-    return operation;
+/// Like ServiceState::start(), for a call about one resource.
+template <class T, class Fill>
+Operation<T> start(std::shared_ptr<ServiceState> service, Verb verb, std::string_view resource,
+                   Fill fill) {
+    return ServiceState::start<T>(std::move(service), verb, [&](auto& call, auto& settings) {
+        call.refuse(detail::check_resource(resource, settings));
+        call.resource.assign(call.refused ? std::string_view{} : resource);
+        fill(call, settings);
+    });
 }
 
 constexpr std::size_t kMostRunner = 256;
@@ -110,13 +102,11 @@ std::optional<Error> check_run(const Run& run) {
     return Error(Errc::invalid_argument, "run.counts_for must be above 0 and at most 366 days");
 }
 
-std::optional<Error> set_token(OperationState& operation, std::string_view token) {
-    const auto parsed = Token::parse(token);
-    if (!parsed) {
-        return Error(Errc::invalid_argument, "token must be 32 lower-case hexadecimal digits");
-    }
-    operation.token = *parsed;
-    return std::nullopt;
+void set_token(OperationState& call, std::string_view text) {
+    const auto token = Token::parse(text);
+    call.token = token.value_or(Token{});
+    if (token || call.refused) return;
+    call.refuse(Error(Errc::invalid_argument, "token must be 32 lower-case hexadecimal digits"));
 }
 
 }  // namespace
@@ -224,28 +214,27 @@ LockService::~LockService() {
     if (state_) ServiceState::shut_down(std::move(state_));
 }
 
-OperationState& detail::start_acquire(ServiceState& service, std::string_view resource,
-                                      const AcquireOptions& options, const std::stop_token& stop) {
-    if (service.runner().forked()) return service.closed_operation(Verb::acquire);
-    OperationState& operation = quorumlock::start(
-        service, Verb::acquire, resource, check_acquire(options, service.core().settings()));
-    operation.ttl = options.ttl;
-    operation.wait = options.wait;
-    operation.renew = options.renew;
-    operation.fence = options.fence && service.core().settings().abilities.fence;
-    operation.shared = options.shared;
-    // Check this before the start. After it, the nodes may have granted the lock already.
-    if (!operation.refused && stop.stop_requested()) operation.refused = cancelled_error();
-    service.start(operation);
-    operation.watch_stop(stop);
-    return operation;
+Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
+                                      std::string_view resource, const AcquireOptions& options,
+                                      const std::stop_token& stop) {
+    const auto fill = [&](OperationState& call, const Settings& settings) {
+        call.refuse(check_acquire(options, settings));
+        call.ttl = options.ttl;
+        call.wait = options.wait;
+        call.renew = options.renew;
+        call.fence = options.fence && settings.abilities.fence;
+        call.shared = options.shared;
+        // Check this before the start. After it, the nodes may have granted the lock already.
+        if (!call.refused && stop.stop_requested()) call.refuse(cancelled_error());
+    };
+    auto started = start<Lock>(std::move(service), Verb::acquire, resource, fill);
+    handle_of(started)->watch_stop(stop);
+    return started;
 }
 
 Operation<Lock> LockService::acquire(std::string_view resource, AcquireOptions options,
                                      std::stop_token stop) {
-    const std::shared_ptr<ServiceState> service = state_;
-    if (service == nullptr) return Operation<Lock>::ready(detail::moved_from_error());
-    return Operation<Lock>(&detail::start_acquire(*service, resource, options, stop));
+    return detail::start_acquire(state_, resource, options, stop);
 }
 
 Operation<Lock> LockService::try_acquire(std::string_view resource, AcquireOptions options,
@@ -255,92 +244,60 @@ Operation<Lock> LockService::try_acquire(std::string_view resource, AcquireOptio
 }
 
 Operation<void> LockService::extend(std::string_view resource, std::string_view token, Nanos ttl) {
-    const std::shared_ptr<ServiceState> service = state_;
-    if (auto error = unusable(service)) return Operation<void>::ready(*std::move(error));
-    OperationState& operation = start(*service, Verb::extend_token, resource,
-                                      detail::check_extend(ttl, service->core().settings()));
-    if (!operation.refused) operation.refused = set_token(operation, token);
-    operation.ttl = ttl;
-    service->start(operation);
-    return Operation<void>(&operation);
+    return start<void>(state_, Verb::extend_token, resource, [&](auto& call, auto& settings) {
+        call.refuse(detail::check_extend(ttl, settings));
+        call.ttl = ttl;
+        set_token(call, token);
+    });
 }
 
 Operation<void> LockService::release(std::string_view resource, std::string_view token) {
-    const std::shared_ptr<ServiceState> service = state_;
-    if (auto error = unusable(service)) return Operation<void>::ready(*std::move(error));
-    OperationState& operation = start(*service, Verb::release_token, resource, std::nullopt);
-    if (!operation.refused) operation.refused = set_token(operation, token);
-    service->start(operation);
-    return Operation<void>(&operation);
+    return start<void>(state_, Verb::release_token, resource,
+                       [&](auto& call, auto&) { set_token(call, token); });
 }
 
 Operation<void> LockService::break_lock(std::string_view resource, std::string_view token,
                                         std::string_view by) {
-    const std::shared_ptr<ServiceState> service = state_;
-    if (auto error = unusable(service)) return Operation<void>::ready(*std::move(error));
-    const bool bad = by.empty() || by.size() > kMostBreaker;
-    OperationState& operation = start(
-        *service, Verb::release_token, resource,
-        bad ? std::optional(Error(Errc::invalid_argument, "by is " + std::to_string(by.size()) +
-                                                              " bytes; 1 .. 256 are possible"))
-            : std::nullopt);
-    if (token == kReaders.view()) {
-        operation.token = kReaders;  // All readers lose the lock.
-    } else if (!operation.refused) {
-        operation.refused = set_token(operation, token);
-    }
-    operation.broken_by = std::make_unique<std::string>(by.substr(0, kMostBreaker));
-    service->start(operation);
-    return Operation<void>(&operation);
+    return start<void>(state_, Verb::release_token, resource, [&](auto& call, auto&) {
+        if (by.empty() || by.size() > kMostBreaker) {
+            call.refuse(Error(Errc::invalid_argument, "by is " + std::to_string(by.size()) +
+                                                          " bytes; 1 .. 256 are possible"));
+        }
+        call.broken_by = std::make_unique<std::string>(by.substr(0, kMostBreaker));
+        if (token != kReaders.view()) return set_token(call, token);
+        call.token = kReaders;  // All readers lose the lock.
+    });
 }
 
 Operation<Inspection> LockService::inspect(std::string_view resource) {
-    const std::shared_ptr<ServiceState> service = state_;
-    if (auto error = unusable(service)) return Operation<Inspection>::ready(*std::move(error));
-    OperationState& operation =
-        start(*service, Verb::inspect, resource, detail::check_inspect(service->core().settings()));
-    service->start(operation);
-    return Operation<Inspection>(&operation);
+    return start<Inspection>(state_, Verb::inspect, resource, [](auto& call, auto& settings) {
+        call.refuse(detail::check_inspect(settings));
+    });
 }
 
 Operation<std::vector<NodeInfo>> LockService::nodes() {
-    const std::shared_ptr<ServiceState> service = state_;
-    if (auto error = unusable(service)) {
-        return Operation<std::vector<NodeInfo>>::ready(*std::move(error));
-    }
-    OperationState& operation = service->new_operation(Verb::nodes);
-    service->start(operation);
-    return Operation<std::vector<NodeInfo>>(&operation);
+    return ServiceState::start<std::vector<NodeInfo>>(state_, Verb::nodes, [](auto&, auto&) {});
 }
 
 Operation<void> LockService::close() {
-    const std::shared_ptr<ServiceState> service = state_;
-    if (auto error = unusable(service)) return Operation<void>::ready(*std::move(error));
-    OperationState& operation = service->new_operation(Verb::close);
-    service->start(operation);
-    return Operation<void>(&operation);
+    return ServiceState::start<void>(state_, Verb::close, [](auto&, auto&) {});
 }
 
 Operation<std::optional<Run>> LockService::last_run(std::string_view job) {
-    using Answer = Operation<std::optional<Run>>;
-    const std::shared_ptr<ServiceState> service = state_;
-    if (auto error = unusable(service)) return Answer::ready(*std::move(error));
-    OperationState& operation =
-        start(*service, Verb::last_run, job, detail::check_marks(service->core().settings()));
-    operation.mark = std::make_unique<nodes::Mark>();
-    service->start(operation);
-    return Answer(&operation);
+    return start<std::optional<Run>>(state_, Verb::last_run, job, [](auto& call, auto& settings) {
+        call.refuse(detail::check_marks(settings));
+        call.mark = std::make_unique<nodes::Mark>();
+    });
 }
 
 Operation<void> LockService::record_run(std::string_view job, const Run& run) {
     const std::shared_ptr<ServiceState> service = state_;
-    if (auto error = unusable(service)) return Operation<void>::ready(*std::move(error));
-    auto wrong = detail::check_marks(service->core().settings());
-    if (!wrong) wrong = check_run(run);
-    OperationState& operation = start(*service, Verb::record_run, job, std::move(wrong));
-    operation.mark = std::make_unique<nodes::Mark>(detail::mark_of(run, service->env().now()));
-    service->start(operation);
-    return Operation<void>(&operation);
+    return start<void>(service, Verb::record_run, job, [&](auto& call, auto& settings) {
+        call.refuse(check_run(run));
+        call.refuse(detail::check_marks(settings));
+        if (call.refused) return;
+        call.mark = std::make_unique<nodes::Mark>(detail::mark_of(run, service->env().now()));
+    });
 }
 
 Result<Once> LockService::run_once(std::string_view job, Nanos period,

@@ -1,13 +1,121 @@
 // NamedLocks: keeps the held locks by name, and turns the results of the nodes into true and false.
-#include <quorumlock/named_locks.h>
-
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
 #include <new>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
-#include "lib/service/named_table.h"
+#include <quorumlock/lock.h>
+#include <quorumlock/named_locks.h>
+#include <quorumlock/named_locks_interface.h>
+#include <quorumlock/result.h>
+
 #include "lib/service/service_state.h"
+
+namespace quorumlock::detail {
+
+/// The locks of one NamedLocks, by name. Calls share ownership of the lock that they use. So no
+/// lock is used or destroyed while the mutex is held.
+class NamedTable {
+  public:
+    using LockPtr = std::shared_ptr<Lock>;
+
+    explicit NamedTable(std::shared_ptr<ServiceState> service) : service_(std::move(service)) {}
+
+    const std::shared_ptr<ServiceState>& service() const noexcept { return service_; }
+
+    /// Returns true if the name is held now. Removes an expired entry.
+    bool holds(std::string_view name) {
+        LockPtr dead;  // destroyed after the mutex is unlocked
+        const std::lock_guard lock(mutex_);
+        const auto found = entries_.find(name);
+        if (found == entries_.end()) return false;
+        if (found->second->held()) return true;
+        dead = std::move(found->second);
+        entries_.erase(found);
+        return false;
+    }
+
+    /// Keeps an acquired lock under its name. Returns null if the lock is contended, and other
+    /// errors as they are.
+    Result<LockPtr> admit(Result<Lock> lock) {
+        if (!lock) {
+            if (lock.error().code() == Errc::contended) return LockPtr();
+            return std::move(lock).error();
+        }
+        auto kept = std::make_shared<Lock>(std::move(lock).value());
+        std::vector<LockPtr> dead;
+        const std::lock_guard guard(mutex_);
+        if (closed_) return closed_error();
+        LockPtr& entry = entries_[std::string(kept->resource())];
+        // The nodes lost their data and granted the lock twice. Here the first holder keeps it.
+        if (entry != nullptr && entry->held()) return LockPtr();
+        dead.push_back(std::exchange(entry, kept));
+        if (entries_.size() >= sweep_at_) {
+            std::erase_if(entries_, [&](const auto& each) {
+                const bool ended = !each.second->held();
+                if (ended) dead.push_back(each.second);
+                return ended;
+            });
+            sweep_at_ = std::max(kFirstSweep, 2 * entries_.size());
+        }
+
+        return kept;
+    }
+
+    /// Returns null if there is no such entry.
+    LockPtr find(std::string_view name) {
+        const std::lock_guard lock(mutex_);
+        const auto found = entries_.find(name);
+        return found == entries_.end() ? LockPtr() : found->second;
+    }
+
+    /// Removes the entry and returns its lock. Only one caller gets it.
+    LockPtr take(std::string_view name) {
+        const std::lock_guard lock(mutex_);
+        const auto found = entries_.find(name);
+        if (found == entries_.end()) return {};
+        LockPtr taken = std::move(found->second);
+        entries_.erase(found);
+        return taken;
+    }
+
+    /// Removes exactly this lock. Returns false if it is no longer there.
+    bool take(const LockPtr& taken) {
+        const std::lock_guard lock(mutex_);
+        const auto found = entries_.find(taken->resource());
+        if (found == entries_.end() || found->second != taken) return false;
+        entries_.erase(found);
+        return true;
+    }
+
+    /// Drops all locks. From now on admit() returns an error.
+    void close() {
+        Entries dead;
+        const std::lock_guard lock(mutex_);
+        closed_ = true;
+        dead.swap(entries_);
+    }
+
+  private:
+    /// Expired entries that nobody released are removed when the table has doubled. This keeps
+    /// their number in proportion to the live entries, at a constant cost for each acquire.
+    static constexpr std::size_t kFirstSweep = 64;
+    using Entries = std::map<std::string, LockPtr, std::less<>>;
+
+    const std::shared_ptr<ServiceState> service_;
+    std::mutex mutex_;  // guards all below; while it is locked, only held() of a lock is called
+    Entries entries_;
+    std::size_t sweep_at_ = kFirstSweep;
+    bool closed_ = false;
+};
+
+}  // namespace quorumlock::detail
 
 namespace quorumlock {
 
@@ -22,14 +130,9 @@ namespace {
 /// Returns false if the lock is no longer held. All other errors are outages or mistakes, and stay
 /// errors.
 Result<bool> held_or(Error error) {
-    switch (error.code()) {
-        case Errc::not_held:
-        case Errc::expired:
-        case Errc::lost:
-            return false;
-        default:
-            return error;
-    }
+    const Errc why = error.code();
+    if (why == Errc::not_held || why == Errc::expired || why == Errc::lost) return false;
+    return error;
 }
 
 void observe_run(ServiceState& service, std::string_view resource, Instant started, Nanos expiry,
@@ -95,11 +198,8 @@ Operation<T> acquire(const std::shared_ptr<NamedTable>& table, std::string_view 
         }
         return service->done_operation<T>(answer(Result<LockPtr>(LockPtr())));
     }
-    AcquireOptions options;
-    options.ttl = expiry;
-    Operation<Lock> acquiring(&detail::start_acquire(*service, resource, options, stop));
     return detail::and_then<T>(
-        std::move(acquiring),
+        detail::start_acquire(service, resource, {.ttl = expiry}, stop),
         [table, answer = std::move(answer)](Result<Lock> lock) mutable -> Result<T> {
             return answer(table->admit(std::move(lock)));
         });
@@ -209,6 +309,43 @@ Operation<bool> NamedLocks::extend(std::string_view resource, Nanos expiry) {
                 extended ? Result<bool>(lock->held()) : held_or(std::move(extended).error());
             if (answer.has_value() && !*answer) (void)table->take(lock);
             return answer;
+        });
+}
+
+namespace {
+
+/// Lets execute() work with any implementation of NamedLocksInterface.
+class ByName final : public detail::RunHold {
+  public:
+    ByName(NamedLocksInterface& locks, std::string_view resource)
+        : locks_(locks), resource_(resource) {}
+    ~ByName() override {
+        if (!ended_) (void)locks_.release(resource_);
+    }
+
+    std::stop_token lost() const override { return {}; }
+    Operation<bool> end() override {
+        ended_ = true;
+        return locks_.release(resource_);
+    }
+
+  private:
+    NamedLocksInterface& locks_;
+    const std::string resource_;
+    bool ended_ = false;
+};
+
+}  // namespace
+
+Operation<detail::RunHoldPtr> NamedLocksInterface::acquire_for_run(std::string_view resource,
+                                                                   Nanos expiry,
+                                                                   std::stop_token stop) {
+    return detail::and_then<detail::RunHoldPtr>(
+        try_acquire(resource, expiry, std::move(stop)),
+        [this, name = std::string(resource)](Result<bool> acquired) -> Result<detail::RunHoldPtr> {
+            if (!acquired.has_value()) return std::move(acquired).error();
+            if (!*acquired) return detail::RunHoldPtr();
+            return detail::RunHoldPtr(std::make_unique<ByName>(*this, name));
         });
 }
 

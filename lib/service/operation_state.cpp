@@ -1,5 +1,9 @@
 #include "lib/service/operation_state.h"
 
+#include <quorumlock/detail/late_use.h>
+#include <quorumlock/detail/open_operation.h>
+#include <quorumlock/operation.h>
+
 #include "lib/base/check.h"
 #include "lib/service/core.h"
 #include "lib/service/service_state.h"
@@ -13,16 +17,15 @@ OperationState::~OperationState() = default;
 OperationState& OperationState::make_done() {
     auto* operation = new OperationState(nullptr);
     operation->verb = Verb::custom;
-    operation->orphan_ = true;
     operation->end_at_once();
     return *operation;
 }
 
 OperationState& OperationState::make_sibling() {
-    if (!orphan_) return service_->new_operation(Verb::custom);
+    if (service_ != nullptr)
+        return ServiceState::new_operation(service_->shared_from_this(), Verb::custom);
     auto* operation = new OperationState(service_);
     operation->begin(Verb::custom, nullptr);
-    operation->orphan_ = true;
     return *operation;
 }
 
@@ -35,12 +38,6 @@ void OperationState::begin(Verb asked, std::shared_ptr<ServiceState> keep) {
     phase_.store(Phase::open, std::memory_order_relaxed);
 }
 
-void OperationState::end_as_closed() {
-    orphan_ = true;
-    fill_with(forked_error());
-    end_at_once();
-}
-
 void OperationState::end_at_once() {
     references_.store(1, std::memory_order_relaxed);
     phase_.store(Phase::done, std::memory_order_release);
@@ -48,35 +45,19 @@ void OperationState::end_at_once() {
 
 void OperationState::drop_reference() {
     if (references_.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
-    if (orphan_) {
+    if (service_ == nullptr) {
         delete this;
     } else {
         service_->recycle(*this);
     }
 }
 
-void OperationState::fill_with(Error error) {
-    switch (verb) {
-        case Verb::acquire:
-            result_.emplace<Result<Lock>>(std::move(error));
-            break;
-        case Verb::inspect:
-            result_.emplace<Result<Inspection>>(std::move(error));
-            break;
-        case Verb::nodes:
-            result_.emplace<Result<std::vector<NodeInfo>>>(std::move(error));
-            break;
-        case Verb::last_run:
-            result_.emplace<Result<std::optional<Run>>>(std::move(error));
-            break;
-        default:
-            result_.emplace<Result<void>>(std::move(error));
-    }
-}
-
 void OperationState::fail(Error error) {
-    fill_with(std::move(error));
-    finish();
+    if (verb == Verb::acquire) return complete<Lock>(std::move(error));
+    if (verb == Verb::inspect) return complete<Inspection>(std::move(error));
+    if (verb == Verb::nodes) return complete<std::vector<NodeInfo>>(std::move(error));
+    if (verb == Verb::last_run) return complete<std::optional<Run>>(std::move(error));
+    complete<void>(std::move(error));
 }
 
 void OperationState::clear() {
@@ -99,15 +80,15 @@ void OperationState::clear() {
 
 bool OperationState::block() {
     if (done()) return true;
-    if (orphan_) {
-        for (Phase now = phase_; now != Phase::done; now = phase_) phase_.wait(now);
+    if (service_ == nullptr) {
+        signal_.wait();
         return true;
     }
     return !service_->runner().forked() && service_->runner().wait(signal_);
 }
 
 bool OperationState::must_not_block() const noexcept {
-    return !orphan_ && service_->runner().on_callback_thread();
+    return service_ != nullptr && service_->runner().on_callback_thread();
 }
 
 void OperationState::map(Continuation f) {
@@ -127,12 +108,12 @@ void OperationState::attach(Continuation continuation) {
     if (!phase_.compare_exchange_strong(expected, Phase::continued, std::memory_order_acq_rel)) {
         QL_CHECK(expected == Phase::done);
         phase_.store(Phase::queued, std::memory_order_release);
-        tell_continuation();
+        queue_callback();
     }
 }
 
-void OperationState::tell_continuation() {
-    if (orphan_) {  // there is no runner: call back in this thread
+void OperationState::queue_callback() {
+    if (service_ == nullptr) {  // there is no runner: call back in this thread
         call_back();
     } else {
         service_->runner().call_back(callback_task_);
@@ -140,7 +121,8 @@ void OperationState::tell_continuation() {
 }
 
 void OperationState::consumer_left() {
-    if (!orphan_ && service_->runner().forked()) return;  // it belongs to the parent, see Lock
+    if (service_ != nullptr && service_->runner().forked())
+        return;  // it belongs to the parent, see Lock
     // Waits for a stop callback that is running now. The callback must take its reference before
     // ours is dropped. Otherwise it would cancel the next operation that uses this object.
     stop_.reset();
@@ -161,23 +143,10 @@ void OperationState::finish() {
         if (now == Phase::open) return Phase::done;
         return now == Phase::continued ? Phase::queued : Phase::gone;
     });
-    switch (before) {
-        case Phase::open:
-            if (orphan_) {
-                phase_.notify_all();
-            } else {
-                signal_.set();
-            }
-            break;
-        case Phase::continued:
-            tell_continuation();
-            break;
-        case Phase::left:
-            result_.emplace<std::monostate>();
-            break;
-        default:
-            QL_CHECK(false);
-    }
+    QL_CHECK(before < Phase::done);
+    if (before == Phase::open) signal_.set();
+    if (before == Phase::continued) queue_callback();
+    if (before == Phase::left) result_.emplace<std::monostate>();
     drop_reference();
 }
 
@@ -193,7 +162,7 @@ void OperationState::call_back() {
 }
 
 void OperationState::watch_stop(const std::stop_token& stop) {
-    if (stop.stop_possible()) stop_.emplace(stop, RequestStop{this});
+    if (stop.stop_possible() && service_ != nullptr) stop_.emplace(stop, RequestStop{this});
 }
 
 void OperationState::ask_to_cancel() {
@@ -211,5 +180,65 @@ void OperationState::cancel() {
 }
 
 void OperationState::on_timer() { service_->core().on_operation_timer(*this); }
+
+// ---- what the public Operation calls ----
+
+bool is_done(const OperationState& state) noexcept { return state.done(); }
+bool block(OperationState& state) { return state.block(); }
+void attach(OperationState& state, Continuation f) { state.attach(std::move(f)); }
+
+void drop(OperationState* state) noexcept {
+    if (state != nullptr) state->consumer_left();
+}
+
+/// Rule T4: the caller may take a lock late, because its thread was busy or the process was
+/// stopped.
+template <class T>
+Result<T> take_in_place(OperationState& state) {
+    Result<T> result = state.take<T>();
+    if constexpr (std::is_same_v<T, Lock>) {
+        const bool is_double = result && result->resource().empty();
+        if (result && !result->held() && !is_double) return ended_early_error(*result);
+    }
+    return result;
+}
+template Result<Lock> take_in_place(OperationState&);
+template Result<void> take_in_place(OperationState&);
+template Result<bool> take_in_place(OperationState&);
+template Result<Inspection> take_in_place(OperationState&);
+template Result<std::vector<NodeInfo>> take_in_place(OperationState&);
+template Result<std::optional<Run>> take_in_place(OperationState&);
+
+template <class T>
+void put_in_place(OperationState& state, Result<T> result) {
+    state.put(std::move(result));
+}
+template void put_in_place(OperationState&, Result<Lock>);
+template void put_in_place(OperationState&, Result<void>);
+template void put_in_place(OperationState&, Result<bool>);
+template void put_in_place(OperationState&, Result<Inspection>);
+template void put_in_place(OperationState&, Result<std::vector<NodeInfo>>);
+template void put_in_place(OperationState&, Result<std::optional<Run>>);
+
+std::shared_ptr<void> take_box(OperationState& state) { return state.take_box(); }
+void put_box(OperationState& state, std::shared_ptr<void> box) { state.put_box(std::move(box)); }
+
+OperationState* new_done_operation() { return &OperationState::make_done(); }
+OperationState& new_open_operation(OperationState& sibling) { return sibling.make_sibling(); }
+bool must_not_block(const OperationState& state) noexcept { return state.must_not_block(); }
+void complete_open_operation(OperationState& state) { state.finish(); }
+void map(OperationState& state, Continuation f) { state.map(std::move(f)); }
+
+Error would_deadlock_error() {
+    return {Errc::would_deadlock,
+            "get() on the thread that runs the service's callbacks would wait for itself; use "
+            "then() or co_await there"};
+}
+
+Error no_result_error() {
+    return {Errc::invalid_argument,
+            "this Operation has no result to give: it was taken before, or the Operation was moved "
+            "from"};
+}
 
 }  // namespace quorumlock::detail

@@ -52,9 +52,6 @@ class OperationState final : public ListHook<OperationState> {
 
     /// Starts an operation from the pool. The consumer and the loop have a reference each.
     void begin(Verb verb, std::shared_ptr<ServiceState> keep);
-    /// For a forked child: ends the operation with `closed`, without the loop. It never returns to
-    /// a pool.
-    void end_as_closed();
     /// Marks an operation from the pool as done. Call put() before anybody sees it.
     void end_at_once();
     void add_reference() noexcept { references_.fetch_add(1, std::memory_order_relaxed); }
@@ -113,6 +110,10 @@ class OperationState final : public ListHook<OperationState> {
     std::unique_ptr<std::string> broken_by;  ///< release_token: set if this breaks the lock.
     /// If set, the operation ends with this error at once.
     std::optional<Error> refused;
+    /// An error replaces an earlier one.
+    void refuse(std::optional<Error>&& error) {
+        if (error) refused = std::move(error);
+    }
 
     // ---- used only by the loop ----
     Lease* lease = nullptr;
@@ -129,7 +130,6 @@ class OperationState final : public ListHook<OperationState> {
     bool handed_over = false;
     env::Timer& timer() noexcept { return timer_; }
     env::Task& start_task() noexcept { return start_task_; }
-    ServiceState& service() noexcept { return *service_; }
     std::shared_ptr<ServiceState> take_keep() noexcept { return std::move(keep_); }
     void clear();
     /// Completes with an error, as a result of the verb's type.
@@ -163,18 +163,16 @@ class OperationState final : public ListHook<OperationState> {
     void start();
     void cancel();
     void on_timer();
-    void fill_with(Error error);
     void call_back();
-    void tell_continuation();
+    void queue_callback();
     void run_maps() {
         if (map_) std::exchange(map_, {})(*this);
     }
 
-    ServiceState* service_;
+    ServiceState* const service_;  ///< Null: it has no loop and no pool.
     std::shared_ptr<ServiceState> keep_;
     std::atomic<Phase> phase_{Phase::open};
     std::atomic<bool> cancel_asked_{false};
-    bool orphan_ = false;  ///< has no loop: it belongs to no service, or this is a forked child
     std::atomic<int> references_{0};
     env::Signal signal_;
     Continuation continuation_;

@@ -31,13 +31,13 @@ void ServiceState::open() {
 
 // ---- the pool ----
 
-OperationState& ServiceState::new_operation(Verb verb) {
-    OperationState* operation = spare_.exchange(nullptr, std::memory_order_acq_rel);
+OperationState& ServiceState::new_operation(std::shared_ptr<ServiceState> self, Verb verb) {
+    OperationState* operation = self->spare_.exchange(nullptr, std::memory_order_acq_rel);
     if (operation == nullptr) {
-        const std::lock_guard lock(pool_mutex_);
-        operation = &operations_.take(this);
+        const std::lock_guard lock(self->pool_mutex_);
+        operation = &self->operations_.take(self.get());
     }
-    operation->begin(verb, shared_from_this());
+    operation->begin(verb, std::move(self));
     return *operation;
 }
 
@@ -49,15 +49,6 @@ void ServiceState::recycle(OperationState& operation) {
     if (spare_.compare_exchange_strong(nobody, &operation, std::memory_order_acq_rel)) return;
     const std::lock_guard lock(pool_mutex_);
     operations_.give_back(operation);
-}
-
-OperationState& ServiceState::closed_operation(Verb verb) {
-    // In a forked child, the pool's mutex may stay locked for ever. So this operation is made
-    // outside the pool, and never returned to it.
-    auto* operation = new OperationState(this);
-    operation->begin(verb, nullptr);
-    operation->end_as_closed();
-    return *operation;
 }
 
 ServiceStats ServiceState::stats() {
@@ -126,9 +117,7 @@ void ServiceState::shut_down(std::shared_ptr<ServiceState> self) {
     if (auto* const observations = self->core_.observations()) {
         observations->end_by(self->env_.now() + self->core_.settings().options.drain_timeout);
     }
-    OperationState& state = self->new_operation(Verb::close);
-    self->start(state);
-    Operation<void> closing(&state);
+    Operation<void> closing = start<void>(self, Verb::close, [](auto&, auto&) {});
     env::LoopRunner* loop = self->loop_runner_;
     if (loop == nullptr) {
         // In a simulation, the loop only runs while a thread waits.
@@ -140,7 +129,7 @@ void ServiceState::shut_down(std::shared_ptr<ServiceState> self) {
     } else {
         // Also in a callback, which may have called exit(). Nothing else would release the locks
         // then.
-        state.wait_for_loop();
+        handle_of(closing)->wait_for_loop();
         loop->stop(self);
     }
 }

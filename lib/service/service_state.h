@@ -3,10 +3,16 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <vector>
 
+#include <quorumlock/lock_service.h>
+#include <quorumlock/node.h>
+
+#include "lib/env/env.h"
 #include "lib/env/runner.h"
 #include "lib/service/core.h"
 #include "lib/service/node_loop.h"
@@ -21,8 +27,7 @@ namespace quorumlock::detail {
 class ServiceState;
 
 /// Checks the arguments and starts an acquire on the loop, which waits for up to `options.wait`.
-/// The caller gets the consumer's reference to the operation.
-OperationState& start_acquire(ServiceState& service, std::string_view resource,
+Operation<Lock> start_acquire(std::shared_ptr<ServiceState> service, std::string_view resource,
                               const AcquireOptions& options, const std::stop_token& stop);
 
 class ServiceState final : public std::enable_shared_from_this<ServiceState>, private Core::Front {
@@ -40,21 +45,31 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
     env::Env& env() noexcept { return env_; }
     Core& core() noexcept { return core_; }
 
-    /// Returns a new operation. The consumer and the loop have a reference each.
-    OperationState& new_operation(Verb verb);
+    /// Returns a new operation, which keeps `self`. The consumer and the loop have a reference
+    /// each.
+    static OperationState& new_operation(std::shared_ptr<ServiceState> self, Verb verb);
     void recycle(OperationState& operation);
-    /// Sends it to the loop.
-    void start(OperationState& operation) { runner_->run_in_loop(operation.start_task()); }
+    /// Starts an operation on the loop. `fill(operation, settings)` sets its arguments. While the
+    /// program exits, a thread may call a service that is being destroyed, so `self` is a copy.
+    template <class T, class Fill>
+    static Operation<T> start(std::shared_ptr<ServiceState> self, Verb verb, Fill fill) {
+        if (self == nullptr) return Operation<T>::ready(moved_from_error());
+        ServiceState& service = *self;
+        // In a forked child, the pool's mutex may stay locked for ever.
+        if (service.runner_->forked()) return Operation<T>::ready(forked_error());
+        OperationState& operation = new_operation(std::move(self), verb);
+        fill(operation, service.core_.settings());
+        service.runner_->run_in_loop(operation.start_task());
+        return Operation<T>(&operation);
+    }
     /// Returns an operation that is done from the start, with this result.
     template <class T>
     Operation<T> done_operation(Result<T> result) {
-        OperationState& operation = new_operation(Verb::custom);
+        OperationState& operation = new_operation(shared_from_this(), Verb::custom);
         operation.end_at_once();
         put<T>(operation, std::move(result));
         return Operation<T>(&operation);
     }
-    /// For a forked child: returns an operation that has ended with `closed`.
-    OperationState& closed_operation(Verb verb);
 
     std::stop_token lost_token(Lease& lease);
     ServiceStats stats();
@@ -97,5 +112,14 @@ Result<LockService> open_service(const ServiceOptions& options, ServiceState::No
                                  std::unique_ptr<env::Runner> runner, env::Env& env,
                                  env::LoopRunner* loop_runner,
                                  std::shared_ptr<env::Env> kept = nullptr);
+
+/// Wraps a node in one that passes all calls on to it.
+using NodeWatch =
+    std::function<std::unique_ptr<nodes::Node>(std::unique_ptr<nodes::Node>, env::Env&)>;
+
+/// For our own measurements. Calls `watch` for the node of each URI, in order. If `watch` is empty,
+/// this does the same as LockService::open().
+Result<LockService> open_watched(std::vector<std::string> uris, ServiceOptions options,
+                                 const NodeWatch& watch);
 
 }  // namespace quorumlock::detail

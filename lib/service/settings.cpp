@@ -41,29 +41,22 @@ std::optional<Error> check_range(const char* name, Nanos value, Nanos least, Nan
 }
 
 std::optional<Error> check_times(const ServiceOptions& o) {
-    if (auto e = check_range("max_ttl", o.max_ttl, limits::kMinTtl, limits::kMaxMaxTtl)) return e;
-    if (o.node_timeout != Nanos{0}) {
-        if (auto e = check_range("node_timeout", o.node_timeout, limits::kMinNodeTimeout,
-                                 limits::kMaxNodeTimeout)) {
-            return e;
-        }
-    }
-    if (auto e = check_range("connect_timeout", o.connect_timeout, limits::kMinNodeTimeout,
-                             limits::kMaxNodeTimeout)) {
-        return e;
-    }
-    if (auto e = check_range("min_validity", o.min_validity, Nanos{0}, o.max_ttl)) return e;
-    if (auto e = check_range("retry_delay", o.retry_delay, Nanos{0}, kMaxPause)) return e;
-    if (auto e = check_range("retry_delay_max", o.retry_delay_max, o.retry_delay, kMaxPause)) {
-        return e;
-    }
-    if (o.fence_retention != Nanos{0}) {
-        if (auto e = check_range("fence_retention", o.fence_retention, 2 * o.max_ttl,
-                                 limits::kMaxWait)) {
-            return e;
-        }
-    }
-    return check_range("drain_timeout", o.drain_timeout, Nanos{0}, kMaxPause);
+    using namespace limits;
+    auto error = check_range("max_ttl", o.max_ttl, kMinTtl, kMaxMaxTtl);
+    if (error) return error;
+    const auto check = [&](const char* name, Nanos value, Nanos least, Nanos most) {
+        if (!error) error = check_range(name, value, least, most);
+    };
+    if (o.node_timeout != Nanos{0})
+        check("node_timeout", o.node_timeout, kMinNodeTimeout, kMaxNodeTimeout);
+    check("connect_timeout", o.connect_timeout, kMinNodeTimeout, kMaxNodeTimeout);
+    check("min_validity", o.min_validity, Nanos{0}, o.max_ttl);
+    check("retry_delay", o.retry_delay, Nanos{0}, kMaxPause);
+    check("retry_delay_max", o.retry_delay_max, o.retry_delay, kMaxPause);
+    if (o.fence_retention != Nanos{0})
+        check("fence_retention", o.fence_retention, 2 * o.max_ttl, kMaxWait);
+    check("drain_timeout", o.drain_timeout, Nanos{0}, kMaxPause);
+    return error;
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ class Acquires {
           on_stop_(stop, Cancel{*this}) {}
 
     Operation<Lock> acquire(const std::string& name, const AcquireOptions& options) {
-        return Operation<Lock>(&start_acquire(*service_, name, options, ended_.get_token()));
+        return start_acquire(service_, name, options, ended_.get_token());
     }
     /// Ends all acquires that are under way.
     void cancel() noexcept { ended_.request_stop(); }
@@ -279,22 +279,16 @@ namespace quorumlock {
 /// Rule S1
 Operation<Lock> LockService::acquire_slot(std::string_view name, int slots, AcquireOptions options,
                                           std::stop_token stop) {
-    if (slots < 1 || slots > detail::kMostSlots) {
-        return Operation<Lock>::ready(
-            Error(Errc::invalid_argument,
-                  "slots is " + std::to_string(slots) + "; 1 .. 1000 are possible"));
-    }
-    if (options.shared) {
-        return Operation<Lock>::ready(
-            Error(Errc::invalid_argument, "shared is on: a place is for one client at a time"));
-    }
-    if (const auto most = detail::slot_name(name, slots - 1).size();
-        most > limits::kMaxResourceBytes) {
-        return Operation<Lock>::ready(
-            Error(Errc::invalid_argument, "the name is " +
-                                              std::to_string(most - limits::kMaxResourceBytes) +
-                                              " bytes too long for one with places"));
-    }
+    const auto refuse = [](const std::string& why) {
+        return Operation<Lock>::ready(Error(Errc::invalid_argument, why));
+    };
+    if (slots < 1 || slots > detail::kMostSlots)
+        return refuse("slots is " + std::to_string(slots) + "; 1 .. 1000 are possible");
+    if (options.shared) return refuse("shared is on: a place is for one client at a time");
+    const std::size_t size = detail::slot_name(name, slots - 1).size();
+    if (size > limits::kMaxResourceBytes)
+        return refuse("the name is " + std::to_string(size - limits::kMaxResourceBytes) +
+                      " bytes too long for one with places");
     if (!state_) return Operation<Lock>::ready(detail::moved_from_error());
     if (auto wrong = detail::check_acquire(options, state_->core().settings())) {
         return Operation<Lock>::ready(*std::move(wrong));

@@ -10,7 +10,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/service/open_watched.h"
+#include "lib/service/service_state.h"
 #include "tools/cli/bench_compare.h"
 #include "tools/cli/bench_document.h"
 #include "tools/cli/bench_hdr_log.h"
