@@ -10,7 +10,7 @@
 
 #include "lib/env/timer_queue.h"
 #include "lib/env/uv_env.h"
-#include "lib/service/tokens.h"
+#include "lib/service/lease.h"
 
 namespace {
 

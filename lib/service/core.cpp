@@ -8,10 +8,8 @@
 #include "lib/base/check.h"
 #include "lib/base/inline.h"
 #include "lib/service/holder_note.h"
-#include "lib/service/inspector.h"
-#include "lib/service/run_marks.h"
+#include "lib/service/lease.h"
 #include "lib/service/survey.h"
-#include "lib/service/tokens.h"
 
 namespace quorumlock::detail {
 
@@ -29,6 +27,9 @@ Error not_held_error(Hold hold) {
 bool is_extending(const Lease& lease) { return Round::is_open(lease, nodes::Step::extend); }
 bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step::release); }
 
+/// How often pending undos and quarantined servers are counted again while there are any and
+/// nothing else happens.
+constexpr Nanos kGaugePause = std::chrono::seconds(1);
 /// How often close() checks whether the nodes have answered.
 constexpr Nanos kDrainStep = std::chrono::milliseconds(1);
 
@@ -40,7 +41,10 @@ Core::Core(env::Env& env, env::Runner& runner, Front& front, Settings settings,
       runner_(runner),
       settings_(with_nodes(std::move(settings), nodes)),
       nodes_(std::move(nodes)),
-      observations_(make_observations()),
+      observations_(
+          settings_.options.observer
+              ? std::make_unique<Observations>(settings_.options.observer, env, runner, nodes_)
+              : nullptr),
       rounds_(env, settings_, nodes_, observations_.get(), *this),
       servers_(std::make_unique<Servers>(settings_, labels())),
       front_(front) {}
@@ -50,7 +54,7 @@ Core::~Core() = default;
 void Core::open() {
     phase_end_ = env_.event_now() + settings_.options.connect_timeout;
     env_.arm(phase_timer_, phase_end_);
-    if (observations_) warn();
+    if (observations_) observations_->on_open(nodes_);
     for (std::size_t i = 0; i < nodes_.size(); ++i) nodes_[i]->open(static_cast<int>(i), *this);
     consider_running();
 }
@@ -153,7 +157,7 @@ void Core::run() {
 void Core::start(OperationState& operation) {
     operations_.push_back(operation);
     operation.started = env_.event_now();
-    if (observations_) observe_start(operation);
+    if (observations_ && observations_->on_start(operation)) observe_gauges();
     if (operation.refused) {  // its times may be out of bounds
         fail(operation, *std::move(operation.refused));
         return;
@@ -180,34 +184,11 @@ void Core::start_when_running(OperationState& operation) {
         fail(operation, *servers_->duplicate());
         return;
     }
-    switch (operation.verb) {
-        case Verb::acquire:
-            start_acquire(operation);
-            break;
-        case Verb::extend_token:
-        case Verb::release_token:
-            start_bare(operation);
-            break;
-        case Verb::inspect:
-            start_survey(operation, std::make_unique<Inspector>(*this, operation));
-            break;
-        case Verb::nodes:
-            tell_nodes(operation);
-            break;
-        case Verb::last_run:
-        case Verb::record_run:
-            start_survey(operation, std::make_unique<RunMarks>(*this, operation));
-            break;
-        case Verb::extend_lock:
-        case Verb::release_lock:
-        case Verb::close:
-        case Verb::custom:
-            QL_CHECK(false);
-    }
-}
-
-void Core::start_survey(OperationState& operation, std::unique_ptr<Survey> survey) {
-    operation.survey = std::move(survey);
+    if (operation.verb == Verb::acquire) return start_acquire(operation);
+    if (operation.verb == Verb::nodes) return list_nodes(operation);
+    if (operation.verb == Verb::extend_token || operation.verb == Verb::release_token)
+        return start_bare(operation);
+    operation.survey = Survey::of(*this, operation);
     operation.survey->start(settings_.time_limit(settings_.options.max_ttl));
 }
 
@@ -223,7 +204,7 @@ void Core::fail(OperationState& operation, Error error) {
     operation.fail(std::move(error));
 }
 
-void Core::tell_nodes(OperationState& operation) {
+void Core::list_nodes(OperationState& operation) {
     std::vector<NodeInfo> all;
     for (const auto& node : nodes_) {
         nodes::NodeStatus s = node->status();
@@ -261,11 +242,11 @@ void Core::recycle_if_unused(Lease& lease) {
     if (lease.users > 0) return;
     rounds_.forget(lease);
     live_leases_.remove(lease);
-    tell_leases();
+    publish_stats();
     leases_.give_back(lease);
 }
 
-void Core::tell_leases() noexcept {
+void Core::publish_stats() noexcept {
     front_.on_leases(live_leases_.size(), leases_.bytes() + rounds_.pooled_bytes());
 }
 
@@ -307,7 +288,7 @@ void Core::begin_attempt(OperationState& operation, int first, int turn_left) {
          // Not after our own release: nobody comes between it and this acquire.
          .wake = operation.wait > Nanos{0} && turn_left == 0,
          .first = first});
-    tell_leases();
+    publish_stats();
 }
 
 void Core::on_acquired(Lease& lease) {
@@ -320,7 +301,7 @@ void Core::on_acquired(Lease& lease) {
         lease.turn_left = static_cast<std::int8_t>(queues_.begin_turn(lease));
     if (operation.waiter.queue != nullptr) queues_.on_acquired(operation, lease);
     lease.keep = front_.share();
-    if (observations_) observe_hold(lease);
+    if (observations_) observations_->on_hold(lease);
     if (operation.renew.on) {
         lease.renewal.begin(operation.renew.every, operation.renew.max_hold, env_.event_now());
         plan_renewal(lease, &protocol::RenewalPlan::after_success);
@@ -481,7 +462,7 @@ void Core::start_extend(OperationState& operation, Lease& lease) {
 void Core::extend(Lease& lease, Nanos ttl, bool renewal) {
     const Nanos left = lease.validity_end() - env_.event_now();
     rounds_.extension(lease).start(ttl, settings_.time_limit(ttl, left), renewal);
-    tell_leases();
+    publish_stats();
 }
 
 void Core::on_extended(Extension& extension) {
@@ -498,17 +479,12 @@ void Core::on_extended(Extension& extension) {
     if (lease.hold() == Hold::held) watch(lease);
     OperationState* operation = lease.operation;
     OperationState* next = std::exchange(lease.next_extension, nullptr);
-    if (observations_ && operation == nullptr) {
-        observe_renewal(
-            lease, decision == protocol::ExtendDecision::extended
-                       ? std::nullopt
-                       : std::optional<Errc>(extend_error(decision, extension.report()).code()));
+    Result<void> result;
+    if (decision != protocol::ExtendDecision::extended && (observations_ || operation != nullptr)) {
+        result = extend_error(decision, extension.report());
     }
+    if (observations_ && operation == nullptr) observations_->on_renewal(lease, result);
     if (operation != nullptr) {
-        Result<void> result;
-        if (decision != protocol::ExtendDecision::extended) {
-            result = extend_error(decision, extension.report());
-        }
         detach(lease, *operation);
         complete(*operation, std::move(result));
     }
@@ -546,7 +522,7 @@ void Core::start_release(OperationState& operation, Lease& lease) {
     attach(lease, operation);
     const NodeSet refused = all_nodes().minus(lease.may_hold);
     rounds_.release(lease).start(settings_.time_limit(lease.ttl));
-    tell_leases();
+    publish_stats();
     queues_.on_free(lease, refused, true);
 }
 
@@ -575,7 +551,7 @@ void Core::start_bare(OperationState& operation) {
     } else {
         rounds_.release(lease).start(settings_.time_limit(ttl));
     }
-    tell_leases();
+    publish_stats();
 }
 
 void Core::on_handle_dropped(Lease& lease) {
@@ -614,6 +590,33 @@ void Core::lose(Lease& lease, Hold end) {
 void Core::announce_loss(Lease& lease) {
     front_.loss_of(lease).request_stop();
     runner_.run_in_loop(lease.loss_task());
+}
+
+// ---- the observer ----
+
+void Core::notice(std::string_view text) {
+    if (observations_) observations_->add(text, NoticeEvent{});
+}
+
+void Core::observe_end(const OperationState& operation, const Error* error) {
+    if (observations_->on_end(operation, error)) observe_gauges();
+}
+
+void Core::observe_hold_end(Lease& lease, HoldEnd end) {
+    if (phase_ == Phase::closing && end == HoldEnd::lost) end = HoldEnd::closed;
+    if (observations_->on_hold_end(lease, end)) observe_gauges();
+}
+
+void Core::observe_gauges() {
+    Gauges gauges;
+    for (const auto& node : nodes_) gauges.undo_pending += node->pending_undos();
+    if (phase_ == Phase::running) {
+        gauges.quarantined = servers_->quarantines().quarantined(env_.event_now());
+    }
+    observations_->set(gauges);
+    if (gauges.undo_pending + gauges.quarantined > 0 && phase_ == Phase::running) {
+        env_.arm(gauge_timer_, env_.event_now() + kGaugePause);
+    }
 }
 
 // ---- closing ----

@@ -122,21 +122,15 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
     void start_bare(OperationState& operation);
     void fail_extensions(Lease& lease);
     void start_when_running(OperationState& operation);
-    void start_survey(OperationState& operation, std::unique_ptr<Survey> survey);
-    void tell_nodes(OperationState& operation);
+    void list_nodes(OperationState& operation);
 
     void start_close();
     Error closed() const;
     void end_for_close(OperationState& operation);
     void consider_closed();
 
-    std::unique_ptr<Observations> make_observations();
-    void observe_start(OperationState& operation);
-    void observe_end(const OperationState& operation, const Error* error);
-    void observe_renewal(const Lease& lease, std::optional<Errc> error);
-    void observe_hold(Lease& lease);
     void notice(std::string_view text);
-    void warn();
+    void observe_end(const OperationState& operation, const Error* error);
     void observe_hold_end(Lease& lease, HoldEnd end);
     void observe_gauges();
 
@@ -144,7 +138,7 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
     void attach(Lease& lease, OperationState& operation);
     void detach(Lease& lease, OperationState& operation);
     void recycle_if_unused(Lease& lease);
-    void tell_leases() noexcept;
+    void publish_stats() noexcept;
 
     env::Env& env_;
     env::Runner& runner_;
@@ -168,8 +162,6 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
 
     // Used only if there is an observer.
     env::TimerOf<&Core::observe_gauges> gauge_timer_{*this};
-    std::size_t held_ = 0;
-    std::size_t open_acquires_ = 0;
 };
 
 }  // namespace quorumlock::detail

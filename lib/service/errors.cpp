@@ -91,8 +91,8 @@ std::string holder_text(const RoundReport& report) {
     for (const NodeReply& reply : report.replies) {
         if (!reply.refused() || reply.note.empty()) continue;
         readers = readers || is_readers_note(reply.note);
-        auto told = read_holder_note(reply.note, report.wall);
-        if (told && (!holder || told->held_for > holder->held_for)) holder = std::move(told);
+        auto noted = read_holder_note(reply.note, report.wall);
+        if (noted && (!holder || noted->held_for > holder->held_for)) holder = std::move(noted);
     }
     return holder ? text_of(*holder) : readers ? "readers" : "";
 }
@@ -132,10 +132,10 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
                 time_text(*report.quorum_in);
     }
     if (rejected_by_too_many(report)) {
-        return {Errc::rejected_by_server, text + "; the servers' set-up is at fault", lines(report),
-                std::nullopt};
+        return {Errc::rejected_by_server, text + "; the servers' set-up is at fault",
+                lines(report)};
     }
-    return {Errc::no_quorum, std::move(text), lines(report), std::nullopt};
+    return {Errc::no_quorum, std::move(text), lines(report)};
 }
 
 }  // namespace
@@ -160,38 +160,27 @@ std::optional<Nanos> holder_remaining(const RoundReport& report) {
 
 Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
                     const RoundReport& report) {
-    switch (decision) {
-        case protocol::AcquireDecision::contended: {
-            const auto left = holder_remaining(report);
-            const std::string holder = holder_text(report);
-            if (std::any_of(report.replies.begin(), report.replies.end(),
-                            [](const NodeReply& reply) {
-                                return reply.refused() && reply.note == kWriterWaits;
-                            })) {
-                return {Errc::contended, "a writer waits for the lock, and goes before new readers",
-                        lines(report), left};
-            }
-            return {Errc::contended,
-                    (report.held_here ? std::string(kHeldHere)
-                     : holder.empty() ? "another client has the lock"
-                                      : "the lock is held by " + holder) +
-                        (left ? "; its lease ends in " + time_text(*left) + " unless it is extended"
-                              : ""),
-                    lines(report), left};
+    if (decision == protocol::AcquireDecision::contended) {
+        const auto left = holder_remaining(report);
+        const std::string holder = holder_text(report);
+        std::string text =
+            holder.empty() ? "another client has the lock" : "the lock is held by " + holder;
+        if (report.held_here) text = kHeldHere;
+        if (left) text += "; its lease ends in " + time_text(*left) + " unless it is extended";
+        for (const NodeReply& reply : report.replies) {
+            if (reply.refused() && reply.note == kWriterWaits)
+                text = "a writer waits for the lock, and goes before new readers";
         }
-        case protocol::AcquireDecision::expired:
-            return {Errc::expired,
-                    "acquired too late: the nodes took so long to answer that too little of the "
-                    "ttl was left; use a longer ttl",
-                    lines(report), std::nullopt};
-        case protocol::AcquireDecision::open:
-        case protocol::AcquireDecision::acquired:
-        case protocol::AcquireDecision::no_quorum:
-            break;
+        return {Errc::contended, std::move(text), lines(report), left};
+    }
+    if (decision == protocol::AcquireDecision::expired) {
+        return {Errc::expired,
+                "acquired too late: the nodes took so long to answer that too little of the "
+                "ttl was left; use a longer ttl",
+                lines(report)};
     }
     if (cut_by_caller) {
-        return {Errc::timed_out, "the wait ended before a quorum had answered", lines(report),
-                std::nullopt};
+        return {Errc::timed_out, "the wait ended before a quorum had answered", lines(report)};
     }
     return no_quorum("granted", report.votes.yes.size(), report);
 }
@@ -201,12 +190,12 @@ Error extend_error(protocol::ExtendDecision decision, const RoundReport& report)
     if (decision == protocol::ExtendDecision::lost) {
         return {Errc::lost,
                 "the lock is lost: " + of(report.votes.no.size(), total) + " no longer hold it",
-                lines(report), std::nullopt};
+                lines(report)};
     }
     if (decision == protocol::ExtendDecision::too_late) {
         return {Errc::lost,
                 "the lock is lost: the nodes answered the extension after the lease had ended",
-                lines(report), std::nullopt};
+                lines(report)};
     }
     return no_quorum("extended", report.votes.yes.size(), report);
 }
@@ -217,14 +206,14 @@ Error release_error(protocol::ReleaseDecision decision, const RoundReport& repor
         return {
             Errc::not_held,
             "this token does not hold the lock: " + of(report.votes.no.size(), total) + " say so",
-            lines(report), std::nullopt};
+            lines(report)};
     }
     Error error = no_quorum("released", report.votes.yes.size(), report);
     std::string rest = "; the other nodes free the lock when its lease ends";
     if (ttl > Nanos{0}) {
         rest += ", at the latest " + time_text(ttl) + " after a frozen node resumes";
     }
-    return {error.code(), error.message() + rest, error.nodes(), std::nullopt};
+    return {error.code(), error.message() + rest, error.nodes()};
 }
 
 Error closed_error() { return {Errc::closed, "the service is closed"}; }

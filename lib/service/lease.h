@@ -2,6 +2,7 @@
 // work on it. Leases are pooled and belong to the loop. Lock handles read them from other threads.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -106,5 +107,13 @@ class Lease final : public ListHook<Lease> {
     std::atomic<std::uint32_t> holders_{0};
     std::atomic<Hold> hold_{Hold::none};
 };
+
+/// Rule A2. Returns nullopt if the random generator failed. Then nothing may be locked. A forked
+/// child never gets here (its calls return `closed`), and Env never returns the same bytes twice.
+inline std::optional<Token> fresh_token(env::Env& env) {
+    std::array<std::uint8_t, Token::kRandomBytes> random{};
+    if (!env.random_bytes(random)) return std::nullopt;
+    return Token::from_random(random);
+}
 
 }  // namespace quorumlock::detail

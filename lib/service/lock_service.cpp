@@ -13,8 +13,8 @@
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis_commands.h"
 #include "lib/service/errors.h"
-#include "lib/service/run_marks.h"
 #include "lib/service/service_state.h"
+#include "lib/service/survey.h"
 
 namespace quorumlock {
 

@@ -22,17 +22,6 @@ std::optional<Error> make_own_nodes(const std::vector<nodes::NodeFactory>& facto
     return std::nullopt;
 }
 
-struct NodeLoop::Posted final : env::Task {
-    Posted(std::shared_ptr<NodeLoop> l, std::function<void()> what)
-        : loop(std::move(l)), f(std::move(what)) {}
-    void run() override {
-        const std::unique_ptr<Posted> self(this);
-        if (!loop->ended_) f();
-    }
-    std::shared_ptr<NodeLoop> loop;
-    std::function<void()> f;
-};
-
 struct NodeLoop::Later final : env::Timer, ListHook<Later> {
     Later(NodeLoop& l, std::function<void()> what) : loop(l), f(std::move(what)) {}
     void fire() override {
@@ -47,16 +36,17 @@ struct NodeLoop::Later final : env::Timer, ListHook<Later> {
 NodeLoop::~NodeLoop() = default;
 
 void NodeLoop::post(std::function<void()> f) {
-    auto posted = std::make_unique<Posted>(shared_from_this(), std::move(f));
-    const std::lock_guard lock(gate_);
+    const std::lock_guard lock(mutex_);
     if (closed_) return;
-    runner_.run_later(*posted.release());
+    runner_.run_later(env::new_task([self = shared_from_this(), action = std::move(f)] {
+        if (!self->ended_) action();
+    }));
 }
 
 void NodeLoop::after(Nanos delay, std::function<void()> f) {
     auto later = std::make_unique<Later>(*this, std::move(f));
     {
-        const std::lock_guard lock(gate_);
+        const std::lock_guard lock(mutex_);
         if (closed_) return;
     }
     later_.push_back(*later);
@@ -65,7 +55,7 @@ void NodeLoop::after(Nanos delay, std::function<void()> f) {
 }
 
 void NodeLoop::close() {
-    const std::lock_guard lock(gate_);
+    const std::lock_guard lock(mutex_);
     closed_ = true;
 }
 

@@ -41,7 +41,6 @@ class NodeLoop final : public nodes::Loop, public std::enable_shared_from_this<N
     void end();
 
   private:
-    struct Posted;
     struct Later;
 
     const std::shared_ptr<env::Env> kept_;
@@ -51,7 +50,7 @@ class NodeLoop final : public nodes::Loop, public std::enable_shared_from_this<N
     bool ended_ = false;
     Instant end_{};
     List<Later> later_;
-    std::mutex gate_;  // guards closed_, so that a post is finished before close(), or dropped
+    std::mutex mutex_;  // guards closed_, so that a post is finished before close(), or dropped
     bool closed_ = false;
 };
 

@@ -6,12 +6,15 @@
 #include <cstddef>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include <quorumlock/node.h>
 #include <quorumlock/observer.h>
+#include <quorumlock/result.h>
 
 #include "lib/base/small_bytes.h"
 #include "lib/env/env.h"
@@ -19,17 +22,25 @@
 
 namespace quorumlock::detail {
 
+class Lease;
+class OperationState;
+
 class Observations final {
   public:
     /// Further events are dropped, so that an observer that blocks does not fill the memory.
     static constexpr std::size_t kMaxPending = 16'384;
 
+    using Nodes = std::span<const std::unique_ptr<nodes::Node>>;
     Observations(std::shared_ptr<Observer> observer, env::Env& env, env::Runner& runner,
-                 std::string provider)
-        : observer_(std::move(observer)),
-          env_(env),
-          runner_(runner),
-          provider_(std::move(provider)) {}
+                 Nodes nodes);
+
+    // These make the events, on the loop. They return true if the gauges may have changed.
+    void on_open(Nodes nodes);
+    bool on_start(OperationState& operation);
+    bool on_end(const OperationState& operation, const Error* error);
+    void on_renewal(const Lease& lease, const Result<void>& result);
+    void on_hold(Lease& lease);
+    bool on_hold_end(Lease& lease, HoldEnd end);
 
     /// Queues an event that has just ended. Of its times, only `duration` must be set. Any thread.
     template <class E>
@@ -38,8 +49,8 @@ class Observations final {
         event.wall = env_.wall_now();
         keep(resource, Event(std::move(event)));
     }
-    /// Reports the gauges after all events that were added before. Any thread.
-    void set(const Gauges& gauges);
+    /// Reports the gauges after all events that were added before. Fills in `held` and `waiting`.
+    void set(Gauges gauges);
     /// The observer is not called after this instant. Any thread.
     void end_by(Instant end) noexcept {
         end_.store(end.time_since_epoch().count(), std::memory_order_relaxed);
@@ -48,28 +59,26 @@ class Observations final {
   private:
     using Event = std::variant<AcquireEvent, ExtendEvent, ReleaseEvent, BreakEvent, HoldEvent,
                                NodeAnswerEvent, ExecuteEvent, NoticeEvent>;
+    using Locked = std::unique_lock<std::mutex>;
     struct Kept {
         SmallBytes resource;
         Event event;
     };
-    struct Delivery final : env::Task {
-        explicit Delivery(Observations& o) : observations(o) {}
-        void run() override { observations.deliver(); }
-        Observations& observations;
-    };
 
     void keep(std::string_view resource, Event event);
+    void queue_delivery(Locked& lock);
     void deliver();
+    void call_observer(Kept& kept);
     bool ended() const noexcept;
-    void tell(Kept& kept);
 
     const std::shared_ptr<Observer> observer_;
     env::Env& env_;
     env::Runner& runner_;
-    const std::string provider_;
-    Delivery delivery_{*this};
+    std::string provider_;
+    std::size_t held_ = 0, open_acquires_ = 0;  // used only on the loop
+    env::TaskOf<&Observations::deliver> delivery_{*this};
     std::atomic<Instant::rep> end_{Instant::max().time_since_epoch().count()};
-    std::vector<Kept> telling_;  // used only by deliver(); keeps its memory
+    std::vector<Kept> delivering_;  // used only by deliver(); keeps its memory
 
     std::mutex mutex_;  // guards all below; not held while the observer or the runner is called
     std::vector<Kept> pending_;

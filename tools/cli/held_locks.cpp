@@ -10,7 +10,7 @@
 
 #include "lib/base/text.h"
 #include "lib/nodes/redis_commands.h"
-#include "lib/service/inspector.h"
+#include "lib/service/survey.h"
 #include "tools/cli/node_text.h"
 #include "tools/cli/output.h"
 #include "tools/cli/table.h"

@@ -18,8 +18,8 @@
 
 #include "lib/base/text.h"
 #include "lib/env/system.h"
-#include "lib/service/run_marks.h"
 #include "lib/service/slot_name.h"
+#include "lib/service/survey.h"
 #include "tools/cli/durations.h"
 #include "tools/cli/interruptible.h"
 #include "tools/cli/output.h"
