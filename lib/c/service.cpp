@@ -4,11 +4,11 @@
 #include <cstring>
 #include <functional>
 #include <list>
+#include <string>
 #include <system_error>
 #include <utility>
 
 #include "lib/base/bounds.h"
-#include "lib/c/options.h"
 #include "lib/c/ticket.h"
 #include "lib/env/system.h"
 
@@ -18,6 +18,83 @@ using c::ticket_for;
 namespace {
 
 Nanos ms(std::int64_t count) { return clamped<std::chrono::milliseconds>(count); }
+
+void set(Nanos& option, std::int64_t given) {
+    if (given != 0) option = ms(given);
+}
+
+/// Copies the caller's struct, whose size depends on the caller's header. If that header is older,
+/// the missing options are zero. If it is newer, the options that this library does not know must
+/// be zero, because they would have no effect.
+template <class T>
+Result<T> whole(const T* given, const char* name) {
+    T all{};
+    if (given == nullptr) return all;
+    const std::size_t size = given->size;
+    if (size <= sizeof(all.size) || size > 4096) {
+        return Error(Errc::invalid_argument, std::string(name) + ".size must be sizeof(" + name +
+                                                 "), not " + std::to_string(size));
+    }
+    const auto* bytes = reinterpret_cast<const unsigned char*>(given);
+    if (size > sizeof all && std::any_of(bytes + sizeof all, bytes + size,
+                                         [](unsigned char byte) { return byte != 0; })) {
+        return Error(Errc::unsupported, std::string(name) +
+                                            " has an option that this version of the library does "
+                                            "not know; it is older than your header");
+    }
+    std::memcpy(&all, given, std::min(size, sizeof all));
+    return all;
+}
+
+/// `given` may be null. Checks what only the C interface has, such as `size`. The service checks
+/// the rest.
+Result<ServiceOptions> service_options(const ql_service_options* given) {
+    const auto all = whole(given, "ql_service_options");
+    if (!all) return all.error();
+    ServiceOptions options;
+    set(options.max_ttl, all->max_ttl);
+    set(options.node_timeout, all->node_timeout);
+    set(options.connect_timeout, all->connect_timeout);
+    set(options.min_validity, all->min_validity);
+    set(options.drain_timeout, all->drain_timeout);
+    set(options.fence_retention, all->fence_retention);
+    set(options.retry_delay, all->retry_delay);
+    set(options.retry_delay_max, all->retry_delay_max);
+    if (all->drift_factor != 0) options.drift_factor = all->drift_factor;
+    if (all->max_backlog != 0) options.max_backlog = all->max_backlog;
+    switch (all->restart_guard) {
+        case QL_GUARD_AUTOMATIC:
+            break;
+        case QL_GUARD_STRICT:
+            options.restart_guard = RestartGuard::strict;
+            break;
+        case QL_GUARD_OFF:
+            options.restart_guard = RestartGuard::off;
+            break;
+        default:
+            return Error(Errc::invalid_argument, "restart_guard must be one of ql_restart_guard");
+    }
+    if (all->client_name != nullptr) options.client_name = all->client_name;
+    if (all->label != nullptr) options.label = all->label;
+    return options;
+}
+
+/// `defaults` apply if `given` is null, and where it has zeros. Sets `slots`, unless that is null.
+Result<AcquireOptions> acquire_options(const ql_acquire_options* given,
+                                       const AcquireOptions& defaults, int* slots = nullptr) {
+    const auto all = whole(given, "ql_acquire_options");
+    if (!all) return all.error();
+    AcquireOptions options = defaults;
+    set(options.ttl, all->ttl);
+    set(options.wait, all->wait);
+    if (all->renew != 0 || options.renew.on) {
+        options.renew = Renewal(ms(all->renew_every), ms(all->max_hold));
+    }
+    options.fence = all->no_fence == 0;
+    options.shared = all->shared != 0;
+    if (slots != nullptr) *slots = all->slots;
+    return options;
+}
 
 /// Turns NULL into an empty name or token, which is refused with a message. NULL itself would crash
 /// the program.
@@ -138,7 +215,7 @@ ql_service* ql_open(const char* uris, const ql_service_options* options, ql_erro
         return nullptr;
     };
     try {
-        auto all = c::service_options(options);
+        auto all = service_options(options);
         if (!all) return fail(all.error());
         auto desk = std::make_shared<c::Desk>();
         if (desk->fd() < 0) {
@@ -176,7 +253,7 @@ ql_ticket* ql_acquire(ql_service* service, const char* resource,
                       const ql_acquire_options* options) {
     return ticket_for(service->desk, [&](ql_ticket& ticket) {
         int slots = 0;
-        const auto all = c::acquire_options(options, {}, &slots);
+        const auto all = acquire_options(options, {}, &slots);
         if (!all) return Operation<Lock>::ready(all.error());
         ticket.stop = std::stop_source();
         ticket.has_slot = slots != 0;
@@ -193,7 +270,7 @@ ql_ticket* ql_acquire_all(ql_service* service, const char* const* names, size_t 
     return ticket_for(service->desk, [&](ql_ticket& ticket) {
         using Locks = Operation<std::vector<Lock>>;
         int slots = 0;
-        const auto all = c::acquire_options(options, {}, &slots);
+        const auto all = acquire_options(options, {}, &slots);
         if (!all) return Locks::ready(all.error());
         if (slots != 0) {
             return Locks::ready(
@@ -267,7 +344,7 @@ ql_ticket* ql_once(ql_service* service, const char* job, int64_t period,
                    const ql_acquire_options* options) {
     try {
         auto ticket = std::make_unique<ql_ticket>(service->desk);
-        const auto all = c::acquire_options(
+        const auto all = acquire_options(
             options, options == nullptr ? LockService::kOnce : AcquireOptions{.renew = true});
         const auto refuse = [&ticket](const Error& why) {
             ticket->finish(Result<void>(why));

@@ -26,14 +26,14 @@ std::unique_lock<std::mutex> Desk::lock() noexcept {
 }
 
 void Desk::push(ql_ticket& ticket) noexcept {
-    if (done_.empty()) tell(true);
+    if (done_.empty()) set_readable(true);
     done_.push_back(ticket);
 }
 
 void Desk::remove(ql_ticket& ticket) noexcept {
     if (!done_.has(ticket)) return;
     done_.remove(ticket);
-    if (done_.empty()) tell(false);
+    if (done_.empty()) set_readable(false);
 }
 
 ql_ticket* Desk::next() noexcept {
@@ -42,7 +42,7 @@ ql_ticket* Desk::next() noexcept {
     return first;
 }
 
-void Desk::tell(bool readable) noexcept {
+void Desk::set_readable(bool readable) noexcept {
     if (forked()) return;  // It would wake the parent.
     eventfd_t value = 1;
     if (readable) {
@@ -134,8 +134,8 @@ void ql_ticket::keep(Inspection seen) {
                        .votes = inspection->votes};
 }
 
-void ql_ticket::keep(std::vector<NodeInfo> told) {
-    nodes = std::move(told);
+void ql_ticket::keep(std::vector<NodeInfo> all) {
+    nodes = std::move(all);
     for (const NodeInfo& node : nodes) {
         const auto us = std::chrono::duration_cast<std::chrono::microseconds>(
             node.round_trip.value_or(std::chrono::microseconds(-1)));

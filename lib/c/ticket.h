@@ -39,7 +39,7 @@ class Desk {
     ql_ticket* next() noexcept;
 
   private:
-    void tell(bool readable) noexcept;
+    void set_readable(bool readable) noexcept;
 
     std::mutex mutex_;
     env::ForkGuard fork_guard_;
@@ -113,7 +113,7 @@ struct ql_ticket final : quorumlock::ListHook<ql_ticket> {
     void keep(quorumlock::Lock acquired) { locks.push_back(std::move(acquired)); }
     void keep(std::vector<quorumlock::Lock> acquired) { locks = std::move(acquired); }
     void keep(quorumlock::Inspection seen);
-    void keep(std::vector<quorumlock::NodeInfo> told);
+    void keep(std::vector<quorumlock::NodeInfo> all);
     void keep(quorumlock::Once once);
     void keep(std::shared_ptr<quorumlock::c::Turn> its) { turn = std::move(its); }
 };

@@ -8,9 +8,9 @@
 
 #include <quorumlock/node.h>
 
+#include "lib/base/backoff.h"
 #include "lib/base/small_bytes.h"
 #include "lib/env/env.h"
-#include "lib/nodes/backoff.h"
 #include "lib/nodes/dapr_messages.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/undo_list.h"

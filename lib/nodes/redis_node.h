@@ -18,8 +18,8 @@
 
 #include <quorumlock/node.h>
 
+#include "lib/base/backoff.h"
 #include "lib/env/env.h"
-#include "lib/nodes/backoff.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/other_addresses.h"
 #include "lib/nodes/redis_commands.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lib/nodes/backoff.h"
+#include "lib/base/backoff.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis_session.h"
 

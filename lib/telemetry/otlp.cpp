@@ -1,14 +1,88 @@
-#include <quorumlock/telemetry/otlp.h>
-
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <mutex>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
+#include <quorumlock/telemetry/otlp.h>
 #include <quorumlock/telemetry/tracing.h>
 
+#include "lib/base/text.h"
 #include "lib/env/loop_runner.h"
-#include "lib/telemetry/otlp_queue.h"
 #include "lib/telemetry/otlp_sender.h"
+#include "lib/telemetry/otlp_text.h"
+
+namespace quorumlock::telemetry {
+
+/// Any thread. The mutex is held only to move one span, or a batch.
+class OtlpQueue {
+  public:
+    OtlpQueue(std::size_t most, std::size_t batch) : most_(most), batch_(batch) {}
+
+    /// Returns true if the caller must make the loop look at the queue: there is a first span, a
+    /// full batch, or a first drop that was not reported, and the loop is not about to look.
+    bool push(FinishedSpan span) {
+        const std::lock_guard lock(mutex_);
+        if (spans_.size() >= most_) {
+            ++counts_.dropped;
+            return ++unreported_drops_ == 1 && !std::exchange(about_to_look_, true);
+        }
+        spans_.push_back(std::move(span));
+        ++accepted_;
+        const bool worth_it = spans_.size() == 1 || spans_.size() == batch_;
+        return worth_it && !std::exchange(about_to_look_, true);
+    }
+    /// The loop is looking at the queue now.
+    void looks() {
+        const std::lock_guard lock(mutex_);
+        about_to_look_ = false;
+    }
+    std::vector<FinishedSpan> take(std::size_t most) {
+        std::vector<FinishedSpan> taken;
+        const std::lock_guard lock(mutex_);
+        for (; taken.size() < most && !spans_.empty(); spans_.pop_front()) {
+            taken.push_back(std::move(spans_.front()));
+        }
+        return taken;
+    }
+    std::size_t waiting() const {
+        const std::lock_guard lock(mutex_);
+        return spans_.size();
+    }
+    void settled(std::size_t exported, std::size_t lost) {
+        const std::lock_guard lock(mutex_);
+        counts_.exported += exported;
+        counts_.lost += lost;
+    }
+    std::uint64_t accepted() const {
+        const std::lock_guard lock(mutex_);
+        return accepted_;
+    }
+    std::size_t take_unreported_drops() {
+        const std::lock_guard lock(mutex_);
+        return std::exchange(unreported_drops_, 0);
+    }
+    OtlpCounts counts() const {
+        const std::lock_guard lock(mutex_);
+        OtlpCounts counts = counts_;
+        counts.waiting = static_cast<std::size_t>(accepted_ - counts.exported - counts.lost);
+        return counts;
+    }
+
+  private:
+    const std::size_t most_, batch_;
+    mutable std::mutex mutex_;  // guards all below
+    std::deque<FinishedSpan> spans_;
+    OtlpCounts counts_;
+    std::uint64_t accepted_ = 0;
+    std::size_t unreported_drops_ = 0;
+    bool about_to_look_ = false;
+};
+
+}  // namespace quorumlock::telemetry
 
 namespace quorumlock {
 
@@ -19,7 +93,7 @@ using telemetry::OtlpRoute;
 using telemetry::OtlpSender;
 using telemetry::OtlpSettings;
 
-constexpr Nanos kTellPause = std::chrono::seconds(10);
+constexpr Nanos kReportPause = std::chrono::seconds(10);
 constexpr Nanos kMostFlush = std::chrono::hours(24);
 
 /// "2 spans were lost: connection refused (collector:4318/v1/traces)"; empty if there is nothing to
@@ -70,7 +144,7 @@ class OtlpExporter::State final : private Tracer {
         OtlpSender::Batch take() override;
         void on_batch(const OtlpSender::Outcome& outcome) override;
         State& state;
-        OtlpSender::Outcome untold;
+        OtlpSender::Outcome unreported;
     };
     /// All metrics, with their values at the time of sending.
     struct Metrics final : OtlpSender::Source {
@@ -79,7 +153,7 @@ class OtlpExporter::State final : private Tracer {
         OtlpSender::Batch take() override;
         void on_batch(const OtlpSender::Outcome& outcome) override;
         State& state;
-        OtlpSender::Outcome untold;
+        OtlpSender::Outcome unreported;
         std::uint64_t taken = 0, settled = 0;  ///< Batches.
         std::uint64_t wanted = 0;              ///< The last batch that a flush() waits for.
     };
@@ -94,27 +168,6 @@ class OtlpExporter::State final : private Tracer {
         std::string trouble;
         env::Signal ended;
     };
-    /// Brings a Flush to the loop and holds a reference, because the waiting thread may be gone as
-    /// soon as `ended` is set.
-    struct Start final : env::Task {
-        explicit Start(std::shared_ptr<Flush> f) : flush(std::move(f)) {}
-        void run() override {
-            State& state = flush->state;
-            state.start(std::move(flush));
-            delete this;
-        }
-        std::shared_ptr<Flush> flush;
-    };
-    /// Writes one log line on the exporter's own thread.
-    struct Told final : env::Task {
-        Told(State& s, std::string l) : state(s), line(std::move(l)) {}
-        void run() override {
-            state.write(line);
-            delete this;
-        }
-        State& state;
-        const std::string line;
-    };
 
     void on_span(const Span& span) override {
         if (queue_.push(telemetry::finished(span))) runner_->run_in_loop(look_);
@@ -122,18 +175,18 @@ class OtlpExporter::State final : private Tracer {
     void look() {
         queue_.looks();
         span_sender_.consider();
-        consider_telling();
+        consider_report();
     }
-    void on_settled(OtlpSender::Outcome& untold, const OtlpSender::Outcome& outcome) {
-        untold.lost += outcome.lost;
-        if (!outcome.why.empty()) untold.why = outcome.why;
-        consider_telling();
+    void on_settled(OtlpSender::Outcome& unreported, const OtlpSender::Outcome& outcome) {
+        unreported.lost += outcome.lost;
+        if (!outcome.why.empty()) unreported.why = outcome.why;
+        consider_report();
         end_flushes();
     }
     void start(std::shared_ptr<Flush> flush);
     void end(Flush& flush);
     void end_flushes();
-    void consider_telling();
+    void consider_report();
     std::string report();
     void write(const std::string& line) {
         if (!line.empty() && settings_.options.tell) settings_.options.tell(line);
@@ -146,7 +199,7 @@ class OtlpExporter::State final : private Tracer {
     std::unique_ptr<env::LoopRunner> runner_;
     const Nanos opened_;
     env::TaskOf<&State::look> look_{*this};
-    env::TimerOf<&State::consider_telling> tell_later_{*this};
+    env::TimerOf<&State::consider_report> report_timer_{*this};
     // On the loop:
     Spans spans_{*this};
     Metrics metrics_{*this};
@@ -154,7 +207,7 @@ class OtlpExporter::State final : private Tracer {
     OtlpSender metric_sender_{settings_, settings_.metrics, runner_->env(), metrics_};
     env::TaskOf<&OtlpSender::consider> first_metrics_{metric_sender_};
     std::vector<std::shared_ptr<Flush>> flushes_;
-    Instant tell_not_before_{};
+    Instant report_not_before_{};
 };
 
 // ---- what is sent ----
@@ -179,7 +232,7 @@ OtlpSender::Batch OtlpExporter::State::Spans::take() {
 
 void OtlpExporter::State::Spans::on_batch(const OtlpSender::Outcome& outcome) {
     state.queue_.settled(outcome.exported, outcome.lost);
-    state.on_settled(untold, outcome);
+    state.on_settled(unreported, outcome);
 }
 
 std::optional<Nanos> OtlpExporter::State::Metrics::patience() {
@@ -196,51 +249,50 @@ OtlpSender::Batch OtlpExporter::State::Metrics::take() {
 
 void OtlpExporter::State::Metrics::on_batch(const OtlpSender::Outcome& outcome) {
     ++settled;
-    state.on_settled(untold, outcome);
+    state.on_settled(unreported, outcome);
 }
 
 void OtlpExporter::State::lose_the_rest() {
-    const auto lose = [](OtlpSender::Outcome& untold, std::size_t count, const OtlpSender& sender) {
-        untold.lost += count;
-        if (untold.why.empty()) untold.why = sender.trouble();
-        if (untold.why.empty()) untold.why = "the exporter was closed";
+    const auto lose = [](OtlpSender::Outcome& unreported, std::size_t count,
+                         const OtlpSender& sender) {
+        unreported.lost += count;
+        if (unreported.why.empty()) unreported.why = sender.trouble();
+        if (unreported.why.empty()) unreported.why = "the exporter was closed";
     };
-    if (metrics_.settled < metrics_.wanted) lose(metrics_.untold, 1, metric_sender_);
+    if (metrics_.settled < metrics_.wanted) lose(metrics_.unreported, 1, metric_sender_);
     const std::size_t left = queue_.counts().waiting;
     if (left == 0) return;
-    lose(spans_.untold, left, span_sender_);
+    lose(spans_.unreported, left, span_sender_);
     queue_.settled(0, left);
 }
 
 // ---- logging ----
 
-void OtlpExporter::State::consider_telling() {
-    if (tell_later_.armed()) return;
+void OtlpExporter::State::consider_report() {
+    if (report_timer_.armed()) return;
     env::Env& env = runner_->env();
-    if (env.event_now() < tell_not_before_) {
-        env.arm(tell_later_, tell_not_before_);
+    if (env.event_now() < report_not_before_) {
+        env.arm(report_timer_, report_not_before_);
         return;
     }
     std::string line = report();
     if (line.empty()) return;
-    tell_not_before_ = env.event_now() + kTellPause;
-    runner_->call_back(*new Told(*this, std::move(line)));
+    report_not_before_ = env.event_now() + kReportPause;
+    runner_->call_back(env::new_task([this, line] { write(line); }));
 }
 
 /// What has happened since the last report; empty if nothing.
 std::string OtlpExporter::State::report() {
     std::string line;
-    const auto add = [&](const std::string& part) {
-        if (!part.empty()) line += (line.empty() ? "" : "; ") + part;
-    };
-    const OtlpSender::Outcome spans = std::exchange(spans_.untold, {});
-    add(line_of(spans, std::to_string(spans.lost) + " spans", settings_.spans));
-    const std::size_t dropped = queue_.take_untold_drops();
+    const OtlpSender::Outcome spans = std::exchange(spans_.unreported, {});
+    add_remark(line, line_of(spans, std::to_string(spans.lost) + " spans", settings_.spans));
+    const std::size_t dropped = queue_.take_unreported_drops();
     if (dropped > 0) {
-        add(std::to_string(dropped) + " spans were dropped: the queue was full (max_queue is " +
-            std::to_string(settings_.options.max_queue) + ")");
+        add_remark(line, std::to_string(dropped) +
+                             " spans were dropped: the queue was full (max_queue is " +
+                             std::to_string(settings_.options.max_queue) + ")");
     }
-    add(line_of(std::exchange(metrics_.untold, {}), "metrics", settings_.metrics));
+    add_remark(line, line_of(std::exchange(metrics_.unreported, {}), "metrics", settings_.metrics));
     return line;
 }
 
@@ -252,7 +304,7 @@ Result<void> OtlpExporter::State::flush(Nanos limit) {
     }
     const auto flush = std::make_shared<Flush>(*this, std::clamp(limit, Nanos{0}, kMostFlush));
     flush->spans = queue_.accepted();
-    runner_->run_in_loop(*new Start(flush));
+    runner_->run_in_loop(env::new_task([this, flush] { start(flush); }));
     (void)runner_->wait(flush->ended);
     if (flush->done) return {};
     const std::size_t waiting = queue_.counts().waiting;
@@ -284,14 +336,10 @@ void OtlpExporter::State::end(Flush& flush) {
 
 void OtlpExporter::State::end_flushes() {
     const OtlpCounts counts = queue_.counts();
-    for (std::size_t i = 0; i < flushes_.size();) {
-        Flush& flush = *flushes_[i];
-        if (counts.exported + counts.lost < flush.spans || metrics_.settled < flush.metrics) {
-            ++i;
-            continue;
-        }
-        flush.done = true;
-        end(flush);
+    for (const auto& flush : std::vector(flushes_)) {
+        flush->done =
+            counts.exported + counts.lost >= flush->spans && metrics_.settled >= flush->metrics;
+        if (flush->done) end(*flush);
     }
 }
 

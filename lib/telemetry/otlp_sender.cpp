@@ -5,15 +5,6 @@
 
 namespace quorumlock::telemetry {
 
-namespace {
-
-constexpr Nanos kFirstPause = std::chrono::seconds(1);
-constexpr Nanos kMostPause = std::chrono::seconds(10);
-/// The longest pause that a receiver can ask for.
-constexpr Nanos kMostAskedPause = std::chrono::minutes(5);
-
-}  // namespace
-
 void OtlpSender::consider() {
     if (phase_ != Phase::idle) return;
     const std::optional<Nanos> patience = source_.patience();
@@ -92,7 +83,7 @@ void OtlpSender::on_answer(const env::HttpAnswer& answer) {
     }
     Outcome outcome{.why = std::move(verdict.why)};
     if (verdict.what == OtlpVerdict::What::taken) {
-        backoff_ = Nanos{0};
+        backoff_.reset();
         outcome.lost = std::min(verdict.rejected, batch_.size);
     } else {
         outcome.lost = batch_.size;
@@ -103,11 +94,8 @@ void OtlpSender::on_answer(const env::HttpAnswer& answer) {
 
 void OtlpSender::again(std::string why, Nanos asked_pause) {
     trouble_ = std::move(why);
-    backoff_ = std::clamp(2 * backoff_, kFirstPause, kMostPause);
-    // Jitter of a quarter, so that not all clients return to a recovered receiver at the same time.
-    const auto jitter = static_cast<std::int64_t>((env_.random_u64() >> 11) %
-                                                  static_cast<std::uint64_t>(backoff_.count() / 2));
-    const Nanos pause = backoff_ * 3 / 4 + Nanos(jitter);
+    constexpr Nanos kMostAskedPause = std::chrono::minutes(5);
+    const Nanos pause = backoff_.take(env_.random_u64());
     not_before_ = env_.event_now() + std::max(pause, std::min(asked_pause, kMostAskedPause));
     if (not_before_ > give_up_at_) {
         settle({.lost = batch_.size, .why = trouble_});

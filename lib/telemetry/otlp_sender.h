@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/backoff.h"
 #include "lib/env/env.h"
 #include "lib/telemetry/otlp_settings.h"
 #include "lib/telemetry/otlp_text.h"
@@ -68,7 +69,7 @@ class OtlpSender final : private env::HttpEvents, private env::LookupEvents {
     std::string trouble_;
     Instant give_up_at_{};
     Instant not_before_{};  ///< No request is sent earlier.
-    Nanos backoff_{0};      ///< The last pause; 0 after the receiver has taken a batch.
+    Backoff backoff_{std::chrono::seconds(1), std::chrono::seconds(10)};
     std::vector<std::string> addresses_;
     std::size_t address_ = 0;
     std::unique_ptr<env::Lookup> lookup_;

@@ -27,9 +27,7 @@ void ScriptedNode::change(bool ready_now, bool settled_now) {
 void ScriptedNode::wake() {
     mode = Mode::normal;
     next.clear();
-    auto waiting = std::move(hanging_);
-    hanging_.clear();
-    for (Asked& one : waiting) {
+    for (Asked& one : std::exchange(hanging_, {})) {
         if (one.to != nullptr) answer_later(one, apply(one));
     }
 }
@@ -125,9 +123,7 @@ void ScriptedNode::undo(std::string_view resource, const Token& token, Nanos) {
 void ScriptedNode::close() {
     log.emplace_back("close");
     closed_ = true;
-    auto waiting = std::move(hanging_);
-    hanging_.clear();
-    for (Asked& one : waiting) {
+    for (Asked& one : std::exchange(hanging_, {})) {
         if (one.to == nullptr) continue;
         answer_later(one, {.outcome = Outcome::unknown, .cause = &closed_cause_});
     }
@@ -150,9 +146,7 @@ void ScriptedNode::answer_later(Asked asked, const Answer& answer) {
 }
 
 void ScriptedNode::deliver() {
-    auto due = std::move(answers_);
-    answers_.clear();
-    for (Asked& one : due) answers_now_.push_back(std::move(one));
+    for (Asked& one : std::exchange(answers_, {})) answers_now_.push_back(std::move(one));
     while (!answers_now_.empty()) {
         Asked one = std::move(answers_now_.front());
         answers_now_.pop_front();

@@ -79,7 +79,7 @@ FRONT_FILES = {
     "lib/service/node_loop.h",
     "lib/service/observations.h",
     "lib/service/operation_state.h",
-    "lib/telemetry/otlp_queue.h",
+    "lib/telemetry/otlp.cpp",
     "lib/telemetry/prometheus.cpp",
     "lib/service/election.cpp",
     "lib/service/service_state.h",

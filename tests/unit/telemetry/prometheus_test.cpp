@@ -7,7 +7,7 @@
 #include <string>
 
 #include "lib/base/text.h"
-#include "lib/telemetry/histogram.h"
+#include "lib/telemetry/figures.h"
 
 namespace quorumlock {
 namespace {

@@ -1,4 +1,4 @@
-// How long to wait before the next attempt to connect.
+// How long to wait before the next attempt to reach a server.
 #pragma once
 
 #include <algorithm>
@@ -6,7 +6,7 @@
 
 #include <quorumlock/time.h>
 
-namespace quorumlock::nodes {
+namespace quorumlock {
 
 /// Pauses that double up to a limit. Each is varied at random by up to a quarter.
 class Backoff {
@@ -27,4 +27,4 @@ class Backoff {
     Nanos first_, most_, next_;
 };
 
-}  // namespace quorumlock::nodes
+}  // namespace quorumlock
