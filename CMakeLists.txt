@@ -63,7 +63,7 @@ if(QUORUMLOCK_DAPR OR QUORUMLOCK_TELEMETRY)
         $<TARGET_PROPERTY:nlohmann_json::nlohmann_json,INTERFACE_INCLUDE_DIRECTORIES>)
 endif()
 # Nobody replaces single functions of ours at load time: let the compiler inline them all the same.
-target_compile_options(quorumlock PRIVATE -fno-semantic-interposition)
+target_compile_options(quorumlock PRIVATE -fno-semantic-interposition -fno-plt)
 # Until 1.0 each minor version may change the interface, so each has a soname of its own.
 set_target_properties(quorumlock PROPERTIES
     POSITION_INDEPENDENT_CODE ON VERSION ${PROJECT_VERSION}

@@ -103,6 +103,9 @@ struct Ask {
     /// write_mark: to be kept, unless the node has one that ends later. The answer is `granted`.
     /// read_mark needs none. The answer is `taken` or `absent`.
     const Mark* mark = nullptr;
+    /// Questions of a service that have the same number are equal, so its nodes may share the work
+    /// of encoding them. 0: it has no number.
+    std::uint64_t number = 0;
 };
 
 /// The keys of fencing counters begin with this. No resource may.

@@ -182,6 +182,8 @@ class Env {
             return event_now_;
         return read_event_now();
     }
+    /// Returns true if event_now() has returned this time for the current event.
+    bool is_event_of(Instant time) const noexcept { return event_now_known_ && event_now_ == time; }
     /// Begins an event: event_now() reads the clock again. An Env that never calls this reads it
     /// each time.
     void new_event() noexcept {

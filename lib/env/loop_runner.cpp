@@ -4,8 +4,6 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "lib/base/inline.h"
-#include "lib/env/system.h"
 
 namespace quorumlock::env {
 
@@ -95,7 +93,7 @@ bool LoopRunner::on_callback_thread() const noexcept {
            on_loop_.load(std::memory_order_relaxed) == self;
 }
 
-void LoopRunner::run_in_loop(Task& task) {
+QL_FLAT void LoopRunner::run_in_loop(Task& task) {
     Lock lock(mutex_);
     if (!ended_) return queue(task, inbox_, lock);
     inbox_.push(task);
@@ -132,7 +130,7 @@ bool LoopRunner::wait(Signal& signal) {
     return true;
 }
 
-void LoopRunner::call_back(Task& task) {
+QL_FLAT void LoopRunner::call_back(Task& task) {
     Lock lock(mutex_);
     if (!callbacks_ended_) return queue(task, callbacks_, lock);
     callbacks_.push(task);
@@ -244,7 +242,7 @@ void LoopRunner::stand_by(std::size_t self, Lock& lock) {
     changed_.wait(lock, [this] { return !resting_ || stops_; });
 }
 
-void LoopRunner::drain() {
+QL_RARE void LoopRunner::drain() {
     std::shared_ptr<void> owner;
     Lock lock(mutex_);
     if (draining_) return;

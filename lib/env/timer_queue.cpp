@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/inline.h"
 
 namespace quorumlock::env {
 
@@ -68,13 +69,18 @@ void TimerQueue::push(Timer& timer) {
 }
 
 void TimerQueue::arm(Timer& timer, Instant when) {
-    QL_CHECK(timer.queue_ == nullptr || timer.queue_ == this);
     const bool due = firing_ && when <= firing_at_;
-    const bool stays = timer.queue_ != nullptr && !due && (timer.slot_ & kHeldBack) == 0 &&
+    const bool stays = timer.queue_ == this && !due && (timer.slot_ & kHeldBack) == 0 &&
                        when >= heap_[timer.slot_].when;
-    if (!stays && timer.queue_ != nullptr) remove(timer);
     timer.when_ = when;
     timer.order_ = order_++;
+    if (!stays) return insert(timer, due);
+    if (!std::exchange(timer.armed_, true)) ++armed_;
+}
+
+QL_RARE void TimerQueue::insert(Timer& timer, bool due) {
+    QL_CHECK(timer.queue_ == nullptr || timer.queue_ == this);
+    if (timer.queue_ != nullptr) remove(timer);
     if (due) {
         // Reserve room in the heap now, so that end_firing() cannot fail.
         const std::size_t room = heap_.size() + held_back_.size() + 1;
@@ -82,10 +88,11 @@ void TimerQueue::arm(Timer& timer, Instant when) {
         timer.slot_ = kHeldBack | static_cast<std::uint32_t>(held_back_.size());
         timer.queue_ = this;
         held_back_.push_back(&timer);
-    } else if (!stays) {
+    } else {
         push(timer);
     }
-    if (!std::exchange(timer.armed_, true)) ++armed_;
+    timer.armed_ = true;
+    ++armed_;
 }
 
 void TimerQueue::disarm(Timer& timer) noexcept {
@@ -96,7 +103,7 @@ void TimerQueue::disarm(Timer& timer) noexcept {
     --armed_;
 }
 
-void TimerQueue::remove(Timer& timer) noexcept {
+QL_RARE void TimerQueue::remove(Timer& timer) noexcept {
     if (std::exchange(timer.armed_, false)) --armed_;
     timer.queue_ = nullptr;
     if ((timer.slot_ & kHeldBack) != 0) {

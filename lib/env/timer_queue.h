@@ -55,6 +55,7 @@ class TimerQueue {
     void place(std::size_t slot, const Entry& entry) noexcept;
     void sift_up(std::size_t slot) noexcept;
     void sift_down(std::size_t slot) noexcept;
+    void insert(Timer& timer, bool due);
     void push(Timer& timer);
     void end_firing() noexcept;
 

@@ -109,7 +109,8 @@ void UvStream::write(std::string_view bytes) {
     accepted_ += bytes.size();
     // Most writes follow another one in the same turn.
     if (!dirty_ || bytes.size() > buffer_.size() - buffered_) return write_first(bytes);
-    bytes.copy(buffer_.data() + std::exchange(buffered_, buffered_ + bytes.size()), bytes.size());
+    char* const to = buffer_.data() + std::exchange(buffered_, buffered_ + bytes.size());
+    if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());
 }
 
 [[gnu::noinline]] void UvStream::write_first(std::string_view bytes) {

@@ -1,6 +1,7 @@
 #include "lib/nodes/redis_commands.h"
 
 #include <initializer_list>
+#include <utility>
 
 #include "lib/base/check.h"
 #include "lib/resp/writer.h"
@@ -164,13 +165,11 @@ KeyValue split_value(std::string_view value) noexcept {
                  : KeyValue{value.substr(0, 64), {}};
 }
 
-void RedisCommands::write_last() {
-    bytes_ = {};
-    last_.token = &(token_ = *last_.token);
-    if (!last_.note.empty()) last_.note = note_.assign(last_.note);
-    resource_.assign(last_.resource);
-    last_.resource = resource_.view();
-    bytes_ = write(last_);
+std::string_view RedisCommands::compose(const VoteCommand& command, Key key) {
+    last_ = {};  // in case memory runs out
+    bytes_ = write(command);
+    last_ = key;
+    return bytes_;
 }
 
 QL_INLINE std::string_view RedisCommands::write(const VoteCommand& command) {
@@ -188,8 +187,8 @@ QL_INLINE std::string_view RedisCommands::write(const VoteCommand& command) {
     if (command.step == Step::release)
         return run(kReleaseScript, kReleaseSha, "1", resource, token);
     if (!command.note.empty()) token = value_.assign(token).append(" ").append(command.note);
-    const resp::Decimal ms(whole_ms(command.ttl));
-    const std::string_view ttl = ms.view();
+    if (std::exchange(ttl_, command.ttl) != command.ttl) ttl_ms_ = resp::Decimal(whole_ms(ttl_));
+    const std::string_view ttl = ttl_ms_.view();
     if (command.step == Step::extend)
         return run(kExtendScript, kExtendSha, "1", resource, token, ttl);
     if (command.step == Step::repair || (command.step == Step::acquire && !command.fence)) {

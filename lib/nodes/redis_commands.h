@@ -1,10 +1,7 @@
 // The commands with which a Redis node asks for a vote, and their scripts.
 #pragma once
 
-#include <array>
-#include <bit>
 #include <cstdint>
-#include <cstring>
 #include <string>
 #include <string_view>
 
@@ -13,7 +10,7 @@
 #include <quorumlock/token.h>
 
 #include "lib/base/inline.h"
-#include "lib/base/small_bytes.h"
+#include "lib/resp/writer.h"
 
 namespace quorumlock::nodes {
 
@@ -87,20 +84,6 @@ struct VoteCommand {
     /// raise: the new value. acquire with a fence: this machine's wall clock in s.
     std::int64_t counter = 0;
     std::string_view note{};  ///< acquire, repair: stored with the token. May be empty.
-
-    QL_INLINE bool is_same_as(const VoteCommand& other) const noexcept {
-        const auto same =
-            [](std::string_view a, std::string_view b) __attribute__((always_inline)) {
-            return a.size() == b.size() &&
-                   (a.empty() || std::memcmp(a.data(), b.data(), a.size()) == 0);
-        };
-        using Words = std::array<std::uint64_t, 4>;
-        const auto a = std::bit_cast<Words>(*token), b = std::bit_cast<Words>(*other.token);
-        return a[0] == b[0] && a[1] == b[1] && a[2] == b[2] && a[3] == b[3] && step == other.step &&
-               ttl == other.ttl && counter == other.counter && by_text == other.by_text &&
-               fence == other.fence && tells_more == other.tells_more && judges == other.judges &&
-               same(note, other.note) && same(resource, other.resource);
-    }
 };
 
 /// Composes these commands. All servers get the same bytes, so the nodes of a service share one
@@ -118,21 +101,18 @@ class RedisCommands {
     void count_from(std::int64_t us) noexcept {
         if (us <= counts_from_) return;
         counts_from_ = us;
-        bytes_ = {};
+        last_ = {};
     }
 
+    /// Ask::number, and what a node adds to the question.
+    using Key = std::pair<std::uint64_t, std::uint64_t>;
     /// Valid until the next call.
-    QL_INLINE std::string_view compose(const VoteCommand& command) {
-        // Usually another node was asked the same just before.
-        if (bytes_.empty() || !command.is_same_as(last_)) {
-            last_ = command;
-            write_last();
-        }
-        return bytes_;
-    }
+    std::string_view compose(const VoteCommand& command, Key key = {});
+    /// Returns true if another node was asked the same just before. Then last() is the command.
+    bool has(Key key) const noexcept { return key == last_ && key.first != 0; }
+    std::string_view last() const noexcept { return bytes_; }
 
   private:
-    void write_last();
     void write_shared(const VoteCommand& command);
     std::string_view write(const VoteCommand& command);
 
@@ -141,11 +121,10 @@ class RedisCommands {
     std::int64_t counts_from_ = 0;
     std::string room_;
     std::string_view bytes_;  ///< In room_.
-    VoteCommand last_;        ///< The command in bytes_. It points to the members below.
-    Token token_{};
-    std::string note_;
-    std::string value_;  ///< Token and note.
-    SmallBytes resource_;
+    Key last_;                ///< Of the command in bytes_.
+    Nanos ttl_{0};
+    resp::Decimal ttl_ms_{0};  ///< Of ttl_, which seldom changes.
+    std::string value_;        ///< Token and note.
     std::string counter_key_;
 };
 

@@ -8,11 +8,12 @@
 namespace quorumlock::nodes {
 
 std::string_view info_field(std::string_view info, std::string_view key) {
-    for (Cut line = cut(info, '\n');; line = cut(line.after, '\n')) {
-        const Cut field = cut(line.before, ':');
-        if (field.found && field.before == key) return cut(field.after, '\r').before;
-        if (!line.found) return {};
+    for (auto at = info.find(key); at != info.npos; at = info.find(key, at + 1)) {
+        const std::string_view rest = info.substr(at + key.size());
+        if ((at > 0 && info[at - 1] != '\n') || !rest.starts_with(':')) continue;
+        return cut(cut(rest.substr(1), '\n').before, '\r').before;
     }
+    return {};
 }
 
 std::int64_t info_number(std::string_view info, std::string_view key, std::int64_t otherwise) {

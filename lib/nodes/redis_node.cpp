@@ -6,10 +6,9 @@
 
 #include "lib/base/bounds.h"
 #include "lib/base/check.h"
+#include "lib/base/inline.h"
 #include "lib/base/text.h"
-#include "lib/nodes/redis_commands.h"
 #include "lib/nodes/redis_errors.h"
-#include "lib/nodes/redis_handshake.h"
 #include "lib/resp/writer.h"
 
 namespace quorumlock::nodes {
@@ -496,30 +495,32 @@ Ticket RedisNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
     Outstanding* entry = nullptr;
     if (ask.step == Step::release && takes_commands()) {
         // Rule N7: its acquire has reserved the place. Rule N8: an unresponsive node gets it too.
-        entry = &write_undo(Command::release, ask.resource, *ask.token, ask.ttl);
-    } else if (const auto why = why_not(ask)) {
-        return answer_later(ask, to, tag, *why);
+        entry = &write_undo(Command::release, ask.resource, *ask.token, ask.ttl, ask.number);
+    } else if (why_not(ask)) [[unlikely]] {
+        return answer_later(ask, to, tag);
+    } else if (ask.step == Step::acquire) {  // The most frequent step gets code of its own.
+        entry = &ask_for_vote(ask, Step::acquire);
     } else {
-        entry = votes ? &ask_for_vote(ask) : &ask_without_vote(ask);
+        entry = votes ? &ask_for_vote(ask, ask.step) : &ask_without_vote(ask);
     }
     entry->to = &to;
     entry->tag = tag;
     return entry->ticket;
 }
 
-QL_INLINE Outstanding& RedisNode::ask_for_vote(const Ask& ask) {
-    QL_CHECK(ask.step != Step::raise || ask.counter > 0);
+QL_INLINE Outstanding& RedisNode::ask_for_vote(const Ask& ask, Step step) {
+    QL_CHECK(step != Step::raise || ask.counter > 0);
     if (env_.event_now() - asked_at_ > kHistoryLasts) ask_history();
     const bool shared = ask.token->shared();
     const bool arms = ask.wake && tracking_;
     if (arms) write_caching();               // In the same write, so it costs no round trip.
     if (arms && shared) wakeups_->expect();  // A reader's acquire has two more keys.
-    Outstanding& entry = push(static_cast<Command>(ask.step));
+    Outstanding& entry = push(static_cast<Command>(step));
     entry.ttl = ask.ttl;
     entry.token = *ask.token;
     entry.counter = ask.counter;
     entry.is.tells_more =
-        shared || (ask.step == Step::acquire && (ask.fence || arms || ask.want_remaining));
+        shared || (step == Step::acquire && (ask.fence || arms || ask.want_remaining));
     if (arms) entry.subscription = subscriptions_;
     if (ask.fence) {
         entry.is.fence = true;
@@ -528,12 +529,12 @@ QL_INLINE Outstanding& RedisNode::ask_for_vote(const Ask& ask) {
     }
     // The handshake does not load the readers' script, so its text is sent once. After
     // NOSCRIPT, the command would be repeated without the note.
-    const bool by_text = shared && ask.step == Step::acquire && !std::exchange(shares_, true);
-    write_vote(entry, ask.resource, ask.note, by_text);
+    const bool by_text = shared && step == Step::acquire && !std::exchange(shares_, true);
+    write_vote(entry, ask.resource, ask.note, by_text, by_text ? 0 : ask.number);
     return entry;
 }
 
-Outstanding& RedisNode::ask_without_vote(const Ask& ask) {
+QL_RARE Outstanding& RedisNode::ask_without_vote(const Ask& ask) {
     Outstanding& entry = push(static_cast<Command>(ask.step));
     if (ask.step == Step::inspect) {
         write(entry, {"EVAL", kInspectScript, "1", ask.resource, counter_key(ask.resource)});
@@ -571,7 +572,7 @@ QL_INLINE std::optional<Unasked> RedisNode::why_not(const Ask& ask) const noexce
 }
 
 QL_INLINE Outstanding& RedisNode::push(Command command) {
-    if (pipeline_.empty()) {
+    if (pipeline_.empty()) [[unlikely]] {
         quiet_since_ = env_.event_now();
         if (alarm_.when() > quiet_since_ + limit_) env_.arm(alarm_, quiet_since_ + limit_);
     }
@@ -595,10 +596,15 @@ void RedisNode::write(Outstanding& entry, std::initializer_list<std::string_view
 }
 
 QL_INLINE void RedisNode::write_vote(Outstanding& entry, std::string_view resource,
-                                     std::string_view note, bool by_text) {
+                                     std::string_view note, bool by_text, std::uint64_t number) {
     // Kept to repeat the command by text, or to undo it on another connection.
     const bool by_script = entry.is.tells_more || !entry.sets_key();
     if (by_script) entry.resource.assign(resource);
+    const RedisCommands::Key key{
+        number,
+        by_script ? static_cast<std::uint64_t>(entry.counter) * 4 + 2 + entry.is.judging : 0};
+    if (commands_->has(key)) [[likely]]
+        return write(entry, commands_->last());
     const Step step =
         entry.command == Command::undo ? Step::release : static_cast<Step>(entry.command);
     write(entry, commands_->compose({.step = step,
@@ -610,19 +616,21 @@ QL_INLINE void RedisNode::write_vote(Outstanding& entry, std::string_view resour
                                      .token = &entry.token,
                                      .ttl = entry.ttl,
                                      .counter = entry.counter,
-                                     .note = note}));
+                                     .note = note},
+                                    key));
 }
 
 QL_INLINE Outstanding& RedisNode::write_undo(Command command, std::string_view resource,
-                                             const Token& token, Nanos ttl) {
-    const Instant now = env_.event_now();
+                                             const Token& token, Nanos ttl, std::uint64_t number) {
     Outstanding& entry = push(command);
     entry.token = token;
     entry.ttl = ttl;
     entry.counter = 0;
-    if (undos_.has_unanswered()) entry.plan = undos_.plan_for(token, now);
+    if (undos_.has_unanswered()) entry.plan = undos_.plan_for(token, env_.event_now());
     entry.resource.assign(resource);
-    write(entry, commands_->compose({.resource = resource, .token = &token}));
+    if (!commands_->has({number, 0}))
+        commands_->compose({.resource = resource, .token = &token}, {number, 0});
+    write(entry, commands_->last());
     return entry;
 }
 
@@ -664,7 +672,7 @@ void RedisNode::ping() {
 /// Rule G1: a server may become a replica, replace its locks by its primary's data and be promoted,
 /// while its connections stay open. So INFO is sent before commands that need its vote, and on an
 /// idle connection instead of a ping. The quarantine begins when the change is noticed.
-void RedisNode::ask_history() {
+QL_RARE void RedisNode::ask_history() {
     const Instant now = env_.event_now();
     if (now - asked_at_ <= kHistoryLasts || server_.replication_id.empty()) return;
     asked_at_ = now;
@@ -1038,7 +1046,7 @@ void RedisNode::on_wakeups_refused(const Cause& why) {
 
 // ---- answers to questions that were not sent ----
 
-Ticket RedisNode::answer_later(const Ask& ask, AnswerEvents& to, std::uint32_t tag, Unasked why) {
+QL_RARE Ticket RedisNode::answer_later(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
     // A release must still be done later. The bound is for releases by bare token: a caller
     // may ask for any number of them.
     if (ask.step == Step::release && !unsent_.has_acquire(*ask.token) &&
@@ -1046,7 +1054,7 @@ Ticket RedisNode::answer_later(const Ask& ask, AnswerEvents& to, std::uint32_t t
         undos_.add(ask.resource, *ask.token, ask.ttl);
     }
     env_.post(later_);
-    return unsent_.add(ask, to, tag, why);
+    return unsent_.add(ask, to, tag, *why_not(ask));
 }
 
 void RedisNode::run_later() {

@@ -118,16 +118,16 @@ class RedisNode final : public Node,
     /// connection.
     bool takes_commands() const noexcept { return phase_ == Phase::ready || reopening_; }
     std::optional<Unasked> why_not(const Ask& ask) const noexcept;
-    Outstanding& ask_for_vote(const Ask& ask);
+    Outstanding& ask_for_vote(const Ask& ask, Step step);
     Outstanding& ask_without_vote(const Ask& ask);
     Outstanding& push(Command command);
     void write(Outstanding& entry, std::string_view bytes);
     void write(Outstanding& entry, std::initializer_list<std::string_view> words);
     void write_vote(Outstanding& entry, std::string_view resource, std::string_view note = {},
-                    bool by_text = false);
+                    bool by_text = false, std::uint64_t number = 0);
     void write_waiting();
     Outstanding& write_undo(Command command, std::string_view resource, const Token& token,
-                            Nanos ttl);
+                            Nanos ttl, std::uint64_t number = 0);
     void ask_history();
     void ping();
     std::int64_t wall_seconds() const noexcept;
@@ -164,7 +164,7 @@ class RedisNode final : public Node,
     void on_arming_reply(const resp::Value& reply);
 
     // Answers to questions that were not sent.
-    Ticket answer_later(const Ask& ask, AnswerEvents& to, std::uint32_t tag, Unasked why);
+    Ticket answer_later(const Ask& ask, AnswerEvents& to, std::uint32_t tag);
     void run_later();
     void answer_unsent(std::size_t count);
     void answer_all(const Cause& cause);

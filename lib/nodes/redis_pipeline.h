@@ -132,7 +132,7 @@ class RedisPipeline {
         if (count_ > mask_) grow();
         return at(count_++);
     }
-    [[gnu::noinline]] void grow() {
+    QL_RARE void grow() {
         std::vector<Outstanding> larger(2 * slots_.size());
         for (std::size_t i = 0; i < count_; ++i) {
             larger[(first_ + i) & (larger.size() - 1)] = std::move(at(i));

@@ -2,13 +2,11 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "lib/base/bounds.h"
 #include "lib/base/check.h"
 #include "lib/base/inline.h"
 #include "lib/service/holder_note.h"
-#include "lib/service/lease.h"
 #include "lib/service/survey.h"
 
 namespace quorumlock::detail {
@@ -19,7 +17,7 @@ namespace {
 /// frozen node would cost every short-lived client its whole connect_timeout.
 constexpr Nanos kGrace = std::chrono::milliseconds(100);
 
-Error not_held_error(Hold hold) {
+QL_RARE Error not_held_error(Hold hold) {
     if (hold == Hold::lost) return {Errc::lost, "the lock is lost: its lease has ended"};
     return {Errc::not_held, "the lock was already released"};
 }
@@ -154,7 +152,7 @@ void Core::run() {
 
 // ---- operations ----
 
-void Core::start(OperationState& operation) {
+QL_FLAT void Core::start(OperationState& operation) {
     operations_.push_back(operation);
     operation.started = env_.event_now();
     if (observations_ && observations_->on_start(operation)) observe_gauges();
@@ -198,13 +196,13 @@ void Core::leave(OperationState& operation) {
     operations_.remove(operation);
 }
 
-void Core::fail(OperationState& operation, Error error) {
+QL_RARE void Core::fail(OperationState& operation, Error error) {
     if (observations_) observe_end(operation, &error);
     leave(operation);
     operation.fail(std::move(error));
 }
 
-void Core::list_nodes(OperationState& operation) {
+QL_RARE void Core::list_nodes(OperationState& operation) {
     std::vector<NodeInfo> all;
     for (const auto& node : nodes_) {
         nodes::NodeStatus s = node->status();
@@ -291,7 +289,7 @@ void Core::begin_attempt(OperationState& operation, int first, int turn_left) {
     publish_stats();
 }
 
-void Core::on_acquired(Lease& lease) {
+QL_FLAT void Core::on_acquired(Lease& lease) {
     OperationState& operation = *lease.operation;
     detach(lease, operation);
     ++lease.users;  // for the handle
@@ -418,7 +416,7 @@ void Core::cancel(OperationState& operation) {
 
 // ---- extending, renewing, releasing and losing: rules E1..E6, R1..R4, L1, L2 ----
 
-void Core::plan_renewal(Lease& lease, NextRenewal next) {
+QL_RARE void Core::plan_renewal(Lease& lease, NextRenewal next) {
     if (!lease.renewal.on()) return;
     lease.renew_at = (lease.renewal.*next)(env_.event_now(), lease.validity_end(), random());
 }
@@ -441,7 +439,7 @@ void Core::on_lease_timer(Lease& lease) {
     watch(lease);
 }
 
-void Core::start_extend(OperationState& operation, Lease& lease) {
+QL_RARE void Core::start_extend(OperationState& operation, Lease& lease) {
     if (lease.hold() == Hold::held && env_.event_now() >= lease.validity_end()) lose(lease);
     if (lease.hold() != Hold::held) {  // rule E4: never revived
         operation.lease = nullptr;
@@ -526,7 +524,7 @@ void Core::start_release(OperationState& operation, Lease& lease) {
     queues_.on_free(lease, refused, true);
 }
 
-void Core::on_released(Release& release) {
+QL_FLAT void Core::on_released(Release& release) {
     Lease& lease = release.lease();
     if (OperationState* operation = lease.operation; operation != nullptr) {
         Result<void> result;
@@ -541,7 +539,7 @@ void Core::on_released(Release& release) {
 
 /// Extends or releases a lock by its bare token. Any node may hold it. The lock is not ours, so it
 /// is only removed by a release that was asked for.
-void Core::start_bare(OperationState& operation) {
+QL_RARE void Core::start_bare(OperationState& operation) {
     const bool extends = operation.verb == Verb::extend_token;
     const Nanos ttl = extends ? operation.ttl : settings_.options.max_ttl;
     Lease& lease = new_lease(operation, operation.token, ttl);
@@ -554,7 +552,7 @@ void Core::start_bare(OperationState& operation) {
     publish_stats();
 }
 
-void Core::on_handle_dropped(Lease& lease) {
+QL_FLAT void Core::on_handle_dropped(Lease& lease) {
     --lease.users;
     const bool detached = lease.hold() == Hold::detached;
     if (observations_) {
@@ -598,16 +596,16 @@ void Core::notice(std::string_view text) {
     if (observations_) observations_->add(text, NoticeEvent{});
 }
 
-void Core::observe_end(const OperationState& operation, const Error* error) {
+QL_RARE void Core::observe_end(const OperationState& operation, const Error* error) {
     if (observations_->on_end(operation, error)) observe_gauges();
 }
 
-void Core::observe_hold_end(Lease& lease, HoldEnd end) {
+QL_RARE void Core::observe_hold_end(Lease& lease, HoldEnd end) {
     if (phase_ == Phase::closing && end == HoldEnd::lost) end = HoldEnd::closed;
     if (observations_->on_hold_end(lease, end)) observe_gauges();
 }
 
-void Core::observe_gauges() {
+QL_RARE void Core::observe_gauges() {
     Gauges gauges;
     for (const auto& node : nodes_) gauges.undo_pending += node->pending_undos();
     if (phase_ == Phase::running) {
@@ -621,7 +619,7 @@ void Core::observe_gauges() {
 
 // ---- closing ----
 
-void Core::start_close() {
+QL_RARE void Core::start_close() {
     if (phase_ == Phase::closing) return;
     if (phase_ == Phase::closed) {
         finish_close();
@@ -660,7 +658,7 @@ void Core::on_out_of_memory() {
     start_close();
 }
 
-Error Core::closed() const {
+QL_RARE Error Core::closed() const {
     if (!out_of_memory_) return closed_error();
     return {Errc::closed, "the service closed itself, because memory ran out; open another one"};
 }

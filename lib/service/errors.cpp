@@ -6,6 +6,7 @@
 #include <quorumlock/options.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/inline.h"
 #include "lib/service/holder_note.h"
 
 namespace quorumlock::detail {
@@ -200,7 +201,8 @@ Error extend_error(protocol::ExtendDecision decision, const RoundReport& report)
     return no_quorum("extended", report.votes.yes.size(), report);
 }
 
-Error release_error(protocol::ReleaseDecision decision, const RoundReport& report, Nanos ttl) {
+QL_RARE Error release_error(protocol::ReleaseDecision decision, const RoundReport& report,
+                            Nanos ttl) {
     const std::size_t total = report.labels.size();
     if (decision == protocol::ReleaseDecision::not_held) {
         return {
@@ -217,14 +219,14 @@ Error release_error(protocol::ReleaseDecision decision, const RoundReport& repor
 }
 
 Error closed_error() { return {Errc::closed, "the service is closed"}; }
-Error forked_error() {
+QL_RARE Error forked_error() {
     return {Errc::closed,
             "this process is a forked child and cannot use its parent's service: open a service "
             "of its own after fork()"};
 }
-Error moved_from_error() {
+QL_RARE Error moved_from_error() {
     return {Errc::closed, "this object was destroyed, or moved to another one"};
 }
-Error cancelled_error() { return {Errc::cancelled, "the acquire was cancelled"}; }
+QL_RARE Error cancelled_error() { return {Errc::cancelled, "the acquire was cancelled"}; }
 
 }  // namespace quorumlock::detail

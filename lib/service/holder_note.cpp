@@ -5,13 +5,14 @@
 #include <cstdint>
 
 #include "lib/base/bounds.h"
+#include "lib/base/inline.h"
 #include "lib/base/text.h"
 
 namespace quorumlock::detail {
 
 using std::chrono::seconds;
 
-std::string holder_note(Nanos wall, std::string_view who) {
+QL_RARE std::string holder_note(Nanos wall, std::string_view who) {
     return std::to_string(std::chrono::floor<seconds>(wall).count()) + " " + std::string(who);
 }
 

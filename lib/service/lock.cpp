@@ -1,10 +1,11 @@
 // The Lock handle: reads the lease's atomic members, and sends everything else to the loop.
-#include <quorumlock/lock.h>
-
 #include <algorithm>
 #include <charconv>
 #include <utility>
 
+#include <quorumlock/lock.h>
+
+#include "lib/base/inline.h"
 #include "lib/service/service_state.h"
 
 namespace quorumlock {
@@ -17,7 +18,6 @@ namespace {
 
 /// Returns the handle's lease to the loop. Never blocks, never throws.
 void drop_handle(detail::Lease* lease) noexcept {
-    if (lease == nullptr) return;
     lease->end_hold(Hold::let_go);
     // Keeps the service alive until this call has ended.
     std::shared_ptr<ServiceState> keep = std::move(lease->keep);
@@ -30,7 +30,7 @@ void drop_handle(detail::Lease* lease) noexcept {
     keep->runner().run_in_loop(lease->drop_task());
 }
 
-Operation<void> no_lock() {
+QL_RARE Operation<void> no_lock() {
     return Operation<void>::ready(Error(
         Errc::not_held, "this Lock holds nothing: it was detached, or moved to another object"));
 }
@@ -41,13 +41,15 @@ Lock::Lock(Lock&& other) noexcept : lease_(std::exchange(other.lease_, nullptr))
 
 Lock& Lock::operator=(Lock&& other) noexcept {
     if (this != &other) {
-        drop_handle(lease_);
+        if (lease_ != nullptr) drop_handle(lease_);
         lease_ = std::exchange(other.lease_, nullptr);
     }
     return *this;
 }
 
-Lock::~Lock() { drop_handle(lease_); }
+Lock::~Lock() {
+    if (lease_ != nullptr) drop_handle(lease_);
+}
 
 bool Lock::held() const noexcept { return remaining() > Nanos{0}; }
 
@@ -112,7 +114,7 @@ Operation<void> Lock::extend(Nanos ttl) {
                                      });
 }
 
-Operation<void> Lock::release() {
+QL_FLAT Operation<void> Lock::release() {
     if (lease_ == nullptr) return no_lock();
     return ServiceState::start<void>(lease_->keep, Verb::release_lock, [&](auto& call, auto&) {
         lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves

@@ -1,12 +1,12 @@
 // The public service: checks the arguments, and starts the operations on the loop.
-#include <quorumlock/lock_service.h>
-
 #include <algorithm>
 #include <exception>
 #include <set>
 
 #include <quorumlock/detail/late_use.h>
+#include <quorumlock/lock_service.h>
 
+#include "lib/base/inline.h"
 #include "lib/base/text.h"
 #include "lib/env/loop_runner.h"
 #include "lib/env/system.h"
@@ -214,9 +214,10 @@ LockService::~LockService() {
     if (state_) ServiceState::shut_down(std::move(state_));
 }
 
-Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
-                                      std::string_view resource, const AcquireOptions& options,
-                                      const std::stop_token& stop) {
+QL_FLAT Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
+                                              std::string_view resource,
+                                              const AcquireOptions& options,
+                                              const std::stop_token& stop) {
     const auto fill = [&](OperationState& call, const Settings& settings) {
         call.refuse(check_acquire(options, settings));
         call.ttl = options.ttl;
@@ -306,7 +307,7 @@ Result<Once> LockService::run_once(std::string_view job, Nanos period,
     return detail::run_once(*this, job, period, options, stop, [&f](const Lock&) { return f(); });
 }
 
-Error detail::ended_early_error(const Lock& lock) {
+QL_RARE Error detail::ended_early_error(const Lock& lock) {
     if (Core::was_closed(lock)) return closed_error();
     return {Errc::expired,
             "the lock ended before it could be used: this program was stopped or busy for too "

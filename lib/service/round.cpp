@@ -21,23 +21,10 @@ namespace {
 constexpr std::uint32_t kRepairTag = limits::kMaxNodes;
 
 constexpr NodeVote vote_of(Outcome outcome) {
-    switch (outcome) {
-        case Outcome::granted:
-        case Outcome::raised:
-        case Outcome::extended:
-        case Outcome::repaired:
-        case Outcome::released:
-            return NodeVote::granted;
-        case Outcome::refused:
-        case Outcome::absent:
-        case Outcome::taken:
-            return NodeVote::refused;
-        case Outcome::failed:
-            return NodeVote::failed;
-        case Outcome::unknown:
-            break;
-    }
-    return NodeVote::unknown;
+    if (outcome <= Outcome::released && outcome != Outcome::refused) [[likely]]
+        return NodeVote::granted;
+    if (outcome <= Outcome::taken) return NodeVote::refused;
+    return outcome == Outcome::failed ? NodeVote::failed : NodeVote::unknown;
 }
 
 }  // namespace
@@ -111,7 +98,8 @@ QL_INLINE void Round::ask(const nodes::Ask& question, int node) {
 }
 
 /// Rule A4: all nodes at once. They answer in later events, so nothing changes meanwhile.
-void Round::ask(const nodes::Ask& question, NodeSet to, Nanos time_limit) {
+QL_INLINE void Round::ask(nodes::Ask question, NodeSet to, Nanos time_limit) {
+    question.number = ++rounds_.questions_;
     decided_ = false;
     to.each([&](int node) { ask(question, node); });
     started_ = env_.event_now();
@@ -127,13 +115,17 @@ QL_INLINE NodeVote Round::record(int node, const nodes::Answer& answer, Instant 
     if (rounds_.observations_ != nullptr) observe(node, its.step, answer, now);
     if (open_.empty()) env_.disarm(timer_);
     const NodeVote vote = vote_of(answer.outcome);
-    if (vote == NodeVote::granted) return vote;
+    if (vote != NodeVote::granted) keep_details(node, answer);
+    return vote;
+}
+
+QL_RARE void Round::keep_details(int node, const nodes::Answer& answer) {
+    NodeReply& its = reply(node);
     its.value = answer.value;
     its.subscribed = answer.subscribed;
     its.note.assign(answer.note);
     static const Cause kNone;
     its.cause = answer.cause != nullptr ? *answer.cause : kNone;
-    return vote;
 }
 
 void Round::on_timer() {
@@ -164,7 +156,7 @@ RoundReport Round::report(const Votes& votes) {
     return {rounds_.labels_, replies_, votes, time_limit_, env_.wall_now()};
 }
 
-void Round::observe(int node, Step step, const nodes::Answer& answer, Instant now) {
+QL_RARE void Round::observe(int node, Step step, const nodes::Answer& answer, Instant now) {
     NodeAnswerEvent event;
     event.duration = now - started_;
     event.node = rounds_.labels_[static_cast<std::size_t>(node)];
@@ -205,7 +197,7 @@ QL_INLINE Nanos Attempt::within_deadline(Nanos time_limit) {
     return cut_by_caller_ ? std::max(left, Nanos{0}) : time_limit;
 }
 
-void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
+QL_FLAT void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     if (lease_ == nullptr) return;  // Memory ran out within ask(), so it was never given up.
     Lease& lease = *lease_;
     const int node = static_cast<int>(tag);
@@ -227,7 +219,7 @@ void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
 
 /// Rule W4. The lease counts from when the first node was asked (rule T3). So asking in two steps
 /// is safe, and only costs validity. The other nodes have their own time limit (rule T5).
-void Attempt::ask_the_others(int first) {
+QL_RARE void Attempt::ask_the_others(int first) {
     one_first_ = false;
     lease_->may_hold = rounds_.all_;
     const Instant started = started_;
@@ -256,7 +248,7 @@ QL_INLINE void Attempt::apply(AcquireDecision decision) {
 /// Raises the counters that are below the fencing number. While the round is open, it waits for the
 /// answers (rule F2). After that it does not, because they only save the next acquire a round trip
 /// (rule F4).
-void Attempt::raise() {
+QL_RARE void Attempt::raise() {
     const NodeSet to = machine_.to_raise();
     if (to.empty()) return;
     const nodes::Ask question{.step = Step::raise,
@@ -399,7 +391,7 @@ void Release::start(Nanos time_limit) {
     apply(machine_.decision());
 }
 
-void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
+QL_FLAT void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     if (lease_ == nullptr) return;  // See Attempt.
     const int node = static_cast<int>(tag);
     apply(machine_.on_vote(node, record(node, answer, env_.event_now())));

@@ -41,13 +41,14 @@ class Round : protected nodes::AnswerEvents {
     ~Round() = default;
 
     /// Asks these nodes, and starts the time limit.
-    void ask(const nodes::Ask& question, NodeSet to, Nanos time_limit);
+    void ask(nodes::Ask question, NodeSet to, Nanos time_limit);
     void ask(const nodes::Ask& question, int node);
     /// Keeps the answer for the report. Returns the vote that it stands for.
     NodeVote record(int node, const nodes::Answer& answer, Instant now);
     /// `unresponsive`: the time limit has passed, so the nodes may be probed. Rules A5, N8.
     void give_up(bool unresponsive);
     RoundReport report(const protocol::Votes& votes);
+    void keep_details(int node, const nodes::Answer& answer);
     void observe(int node, nodes::Step step, const nodes::Answer& answer, Instant now);
 
     NodeReply& reply(int node) noexcept { return replies_[static_cast<std::size_t>(node)]; }
@@ -229,6 +230,7 @@ class Rounds {
     Pool<Extension> extensions_;
     Pool<Release> releases_;
     std::size_t open_renewals_ = 0;
+    std::uint64_t questions_ = 0;  ///< The last nodes::Ask::number.
     std::string note_;
     Nanos noted_at_{0};  ///< When note_ was made, in whole seconds.
 };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/base/bounds.h"
+#include "lib/base/inline.h"
 #include "lib/protocol/quorum.h"
 #include "lib/service/core.h"
 #include "lib/service/operation_state.h"
@@ -182,7 +183,7 @@ class RunMarks final : public Survey {
 
 }  // namespace
 
-std::unique_ptr<Survey> Survey::of(Core& core, OperationState& operation) {
+QL_RARE std::unique_ptr<Survey> Survey::of(Core& core, OperationState& operation) {
     if (operation.verb == Verb::inspect) return std::make_unique<Inspector>(core, operation);
     return std::make_unique<RunMarks>(core, operation);
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/inline.h"
 #include "lib/base/text.h"
 #include "lib/service/core.h"
 
@@ -44,13 +45,14 @@ WaitQueues::WaitQueues(Core& core) : core_(core), env_(core.env()), buckets_(16,
 
 void WaitQueue::on_timer() { all_.ask_when_due(*this); }
 
-void WaitQueues::join(OperationState& operation) {
+QL_RARE void WaitQueues::join(OperationState& operation) {
     WaitQueue* queue = find(operation.resource.view(), operation.shared);
     if (queue == nullptr) {
         queue = &make(operation.resource.view(), operation.shared);
         queue->plan.begin(core_.node_count(), core_.settings().options.retry_delay,
                           core_.settings().options.retry_delay_max);
     }
+    has_waited_ = true;
     operation.waiter.queue = queue;
     queue->waiters.push_back(operation.waiter);
     if (queue->waiters.first() == &operation.waiter) {
@@ -72,7 +74,7 @@ void WaitQueues::arm_last_try(OperationState& head) {
     env_.arm(head.timer(), std::max(env_.event_now(), head.deadline - kLastTry));
 }
 
-void WaitQueues::leave(OperationState& operation) {
+QL_RARE void WaitQueues::leave(OperationState& operation) {
     WaitQueue* const queue = std::exchange(operation.waiter.queue, nullptr);
     if (queue == nullptr) return;
     const bool was_head = queue->waiters.first() == &operation.waiter;
@@ -90,7 +92,7 @@ void WaitQueues::leave(OperationState& operation) {
     schedule(*queue);
 }
 
-void WaitQueues::schedule(WaitQueue& queue) {
+QL_RARE void WaitQueues::schedule(WaitQueue& queue) {
     const Instant when = queue.plan.when();
     if (when == Instant::max()) {
         env_.disarm(queue.timer());
@@ -143,7 +145,7 @@ void WaitQueues::give_slots() {
     }
 }
 
-void WaitQueues::ask(WaitQueue& queue, int first, int turn_left) {
+QL_RARE void WaitQueues::ask(WaitQueue& queue, int first, int turn_left) {
     slot_queue_.remove(queue.slot);
     if (!std::exchange(queue.has_slot, true)) window_.enter();
     queue.plan.on_asked(first);
@@ -285,7 +287,7 @@ void WaitQueues::note_round(const Lease& lease) {
     round_takes_ = faster ? took : round_takes_ + (took - round_takes_) / 8;
 }
 
-void WaitQueues::on_acquired(OperationState& operation, Lease& lease) {
+QL_RARE void WaitQueues::on_acquired(OperationState& operation, Lease& lease) {
     WaitQueue& queue = *operation.waiter.queue;
     note_round(lease);
     const bool shared = queue.shared;
@@ -331,7 +333,7 @@ void WaitQueues::on_free(Lease& lease, NodeSet refused, bool released) {
     if (!std::exchange(lease.keeps_others_waiting, false)) return;
     WaitQueue* const queue = find(lease.resource());
     if (queue == nullptr) {
-        if (released) note_release(lease.resource());
+        if (released && has_waited_) note_release(lease.resource());
         return;
     }
     const bool goes_on = lease.turn_left > 1 || queue->plan.turn_lasts(env_.event_now());

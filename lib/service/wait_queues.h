@@ -140,6 +140,7 @@ class WaitQueues {
     protocol::AskWindow window_;
     List<WaitQueue::Slot> slot_queue_;  ///< Queues that wait until the window is not full.
     env::TimerOf<&WaitQueues::give_slots> slot_timer_{*this};
+    bool has_waited_ = false;  ///< Only acquires that may wait take turns.
     bool wakes_prepared_ = false;
     Nanos round_takes_{0};  ///< How long an acquire has recently taken until it was decided.
     /// A lock that was released while nothing waited for it: rule W5.

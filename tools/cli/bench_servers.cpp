@@ -1,5 +1,6 @@
 #include "tools/cli/bench_servers.h"
 
+#include <deque>
 #include <utility>
 
 #include "tools/cli/bench_plan.h"
@@ -8,34 +9,25 @@ namespace quorumlock::cli {
 
 /// Passes all calls on. A question that nobody waits for any more stays open until the server has
 /// answered it or its connection has ended.
-class ServerWatch::TimedNode final : public nodes::Node, private nodes::AnswerEvents {
+class ServerWatch::TimedNode final : public nodes::Node {
   public:
     TimedNode(std::unique_ptr<nodes::Node> node, env::Env& env, const ServerWatch& watch,
               ServerRecord& record)
         : node_(std::move(node)), env_(env), watch_(watch), record_(record) {}
 
     nodes::Ticket ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) override {
-        if (free_ == kNone) {
-            questions_.emplace_back();
-            free_ = static_cast<std::uint32_t>(questions_.size() - 1);
-        }
-        const std::uint32_t place = free_;
-        Question& question = questions_[place];
-        free_ = std::exchange(question.tag, tag);
+        if (free_ == nullptr) return ask_with_more_room(ask, to, tag);
+        Question& question = *std::exchange(free_, free_->next_free);
         question.to = &to;
-        question.asked = now();
-        question.ticket = node_->ask(ask, *this, place);
-        return std::uint64_t{++question.turn} << 32U | place;
+        question.ticket = node_->ask(ask, question, tag);
+        question.asked = question.node.now();
+        return reinterpret_cast<std::uintptr_t>(&question);
     }
 
     void give_up(nodes::Ticket ticket, bool unresponsive) override {
-        const auto place = static_cast<std::uint32_t>(ticket);
-        Question& question = questions_[place];
-        if (question.turn != ticket >> 32U || question.to == nullptr) return;
-        question.to = nullptr;
-        if (!unresponsive) return;
-        node_->give_up(question.ticket, true);
-        end(place, nodes::Outcome::unknown);
+        Question& question = *reinterpret_cast<Question*>(ticket);
+        question.to = &nobody_;
+        if (unresponsive) end_unanswered(question);
     }
 
     void open(int index, nodes::NodeEvents& events) override { node_->open(index, events); }
@@ -59,42 +51,50 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::AnswerEv
     const std::string& label() const noexcept override { return node_->label(); }
 
   private:
-    static constexpr std::uint32_t kNone = ~std::uint32_t{0};
     /// Questions of one write that were answered in one read. They are recorded together.
     struct Batch {
         std::int64_t asked = -1, answered = -1;
         std::uint64_t count = 0;
     };
-    struct Question {
-        nodes::AnswerEvents* to = nullptr;  ///< Null: nobody waits for the answer.
+    /// Its address is its ticket.
+    struct Question final : nodes::AnswerEvents {
+        explicit Question(TimedNode& owner) : node(owner) {}
+        void on_answer(std::uint32_t tag, const nodes::Answer& answer) override {
+            next_free = std::exchange(node.free_, this);
+            Batch& batch = node.batch_;
+            const bool joins = answer.outcome < nodes::Outcome::failed && asked == batch.asked &&
+                               node.env_.is_event_of(Instant(Nanos(batch.answered)));
+            if (!joins) return on_first_answer(tag, answer);
+            ++batch.count;
+            to->on_answer(tag, answer);
+        }
+        [[gnu::noinline]] void on_first_answer(std::uint32_t tag, const nodes::Answer& answer) {
+            node.begin_batch(asked, answer.outcome);
+            to->on_answer(tag, answer);
+        }
+
+        TimedNode& node;
+        nodes::AnswerEvents* to = nullptr;
         nodes::Ticket ticket = 0;
         std::int64_t asked = 0;
-        std::uint32_t tag = kNone;  ///< Of a free place: the next free one.
-        std::uint32_t turn = 0;     ///< Counts the uses of this place; old tickets don't match.
+        Question* next_free = nullptr;
     };
 
     std::int64_t now() const noexcept { return env_.event_now().time_since_epoch().count(); }
 
-    void on_answer(std::uint32_t place, const nodes::Answer& answer) override {
-        nodes::AnswerEvents* const to = std::exchange(questions_[place].to, nullptr);
-        const std::uint32_t tag = questions_[place].tag;
-        end(place, answer.outcome);
-        if (to != nullptr) to->on_answer(tag, answer);
+    [[gnu::noinline]] nodes::Ticket ask_with_more_room(const nodes::Ask& question,
+                                                       nodes::AnswerEvents& to, std::uint32_t tag) {
+        free_ = &questions_.emplace_back(*this);
+        return ask(question, to, tag);
     }
 
-    /// If there was no answer, the time so far counts.
-    void end(std::uint32_t place, nodes::Outcome outcome) {
-        Question& question = questions_[place];
-        question.tag = std::exchange(free_, place);
-        if (outcome < nodes::Outcome::failed && question.asked == batch_.asked &&
-            now() == batch_.answered) {
-            ++batch_.count;
-        } else {
-            begin_batch(question.asked, outcome);
-        }
+    /// The time so far counts.
+    [[gnu::noinline]] void end_unanswered(Question& question) {
+        node_->give_up(question.ticket, true);
+        question.on_answer(0, {.outcome = nodes::Outcome::unknown});
     }
 
-    [[gnu::noinline]] void begin_batch(std::int64_t asked, nodes::Outcome outcome) {
+    void begin_batch(std::int64_t asked, nodes::Outcome outcome) {
         end_batch();
         const std::int64_t from = watch_.from_.load(std::memory_order_relaxed);
         if (asked < from || asked >= watch_.until_.load(std::memory_order_relaxed)) return;
@@ -111,8 +111,9 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::AnswerEv
     env::Env& env_;
     const ServerWatch& watch_;
     ServerRecord& record_;
-    std::vector<Question> questions_;
-    std::uint32_t free_ = kNone;  ///< The first free place in questions_.
+    nodes::AnswerEvents& nobody_ = nodes::nobody();
+    std::deque<Question> questions_;
+    Question* free_ = nullptr;
     Batch batch_;
 };
 

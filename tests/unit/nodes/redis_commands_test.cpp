@@ -82,33 +82,19 @@ TEST(RedisCommands, find_no_note_in_the_values_of_others) {
     EXPECT_EQ(split_value(std::string(300, 'x')).token.size(), 64U);
 }
 
-TEST_F(RedisCommandsTest, write_anew_whatever_has_changed) {
-    const Token other = some_token('e');
-    const VoteCommand first{.step = Step::extend, .resource = "a", .token = &token_, .ttl = 1s};
-    VoteCommand changed[8];
-    for (VoteCommand& command : changed) command = first;
-    changed[0].step = Step::release;
-    changed[1].by_text = true;
-    changed[2].resource = "b";
-    changed[3].token = &other;
-    changed[4].ttl = 2s;
-    changed[5].step = Step::acquire;
-    changed[6].step = Step::repair;
-    changed[7].note = "1 me";
-    const std::string expected(commands_.compose(first));
-    for (const VoteCommand& command : changed) {
-        EXPECT_NE(commands_.compose(command), expected);
-        EXPECT_EQ(commands_.compose(first), expected);
-    }
-}
-
-TEST_F(RedisCommandsTest, every_digit_of_the_token_makes_another_command) {
-    for (std::size_t i = 0; i < Token::kLength; ++i) {
-        Token other = token_;
-        other.hex[i] = other.hex[i] == '0' ? '1' : '0';
-        const std::string before = written({});
-        EXPECT_NE(commands_.compose({.resource = "r", .token = &other}), before) << i;
-    }
+TEST_F(RedisCommandsTest, keep_the_last_command_for_the_same_question_only) {
+    const VoteCommand command{.step = Step::extend, .resource = "a", .token = &token_, .ttl = 1s};
+    const std::string bytes(commands_.compose(command, {7, 2}));
+    EXPECT_TRUE(commands_.has({7, 2}));
+    EXPECT_EQ(commands_.last(), bytes);
+    EXPECT_FALSE(commands_.has({8, 2}));
+    EXPECT_FALSE(commands_.has({7, 3}));
+    commands_.count_from(1);
+    EXPECT_FALSE(commands_.has({7, 2}));
+    commands_.compose(command, {7, 2});
+    commands_.compose(command);
+    EXPECT_FALSE(commands_.has({7, 2}));
+    EXPECT_FALSE(commands_.has({})) << "questions without a number are never equal";
 }
 
 TEST(RedisCommands, whole_milliseconds_are_rounded_up) {
