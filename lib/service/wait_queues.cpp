@@ -41,7 +41,7 @@ std::uint64_t weight(std::uint64_t resource, std::uint64_t node) noexcept {
 
 }  // namespace
 
-WaitQueues::WaitQueues(Core& core) : core_(core), env_(core.env()), buckets_(16, nullptr) {}
+WaitQueues::WaitQueues(Core& core) : core_(core), env_(core.env()) {}
 
 void WaitQueue::on_timer() { all_.ask_when_due(*this); }
 
@@ -350,43 +350,32 @@ void WaitQueues::on_free(Lease& lease, NodeSet refused, bool released) {
 
 WaitQueue* WaitQueues::find(std::string_view resource, bool shared) noexcept {
     if (queues_.empty()) return nullptr;
-    const std::uint64_t hash = stable_hash(resource);
-    WaitQueue* queue = bucket(hash);
-    while (queue != nullptr && (queue->hash_ != hash || queue->shared != shared ||
-                                queue->resource.view() != resource)) {
-        queue = queue->next_;
-    }
-    return queue;
+    const auto found = table_.find({resource, shared});
+    return found == table_.end() ? nullptr : found->second;
 }
 
 WaitQueue& WaitQueues::make(std::string_view resource, bool shared) {
-    if (queues_.size() >= buckets_.size()) grow();
     WaitQueue& queue = pool_.take(*this);
     queue.resource.assign(resource);
     queue.last_error.reset();
     queue.shared = shared;
     queue.announced_until = queue.announce_again = Instant{};
-    queue.hash_ = stable_hash(resource);
-    queue.next_ = std::exchange(bucket(queue.hash_), &queue);
+    const std::pair key(queue.resource.view(), shared);
+    if (queue.entry_) {
+        queue.entry_.key() = key;
+        table_.insert(std::move(queue.entry_));
+    } else {
+        table_.emplace(key, &queue);
+    }
     queues_.push_back(queue);
     return queue;
 }
 
 void WaitQueues::drop(WaitQueue& queue) noexcept {
     QL_CHECK(queue.waiters.empty());
-    WaitQueue** place = &bucket(queue.hash_);
-    while (*place != &queue) place = &(*place)->next_;
-    *place = queue.next_;
+    queue.entry_ = table_.extract({queue.resource.view(), queue.shared});
     queues_.remove(queue);
     pool_.give_back(queue);
-}
-
-void WaitQueues::grow() {
-    buckets_.assign(2 * buckets_.size(), nullptr);
-    for (WaitQueue* queue = queues_.first(); queue != nullptr;
-         queue = List<WaitQueue>::next(*queue)) {
-        queue->next_ = std::exchange(bucket(queue->hash_), queue);
-    }
 }
 
 }  // namespace quorumlock::detail

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -66,8 +67,8 @@ class WaitQueue final : public ListHook<WaitQueue> {
 
     WaitQueues& all_;
     env::TimerOf<&WaitQueue::on_timer> timer_{*this};
-    std::uint64_t hash_ = 0;
-    WaitQueue* next_ = nullptr;  // the next queue in the same bucket
+    using Table = std::map<std::pair<std::string_view, bool>, WaitQueue*>;
+    Table::node_type entry_;  ///< Its entry while it is not in the table.
 };
 
 class WaitQueues {
@@ -109,10 +110,6 @@ class WaitQueues {
     WaitQueue* find(std::string_view resource, bool shared = false) noexcept;
     WaitQueue& make(std::string_view resource, bool shared);
     void drop(WaitQueue& queue) noexcept;
-    void grow();
-    WaitQueue*& bucket(std::uint64_t hash) noexcept {
-        return buckets_[hash & (buckets_.size() - 1)];
-    }
 
     // When a queue asks the nodes.
     void schedule(WaitQueue& queue);
@@ -134,7 +131,7 @@ class WaitQueues {
     Core& core_;
     env::Env& env_;
     List<WaitQueue> queues_;
-    std::vector<WaitQueue*> buckets_;  // their number is a power of two
+    WaitQueue::Table table_;  ///< By resource and `shared`.
     Pool<WaitQueue> pool_;
 
     protocol::AskWindow window_;
