@@ -59,27 +59,19 @@ std::string printable(std::string text, std::size_t most) {
     constexpr char kDigits[] = "0123456789abcdef";
     const auto plain = [](char c) { return c >= ' ' && c <= '~'; };
     if (text.size() <= most && std::all_of(text.begin(), text.end(), plain)) return text;
-    std::string clean;  // Stays empty, and nothing is copied, as long as `text` is fine.
-    bool changed = false;
-    for (std::size_t at = 0; at < text.size();) {
-        const std::size_t size = character(std::string_view(text).substr(at));
-        const std::string_view bytes = std::string_view(text).substr(at, size > 0 ? size : 1);
+    std::string clean;
+    for (std::string_view rest = text; !rest.empty();) {
+        const std::size_t size = character(rest);
+        const std::string_view bytes = rest.substr(0, size > 0 ? size : 1);
         const bool fine = size > 0 && !is_control(bytes);
-        const std::size_t before = changed ? clean.size() : at;
-        if (before + (fine ? 1 : 4) * bytes.size() > most) {
-            if (!changed) text.resize(at);
-            break;
-        }
-        if (!fine && !std::exchange(changed, true)) clean = text.substr(0, at);
-        if (fine && changed) clean += bytes;
-        for (const char c : fine ? std::string_view() : bytes) {
-            const auto byte = static_cast<unsigned char>(c);
+        if (clean.size() + (fine ? 1 : 4) * bytes.size() > most) break;
+        if (fine) clean += bytes;
+        for (const unsigned char byte : fine ? std::string_view() : bytes) {
             clean += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 0x0f]};
         }
-        at += bytes.size();
+        rest.remove_prefix(bytes.size());
     }
-    if (changed) return clean;
-    return text;
+    return clean;
 }
 
 std::string without_secrets(std::string_view text, std::span<const std::string> secrets,

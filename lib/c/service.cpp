@@ -114,8 +114,7 @@ struct LossWatch {
     /// The lock was given up. If it was lost before, the ticket is done already.
     ~LossWatch() {
         callbacks.clear();
-        ticket.finish(Result<void>());
-        ticket.leave();
+        ticket.end(Result<void>());
     }
 
     struct OnLoss {
@@ -130,20 +129,11 @@ struct LossWatch {
 
 /// Several operations that share a ticket. Its result is the first error, if there is one.
 struct Together {
-    explicit Together(ql_ticket& t) : ticket(t) {}
-    Together(const Together&) = delete;
-    Together& operator=(const Together&) = delete;
     /// All operations are done.
     ~Together() {
-        ticket.finish(std::move(result));
-        ticket.leave();
+        if (ticket != nullptr) ticket->end(std::move(result));
     }
-    void add(Result<void> one) {
-        const std::lock_guard guard(mutex);
-        if (!one && result) result = std::move(one);
-    }
-
-    ql_ticket& ticket;
+    ql_ticket* ticket = nullptr;  ///< Null until all have started: memory may run out before that.
     std::mutex mutex;
     Result<void> result;
 };
@@ -181,16 +171,16 @@ struct ql_lock {
     template <class F>
     ql_ticket* on_all(F start) {
         if (locks.size() == 1) return ticket_for(desk, [&](auto&) { return start(locks[0]); });
-        try {
-            auto ticket = std::make_unique<ql_ticket>(desk);
-            const auto all = std::make_shared<Together>(*ticket);
+        return c::new_ticket(desk, [&](ql_ticket& ticket) {
+            const auto all = std::make_shared<Together>();
             for (Lock& lock : locks) {
-                start(lock).then([all](Result<void> one) { all->add(std::move(one)); });
+                start(lock).then([all](Result<void> one) {
+                    const std::lock_guard guard(all->mutex);
+                    if (!one && all->result) all->result = std::move(one);
+                });
             }
-            return ticket.release();
-        } catch (const std::bad_alloc&) {
-            return nullptr;
-        }
+            all->ticket = &ticket;
+        });
     }
 
     std::vector<Lock> locks;  ///< One, or those of ql_acquire_all().
@@ -329,12 +319,8 @@ void run_job(const std::shared_ptr<LockService>& locks, const std::string& job, 
         const auto guard = ticket.desk->lock();
         ended = turn->ended;
     }
-    if (ended != nullptr) {
-        ended->finish(std::move(result));
-        ended->leave();
-    } else {
-        ticket.finish(std::move(result));
-    }
+    if (ended == nullptr) return ticket.end(std::move(result));
+    ended->end(std::move(result));
     ticket.leave();
 }
 
@@ -342,29 +328,20 @@ void run_job(const std::shared_ptr<LockService>& locks, const std::string& job, 
 
 ql_ticket* ql_once(ql_service* service, const char* job, int64_t period,
                    const ql_acquire_options* options) {
-    try {
-        auto ticket = std::make_unique<ql_ticket>(service->desk);
+    return c::new_ticket(service->desk, [&](ql_ticket& ticket) {
         const auto all = acquire_options(
             options, options == nullptr ? LockService::kOnce : AcquireOptions{.renew = true});
-        const auto refuse = [&ticket](const Error& why) {
-            ticket->finish(Result<void>(why));
-            ticket->leave();
-            return ticket.release();
-        };
-        if (!all) return refuse(all.error());
-        ticket->stop = std::stop_source();
+        if (!all) return ticket.end<void>(all.error());
+        ticket.stop = std::stop_source();
         try {
-            env::start_thread("ql-job", [locks = service->locks, name = std::string(text(job)),
-                                         period, options_ = *all, t = ticket.get()] {
-                run_job(locks, name, ms(period), options_, *t);
-            }).detach();
+            env::start_thread("ql-job",
+                              std::bind_front(run_job, service->locks, std::string(text(job)),
+                                              ms(period), *all, std::ref(ticket)))
+                .detach();
         } catch (const std::system_error&) {
-            return refuse(Error(Errc::no_quorum, "the system has no thread left for this job"));
+            ticket.end<void>(Error(Errc::no_quorum, "the system has no thread left for this job"));
         }
-        return ticket.release();
-    } catch (const std::bad_alloc&) {
-        return nullptr;
-    }
+    });
 }
 
 int ql_must_run(ql_ticket* once) {
@@ -382,24 +359,15 @@ int ql_must_run(ql_ticket* once) {
 }
 
 ql_ticket* ql_end_job(ql_ticket* once, int succeeded) {
-    try {
-        auto ended = std::make_unique<ql_ticket>(once->desk);
-        {
-            const auto guard = once->desk->lock();
-            if (once->turn && !once->turn->succeeded) {
-                once->turn->succeeded = succeeded != 0;
-                once->turn->ended = ended.get();
-                once->turn->changed.notify_all();
-                return ended.release();
-            }
+    return c::new_ticket(once->desk, [&](ql_ticket& ended) {
+        if (const auto guard = once->desk->lock(); once->turn && !once->turn->succeeded) {
+            once->turn->succeeded = succeeded != 0;
+            once->turn->ended = &ended;
+            return once->turn->changed.notify_all();
         }
-        ended->finish(Result<void>(
-            Error(Errc::invalid_argument, "this job was not to be run here, or has ended before")));
-        ended->leave();
-        return ended.release();
-    } catch (const std::bad_alloc&) {
-        return nullptr;
-    }
+        ended.end<void>(
+            Error(Errc::invalid_argument, "this job was not to be run here, or has ended before"));
+    });
 }
 
 // ---- locks ----
@@ -450,20 +418,13 @@ ql_ticket* ql_release(ql_lock* lock) {
 }
 
 ql_ticket* ql_lost(ql_lock* lock) {
-    try {
-        auto ticket = std::make_unique<ql_ticket>(lock->desk);
-        if (lock->desk->forked()) {
-            ticket->leave();  // No operation owns it.
-            return ticket.release();
-        }
+    return c::new_ticket(lock->desk, [&](ql_ticket& ticket) {
+        if (lock->desk->forked()) return ticket.leave();  // No operation owns it.
         const std::lock_guard guard(lock->mutex);
         lock->watches.remove_if([](const LossWatch& watch) { return watch.is_freed(); });
-        lock->watches.emplace_back(*ticket, lock->locks);
+        lock->watches.emplace_back(ticket, lock->locks);
         if (lock->given_up) lock->watches.pop_back();
-        return ticket.release();
-    } catch (const std::bad_alloc&) {
-        return nullptr;
-    }
+    });
 }
 
 void ql_detach(ql_lock* lock) {

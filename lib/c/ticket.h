@@ -77,6 +77,12 @@ struct ql_ticket final : quorumlock::ListHook<ql_ticket> {
         if (enqueued) desk->push(*this);
         changed.notify_all();
     }
+    /// The operation has its result, and no longer needs the ticket.
+    template <class T>
+    void end(quorumlock::Result<T> result) noexcept {
+        finish(std::move(result));
+        leave();
+    }
     /// The lock ended before the caller took this result. Under the desk's mutex.
     void end_early(const quorumlock::Lock& lock) {
         keep(quorumlock::detail::ended_early_error(lock));
@@ -123,20 +129,24 @@ namespace quorumlock::c {
 /// In whole ms, rounded down. -1: unknown.
 std::int64_t in_ms(std::optional<Nanos> time) noexcept;
 
-/// Makes a ticket for the operation that `start(ticket)` returns. Null if memory runs out.
+/// Makes a ticket, and calls `start(ticket)`. Null if memory runs out.
 template <class F>
-ql_ticket* ticket_for(const std::shared_ptr<Desk>& desk, F&& start) noexcept {
+ql_ticket* new_ticket(const std::shared_ptr<Desk>& desk, F&& start) noexcept {
     try {
         auto ticket = std::make_unique<ql_ticket>(desk);
-        auto operation = start(*ticket);
-        operation.then([t = ticket.get()](auto result) {
-            t->finish(std::move(result));
-            t->leave();
-        });
+        start(*ticket);
         return ticket.release();
     } catch (const std::bad_alloc&) {
         return nullptr;
     }
+}
+
+/// The same for the operation that `start(ticket)` returns.
+template <class F>
+ql_ticket* ticket_for(const std::shared_ptr<Desk>& desk, F&& start) noexcept {
+    return new_ticket(desk, [&](ql_ticket& ticket) {
+        start(ticket).then([&ticket](auto result) { ticket.end(std::move(result)); });
+    });
 }
 
 }  // namespace quorumlock::c

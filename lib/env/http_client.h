@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "lib/env/env.h"
-#include "lib/env/http.h"
 
 namespace quorumlock::env {
 

@@ -77,7 +77,7 @@ Connecting start_connect(const Endpoint& to) {
     }
     result.fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (result.fd < 0) {
-        result.why = error_words(errno);
+        result.why = error_text(errno);
         return result;
     }
     if (!local) set_tcp_options(result.fd);
@@ -88,7 +88,7 @@ Connecting start_connect(const Endpoint& to) {
         // A unix socket has no connecting state. EAGAIN means that the listener's queue is full.
         result.why = errno == EAGAIN   ? "the server's queue of connections is full"
                      : errno == ENOENT ? "no server runs there"
-                                       : error_words(errno);
+                                       : error_text(errno);
         close(result.fd);
         result.fd = -1;
     }
@@ -114,23 +114,12 @@ bool connected_to_itself(int fd) noexcept {
            std::memcmp(&here, &there, here_size) == 0;
 }
 
-std::string error_words(int error_number) {
-    switch (error_number) {
-        case ECONNREFUSED:
-            return "connection refused";
-        case ECONNRESET:
-        case EPIPE:
-            return "connection reset";
-        case EHOSTUNREACH:
-        case ENETUNREACH:
-            return "no route to host";
-        case ETIMEDOUT:
-            return "timed out";
-        default: {
-            char text[128];
-            return uv_strerror_r(-error_number, text, sizeof text);
-        }
-    }
+std::string error_text(int error_number) {
+    if (error_number == ECONNRESET || error_number == EPIPE) return "connection reset";
+    if (error_number == EHOSTUNREACH || error_number == ENETUNREACH) return "no route to host";
+    if (error_number == ETIMEDOUT) return "timed out";
+    char text[128];
+    return uv_strerror_r(-error_number, text, sizeof text);
 }
 
 }  // namespace quorumlock::env

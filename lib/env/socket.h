@@ -39,6 +39,6 @@ int take_socket_error(int fd) noexcept;
 bool connected_to_itself(int fd) noexcept;
 
 /// The error in words: "connection refused".
-std::string error_words(int error_number);
+std::string error_text(int error_number);
 
 }  // namespace quorumlock::env

@@ -20,42 +20,27 @@ std::string this_process() {
     return std::string(name) + ", pid " + std::to_string(::getpid());
 }
 
-namespace {
-
-FileContent refused(const std::string& path, const std::string& why) {
-    return {.ok = false, .bytes = {}, .why = "cannot read " + path + ": " + why};
-}
-
-FileContent read_open_file(int fd, const std::string& path, std::size_t limit) {
+FileContent read_small_file(const std::string& path, std::size_t limit) {
+    FileContent content{.bytes = std::string(limit + 1, '\0'), .why = {}};
+    // Non-blocking: opening a pipe must not hold up the loop.
+    const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     struct stat status {};
-    if (fstat(fd, &status) != 0) return refused(path, error_words(errno));
-    if (!S_ISREG(status.st_mode)) return refused(path, "not a regular file");
-    FileContent content;
-    content.bytes.resize(limit + 1);
+    int error = fd < 0 || fstat(fd, &status) != 0 ? errno : 0;
     std::size_t size = 0;
-    while (size < content.bytes.size()) {
-        const ssize_t got = read(fd, content.bytes.data() + size, content.bytes.size() - size);
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return refused(path, error_words(errno));
-        if (got == 0) break;
-        size += static_cast<std::size_t>(got);
+    for (ssize_t got = 1; error == 0 && got != 0 && S_ISREG(status.st_mode);) {
+        got = read(fd, content.bytes.data() + size, content.bytes.size() - size);
+        if (got < 0 && errno != EINTR) error = errno;
+        if (got > 0) size += static_cast<std::size_t>(got);
     }
-    if (size > limit) {
-        return refused(path, "larger than " + std::to_string(limit) + " bytes");
-    }
+    if (fd >= 0) close(fd);
+    const auto refused = [&](const std::string& why) {
+        return FileContent{false, {}, "cannot read " + path + ": " + why};
+    };
+    if (error != 0) return refused(error_text(error));
+    if (!S_ISREG(status.st_mode)) return refused("not a regular file");
+    if (size > limit) return refused("larger than " + std::to_string(limit) + " bytes");
     content.bytes.resize(size);
     content.ok = true;
-    return content;
-}
-
-}  // namespace
-
-FileContent read_small_file(const std::string& path, std::size_t limit) {
-    // Non-blocking: opening a pipe must not hold up the loop. read_open_file() then rejects it.
-    const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    if (fd < 0) return refused(path, error_words(errno));
-    FileContent content = read_open_file(fd, path, limit);
-    close(fd);
     return content;
 }
 
@@ -67,30 +52,17 @@ FileContent read_variable(const std::string& name) {
     return {.ok = true, .bytes = value, .why = {}};
 }
 
-namespace {
-
-class BlockedSignals {
-  public:
-    BlockedSignals() noexcept {
-        sigset_t blocked;
-        sigfillset(&blocked);
-        for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT}) {
-            sigdelset(&blocked, fault);
-        }
-        pthread_sigmask(SIG_SETMASK, &blocked, &before_);
-    }
-    BlockedSignals(const BlockedSignals&) = delete;
-    BlockedSignals& operator=(const BlockedSignals&) = delete;
-    ~BlockedSignals() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-
-  private:
-    sigset_t before_{};
-};
-
-}  // namespace
-
 std::thread start_thread(const char* name, std::function<void()> run) {
-    const BlockedSignals blocked;  // A new thread inherits the mask.
+    struct Restore {
+        ~Restore() { pthread_sigmask(SIG_SETMASK, &mask, nullptr); }
+        sigset_t mask{};
+    } before;
+    sigset_t blocked;
+    sigfillset(&blocked);
+    for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT}) {
+        sigdelset(&blocked, fault);
+    }
+    pthread_sigmask(SIG_SETMASK, &blocked, &before.mask);  // A new thread inherits the mask.
     std::thread thread(std::move(run));
     pthread_setname_np(thread.native_handle(), name);
     return thread;

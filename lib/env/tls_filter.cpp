@@ -89,7 +89,7 @@ bool passes_by_itself(int alert) {
 
 /// Describes an X509_V_ERR_* code: "certificate has expired (CN=node1)". `wanted` is the expected
 /// name.
-std::string certificate_words(int error, const x509_st* certificate, std::string_view wanted) {
+std::string certificate_error(int error, const x509_st* certificate, std::string_view wanted) {
     const std::string said = X509_verify_cert_error_string(error);
     if (certificate == nullptr) return "the server's certificate is not accepted: " + said;
     if (error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
@@ -123,7 +123,8 @@ const bio_method_st* TlsFilter::method() {
         QL_CHECK(method != nullptr);
         BIO_meth_set_write(method, on_write);
         BIO_meth_set_read(method, on_read);
-        BIO_meth_set_ctrl(method, on_control);
+        BIO_meth_set_ctrl(method,
+                          [](BIO*, int what, long, void*) { return long{what == BIO_CTRL_FLUSH}; });
         return method;
     }();
     return made;
@@ -153,10 +154,6 @@ int TlsFilter::on_read(bio_st* bio, char* to, int size) {
     return static_cast<int>(got);
 }
 
-long TlsFilter::on_control(bio_st*, int command, long, void*) {
-    return command == BIO_CTRL_FLUSH ? 1 : 0;
-}
-
 // ---- callbacks from OpenSSL ----
 
 void TlsFilter::keep_sessions(ssl_ctx_st* context) {
@@ -183,7 +180,7 @@ int TlsFilter::on_certificate(int accepted, x509_store_ctx_st* store) {
         X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
     auto* const self = static_cast<TlsFilter*>(SSL_get_app_data(ssl));
     self->certificate_fault_ =
-        certificate_words(X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store),
+        certificate_error(X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store),
                           self->server_.options().name);
     return 0;
 }
@@ -200,17 +197,11 @@ TlsFilter::TlsFilter(TlsServer& server, Wire& wire) : server_(server), wire_(wir
     const OpensslUse use;
     if (refused(use)) return;
     ssl_.reset(SSL_new(server.context().get()));
-    if (ssl_) {
-        prepare();
-    } else {
-        fail("out of memory", false);
-    }
+    prepare();
 }
 
-TlsFilter::~TlsFilter() = default;
-
 void TlsFilter::prepare() {
-    BIO* const bio = BIO_new(method());
+    BIO* const bio = ssl_ ? BIO_new(method()) : nullptr;
     if (bio == nullptr) return fail("out of memory", false);
     BIO_set_data(bio, this);
     BIO_set_init(bio, 1);
@@ -259,18 +250,13 @@ void TlsFilter::fail(std::string why, bool rejected) {
     rejected_ = rejected;
 }
 
-bool TlsFilter::fail_if_not_tls() {
-    if (heard_ || input_.empty()) return false;
-    heard_ = true;
-    std::string why = no_tls(input_);
-    if (why.empty()) return false;
-    fail(std::move(why), true);
-    return true;
-}
-
 TlsFilter::State TlsFilter::handshake() {
     const OpensslUse use;
-    if (state_ != State::handshaking || refused(use) || fail_if_not_tls()) return state_;
+    if (state_ != State::handshaking || refused(use)) return state_;
+    if (!input_.empty() && !std::exchange(heard_, true) && !no_tls(input_).empty()) {
+        fail(no_tls(input_), true);
+        return state_;
+    }
     ERR_clear_error();
     const int result = SSL_do_handshake(ssl_.get());
     if (result == 1) {

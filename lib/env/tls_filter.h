@@ -48,7 +48,6 @@ class TlsFilter {
     TlsFilter(TlsServer& server, Wire& wire);
     TlsFilter(const TlsFilter&) = delete;
     TlsFilter& operator=(const TlsFilter&) = delete;
-    ~TlsFilter();
 
     /// Sets the next input from the wire. The caller keeps the bytes in place until handshake() or
     /// read() has used them up.
@@ -74,7 +73,6 @@ class TlsFilter {
     static TlsFilter& of(bio_st* bio) noexcept;
     static int on_write(bio_st* bio, const char* bytes, int size);
     static int on_read(bio_st* bio, char* to, int size);
-    static long on_control(bio_st* bio, int command, long number, void* pointer);
     static void on_message(int sent, int version, int type, const void* bytes, std::size_t size,
                            ssl_st* ssl, void* self);
     static int on_session(ssl_st* ssl, ssl_session_st* session);
@@ -82,7 +80,6 @@ class TlsFilter {
 
     void prepare();
     void set_name();
-    bool fail_if_not_tls();
     void finish_handshake();
     void take_certificates();
     void keep(ssl_session_st* session);

@@ -65,7 +65,7 @@ Nanos read_clock(clockid_t clock) noexcept {
 Result<std::unique_ptr<UvEnv>> UvEnv::create(uv_loop_s* loop, TurnEvents& events) {
     auto core = std::make_unique<UvCore>(events);
     if (const int error = core->open(loop); error != 0) {
-        return Error(Errc::no_quorum, "cannot open an event loop: " + error_words(error));
+        return Error(Errc::no_quorum, "cannot open an event loop: " + error_text(error));
     }
     return std::unique_ptr<UvEnv>(std::move(core));
 }

@@ -27,37 +27,28 @@ UvStream::UvStream(UvCore& core, StreamEvents& events) : core_(&core), events_(e
 
 UvStream::UvStream(UvCore& core, const Endpoint& to, StreamEvents& events)
     : UvStream(core, events) {
-    if (core_->closing()) {
-        shut();
-    } else {
-        start(to);
-    }
+    start(to);
 }
 
 UvStream::~UvStream() { shut(); }
 
 void UvStream::start(const Endpoint& to) {
+    if (core_->closing()) return shut();
     Connecting connecting = start_connect(to);
     fd_ = connecting.fd;
     if (fd_ < 0) return fail_later(std::move(connecting.why));
-    if (const int error = make_watch(); error != 0) return fail_later(error_words(error));
+    std::unique_ptr<Watch> made(new Watch{{}, core_, this});
+    const int error = uv_poll_init(core_->loop(), &made->poll, fd_);
+    if (error != 0) return fail_later(error_text(-error));
+    watch_ = made.release();
+    watch_->poll.data = watch_;
+    core_->opened(reinterpret_cast<uv_handle_t*>(&watch_->poll));
     if (connecting.open) {
         state_ = State::connected;
         core_->post(*this);
     } else {
         watch();
     }
-}
-
-int UvStream::make_watch() {
-    auto made = std::make_unique<Watch>();
-    if (const int error = uv_poll_init(core_->loop(), &made->poll, fd_); error != 0) return -error;
-    watch_ = made.release();
-    watch_->core = core_;
-    watch_->stream = this;
-    watch_->poll.data = watch_;
-    core_->opened(reinterpret_cast<uv_handle_t*>(&watch_->poll));
-    return 0;
 }
 
 void UvStream::watch() {
@@ -92,8 +83,8 @@ void UvStream::on_ready(int status, int events) {
 
 void UvStream::finish_connect() {
     const int error = take_socket_error(fd_);
-    if (error != 0) return close_now(error_words(error));
-    if (connected_to_itself(fd_)) return close_now(error_words(ECONNREFUSED));
+    if (error != 0) return close_now(error_text(error));
+    if (connected_to_itself(fd_)) return close_now(error_text(ECONNREFUSED));
     state_ = State::open;
     watch();
     events_.on_open();
@@ -132,7 +123,7 @@ void UvStream::flush() {
     if (state_ != State::open || buffered_ == 0) return;
     const ssize_t left = send(fd_, buffer_.data() + buffer_sent_, buffered_ - buffer_sent_,
                               MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (left < 0 && errno != EAGAIN && errno != EINTR) return fail_later(error_words(errno));
+    if (left < 0 && errno != EAGAIN && errno != EINTR) return fail_later(error_text(errno));
     if (left > 0) {
         sent_ += static_cast<std::uint64_t>(left);
         buffer_sent_ += static_cast<std::size_t>(left);
@@ -165,7 +156,7 @@ void UvStream::read_ready() {
     const long got = receive();
     if (got == -EAGAIN || got == -EINTR) return;
     if (got == 0) return close_now("closed by the server");
-    if (got < 0) return close_now(error_words(static_cast<int>(-got)));
+    if (got < 0) return close_now(error_text(static_cast<int>(-got)));
     events_.on_data(core_->read_buffer(), static_cast<std::size_t>(got));
 }
 
@@ -178,7 +169,7 @@ bool UvStream::read_rest() {
         if (got == -EINTR) continue;
         if (got <= 0) {
             if (why_.empty() && got == 0) why_ = "closed by the server";
-            if (why_.empty() && got != -EAGAIN) why_ = error_words(static_cast<int>(-got));
+            if (why_.empty() && got != -EAGAIN) why_ = error_text(static_cast<int>(-got));
             return true;
         }
         events_.on_data(core_->read_buffer(), static_cast<std::size_t>(got));
@@ -191,7 +182,7 @@ void UvStream::read_after_error() {
     if (why_.empty()) {
         const int error = take_socket_error(fd_);
         if (error == 0) return watch();
-        why_ = error_words(error);
+        why_ = error_text(error);
     }
     close_now(std::move(why_));
 }

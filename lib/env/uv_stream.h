@@ -54,7 +54,6 @@ class UvStream final : public Stream, private Task {
     void run() override;
     void on_ready(int status, int events);
     void finish_connect();
-    int make_watch();
     void watch();
     long receive() noexcept;
     void read_ready();

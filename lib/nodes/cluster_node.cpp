@@ -29,11 +29,7 @@ std::uint16_t crc16(std::string_view text) noexcept {
 }  // namespace
 
 int cluster_slot(std::string_view key) noexcept {
-    if (const auto open = key.find('{'); open != key.npos) {
-        const auto close = key.find('}', open + 1);
-        if (close != key.npos && close > open + 1) key = key.substr(open + 1, close - open - 1);
-    }
-    return crc16(key) % kSlots;
+    return crc16(has_hash_tag(key) ? cut(cut(key, '{').after, '}').before : key) % kSlots;
 }
 
 std::string tag_of_slot(std::size_t slot) {
@@ -77,8 +73,6 @@ ClusterNode::ClusterNode(NodeUri uri, const NodeOptions& options, env::Env& env)
     owners_.fill(-1);
     cause_ = {CauseClass::unreachable, "no member of the cluster has answered yet"};
 }
-
-ClusterNode::~ClusterNode() { env_.disarm(alarm_); }
 
 // ---- which server has which slots ----
 
@@ -221,21 +215,20 @@ Ticket ClusterNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
 /// Sends the question to the owner of its slot. While no owner is known or connected, it waits.
 void ClusterNode::send(std::uint32_t place) {
     Question& question = questions_[place];
-    const int owner = owners_[static_cast<std::size_t>(cluster_slot(question.resource))];
-    if (owner < 0 || !members_[static_cast<std::size_t>(owner)].node->settled()) {
+    const int owner = owner_of(question);
+    if (owner < 0 || !at(owner).node->settled()) {
         waiting_.push_back(place);
         if (!mapped_ && settled_) env_.arm(alarm_, env_.event_now());  // It fails, but later.
         return;
     }
     question.member = owner;
-    question.ticket =
-        members_[static_cast<std::size_t>(owner)].node->ask(question.ask(), *this, place);
+    question.ticket = at(owner).node->ask(question.ask(), *this, place);
 }
 
 void ClusterNode::send_waiting() {
     for (const std::uint32_t place : std::exchange(waiting_, {})) {
         Question& question = questions_[place];
-        const int owner = owners_[static_cast<std::size_t>(cluster_slot(question.resource))];
+        const int owner = owner_of(question);
         if (owner >= 0 || !settled_) {
             send(place);
         } else {
@@ -257,8 +250,7 @@ void ClusterNode::give_up(Ticket ticket, bool unresponsive) {
     if (question.member < 0) {
         std::erase(waiting_, place);
     } else {
-        members_[static_cast<std::size_t>(question.member)].node->give_up(question.ticket,
-                                                                          unresponsive);
+        at(question.member).node->give_up(question.ticket, unresponsive);
     }
     forget(place);
 }
@@ -270,12 +262,9 @@ void ClusterNode::undo(std::string_view resource, const Token& token, Nanos ttl)
 }
 
 void ClusterNode::on_answer(std::uint32_t place, const Answer& answer) {
-    if (answer.outcome == Outcome::failed && answer.cause != nullptr && !closed_ &&
-        moved(place, answer.cause->text)) {
-        return;
-    }
     // A primary that refuses to write may be cut off, and another server may have its slots by now.
     if (answer.outcome == Outcome::failed && answer.cause != nullptr) {
+        if (!closed_ && moved(place, answer.cause->text)) return;
         const ServerError what = classify(answer.cause->text).what;
         if (what == ServerError::cluster || what == ServerError::no_replicas) {
             outdated_ = true;
@@ -301,14 +290,13 @@ bool ClusterNode::moved(std::uint32_t place, std::string_view error) {
     const auto colon = error.rfind(':');
     const auto port = parse_number<std::uint16_t>(error.substr(colon + 1)).value_or(0);
     if (colon == error.npos || port == 0) return false;
-    const HostAndPort& asked = members_[static_cast<std::size_t>(question.member)].place;
+    const HostAndPort& asked = at(question.member).place;
     const std::string host = colon == 0 ? asked.host : std::string(error.substr(0, colon));
     const int owner = member_at(host, port);
-    RedisNode& node = *members_[static_cast<std::size_t>(owner)].node;
+    RedisNode& node = *at(owner).node;
     if (for_good) {
-        owners_[static_cast<std::size_t>(cluster_slot(question.resource))] =
-            static_cast<std::int16_t>(owner);
-        members_[static_cast<std::size_t>(owner)].owns = true;
+        owner_of(question) = static_cast<std::int16_t>(owner);
+        at(owner).owns = true;
         if (!map_question_.asking()) map_question_.ask();
         question.member = -1;
         send(place);

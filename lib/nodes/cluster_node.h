@@ -38,7 +38,6 @@ class ClusterNode final : public Node,
   public:
     /// `env` must outlive the node.
     ClusterNode(NodeUri uri, const NodeOptions& options, env::Env& env);
-    ~ClusterNode() override;
 
     void open(int index, NodeEvents& events) override;
     /// Returns true if the map of the slots is known and all of its primaries can vote.
@@ -98,6 +97,8 @@ class ClusterNode final : public Node,
     void forget(std::uint32_t place);
     bool moved(std::uint32_t place, std::string_view error);
     int member_at(const std::string& host, std::uint16_t port);
+    Member& at(int member) { return members_[static_cast<std::size_t>(member)]; }
+    std::int16_t& owner_of(const Question& its) { return owners_[cluster_slot(its.resource)]; }
     void look_again(Nanos in);
     template <class F>
     bool all_owners(F&& f) const;

@@ -59,7 +59,7 @@ Said said_by(const env::HttpAnswer& answer) {
 }
 
 /// The error of Redis inside the sidecar's message: "failed to try acquiring lock: OOM ...".
-std::optional<std::string_view> words_of_redis(std::string_view message) {
+std::optional<std::string_view> redis_error_in(std::string_view message) {
     for (;;) {
         if (message.starts_with("ERR ") || classify(message).what != ServerError::other) {
             return message;
@@ -116,7 +116,7 @@ Reply error_of(const env::HttpAnswer& answer, const Context& context) {
     // Rule D3: the sidecar's Redis client repeats commands, so an error may follow a lock that
     // was set.
     Reply reply;
-    if (const auto words = words_of_redis(said.message)) {
+    if (const auto words = redis_error_in(said.message)) {
         const ErrorMeaning& meaning = classify(*words);
         reply.store_spoke = true;
         reply.pointless = meaning.what == ServerError::wrongtype;

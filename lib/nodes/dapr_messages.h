@@ -11,7 +11,7 @@
 #include <quorumlock/node.h>
 #include <quorumlock/token.h>
 
-#include "lib/env/http.h"
+#include "lib/env/env.h"
 
 namespace quorumlock::nodes::dapr {
 

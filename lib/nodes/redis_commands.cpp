@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "lib/resp/writer.h"
+#include "lib/base/text.h"
 
 namespace quorumlock::nodes {
 
@@ -119,10 +119,8 @@ const std::string_view kAcquireSha = "7eb5976bd40587861fe00ee1f4d82ad8142975e5";
 const std::string_view kRaiseSha = "fcf7b442e3c4f77bcda3c81b8a7210bc5aad3036";
 
 bool has_hash_tag(std::string_view name) noexcept {
-    const auto open = name.find('{');
-    if (open == name.npos) return false;
-    const auto close = name.find('}', open + 1);
-    return close != name.npos && close > open + 1;
+    const Cut tag = cut(cut(name, '{').after, '}');
+    return tag.found && !tag.before.empty();
 }
 
 namespace {
@@ -138,8 +136,7 @@ void append_key(std::string& to, std::string_view prefix, std::string_view resou
 }  // namespace
 
 std::int64_t whole_ms(Nanos ttl) noexcept {
-    constexpr std::int64_t kMs = 1'000'000;
-    return ttl.count() / kMs + (ttl.count() % kMs > 0 ? 1 : 0);
+    return std::chrono::ceil<std::chrono::milliseconds>(ttl).count();
 }
 
 std::string counter_key(std::string_view resource) {

@@ -49,9 +49,14 @@ QL_INLINE std::string_view write_command(std::string& room, const Texts&... args
     return {room.data(), to};
 }
 
-/// Appends one command with the arguments of both lists: `*N\r\n$len\r\narg\r\n...`. Binary safe.
-void append_command(std::string& out, std::initializer_list<std::string_view> args,
-                    std::initializer_list<std::string_view> more = {});
+/// Appends one command: `*N\r\n$len\r\narg\r\n...`. Binary safe.
+inline void append_command(std::string& out, std::initializer_list<std::string_view> args) {
+    char header[kAroundArgument];
+    out.append(header, put_header(header, '*', args.size()));
+    for (const std::string_view arg : args) {
+        out.append(header, put_header(header, '$', arg.size())).append(arg).append("\r\n");
+    }
+}
 
 inline std::string command(std::initializer_list<std::string_view> args) {
     std::string bytes;
@@ -62,7 +67,9 @@ inline std::string command(std::initializer_list<std::string_view> args) {
 /// A number as decimal text, for an argument. Needs no allocation.
 class Decimal {
   public:
-    explicit Decimal(std::int64_t value) noexcept;
+    explicit Decimal(std::int64_t value) noexcept
+        : size_(static_cast<unsigned char>(std::to_chars(text_, std::end(text_), value).ptr -
+                                           text_)) {}
     std::string_view view() const noexcept { return {text_, size_}; }
 
   private:

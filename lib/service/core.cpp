@@ -6,7 +6,7 @@
 #include "lib/base/bounds.h"
 #include "lib/base/check.h"
 #include "lib/base/inline.h"
-#include "lib/service/holder_note.h"
+#include "lib/service/errors.h"
 #include "lib/service/survey.h"
 
 namespace quorumlock::detail {
@@ -216,6 +216,11 @@ QL_RARE void Core::list_nodes(OperationState& operation) {
 
 // ---- leases ----
 
+// The timer and the tasks of a lease are events of Core.
+void Lease::on_timer() { core_.on_lease_timer(*this); }
+void Lease::on_dropped() { core_.on_handle_dropped(*this); }
+void Lease::on_loss() { core_.announce_loss(*this); }
+
 QL_INLINE Lease& Core::new_lease(OperationState& operation, const Token& token, Nanos ttl) {
     Lease& lease = leases_.take(*this);
     live_leases_.push_back(lease);
@@ -246,11 +251,6 @@ void Core::recycle_if_unused(Lease& lease) {
 
 void Core::publish_stats() noexcept {
     front_.on_leases(live_leases_.size(), leases_.bytes() + rounds_.pooled_bytes());
-}
-
-void Core::unpin(Lease& lease) {
-    --lease.users;
-    recycle_if_unused(lease);
 }
 
 // ---- acquiring: rules A2 and A8 ----
@@ -586,6 +586,10 @@ void Core::lose(Lease& lease, Hold end) {
 }
 
 void Core::announce_loss(Lease& lease) {
+    if (std::exchange(lease.loss_announced, true)) {
+        --lease.users;
+        return recycle_if_unused(lease);
+    }
     front_.loss_of(lease).request_stop();
     runner_.run_in_loop(lease.loss_task());
 }

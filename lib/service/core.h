@@ -53,8 +53,7 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
     void on_operation_timer(OperationState& operation);
     void on_lease_timer(Lease& lease);
     void on_handle_dropped(Lease& lease);
-    void announce_loss(Lease& lease);  // on the callback thread
-    void unpin(Lease& lease);
+    void announce_loss(Lease& lease);  // on the callback thread, and then again on the loop
 
     // ---- what wait queues and surveys need ----
     env::Env& env() noexcept { return env_; }

@@ -10,6 +10,7 @@
 #include <quorumlock/cause.h>
 #include <quorumlock/error.h>
 #include <quorumlock/node.h>
+#include <quorumlock/time.h>
 
 #include "lib/base/text.h"
 #include "lib/protocol/acquire.h"
@@ -17,6 +18,25 @@
 #include "lib/protocol/release.h"
 
 namespace quorumlock::detail {
+
+/// What a holder's note says. The servers keep the note with the token (Ask::note), and return it
+/// to clients that want the lock: "1766120000 host7, pid 4711 (report)".
+struct Holder {
+    std::string who;  ///< One printable line.
+    Nanos held_for{0};
+};
+
+/// `wall`: the wall clock, since 1970.
+std::string holder_note(Nanos wall, std::string_view who);
+/// Returns true if readers share the lock. The note is then "readers", a space and the note of the
+/// last reader.
+bool is_readers_note(std::string_view note) noexcept;
+/// The note with which a node refuses a reader because a writer waits.
+inline constexpr std::string_view kWriterWaits = "writer";
+/// nullopt: this is not a holder's note.
+std::optional<Holder> read_holder_note(std::string_view note, Nanos wall);
+/// "host7, pid 4711 (report), for 12 s so far"
+std::string text_of(const Holder& holder);
 
 /// What one node answered in the current round. Kept for the error report.
 struct NodeReply {

@@ -52,16 +52,49 @@ class Lease final : public ListHook<Lease> {
         return hold_.compare_exchange_strong(expected, end, std::memory_order_acq_rel);
     }
     /// Changes held or lost to `end`, which is `detached` or `closed`. The first call wins.
-    void settle(Hold end) noexcept;
+    void settle(Hold end) noexcept {
+        Hold now = hold();
+        while ((now == Hold::held || now == Hold::lost) &&
+               !hold_.compare_exchange_weak(now, end, std::memory_order_acq_rel)) {
+        }
+    }
+
     NodeSet holders() const noexcept {
         return NodeSet::from_bits(holders_.load(std::memory_order_relaxed));
     }
 
     // ---- on the loop ----
     /// Starts over with this token.
-    void begin(std::string_view resource, const Token& token, Nanos first_ttl);
-    void grant(Instant end, std::int64_t fence) noexcept;
-    void extend(Instant end, NodeSet holders) noexcept;
+    void begin(std::string_view resource, const Token& token, Nanos first_ttl) {
+        token_ = token;
+        ttl = renew_ttl = first_ttl;
+        fence_ = 0;
+        renewal = {};
+        renew_at = protocol::RenewalPlan::kNever;
+        lost_source.reset();
+        operation = nullptr;
+        next_extension = nullptr;
+        users = 0;
+        turn_left = 0;
+        keeps_others_waiting = false;
+        held_since = Instant::max();
+        loss_announced = false;
+        holders_.store(0, std::memory_order_relaxed);
+        hold_.store(Hold::none, std::memory_order_relaxed);
+        resource_.assign(resource);
+    }
+
+    void grant(Instant end, std::int64_t fence) noexcept {
+        validity_end_.store(end.time_since_epoch().count(), std::memory_order_release);
+        fence_ = fence;
+        hold_.store(Hold::held, std::memory_order_release);
+    }
+
+    void extend(Instant end, NodeSet holders) noexcept {
+        validity_end_.store(end.time_since_epoch().count(), std::memory_order_release);
+        holders_.store(holders.bits(), std::memory_order_relaxed);
+    }
+
     void add_holder(int node) noexcept {  // only the loop writes
         holders_.store((holders() | NodeSet::only(node)).bits(), std::memory_order_relaxed);
     }

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "lib/base/inline.h"
-#include "lib/service/holder_note.h"
+#include "lib/service/errors.h"
 #include "lib/service/observations.h"
 
 namespace quorumlock::detail {

@@ -11,7 +11,7 @@
 
 #include "lib/base/node_set.h"
 #include "lib/env/env.h"
-#include "lib/service/holder_note.h"
+#include "lib/service/errors.h"
 
 namespace quorumlock::detail {
 

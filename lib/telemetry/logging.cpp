@@ -11,9 +11,15 @@ namespace {
 
 constexpr Nanos kSecond = std::chrono::seconds(1);
 
-std::string text_of(Nanos time) {
-    return std::to_string(std::chrono::duration_cast<std::chrono::microseconds>(time).count()) +
-           " us";
+/// ": ok after 412 us", and the cause if there is one.
+std::string ending(const std::string& result, const ObservedEvent& event,
+                   const std::string& cause = {}) {
+    return ": " + result + " after " + std::to_string(event.duration.count() / 1000) + " us" +
+           (cause.empty() ? "" : ": " + cause);
+}
+
+const char* result_of(const ObservedEvent& event) {
+    return event.error ? errc_name(*event.error) : "ok";
 }
 
 LogLevel level_of(const std::optional<Errc>& error) {
@@ -70,16 +76,15 @@ void LoggingObserver::write(LogLevel level, std::string line) {
     if (const std::size_t count = std::exchange(rate.held_back, 0); count > 0) {
         line += " (" + std::to_string(count) + " lines before this one were suppressed)";
     }
-    write_(level, line);
+    write_(level, printable(std::move(line)));
 }
 
 void LoggingObserver::tell_end(std::string_view verb, const ObservedEvent& event,
                                const std::string& cause) {
     const LogLevel level = level_of(event.error);
     if (!admits(level, event.at)) return;
-    write(level, std::string(verb) + " " + printable(std::string(event.resource)) + ": " +
-                     (event.error ? errc_name(*event.error) : "ok") + " after " +
-                     text_of(event.duration) + (cause.empty() ? "" : ": " + printable(cause)));
+    write(level, std::string(verb) + " " + std::string(event.resource) +
+                     ending(result_of(event), event, cause));
 }
 
 void LoggingObserver::on_acquire(const AcquireEvent& event) {
@@ -95,10 +100,8 @@ void LoggingObserver::on_release(const ReleaseEvent& event) { tell_end("release"
 void LoggingObserver::on_break(const BreakEvent& event) {
     const LogLevel level = std::max(LogLevel::warning, level_of(event.error));
     if (!admits(level, event.at)) return;
-    write(level, "break " + printable(std::string(event.resource)) + " by " +
-                     printable(std::string(event.by)) + ": " +
-                     (event.error ? errc_name(*event.error) : "ok") + " after " +
-                     text_of(event.duration));
+    write(level, "break " + std::string(event.resource) + " by " + event.by +
+                     ending(result_of(event), event));
 }
 
 void LoggingObserver::on_hold_end(const HoldEvent& event) {
@@ -106,18 +109,16 @@ void LoggingObserver::on_hold_end(const HoldEvent& event) {
     const LogLevel level = lost ? LogLevel::warning : LogLevel::debug;
     // A lost lock is always logged, whatever the limit on lines per second.
     if (lost ? level < options_.least : !admits(level, event.at)) return;
-    write(level, "hold " + printable(std::string(event.resource)) + ": " +
-                     hold_end_name(event.end) + " after " + text_of(event.duration));
+    write(level, "hold " + std::string(event.resource) + ending(hold_end_name(event.end), event));
 }
 
 void LoggingObserver::on_node_answer(const NodeAnswerEvent& event) {
     const bool answered = event.vote == NodeVote::granted || event.vote == NodeVote::refused;
     const LogLevel level = answered ? LogLevel::debug : LogLevel::info;
     if (!admits(level, event.at)) return;
-    write(level, "node " + printable(std::string(event.node)) + ": " + node_vote_name(event.vote) +
-                     " to " + node_step_name(event.step) + " " +
-                     printable(std::string(event.resource)) + " after " + text_of(event.duration) +
-                     (event.cause.empty() ? "" : ": " + printable(event.cause)));
+    const std::string vote = std::string(node_vote_name(event.vote)) + " to " +
+                             node_step_name(event.step) + " " + std::string(event.resource);
+    write(level, "node " + std::string(event.node) + ending(vote, event, event.cause));
 }
 
 void LoggingObserver::on_execute(const ExecuteEvent& event) {
@@ -128,13 +129,11 @@ void LoggingObserver::on_execute(const ExecuteEvent& event) {
                        : !event.ran ? "contended"
                        : outlived   ? "ran, and outlived its lease"
                                     : "ran";
-    write(level, "execute " + printable(std::string(event.resource)) + ": " + what + " after " +
-                     text_of(event.duration));
+    write(level, "execute " + std::string(event.resource) + ending(what, event));
 }
 
 void LoggingObserver::on_notice(const NoticeEvent& event) {
-    if (admits(LogLevel::warning, event.at))
-        write(LogLevel::warning, printable(std::string(event.resource)));
+    if (admits(LogLevel::warning, event.at)) write(LogLevel::warning, std::string(event.resource));
 }
 
 void LoggingObserver::on_dropped(std::size_t count) {

@@ -12,7 +12,7 @@
 
 #include <quorumlock/telemetry/tracing.h>
 
-#include "lib/env/http.h"
+#include "lib/env/env.h"
 #include "lib/telemetry/figures.h"
 
 namespace quorumlock::telemetry {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lib/env/http.h"
+#include "lib/env/env.h"
 
 namespace quorumlock::sim {
 

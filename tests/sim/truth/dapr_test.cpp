@@ -25,7 +25,7 @@ using testing::DaprSidecar;
 constexpr const char* kAppId = "tests";
 constexpr WallMicros kNow = 1'700'000'000'000'000;
 
-std::string words_of_redis(const std::string& text) {
+std::string redis_error_in(const std::string& text) {
     for (const char* word : {"OOM", "READONLY", "WRONGTYPE", "MISCONF", "LOADING", "NOAUTH"}) {
         if (text.find(word) != text.npos) return std::string(" ") + word;
     }
@@ -38,7 +38,7 @@ std::string class_of(int status, const std::string& body) {
     if (!said.is_object()) return code + body;
     if (said.contains("errorCode")) {
         return code + said["errorCode"].get<std::string>() +
-               words_of_redis(said.value("message", ""));
+               redis_error_in(said.value("message", ""));
     }
     if (said.contains("components")) {
         const json& component = said["components"][0];

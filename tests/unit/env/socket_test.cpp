@@ -81,13 +81,13 @@ TEST(ConnectedToItself, two_different_sockets_are_not_taken_for_one) {
 }
 
 TEST(ErrorWords, are_plain) {
-    EXPECT_EQ(error_words(ECONNREFUSED), "connection refused");
-    EXPECT_EQ(error_words(ECONNRESET), "connection reset");
-    EXPECT_EQ(error_words(EPIPE), "connection reset");
-    EXPECT_EQ(error_words(EHOSTUNREACH), "no route to host");
-    EXPECT_EQ(error_words(ENETUNREACH), "no route to host");
-    EXPECT_EQ(error_words(ETIMEDOUT), "timed out");
-    EXPECT_EQ(error_words(EMFILE), "too many open files");
+    EXPECT_EQ(error_text(ECONNREFUSED), "connection refused");
+    EXPECT_EQ(error_text(ECONNRESET), "connection reset");
+    EXPECT_EQ(error_text(EPIPE), "connection reset");
+    EXPECT_EQ(error_text(EHOSTUNREACH), "no route to host");
+    EXPECT_EQ(error_text(ENETUNREACH), "no route to host");
+    EXPECT_EQ(error_text(ETIMEDOUT), "timed out");
+    EXPECT_EQ(error_text(EMFILE), "too many open files");
 }
 
 }  // namespace

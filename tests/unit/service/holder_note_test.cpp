@@ -1,4 +1,4 @@
-#include "lib/service/holder_note.h"
+#include "lib/service/errors.h"
 
 #include <gtest/gtest.h>
 
