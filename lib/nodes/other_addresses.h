@@ -3,50 +3,71 @@
 // addresses of its name which server they lead to. Rule G2.
 #pragma once
 
-#include <memory>
+#include <list>
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "lib/env/env.h"
-#include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis_handshake.h"
+#include "lib/nodes/redis_session.h"
 
 namespace quorumlock::nodes {
 
-class OtherAddresses final : private env::Timer {
+class OtherAddresses {
   public:
-    class Events {
-      public:
-        /// All addresses that have answered lead to the same server, or to a replica. May destroy
-        /// this.
-        virtual void on_one_server() = 0;
-        /// This address leads to another primary. May destroy this.
-        virtual void on_other_server(const std::string& address) = 0;
-
-      protected:
-        ~Events() = default;
-    };
-
-    /// Asks all `addresses` (at least one) at once, and waits for `limit` at most. `env` and
-    /// `events` must outlive this. No event comes within this call.
+    /// Asks all `addresses` (at least one) at once. `done` is posted when one of them turns out to
+    /// be another primary, when all have answered, or after `limit`. The references must outlive
+    /// this.
     OtherAddresses(std::span<const std::string> addresses, std::string_view run_id, Nanos limit,
-                   const NodeUri& uri, std::shared_ptr<env::TlsServer> tls,
-                   std::string_view password, env::Env& env, Events& events);
-    ~OtherAddresses() override;
+                   const NodeUri& uri, std::string_view password, env::Env& env, env::Task& done)
+        : run_id_(run_id), env_(env), done_(done), open_(addresses.size()) {
+        env.arm(limit_, env.event_now() + limit);
+        for (const std::string& address : addresses)
+            questions_.emplace_back(*this, uri, password, address, limit);
+    }
+    ~OtherAddresses() { env_.unpost(done_); }
+
+    /// The address that leads to another primary. Empty: none does.
+    const std::string& other() const noexcept { return other_; }
 
   private:
-    class Question;
+    /// A handshake with one address.
+    struct Question final : SessionEvents {
+        Question(OtherAddresses& owner, const NodeUri& uri, std::string_view password,
+                 const std::string& address, Nanos limit)
+            : all(owner), session(uri, limit, owner.env_, *this) {
+            commands = handshake.begin(uri, password, "");
+            session.connect(address);
+        }
+        void on_connected() override { session.write(commands); }
+        void on_reply(const resp::Value& reply) override {
+            const auto progress = handshake.on_reply(reply);
+            if (progress == RedisHandshake::Progress::more) return;
+            const std::string& run_id = handshake.server().run_id;
+            const bool is_primary = progress == RedisHandshake::Progress::done && !run_id.empty();
+            if (is_primary && run_id != all.run_id_) all.other_ = session.address();
+            on_disconnected({});
+        }
+        void on_disconnected(const Cause&) override {
+            session.drop();
+            if (--all.open_ == 0 || !all.other_.empty()) all.end();
+        }
 
-    void fire() override { events_.on_one_server(); }
-    /// `run_id` empty: the address did not answer, or the server is not a primary.
-    void on_answer(const std::string& address, std::string_view run_id);
+        OtherAddresses& all;
+        RedisSession session;
+        RedisHandshake handshake;
+        std::string commands;
+    };
+
+    void end() { env_.post(done_); }
 
     const std::string run_id_;
     env::Env& env_;
-    Events& events_;
-    std::vector<std::unique_ptr<Question>> questions_;
+    env::Task& done_;
+    env::TimerOf<&OtherAddresses::end> limit_{*this};
     std::size_t open_;
+    std::string other_;
+    std::list<Question> questions_;
 };
 
 }  // namespace quorumlock::nodes

@@ -126,15 +126,22 @@ void RedisNode::on_handshake_reply(const resp::Value& reply) {
     // Rule G2. The limit includes some round trips, for distant servers.
     std::vector<std::string> others = session_.addresses();
     if (!others.empty()) std::erase(others, session_.address());
-    if (others.empty() || server_.run_id.empty()) return on_one_server();
+    if (others.empty() || server_.run_id.empty()) return on_others_known();
     const Nanos limit = kOthersMayTake + 4 * round_trip_;
     env_.arm(alarm_, env_.event_now() + limit + options_.connect_timeout);  // the handshake goes on
-    OtherAddresses::Events& told = *this;
-    others_ = std::make_unique<OtherAddresses>(others, server_.run_id, limit, uri_, session_.tls(),
-                                               session_.password(), env_, told);
+    others_ = std::make_unique<OtherAddresses>(others, server_.run_id, limit, uri_,
+                                               session_.password(), env_, others_known_);
 }
 
-void RedisNode::on_one_server() {
+void RedisNode::on_others_known() {
+    if (others_ && !others_->other().empty()) {
+        return attempt_failed(
+            {CauseClass::rejected,
+             uri_.host + " resolves to different servers, " + session_.address() + " and " +
+                 others_->other() +
+                 ": each of them would grant the same lock. Name each server by a "
+                 "name or address of its own"});
+    }
     others_.reset();
     promoted_at_.reset();
     if (!options_.dates_promotions || !server_.was_replica) return admit();
@@ -159,14 +166,6 @@ void RedisNode::on_promotion_reply(const resp::Value& reply) {
     if (reply.type != Type::integer || reply.integer < 0) return on_bad_reply();
     promoted_at_ = env_.event_now() - clamped<milliseconds>(reply.integer);
     admit();
-}
-
-void RedisNode::on_other_server(const std::string& address) {
-    attempt_failed({CauseClass::rejected,
-                    uri_.host + " resolves to different servers, " + session_.address() + " and " +
-                        address +
-                        ": each of them would grant the same lock. Name each server by a "
-                        "name or address of its own"});
 }
 
 /// Rules G1, G2: the service decides whether the server may vote, because it knows the other nodes.

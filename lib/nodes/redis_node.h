@@ -35,7 +35,6 @@ namespace quorumlock::nodes {
 class RedisNode final : public Node,
                         private SessionEvents,
                         private WakeupEvents,
-                        private OtherAddresses::Events,
                         private SeedQuestion::Events {
   public:
     /// `env` must outlive the node.
@@ -91,8 +90,7 @@ class RedisNode final : public Node,
     void on_heard() override;
     void on_disconnected(const Cause& cause) override;
     void on_handshake_reply(const resp::Value& reply);
-    void on_one_server() override;
-    void on_other_server(const std::string& address) override;
+    void on_others_known();
     void on_promotion_reply(const resp::Value& reply);
     void admit();
     std::int64_t first_sure_count(Instant now) const;
@@ -202,6 +200,7 @@ class RedisNode final : public Node,
     RedisHandshake handshake_;
     ServerInfo server_;
     std::unique_ptr<SeedQuestion> sentinels_;  ///< Null if the URI names the server itself.
+    env::TaskOf<&RedisNode::on_others_known> others_known_{*this};
     std::unique_ptr<OtherAddresses> others_;
     Cause cause_;                  ///< Why not ready: from the last attempt or the lost connection.
     Cause attempt_cause_;          ///< The most informative error of this attempt's addresses.

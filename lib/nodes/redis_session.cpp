@@ -35,7 +35,7 @@ RedisSession::~RedisSession() = default;
 
 bool RedisSession::read_password(Cause& why) { return read_secret(uri_, env_, password_, why); }
 
-void RedisSession::connect() {
+void RedisSession::connect(const std::string& only) {
     drop();
     addresses_.clear();
     next_ = 0;
@@ -45,6 +45,10 @@ void RedisSession::connect() {
         tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_));
     }
     looking_up_ = true;
+    if (!only.empty()) {
+        on_addresses({&only, 1}, {});
+        return env_.disarm(probe_timer_);  // Nobody asks why such an attempt fails.
+    }
     env_.arm(timer_, env_.event_now() + limit_);
     lookup_ = env_.look_up(uri_.host, *this);
 }

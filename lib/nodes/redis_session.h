@@ -37,8 +37,8 @@ class RedisSession final : private env::StreamEvents, private env::LookupEvents 
 
     /// Reads the current password. Returns false if it cannot be read, and sets `why`.
     bool read_password(Cause& why);
-    /// Looks up the name and connects to its first address.
-    void connect();
+    /// Looks up the name and connects to its first address, or only to the given one.
+    void connect(const std::string& only = {});
     /// Connects to the next address. Returns false if there is none.
     bool try_next();
     /// Closes at once. No event follows.
