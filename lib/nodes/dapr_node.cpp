@@ -36,7 +36,7 @@ Cause complete_dapr_uri(NodeUri& uri, env::Env& env) {
     }
     uri.host = place.host;
     uri.port = place.port;
-    if (!named) uri.label = uri.address();
+    if (!named) uri.label = wrong.empty() ? uri.address() : uri.store;
     if (wrong.empty()) return {};
     return {CauseClass::rejected, wrong + "; correct it, or name host and port in the node URI"};
 }

@@ -21,8 +21,9 @@ void MemoryNode::open(int index, NodeEvents& events) {
 }
 
 Ticket MemoryNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
-    pending_.push_back({&to, tag});  // Rule N3: `failed`, unless it is performed.
+    pending_.push_back({nullptr, tag});  // Rule N3: `failed`, unless it is performed.
     if (state_ == State::open) perform(ask, pending_.back());
+    pending_.back().to = &to;  // Only now: if memory has run out, the caller has no ticket.
     env_.post(delivery_);
     return first_ticket_ + pending_.size() - 1;
 }
@@ -55,11 +56,12 @@ Outcome MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
         shared ? by_readers : held && ask.token != nullptr && its.holder == *ask.token;
     const bool counts = its.counter_end > now;
     const auto blocked = [&](Outcome outcome, Instant until) {
-        const bool wanted = ask.want_remaining || ask.step == Step::inspect;
-        result.answer.value = wanted ? std::chrono::ceil<milliseconds>(until - now).count() : -1;
-        result.answer.note = shared && (by_readers || !held) ? "writer"
-                             : by_readers                    ? "readers"
-                                                             : "";
+        const auto left = std::chrono::ceil<milliseconds>(until - now).count();
+        if (ask.step == Step::acquire) result.answer.value = ask.want_remaining ? left : -1;
+        if (ask.step == Step::inspect) result.answer.value = left;
+        result.answer.note = shared && ask.step == Step::acquire && (ours || !held) ? "writer"
+                             : by_readers                                           ? "readers"
+                                                                                    : "";
         result.holder = its.holder;
         return outcome;
     };
@@ -115,7 +117,8 @@ Outcome MemoryNode::set_lease(const Ask& ask, Resource& its) {
         end = ask.step == Step::release ? Instant{} : std::max(end, now + ask.ttl);
     };
     its.holder = ask.token->shared() ? kReaders : *ask.token;
-    if (its.holder == *ask.token) {  // A writer, or all readers at once.
+    if (!ask.token->shared() || (*ask.token == kReaders && ask.step == Step::release)) {
+        // A writer, or all readers at once.
         its.readers.clear();
         set(its.end);
     } else {
@@ -170,6 +173,7 @@ void MemoryNode::give_up(Ticket ticket, bool /*unresponsive*/) {
 
 void MemoryNode::undo(std::string_view resource, const Token& token, Nanos /*ttl*/) {
     // Rule A6. This works even after close().
+    if (!resources_.contains(resource)) return;
     Pending ignored;
     perform({.step = Step::release, .resource = resource, .token = &token}, ignored);
 }

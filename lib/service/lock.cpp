@@ -116,10 +116,9 @@ Operation<void> Lock::extend(Nanos ttl) {
 
 QL_FLAT Operation<void> Lock::release() {
     if (lease_ == nullptr) return no_lock();
-    return ServiceState::start<void>(lease_->keep, Verb::release_lock, [&](auto& call, auto&) {
-        lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
-        call.lease = lease_;
-    });
+    lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
+    return ServiceState::start<void>(lease_->keep, Verb::release_lock,
+                                     [&](auto& call, auto&) { call.lease = lease_; });
 }
 
 Result<void> detail::end_with_lock(Lock& lock) {

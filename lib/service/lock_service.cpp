@@ -160,10 +160,11 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
     return detail::open_service(options, std::move(nodes), std::move(*runner), loop.env(), &loop);
 }
 
-Result<LockService> detail::open_service(const ServiceOptions& options, ServiceState::Nodes nodes,
+Result<LockService> detail::open_service(const ServiceOptions& options, ServiceState::Nodes given,
                                          std::unique_ptr<env::Runner> runner, env::Env& env,
                                          env::LoopRunner* loop_runner,
                                          std::shared_ptr<env::Env> kept) {
+    ServiceState::Nodes nodes = std::move(given);  // They must be destroyed before `runner`.
     auto settings = check_options(options);
     if (!settings) return std::move(settings).error();
     if (auto error = check_count(nodes.size() + options.nodes.size())) return *std::move(error);

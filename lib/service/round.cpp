@@ -140,12 +140,12 @@ void Round::give_up(bool unresponsive) {
     open_.each([&](int node) {
         const NodeReply& its = reply(node);
         rounds_.node(node).give_up(its.ticket, unresponsive);
+        open_.remove(node);
         if (!unresponsive || rounds_.observations_ == nullptr) return;
         const Cause late{CauseClass::unresponsive, "no reply in time"};
         observe(node, its.step, {.cause = its.cause.kind == CauseClass::none ? &late : &its.cause},
                 env_.event_now());
     });
-    open_.clear();
 }
 
 /// Includes why nodes that have not answered are not connected.

@@ -58,7 +58,12 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
         // In a forked child, the pool's mutex may stay locked for ever.
         if (service.runner_->forked()) return Operation<T>::ready(forked_error());
         OperationState& operation = new_operation(std::move(self), verb);
-        fill(operation, service.core_.settings());
+        try {
+            fill(operation, service.core_.settings());
+        } catch (const std::bad_alloc&) {
+            service.recycle(operation);
+            throw;
+        }
         service.runner_->run_in_loop(operation.start_task());
         return Operation<T>(&operation);
     }

@@ -17,7 +17,7 @@
 
 namespace quorumlock::telemetry {
 
-/// Any thread. The mutex is held only to move one span, or a batch.
+/// The spans that wait to be sent. Any thread. The mutex is held only to move one span, or a batch.
 class OtlpQueue {
   public:
     OtlpQueue(std::size_t most, std::size_t batch) : most_(most), batch_(batch) {}
@@ -336,7 +336,8 @@ void OtlpExporter::State::end(Flush& flush) {
 
 void OtlpExporter::State::end_flushes() {
     const OtlpCounts counts = queue_.counts();
-    for (const auto& flush : std::vector(flushes_)) {
+    for (std::size_t i = flushes_.size(); i-- > 0;) {
+        Flush* const flush = flushes_[i].get();
         flush->done =
             counts.exported + counts.lost >= flush->spans && metrics_.settled >= flush->metrics;
         if (flush->done) end(*flush);
