@@ -52,8 +52,6 @@ struct HttpAnswer {
     bool may_be_sent = false;
 };
 
-/// One HTTP/1.1 request and its response. Part of the Env interface: see env.h for the rules on
-/// threads and time.
 class HttpEvents {
   public:
     /// Called once. May destroy the HttpCall.

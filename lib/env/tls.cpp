@@ -29,7 +29,7 @@ namespace {
 /// The certificates of all public authorities take about 220 KiB.
 constexpr std::size_t kMostBytes = 4 * 1024 * 1024;
 
-/// They are read again for each connection, because they are replaced while programs run.
+/// The TLS files. Each connection reads them again, because they may have been replaced.
 struct TlsFiles {
     ~TlsFiles() { OPENSSL_cleanse(key.data(), key.size()); }
     std::string ca, cert, key;  ///< Contents; ca is empty for a directory or the system's.

@@ -62,8 +62,8 @@ struct NodeUri {
     bool is_cluster() const noexcept { return !seeds.empty() && primary.empty(); }
     /// "host:port", "[v6]:port" or the path.
     std::string place() const { return path.empty() ? HostAndPort{host, port}.text() : path; }
-    /// place(). Dapr: followed by "/store". With seeds: the name of
-    /// the primary, or "cluster host:port" of the first seed.
+    /// Like place(), followed by "/store" for Dapr. With seeds, it is the name of the primary, or
+    /// "cluster host:port" of the first seed.
     std::string address() const;
     /// Equal for URIs that certainly mean the same node. Empty if they cannot be compared.
     std::string identity() const;

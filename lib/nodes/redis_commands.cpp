@@ -189,7 +189,8 @@ QL_INLINE std::string_view RedisCommands::write(const VoteCommand& command) {
     if (command.step == Step::extend)
         return run(kExtendScript, kExtendSha, "1", resource, token, ttl);
     if (command.step == Step::repair || (command.step == Step::acquire && !command.fence)) {
-        if (command.tells_more) return run(kAcquireScript, kAcquireSha, "1", resource, token, ttl);
+        if (command.reports_more)
+            return run(kAcquireScript, kAcquireSha, "1", resource, token, ttl);
         return resp::write_command(room_, "SET", resource, token, "NX", "PX", ttl);
     }
     const resp::Decimal counter(command.counter);

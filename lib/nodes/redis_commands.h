@@ -74,9 +74,9 @@ std::int64_t whole_ms(Nanos ttl) noexcept;
 /// One ACQUIRE, RAISE, EXTEND, REPAIR or RELEASE.
 struct VoteCommand {
     Step step = Step::release;
-    bool by_text = false;     ///< The server does not know the script: rule N9.
-    bool fence = false;       ///< acquire: increment the fencing counter.
-    bool tells_more = false;  ///< acquire: a refusal reports the holder's remaining time.
+    bool by_text = false;       ///< The server does not know the script: rule N9.
+    bool fence = false;         ///< acquire: increment the fencing counter.
+    bool reports_more = false;  ///< acquire: a refusal reports the holder's remaining time.
     bool judges = false;  ///< acquire with a fence: start no counter if the server's clock is off.
     std::string_view resource{};
     const Token* token = nullptr;

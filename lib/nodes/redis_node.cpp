@@ -94,7 +94,7 @@ bool RedisNode::on_seed_reply(const resp::Value& reply, const NodeUri&) {
 
 void RedisNode::on_no_seed(const Cause& cause) {
     attempt_cause_ = {cause.kind,
-                      "no Sentinel tells where the primary " + uri_.primary + " is: " + cause.text};
+                      "no Sentinel says where the primary " + uri_.primary + " is: " + cause.text};
     end_attempt();
 }
 
@@ -511,16 +511,16 @@ QL_INLINE Outstanding& RedisNode::ask_for_vote(const Ask& ask, Step step) {
     QL_CHECK(step != Step::raise || ask.counter > 0);
     if (env_.event_now() - asked_at_ > kHistoryLasts) ask_history();
     const bool shared = ask.token->shared();
-    const bool arms = ask.wake && tracking_;
-    if (arms) write_caching();               // In the same write, so it costs no round trip.
-    if (arms && shared) wakeups_->expect();  // A reader's acquire has two more keys.
+    const bool subscribes = ask.wake && tracking_;
+    if (subscribes) write_caching();               // In the same write, so it costs no round trip.
+    if (subscribes && shared) wakeups_->expect();  // A reader's acquire has two more keys.
     Outstanding& entry = push(static_cast<Command>(step));
     entry.ttl = ask.ttl;
     entry.token = *ask.token;
     entry.counter = ask.counter;
-    entry.is.tells_more =
-        shared || (step == Step::acquire && (ask.fence || arms || ask.want_remaining));
-    if (arms) entry.subscription = subscriptions_;
+    entry.is.reports_more =
+        shared || (step == Step::acquire && (ask.fence || subscribes || ask.want_remaining));
+    if (subscribes) entry.subscription = subscriptions_;
     if (ask.fence) {
         entry.is.fence = true;
         entry.is.judging = !clock_trusted_;
@@ -597,7 +597,7 @@ void RedisNode::write(Outstanding& entry, std::initializer_list<std::string_view
 QL_INLINE void RedisNode::write_vote(Outstanding& entry, std::string_view resource,
                                      std::string_view note, bool by_text, std::uint64_t number) {
     // Kept to repeat the command by text, or to undo it on another connection.
-    const bool by_script = entry.is.tells_more || !entry.sets_key();
+    const bool by_script = entry.is.reports_more || !entry.sets_key();
     if (by_script) entry.resource.assign(resource);
     const RedisCommands::Key key{
         number,
@@ -609,7 +609,7 @@ QL_INLINE void RedisNode::write_vote(Outstanding& entry, std::string_view resour
     write(entry, commands_->compose({.step = step,
                                      .by_text = by_text,
                                      .fence = entry.is.fence,
-                                     .tells_more = entry.is.tells_more,
+                                     .reports_more = entry.is.reports_more,
                                      .judges = entry.is.judging,
                                      .resource = resource,
                                      .token = &entry.token,
@@ -717,7 +717,7 @@ void RedisNode::on_any_reply(const resp::Value& reply) {
         return refused ? lose(cause_of(reply.text)) : on_bad_reply();
     }
     const Outstanding& entry = pipeline_.front();
-    if (entry.command >= Command::caching) return on_arming_reply(reply);
+    if (entry.command >= Command::caching) return on_subscription_reply(reply);
     if (refused) return on_error_reply(reply.text);
     if (entry.command == Command::history && reply.type == Type::string) {
         return on_history(reply.text);
@@ -737,14 +737,14 @@ std::optional<Answer> RedisNode::vote_in(const resp::Value& reply, const Outstan
     const bool is_number = reply.type == Type::integer;
     if (entry.command == Command::acquire) {
         if (done && !entry.is.fence) return Answer{.outcome = Outcome::granted};
-        if (is_nil && !entry.is.tells_more) return vote(Outcome::refused);
+        if (is_nil && !entry.is.reports_more) return vote(Outcome::refused);
         // Rule F1. Other commands reply 1 at most, and a counter is always larger.
         if (is_number && entry.is.fence && reply.integer > 1 && reply.integer <= kMaxFence) {
             return Answer{.outcome = Outcome::granted, .counter = reply.integer};
         }
         const bool has_note = reply.is_array_of({Type::integer, Type::integer, Type::string});
         if (!has_note && !reply.is_array_of({Type::integer, Type::integer})) return std::nullopt;
-        if (!entry.is.tells_more || reply.elements[0].integer != 0) return std::nullopt;
+        if (!entry.is.reports_more || reply.elements[0].integer != 0) return std::nullopt;
         // The notification comes only if the subscription has not changed since.
         return Answer{.outcome = Outcome::refused,
                       .value = std::max<std::int64_t>(reply.elements[1].integer, -1),
@@ -1008,7 +1008,7 @@ void RedisNode::write_caching() {
     wakeups_->expect();
 }
 
-void RedisNode::on_arming_reply(const resp::Value& reply) {
+void RedisNode::on_subscription_reply(const resp::Value& reply) {
     const bool is_tracking = pipeline_.front().command == Command::tracking;
     const bool is_current = pipeline_.front().subscription == subscriptions_;
     if (reply.type == Type::error) {

@@ -159,7 +159,7 @@ class RedisNode final : public Node,
     void on_wakeups_refused(const Cause& why) override;
     void on_wakeup(std::string_view resource) override { events_->on_wake(index_, resource); }
     void write_caching();
-    void on_arming_reply(const resp::Value& reply);
+    void on_subscription_reply(const resp::Value& reply);
 
     // Answers to questions that were not sent.
     Ticket answer_later(const Ask& ask, AnswerEvents& to, std::uint32_t tag);

@@ -50,11 +50,11 @@ struct alignas(64) Outstanding {
     std::uint32_t subscription = 0;  ///< The subscription that it uses. 0: none.
     Command command = Command::ping;
     struct {
-        bool fence = false;       ///< acquire: count, and reply with the counter.
-        bool tells_more = false;  ///< An acquire by script, or any step of a reader.
-        bool judging = false;     ///< See VoteCommand::judges.
-        bool needless = false;    ///< An undo whose acquire was certainly not applied.
-        bool moved = false;       ///< Sent again, so its place does not follow from its ticket.
+        bool fence = false;         ///< acquire: count, and reply with the counter.
+        bool reports_more = false;  ///< An acquire by script, or any step of a reader.
+        bool judging = false;       ///< See VoteCommand::judges.
+        bool needless = false;      ///< An undo whose acquire was certainly not applied.
+        bool moved = false;         ///< Sent again, so its place does not follow from its ticket.
     } is{};
     // Needed to send the command again: by text, or as an undo on another connection.
     Token token{};

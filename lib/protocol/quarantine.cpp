@@ -20,7 +20,7 @@ nodes::Admission Quarantines::on_handshake(int node, const nodes::ServerIdentity
                                            Instant now) {
     if (mode_ == RestartGuard::off) return {};
     Node& known = servers_[static_cast<std::size_t>(node)];
-    known.met = true;
+    known.seen = true;
     // A server that restarts soon after its promotion may have forgotten it.
     const bool was_promoted = server.replaced || mode_ == RestartGuard::strict;
     const Nanos span = was_promoted ? span_ + kCutOffPrimaryGrants : span_;
@@ -46,9 +46,9 @@ nodes::Admission Quarantines::on_handshake(int node, const nodes::ServerIdentity
 
 bool Quarantines::can_decide() const {
     if (mode_ != RestartGuard::automatic || nodes_ == 1 || decided_) return false;
-    const auto met = std::count_if(servers_.begin(), servers_.end(),
-                                   [](const Node& server) { return server.met; });
-    return met >= quorum(nodes_);
+    const auto seen = std::count_if(servers_.begin(), servers_.end(),
+                                    [](const Node& server) { return server.seen; });
+    return seen >= quorum(nodes_);
 }
 
 NodeSet Quarantines::first_start(Instant now, NodeSet voters) const {

@@ -40,7 +40,7 @@ class Quarantines {
   private:
     /// If the node is a cluster, this covers all of its servers.
     struct Node {
-        bool met = false;
+        bool seen = false;
         /// When the oldest server started. max(): unknown, or it has restarted since.
         Instant started = Instant::max();
         Instant quarantined_until{};

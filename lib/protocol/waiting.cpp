@@ -36,13 +36,13 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// The longest wait for a push (rule W1).
+/// The longest wait for a notification (rule W1).
 constexpr Nanos kBlind = seconds(10);
 /// How long the refusal of a single node is trusted, at most and at least half of it: its key may
 /// be left over from a client that is gone (rule W4).
 constexpr Nanos kDoubt = milliseconds(100);
 
-/// The pause after a push is at most round time * kScale / (kScale + in_vain_): rule W2.
+/// The pause after a notification is at most round time * kScale / (kScale + in_vain_): rule W2.
 constexpr int kScale = 48;
 /// The most grants in a row for one process, and how long it may go on after them while no other
 /// process wants the lock. Rule W5.
@@ -71,13 +71,13 @@ void Waiting::on_asked(int first) {
     asking_ = true;
     held_here_ = false;
     first_ = first;
-    pushed_.clear();
+    notified_.clear();
 }
 
 void Waiting::on_failed(const Outcome& outcome, Instant now, std::uint64_t random) {
     asking_ = false;
     // A push may arrive before the refusal that subscribed to it.
-    const NodeSet pushed = std::exchange(pushed_, NodeSet{});
+    const NodeSet notified = std::exchange(notified_, NodeSet{});
     if (first_ >= 0 && outcome.granted.has(first_)) first_ = -1;  // The others were asked too.
     if (first_ >= 0 && !outcome.refused) {  // It cannot vote: ask another node first.
         busy_.add(first_);
@@ -86,16 +86,16 @@ void Waiting::on_failed(const Outcome& outcome, Instant now, std::uint64_t rando
     }
     if (std::exchange(woken_, false)) ++in_vain_;
     if (outcome.refused) fence_ = 0;
-    // Undos cause pushes too. After a round without a quorum, these must not wake everybody.
+    // Undos cause notifications too. After a round without a quorum, these must not wake everybody.
     backs_off_ = !outcome.refused;
     if (outcome.no_quorum) retry_.no_quorum();
-    const NodeSet subscribed = outcome.subscribed.minus(pushed);
+    const NodeSet subscribed = outcome.subscribed.minus(notified);
     if (first_ >= 0) {
         busy_.add(first_);
     } else {
         busy_ = NodeSet::first(nodes_).minus(outcome.granted);
     }
-    busy_ = busy_.minus(pushed);
+    busy_ = busy_.minus(notified);
     if (first_ >= 0 && !subscribed.empty()) {
         when_ = now + random_pause(kDoubt, random);
     } else if (outcome.refused && subscribed.size() >= nodes_ - quorum(nodes_) + 1) {
@@ -107,13 +107,13 @@ void Waiting::on_failed(const Outcome& outcome, Instant now, std::uint64_t rando
     } else {
         when_ = now + retry_.next(random, outcome.remaining, Nanos::max()).value_or(Nanos{0});
     }
-    if (!pushed.empty()) follow(now, random);
+    if (!notified.empty()) follow(now, random);
 }
 
-void Waiting::on_push(NodeSet nodes, Instant now, std::uint64_t random) {
+void Waiting::on_notified(NodeSet nodes, Instant now, std::uint64_t random) {
     busy_ = busy_.minus(nodes);
     if (asking_) {
-        pushed_ = pushed_ | nodes;
+        notified_ = notified_ | nodes;
     } else {
         follow(now, random);
     }
@@ -135,7 +135,7 @@ void Waiting::on_held_here(std::int64_t fence) {
     asking_ = false;
     held_here_ = true;
     woken_ = false;
-    pushed_.clear();
+    notified_.clear();
     in_vain_ = kAfterTurn;
     when_ = Instant::max();
 }
@@ -152,7 +152,7 @@ void Waiting::on_free(NodeSet busy, Instant now, std::uint64_t random) {
     in_vain_ = kAfterTurn;  // Not set yet if this queue has formed since the acquire.
     backs_off_ = false;
     if (asking_) {
-        pushed_ = NodeSet::first(nodes_);
+        notified_ = NodeSet::first(nodes_);
         return;
     }
     busy_ = busy;

@@ -32,6 +32,7 @@ class Retry {
     Nanos most_{0};
 };
 
+/// How many wait queues may ask the nodes at a time (rule W6).
 /// Grows with each attempt that the nodes decide in time, and halves with each other one.
 class AskWindow {
   public:
@@ -58,8 +59,8 @@ class Waiting {
     struct Outcome {
         bool refused = false;    ///< Refusals decided the attempt.
         bool no_quorum = false;  ///< Too few nodes answered.
-        NodeSet subscribed{};    ///< Nodes that will send a push when the key changes there.
-        NodeSet granted{};       ///< Nodes that granted the lock although the attempt failed.
+        NodeSet subscribed{};  ///< Nodes that will send a notification when the key changes there.
+        NodeSet granted{};     ///< Nodes that granted the lock although the attempt failed.
         /// What is left of the holder's lease.
         std::optional<Nanos> remaining{};
     };
@@ -74,8 +75,8 @@ class Waiting {
     void on_asked(int first);
     /// The attempt failed. `random`: 64 uniform bits, here and below.
     void on_failed(const Outcome& outcome, Instant now, std::uint64_t random);
-    /// These nodes sent a push: the key has changed there.
-    void on_push(NodeSet nodes, Instant now, std::uint64_t random);
+    /// These nodes sent a notification: the key has changed there.
+    void on_notified(NodeSet nodes, Instant now, std::uint64_t random);
     /// This process now holds the lock. `fence`: its fencing number, or 0 if it has none.
     void on_held_here(std::int64_t fence);
     /// Begins a turn of this process. Call it before on_held_here(). Returns how many grants in a
@@ -108,18 +109,18 @@ class Waiting {
     Nanos round_time_{0};
     Retry retry_;
     Instant when_ = Instant::max();
-    NodeSet busy_;    ///< Nodes that did not grant the lock and have sent no push since.
-    NodeSet pushed_;  ///< Nodes that have sent a push during the current attempt.
+    NodeSet busy_;      ///< Nodes that did not grant the lock and have sent no notification since.
+    NodeSet notified_;  ///< Nodes that have sent a notification during the current attempt.
     int first_ = -1;
     bool asking_ = false;
     bool held_here_ = false;
-    /// The last attempt was not decided, so pushes are ignored (rule W1).
+    /// The last attempt was not decided, so notifications are ignored (rule W1).
     bool backs_off_ = false;
-    bool woken_ = false;      ///< The current or the next attempt follows a push.
+    bool woken_ = false;      ///< The current or the next attempt follows a notification.
     std::int64_t fence_ = 0;  ///< Of our last grant. 0: another process has had the lock since.
     Nanos alone_for_{0};      ///< How long a turn lasts at least.
     Instant turn_until_{};
-    int in_vain_ = 0;  ///< Pushes after which another process was faster, since our turn.
+    int in_vain_ = 0;  ///< Notifications after which another process was faster, since our turn.
 };
 
 }  // namespace quorumlock::protocol

@@ -1,4 +1,5 @@
 // Builds the errors of failed rounds: a message, and a line for each node. Rule A8.
+// They name the holder of a lock by its note.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Passes events from the loop to the observer, on the callback thread. Exists only if there is an
-// observer.
+// Makes the events on the loop, and passes them to the observer on the callback thread. Exists only
+// if there is an observer.
 #pragma once
 
 #include <atomic>

@@ -256,7 +256,7 @@ void WaitQueues::on_change(int node, std::string_view resource) {
     const Instant now = env_.event_now();
     const auto push = [&](WaitQueue& queue, NodeSet changed, Instant at) {
         queue.plan.set_round_time(round_takes_);
-        queue.plan.on_push(changed, at, core_.random());
+        queue.plan.on_notified(changed, at, core_.random());
         queue.announce_again = {};  // Another writer may have withdrawn the announcement of both.
         ask_when_due(queue);
     };
@@ -309,7 +309,8 @@ int WaitQueues::begin_turn(const Lease& lease) {
     return queue->plan.begin_turn(queue->waiters.size(), lease.fence(), env_.event_now());
 }
 
-/// Rule W5. Without a queue, the process would ask at once, before any other process gets its push.
+/// Rule W5. Without a queue, the process would ask at once, before any other process gets its
+/// notification.
 bool WaitQueues::had_its_turn(std::string_view resource) {
     const std::uint64_t hash = stable_hash(resource);
     Released& last = released(hash);

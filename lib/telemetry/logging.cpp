@@ -79,8 +79,8 @@ void LoggingObserver::write(LogLevel level, std::string line) {
     write_(level, printable(std::move(line)));
 }
 
-void LoggingObserver::tell_end(std::string_view verb, const ObservedEvent& event,
-                               const std::string& cause) {
+void LoggingObserver::log_end(std::string_view verb, const ObservedEvent& event,
+                              const std::string& cause) {
     const LogLevel level = level_of(event.error);
     if (!admits(level, event.at)) return;
     write(level, std::string(verb) + " " + std::string(event.resource) +
@@ -88,14 +88,14 @@ void LoggingObserver::tell_end(std::string_view verb, const ObservedEvent& event
 }
 
 void LoggingObserver::on_acquire(const AcquireEvent& event) {
-    tell_end("acquire", event, event.cause);
+    log_end("acquire", event, event.cause);
 }
 
 void LoggingObserver::on_extend(const ExtendEvent& event) {
-    tell_end(event.renewal ? "renewal" : "extend", event);
+    log_end(event.renewal ? "renewal" : "extend", event);
 }
 
-void LoggingObserver::on_release(const ReleaseEvent& event) { tell_end("release", event); }
+void LoggingObserver::on_release(const ReleaseEvent& event) { log_end("release", event); }
 
 void LoggingObserver::on_break(const BreakEvent& event) {
     const LogLevel level = std::max(LogLevel::warning, level_of(event.error));

@@ -29,7 +29,7 @@ class SpanOf {
         attributes_[count_++] = {key, value};
         return *this;
     }
-    void tell(Tracer& tracer) {
+    void send_to(Tracer& tracer) {
         span_.attributes = std::span(attributes_).first(count_);
         tracer.on_span(span_);
     }
@@ -48,30 +48,30 @@ void TracingObserver::on_acquire(const AcquireEvent& event) {
     SpanOf("DistributedLock.Acquire", event)
         .add("lock.expiry_seconds", seconds(event.ttl))
         .add("lock.acquired", !event.error)
-        .tell(*tracer_);
+        .send_to(*tracer_);
 }
 
 void TracingObserver::on_extend(const ExtendEvent& event) {
     SpanOf("DistributedLock.Extend", event)
         .add("lock.expiry_seconds", seconds(event.ttl))
-        .tell(*tracer_);
+        .send_to(*tracer_);
 }
 
 void TracingObserver::on_release(const ReleaseEvent& event) {
-    SpanOf("DistributedLock.Release", event).tell(*tracer_);
+    SpanOf("DistributedLock.Release", event).send_to(*tracer_);
 }
 
 void TracingObserver::on_break(const BreakEvent& event) {
     SpanOf("DistributedLock.Break", event)
         .add("lock.broken_by", std::string_view(event.by))
-        .tell(*tracer_);
+        .send_to(*tracer_);
 }
 
 void TracingObserver::on_execute(const ExecuteEvent& event) {
     SpanOf span("DistributedLock.Execute", event);
     span.add("lock.expiry_seconds", seconds(event.expiry)).add("lock.acquired", event.ran);
     if (event.ran) span.add("lock.held", event.held);
-    span.tell(*tracer_);
+    span.send_to(*tracer_);
 }
 
 }  // namespace quorumlock

@@ -58,7 +58,7 @@ class LoggingObserver final : public Observer {
     /// True if a line of this level may be written at this time.
     bool admits(LogLevel level, Instant at);
     void write(LogLevel level, std::string line);
-    void tell_end(std::string_view verb, const ObservedEvent& event, const std::string& cause = {});
+    void log_end(std::string_view verb, const ObservedEvent& event, const std::string& cause = {});
 
     Write write_;
     LogOptions options_;

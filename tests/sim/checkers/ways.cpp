@@ -48,7 +48,7 @@ Time Ways::sidecar_asked_since(const SimProcess& process, int node) {
     return std::max(between.repaired, between.asked);
 }
 
-Time Ways::greeted_behind(int process, int node, std::uint32_t link) const noexcept {
+Time Ways::connected_after(int process, int node, std::uint32_t link) const noexcept {
     const Way& between = ways_[static_cast<std::size_t>(process * kMostNodes + node)];
     for (const auto& [number, at] : between.all) {
         if (number > link) return at;

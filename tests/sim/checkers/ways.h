@@ -27,7 +27,7 @@ class Ways {
     /// When the handshake of the newest connection was executed, or 0.
     Time handshake_at(int process, int node) const noexcept;
     /// Likewise of the first connection after this link, or of the newest if there is none.
-    Time greeted_behind(int process, int node, std::uint32_t link) const noexcept;
+    Time connected_after(int process, int node, std::uint32_t link) const noexcept;
     /// How long the client may wait for a dead address of the node's name after that handshake.
     Time waits_for_others(int process, int node) const noexcept;
     /// Since when there is no fault between them, and this service has a connection whose handshake

@@ -41,7 +41,7 @@ TEST_F(RedisCommandsTest, write_each_step) {
               command({"SET", "r", token, "NX", "PX", "10000"}));
     EXPECT_EQ(written({.step = Step::repair, .ttl = 10s}),
               command({"SET", "r", token, "NX", "PX", "10000"}));
-    EXPECT_EQ(written({.step = Step::acquire, .tells_more = true, .ttl = 10s}),
+    EXPECT_EQ(written({.step = Step::acquire, .reports_more = true, .ttl = 10s}),
               command({"EVALSHA", kAcquireSha, "1", "r", token, "10000"}));
     EXPECT_EQ(written({.step = Step::acquire, .fence = true, .ttl = 10s, .counter = 7}),
               command({"EVALSHA", kAcquireSha, "2", "r", "quorumlock:fence:{r}", token, "10000",
@@ -66,7 +66,7 @@ TEST_F(RedisCommandsTest, write_the_note_behind_the_token) {
     const std::string_view note = std::string_view(value).substr(33);
     EXPECT_EQ(written({.step = Step::acquire, .ttl = 10s, .note = note}),
               command({"SET", "r", value, "NX", "PX", "10000"}));
-    EXPECT_EQ(written({.step = Step::acquire, .tells_more = true, .ttl = 10s, .note = note}),
+    EXPECT_EQ(written({.step = Step::acquire, .reports_more = true, .ttl = 10s, .note = note}),
               command({"EVALSHA", kAcquireSha, "1", "r", value, "10000"}));
     EXPECT_EQ(split_value(value).token, token_.view());
     EXPECT_EQ(split_value(value).note, note);

@@ -42,7 +42,7 @@ class waiting : public ::testing::Test {
         plan.on_failed({.refused = true, .subscribed = NodeSet::only(node)}, at(time), 0);
     }
     void push(std::initializer_list<int> from, Nanos time, std::uint64_t random = 0) {
-        plan.on_push(nodes(from), at(time), random);
+        plan.on_notified(nodes(from), at(time), random);
     }
 
     Waiting plan;
