@@ -226,6 +226,8 @@ target_compile_definitions(quorumlock_separate PRIVATE QUORUMLOCK_DAPR=1)
 target_link_libraries(quorumlock_separate PRIVATE nlohmann_json::nlohmann_json)
 target_precompile_headers(quorumlock_separate PRIVATE <algorithm> <array> <atomic> <charconv> <chrono>
     <functional> <map> <memory> <mutex> <optional> <span> <stop_token> <string> <variant> <vector>)
+# Without unity builds, clang-tidy would find each file twice.
+set_target_properties(quorumlock_separate PROPERTIES EXPORT_COMPILE_COMMANDS ${QUORUMLOCK_UNITY})
 # That the mutants still fit the code; tools/mutants runs them.
 add_test(NAME mutants.match COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/mutants --check-only)
 add_test(NAME mutants.self_test

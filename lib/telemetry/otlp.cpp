@@ -115,7 +115,7 @@ class OtlpExporter::State final : private Tracer {
           counted_(settings_.options.metric_options),
           runner_(std::move(runner)),
           opened_(runner_->env().wall_now()) {}
-    ~State() { write(report()); }
+    ~State() override { write(report()); }
 
     void start() {
         runner_->start();

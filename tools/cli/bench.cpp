@@ -207,6 +207,72 @@ void print_people(const BenchReport& report, BenchRecord& record) {
     std::fputs(servers_text(record.servers).c_str(), stdout);
 }
 
+constexpr const char* kBenchFooter =
+    "Prints text. --json prints all numbers and the conditions of the run as one JSON object,\n"
+    "which `quorumlock bench compare` reads.\n"
+    "Exit codes: 0 done; 69 no quorum, or some cycles failed; 128+n ended by signal n.";
+
+/// Returns the option --renew.
+CLI::Option* add_holding_and_files(CLI::App* verb, BenchFlags* flags) {
+    auto* hold =
+        verb->add_option("--hold", flags->plan.hold,
+                         "also hold this many locks the whole time, and report their memory")
+            ->check(CLI::Range(1, 10'000'000));
+    auto* renew =
+        verb->add_flag("--renew", flags->renew,
+                       "run no cycles: renew the locks of --hold for --seconds; report losses, "
+                       "memory and CPU")
+            ->needs(hold);
+    verb->add_option("--html", flags->html, "also write a report with charts, for a browser")
+        ->type_name("FILE")
+        ->excludes(renew);
+    verb->add_option("--hdr", flags->hdr, "also write an interval log for HdrHistogram's tools")
+        ->type_name("FILE")
+        ->excludes(renew);
+    verb->add_option("--ttl", flags->ttl, "lease of every lock")->capture_default_str();
+    verb->add_option("--wait", flags->wait,
+                     "with --contended or --renew: how long an acquire waits")
+        ->capture_default_str();
+    return renew;
+}
+
+/// Runs the cycles, and writes the results. Returns the exit code.
+int run_cycles(const Context& context, const Settings& settings, const BenchPlan& plan,
+               BenchWindow& window, ResultFile& html, ResultFile& hdr) {
+    BenchReport report;
+    BenchRecord record;
+    if (plan.processes > 1) {
+        report = run_in_processes(plan.processes, window, record, [&](BenchRecord& of_child) {
+            return run_plan(context, settings, plan, window, of_child);
+        });
+        report.mode = "processes";
+    } else {
+        report = run_plan(context, settings, plan, window, record);
+    }
+    report.latency = record.cycle.total();
+    if (report.contended) report.wait = record.acquire.total();
+    if (plan.contended) report.mode += " contended";
+    if (report.cycles == 0 && report.errors == 0) report.errors = 1;
+    nlohmann::ordered_json document;
+    if (context.json || html.wanted()) {
+        document = bench_document(report, record, plan, settings);
+    }
+    if (context.json) {
+        (void)print_json(document);  // end_bench() checks whether it was written.
+    } else if (report.cycles > 0) {
+        print_people(report, record);
+    }
+    if (html.wanted()) html.write(bench_page(std::move(document), record));
+    if (hdr.wanted()) {
+        const auto length = static_cast<std::int64_t>(report.seconds * 1e9);
+        hdr.write(hdr_log(record, length, wall_clock_at(record.began)));
+    }
+    for (const auto& written : {html.check("--html"), hdr.check("--hdr")}) {
+        if (!written) return context.not_written("bench", written.error().message());
+    }
+    return end_bench(context, report.errors);
+}
+
 int run_bench(const Context& context, BenchFlags flags) {
     BenchPlan& plan = flags.plan;
     auto settings = context.settings();
@@ -253,38 +319,7 @@ int run_bench(const Context& context, BenchFlags flags) {
         return run_renewed_plan(context, *settings, plan, window);
     }
 
-    BenchReport report;
-    BenchRecord record;
-    if (plan.processes > 1) {
-        report = run_in_processes(plan.processes, window, record, [&](BenchRecord& of_child) {
-            return run_plan(context, *settings, plan, window, of_child);
-        });
-        report.mode = "processes";
-    } else {
-        report = run_plan(context, *settings, plan, window, record);
-    }
-    report.latency = record.cycle.total();
-    if (report.contended) report.wait = record.acquire.total();
-    if (plan.contended) report.mode += " contended";
-    if (report.cycles == 0 && report.errors == 0) report.errors = 1;
-    nlohmann::ordered_json document;
-    if (context.json || html.wanted()) {
-        document = bench_document(report, record, plan, *settings);
-    }
-    if (context.json) {
-        (void)print_json(document);  // end_bench() checks whether it was written.
-    } else if (report.cycles > 0) {
-        print_people(report, record);
-    }
-    if (html.wanted()) html.write(bench_page(std::move(document), record));
-    if (hdr.wanted()) {
-        const auto length = static_cast<std::int64_t>(report.seconds * 1e9);
-        hdr.write(hdr_log(record, length, wall_clock_at(record.began)));
-    }
-    for (const auto& written : {html.check("--html"), hdr.check("--hdr")}) {
-        if (!written) return context.not_written("bench", written.error().message());
-    }
-    return end_bench(context, report.errors);
+    return run_cycles(context, *settings, plan, window, html, hdr);
 }
 
 }  // namespace
@@ -332,34 +367,12 @@ void add_bench(CLI::App& app, Context& context) {
                 "--hold-time", flags->hold_time,
                 "with --contended: how long each worker keeps the lock; workers are then threads")
             ->capture_default_str();
-    auto* hold =
-        verb->add_option("--hold", plan.hold,
-                         "also hold this many locks the whole time, and report their memory")
-            ->check(CLI::Range(1, 10'000'000));
-    auto* renew =
-        verb->add_flag("--renew", flags->renew,
-                       "run no cycles: renew the locks of --hold for --seconds; report losses, "
-                       "memory and CPU")
-            ->needs(hold)
-            ->excludes(workers, threads, cycles, rate, contended);
-    verb->add_option("--html", flags->html, "also write a report with charts, for a browser")
-        ->type_name("FILE")
-        ->excludes(renew);
-    verb->add_option("--hdr", flags->hdr, "also write an interval log for HdrHistogram's tools")
-        ->type_name("FILE")
-        ->excludes(renew);
-    verb->add_option("--ttl", flags->ttl, "lease of every lock")->capture_default_str();
-    verb->add_option("--wait", flags->wait,
-                     "with --contended or --renew: how long an acquire waits")
-        ->capture_default_str();
+    add_holding_and_files(verb, flags.get())->excludes(workers, threads, cycles, rate, contended);
     auto* warmup = verb->add_option("--warmup", plan.warmup,
                                     "cycles that each process runs before the count starts [500; "
                                     "with --hold-time: 20; but no longer than --seconds]");
     add_bench_compare(*verb, context);
-    verb->footer(
-        "Prints text. --json prints all numbers and the conditions of the run as one JSON object,\n"
-        "which `quorumlock bench compare` reads.\n"
-        "Exit codes: 0 done; 69 no quorum, or some cycles failed; 128+n ended by signal n.");
+    verb->footer(kBenchFooter);
     verb->callback([&context, flags, verb, workers, cycles, rate, hold_time, warmup] {
         if (!verb->get_subcommands().empty()) return;
         if (rate->count() > 0 && workers->count() == 0) flags->plan.workers = 1024;

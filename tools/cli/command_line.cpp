@@ -211,6 +211,52 @@ CommandLine::CommandLine(Context& context)
     for (CLI::App* verb : app_.get_subcommands({})) refuse_empty_values(*verb);
 }
 
+/// Says what is wrong with the arguments. Returns the exit code.
+static int explain(const CLI::Error& wrong, CLI::App& app, const Context& context,
+                   const std::vector<std::string>& arguments, bool lacks_dashes) {
+    const std::string& verb = context.chosen_verb;
+    if (verb.empty()) return context.usage({}, kNoVerb);
+    const auto same = [&verb](const CLI::App* each) { return each->get_name() == verb; };
+    if (app.get_subcommands(same).empty()) {
+        if (verb.find("://") != verb.npos) {
+            return context.usage({}, shown(verb) +
+                                         ": a node URI stands where a verb is expected; "
+                                         "separate URIs by commas, without spaces");
+        }
+        return context.usage({},
+                             shown(verb) + ": unknown verb; " + did_you_mean(verb, verbs_of(app)));
+    }
+    const std::vector<std::string> extra = app.remaining(true);
+    if (!extra.empty() && extra.front().find("://") != std::string::npos) {
+        return context.usage(verb, shown(extra.front()) +
+                                       ": not expected here; separate node URIs by commas, "
+                                       "without spaces");
+    }
+    if (lacks_dashes && !extra.empty() && !extra.front().starts_with('-')) {
+        return context.usage(verb, "\"--\" is missing before the command; write: quorumlock " +
+                                       verb + (verb == "lead" ? " NAME" : " RESOURCE") +
+                                       " [OPTIONS] -- " + shown(extra.front()) + " ...");
+    }
+    if (verb == "run" && !extra.empty() && !extra.front().starts_with('-')) {
+        return context.usage(verb, shown(extra.front()) +
+                                       ": one name is expected here; to hold several locks, "
+                                       "write --also " +
+                                       shown(extra.front()));
+    }
+    if (verb == "cluster" && app.get_subcommand("cluster")->get_subcommands().empty()) {
+        return context.usage(verb, "write: quorumlock cluster up, status or down");
+    }
+    const auto option = std::find_if(extra.begin(), extra.end(),
+                                     [](const std::string& each) { return each.starts_with('-'); });
+    if (option != extra.end()) {
+        const std::string typed = option->substr(0, option->find('='));
+        return context.usage(verb, shown(typed) + ": there is no such option; " +
+                                       did_you_mean(typed, options_of(app, verb), verb + " "));
+    }
+    return context.usage(
+        verb, without_secrets(wrong.what(), arguments) + "; see quorumlock " + verb + " --help");
+}
+
 std::optional<int> CommandLine::understand(std::vector<std::string> arguments, std::ostream& out) {
     const auto [verb, unknown_option] = find_verb(app_, arguments);
     context_.chosen_verb = verb;
@@ -234,48 +280,7 @@ std::optional<int> CommandLine::understand(std::vector<std::string> arguments, s
     } catch (const CLI::Success& wanted) {  // --help, --version
         return app_.exit(wanted, out, out);
     } catch (const CLI::Error& wrong) {
-        if (verb.empty()) return context_.usage({}, kNoVerb);
-        const auto same = [&verb](const CLI::App* each) { return each->get_name() == verb; };
-        if (app_.get_subcommands(same).empty()) {
-            if (verb.find("://") != verb.npos) {
-                return context_.usage({}, shown(verb) +
-                                              ": a node URI stands where a verb is expected; "
-                                              "separate URIs by commas, without spaces");
-            }
-            return context_.usage(
-                {}, shown(verb) + ": unknown verb; " + did_you_mean(verb, verbs_of(app_)));
-        }
-        const std::vector<std::string> extra = app_.remaining(true);
-        if (!extra.empty() && extra.front().find("://") != std::string::npos) {
-            return context_.usage(verb, shown(extra.front()) +
-                                            ": not expected here; separate node URIs by commas, "
-                                            "without spaces");
-        }
-        if (lacks_dashes && !extra.empty() && !extra.front().starts_with('-')) {
-            return context_.usage(verb, "\"--\" is missing before the command; write: quorumlock " +
-                                            verb + (verb == "lead" ? " NAME" : " RESOURCE") +
-                                            " [OPTIONS] -- " + shown(extra.front()) + " ...");
-        }
-        if (verb == "run" && !extra.empty() && !extra.front().starts_with('-')) {
-            return context_.usage(verb, shown(extra.front()) +
-                                            ": one name is expected here; to hold several locks, "
-                                            "write --also " +
-                                            shown(extra.front()));
-        }
-        if (verb == "cluster" && app_.get_subcommand("cluster")->get_subcommands().empty()) {
-            return context_.usage(verb, "write: quorumlock cluster up, status or down");
-        }
-        const auto option = std::find_if(extra.begin(), extra.end(), [](const std::string& each) {
-            return each.starts_with('-');
-        });
-        if (option != extra.end()) {
-            const std::string typed = option->substr(0, option->find('='));
-            return context_.usage(verb,
-                                  shown(typed) + ": there is no such option; " +
-                                      did_you_mean(typed, options_of(app_, verb), verb + " "));
-        }
-        return context_.usage(verb, without_secrets(wrong.what(), arguments) + "; see quorumlock " +
-                                        verb + " --help");
+        return explain(wrong, app_, context_, arguments, lacks_dashes);
     }
     if (!context_.action) return context_.usage({}, kNoVerb);
     return std::nullopt;

@@ -77,8 +77,7 @@ Result<Background> parse_background(const std::string& text) {
                  "--background: " + shown(text) + " is not one of wait, kill, leave");
 }
 
-Result<RunPlan> plan_run(const Context& context, const RunFlags& flags) {
-    RunPlan plan;
+Result<void> check_command_and_names(const Context& context, const RunFlags& flags) {
     if (context.command.empty()) {
         return Error(Errc::invalid_argument, "no command: write quorumlock " + context.chosen_verb +
                                                  (leads(context) ? " NAME" : " RESOURCE") +
@@ -97,6 +96,12 @@ Result<RunPlan> plan_run(const Context& context, const RunFlags& flags) {
                                                  (flags.slots > 0 ? "--slots" : "--once-per") +
                                                  " exclude each other");
     }
+    return {};
+}
+
+Result<RunPlan> plan_run(const Context& context, const RunFlags& flags) {
+    RunPlan plan;
+    if (auto good = check_command_and_names(context, flags); !good) return std::move(good).error();
     auto settings = context.settings();
     if (!settings) return std::move(settings).error();
     plan.settings = std::move(*settings);
@@ -256,6 +261,7 @@ void record(const Context& context, const RunPlan& plan, const RunFlags& flags,
 /// Releases all locks. Returns the first error.
 Result<void> release(std::vector<Lock>& locks) {
     std::vector<Operation<void>> releases;
+    releases.reserve(locks.size());
     for (Lock& lock : locks) releases.push_back(lock.release());
     Result<void> all;
     for (auto& each : releases) {
@@ -443,6 +449,62 @@ std::optional<std::string> held_by_caller(const RunFlags& flags, LockService& se
     }
 }
 
+/// Acquires the locks. If it does not get them, it says why, and returns the exit code.
+std::optional<int> take_locks(const Context& context, const RunPlan& plan, const RunFlags& flags,
+                              LockService& service, Refusals& refusals, SignalSource& signals,
+                              std::vector<Lock>& taken) {
+    const std::vector<std::string>& nodes = plan.settings.nodes;
+    if (!flags.quiet && ::isatty(STDERR_FILENO) != 0 &&
+        std::any_of(nodes.begin(), nodes.end(),
+                    [](const std::string& uri) { return uri.starts_with("memory:"); })) {
+        context.notice(
+            "memory: exists only in this process, so nobody else is kept out; to lock for real, "
+            "name Redis servers");
+    }
+
+    if (const auto outer = held_by_caller(flags, service)) {
+        return context.usage(context.chosen_verb, "this command already runs under the lock " +
+                                                      *outer + "; leave out the inner quorumlock");
+    }
+
+    std::stop_source stop;
+    std::optional<int> interrupted_by;
+    std::optional<Error> foreign;
+    std::function<void()> on_long_wait;
+    if (plan.acquire.wait > Nanos{0}) {
+        on_long_wait = [&] {
+            foreign = foreign_key_of(flags, service);
+            if (foreign) {
+                stop.request_stop();
+            } else if (!flags.quiet) {
+                context.notice(why_waiting(context, flags, service, refusals));
+            }
+        };
+    }
+    const auto acquire = [&](const AcquireOptions& options) {
+        return acquire_for(context, service, flags, options, stop.get_token(), [&](auto asked) {
+            return wait_interruptibly(std::move(asked), stop, signals, interrupted_by,
+                                      std::exchange(on_long_wait, {}));
+        });
+    };
+    auto locks = plan.once_per > Nanos{0} ? detail::wait_for_job(plan.acquire, acquire)
+                                          : acquire(plan.acquire);
+    if (interrupted_by) return exit_code_after(*interrupted_by);
+    if (!locks) {
+        const bool contended = locks.error().code() == Errc::contended;
+        if (contended && !foreign) foreign = foreign_key_of(flags, service);
+        if (foreign) return context.fail(context.chosen_verb, *foreign);
+        if (contended && flags.quiet) return context.conflict_exit_code;
+        // A mail from cron shows no more than this, so add the name.
+        const Error& why = locks.error();
+        const std::string name = flags.also.empty() ? flags.resource + ": " : "";
+        const Error named(why.code(), name + why.message(), why.nodes(), why.holder_remaining());
+        return context.fail(context.chosen_verb, with_wait_advice(named, plan.acquire.wait));
+    }
+    taken = *std::move(locks);
+    return std::nullopt;
+}
+
 /// Returns nullopt if this machine no longer leads.
 std::optional<int> run_once(const Context& context, const RunFlags& flags) {
     auto plan = plan_run(context, flags);
@@ -457,58 +519,12 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags) {
     auto service = LockService::open(plan->settings.nodes, plan->settings.service);
     if (!service) return context.fail(context.chosen_verb, service.error());
 
-    const std::vector<std::string>& nodes = plan->settings.nodes;
-    if (!flags.quiet && ::isatty(STDERR_FILENO) != 0 &&
-        std::any_of(nodes.begin(), nodes.end(),
-                    [](const std::string& uri) { return uri.starts_with("memory:"); })) {
-        context.notice(
-            "memory: exists only in this process, so nobody else is kept out; to lock for real, "
-            "name Redis servers");
-    }
-
-    if (const auto outer = held_by_caller(flags, *service)) {
-        return context.usage(context.chosen_verb, "this command already runs under the lock " +
-                                                      *outer + "; leave out the inner quorumlock");
-    }
-
-    std::stop_source stop;
-    std::optional<int> interrupted_by;
-    std::optional<Error> foreign;
-    std::function<void()> on_long_wait;
-    if (plan->acquire.wait > Nanos{0}) {
-        on_long_wait = [&] {
-            foreign = foreign_key_of(flags, *service);
-            if (foreign) {
-                stop.request_stop();
-            } else if (!flags.quiet) {
-                context.notice(why_waiting(context, flags, *service, *refusals));
-            }
-        };
-    }
-    const auto acquire = [&](const AcquireOptions& options) {
-        return acquire_for(context, *service, flags, options, stop.get_token(), [&](auto asked) {
-            return wait_interruptibly(std::move(asked), stop, signals, interrupted_by,
-                                      std::exchange(on_long_wait, {}));
-        });
-    };
-    auto locks = plan->once_per > Nanos{0} ? detail::wait_for_job(plan->acquire, acquire)
-                                           : acquire(plan->acquire);
-    if (interrupted_by) return exit_code_after(*interrupted_by);
-    if (!locks) {
-        const bool contended = locks.error().code() == Errc::contended;
-        if (contended && !foreign) foreign = foreign_key_of(flags, *service);
-        if (foreign) return context.fail(context.chosen_verb, *foreign);
-        if (contended && flags.quiet) return context.conflict_exit_code;
-        // A mail from cron shows no more than this, so add the name.
-        const Error& why = locks.error();
-        const std::string name = flags.also.empty() ? flags.resource + ": " : "";
-        const Error named(why.code(), name + why.message(), why.nodes(), why.holder_remaining());
-        return context.fail(context.chosen_verb, with_wait_advice(named, plan->acquire.wait));
-    }
-
+    std::vector<Lock> locks;
+    if (const auto code = take_locks(context, *plan, flags, *service, *refusals, signals, locks))
+        return *code;
     if (const auto code = skip(context, *plan, flags, *service)) return *code;
     if (leads(context) && !flags.quiet) {
-        const std::uint64_t fence = locks->front().fence();
+        const std::uint64_t fence = locks.front().fence();
         const std::string term = fence == 0 ? "" : ", term " + std::to_string(fence);
         context.notice("this machine leads " + flags.resource + " now" + term);
     }
@@ -516,24 +532,24 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags) {
     const Instant started = boot_now();
 
     Supervisor supervisor(
-        *locks, signals, command,
+        locks, signals, command,
         {.kill_after = plan->kill_after,
          .max_hold = plan->acquire.renew.max_hold,
          .background = plan->background,
-         .environment = describe(*locks, flags),
+         .environment = describe(locks, flags),
          .on_loss =
              [&](const std::string& why, bool servers_know) {
-                 warn(context,
-                      Error(
-                          Errc::lost, why,
-                          servers_know ? ask_servers(*service, *locks) : std::vector<NodeReport>{}),
-                      kLost);
+                 warn(
+                     context,
+                     Error(Errc::lost, why,
+                           servers_know ? ask_servers(*service, locks) : std::vector<NodeReport>{}),
+                     kLost);
              },
          // Also with --quiet: without it nobody learns why the job never runs again.
          .on_notice = [&](const std::string& news) { context.notice(news); }});
     const Ending ending = supervisor.run();
     record(context, *plan, flags, *service, ending, run, started);
-    const int code = finish(context, *plan, *locks, ending);
+    const int code = finish(context, *plan, locks, ending);
     if (leads(context) && ending.lock_lost && !ending.asked_to_end) return std::nullopt;
     const bool by_ctrl_c = code == 128 + SIGINT && (ending.interrupted || ending.asked_to_end);
     return by_ctrl_c ? exit_code_after(SIGINT, ending.interrupted) : code;
