@@ -62,6 +62,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 1024  # While it is frozen, connections must still be made.
     daemon_threads = True
 
     def __init__(self, answers):
