@@ -48,9 +48,9 @@ void Messages::finish() {
 }
 
 void Messages::print(std::string_view text) {
-    constexpr std::size_t kMostBytes = 64 * 1024;
+    constexpr std::size_t kMostRead = 64 * 1024;
     const std::lock_guard lock(queue_->mutex);
-    if (queue_->waiting.size() + text.size() > kMostBytes) return;
+    if (queue_->waiting.size() + text.size() > kMostRead) return;
     queue_->waiting += text;
     if (std::exchange(queue_->printing, true)) return;
     try {
