@@ -95,7 +95,9 @@ void Queues::on_attempt(SimProcess& process, const Attempt& attempt, std::int64_
     const Asked asked{&attempt, written, process.clock().at(world_.now())};
     const int nodes = ledger_.nodes();
     const Time in_order = ways_.in_order_since(process, attempt.service, nodes, nodes);
-    if (in_order != kNever && in_order + kInOrder <= world_.now()) look_for_two(asked);
+    // A server may read a command long after its connection has broken and its attempt has ended.
+    const Time sent = world_.now() - (asked.read - written);
+    if (in_order != kNever && in_order + kInOrder <= sent) look_for_two(asked);
     asked_.push_back(asked);
     if (asked_.size() > kNewest) asked_.pop_front();
 }
