@@ -187,7 +187,14 @@ std::optional<Nanos> holder_remaining(const RoundReport& report) {
 
 Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
                     const RoundReport& report) {
-    if (decision == protocol::AcquireDecision::contended) {
+    // Refusals may decide the round just before nodes that are not connected answer `failed`.
+    const int total = static_cast<int>(report.replies.size());
+    int able = 0;
+    for (int i = 0; i < total; ++i) {
+        able += vote_of(i, report.votes, report.replies[static_cast<std::size_t>(i)]) !=
+                NodeVote::failed;
+    }
+    if (decision == protocol::AcquireDecision::contended && able >= protocol::quorum(total)) {
         const auto left = holder_remaining(report);
         const std::string holder = holder_text(report);
         std::string text =
