@@ -599,6 +599,7 @@ QL_INLINE void RedisNode::write_vote(Outstanding& entry, std::string_view resour
     // Kept to repeat the command by text, or to undo it on another connection.
     const bool by_script = entry.is.reports_more || !entry.sets_key();
     if (by_script) entry.resource.assign(resource);
+    // Nodes may differ in three things: script or SET, the counter, and the check of the clock.
     const RedisCommands::Key key{
         number,
         by_script ? static_cast<std::uint64_t>(entry.counter) * 4 + 2 + entry.is.judging : 0};

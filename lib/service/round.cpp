@@ -20,6 +20,7 @@ namespace {
 /// Added to the tag of a REPAIR.
 constexpr std::uint32_t kRepairTag = limits::kMaxNodes;
 
+/// Relies on the order of the values of Outcome.
 constexpr NodeVote vote_of(Outcome outcome) {
     if (outcome <= Outcome::released && outcome != Outcome::refused) [[likely]]
         return NodeVote::granted;

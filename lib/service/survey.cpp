@@ -30,8 +30,8 @@ Result<void> Inspection::check() const {
 
 namespace quorumlock::detail {
 
-/// The holder is the token on a majority of the nodes. Its remaining time ends when so many of its
-/// keys have expired that it has no majority any more.
+/// The holder is the token on a majority of the nodes. Its time ends when too few of its keys are
+/// left for a majority.
 void sum_up(Inspection& found, const std::vector<std::optional<Holder>>& notes) {
     std::map<std::string, std::vector<Nanos>> by_token;
     for (const NodeInspection& node : found.nodes) {

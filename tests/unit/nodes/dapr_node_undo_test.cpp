@@ -175,7 +175,7 @@ TEST_F(DaprNodeTest, an_acquire_waits_for_one_under_way_that_will_be_undone) {
     EXPECT_THAT(take_seen(), ElementsAre(lock('b', 10)));
 }
 
-TEST_F(DaprNodeTest, an_acquire_given_up_waits_for_undo_was_never_sent) {
+TEST_F(DaprNodeTest, an_acquire_given_up_while_it_waits_for_an_undo_was_never_sent) {
     open();
     undo('a');
     const Ticket ticket = acquire('b', 1);
@@ -187,7 +187,7 @@ TEST_F(DaprNodeTest, an_acquire_given_up_waits_for_undo_was_never_sent) {
     EXPECT_TRUE(node->ready());
 }
 
-TEST_F(DaprNodeTest, an_acquire_undone_waits_for_undo_is_answered) {
+TEST_F(DaprNodeTest, an_acquire_undone_while_it_waits_for_an_undo_is_answered) {
     open();
     give_up(acquire('a', 1), false);
     undo('a');
