@@ -21,7 +21,7 @@ namespace quorumlock {
 class LockService;
 
 /// What an Election calls, and how fast a leader is replaced. The functions are called one at a
-/// time on the service's callback thread, or in your libuv loop. They must not throw, and should
+/// time on a thread of the service, or in your libuv loop. They must not throw, and should
 /// return soon: while one runs, the next one waits.
 struct ElectionOptions {
     /// A leader that dies is replaced after this time. 10 ms .. ServiceOptions::max_ttl.

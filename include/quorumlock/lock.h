@@ -70,7 +70,12 @@ class Lock {
 
     /// Returns a token that is stopped when the lock is lost: at the latest when its validity ends
     /// by the local clock, even if all servers hang. It is not stopped if you release the lock in
-    /// time. A std::stop_callback on it runs on the service's callback thread.
+    /// time.
+    ///
+    /// A std::stop_callback on it runs on a thread of the service, or in your libuv loop. It does
+    /// not wait for your other callbacks, so it may run at the same time as one of them. Each
+    /// callback that blocks delays the token by about 2 ms. In your own loop, it delays the token
+    /// for as long as it blocks.
     std::stop_token lost() const;
 
     /// Asks a majority to keep the lock for `ttl` from now. Never shortens it. `ttl`: 10 ms ..

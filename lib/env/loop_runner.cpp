@@ -67,6 +67,7 @@ void LoopRunner::start(std::function<void()> out_of_memory) {
 void LoopRunner::stop(std::shared_ptr<void> owner) {
     if (callers_loop_) return;
     const auto self = std::this_thread::get_id();
+    const bool in_callback = on_callback_thread();
     {
         const Lock lock(mutex_);
         if (stops_) return;
@@ -85,6 +86,7 @@ void LoopRunner::stop(std::shared_ptr<void> owner) {
             thread.join();
         }
     }
+    if (!in_callback) urgent_->wait();
 }
 
 bool LoopRunner::on_callback_thread() const noexcept {
@@ -136,6 +138,11 @@ QL_FLAT void LoopRunner::call_back(Task& task) {
     callbacks_.push(task);
     lock.unlock();
     drain();
+}
+
+void LoopRunner::call_back_urgently(Task& task) {
+    if (callers_loop_) return call_back(task);
+    if (urgent_->add(task)) call_back(*urgent_);
 }
 
 void LoopRunner::before_wait() {

@@ -20,6 +20,7 @@
 #include "lib/env/runner.h"
 #include "lib/env/system.h"
 #include "lib/env/task_queue.h"
+#include "lib/env/urgent_callbacks.h"
 #include "lib/env/uv_env.h"
 
 namespace quorumlock::env {
@@ -75,6 +76,7 @@ class LoopRunner final : public Runner, private UvEnv::TurnEvents {
     void run_later(Task& task) override;
     bool wait(Signal& signal) override;
     void call_back(Task& task) override;
+    void call_back_urgently(Task& task) override;
     bool on_callback_thread() const noexcept override;
     bool forked() const noexcept override { return fork_guard_.forked(); }
 
@@ -99,6 +101,7 @@ class LoopRunner final : public Runner, private UvEnv::TurnEvents {
     ForkGuard fork_guard_;
     std::unique_ptr<UvEnv> env_;
     std::array<std::thread, 2> threads_;
+    const std::shared_ptr<UrgentCallbacks> urgent_ = std::make_shared<UrgentCallbacks>();
     /// The thread that runs the loop, and the one that runs callbacks. Often the same one.
     std::atomic<std::thread::id> on_loop_{};
     std::atomic<std::thread::id> in_callbacks_{};

@@ -36,7 +36,6 @@ constexpr Nanos kDrainStep = std::chrono::milliseconds(1);
 Core::Core(env::Env& env, env::Runner& runner, Front& front, Settings settings,
            std::vector<std::unique_ptr<nodes::Node>> nodes)
     : env_(env),
-      runner_(runner),
       settings_(with_nodes(std::move(settings), nodes)),
       nodes_(std::move(nodes)),
       observations_(
@@ -219,7 +218,6 @@ QL_RARE void Core::list_nodes(OperationState& operation) {
 // The timer and the tasks of a lease are events of Core.
 void Lease::on_timer() { core_.on_lease_timer(*this); }
 void Lease::on_dropped() { core_.on_handle_dropped(*this); }
-void Lease::on_loss() { core_.announce_loss(*this); }
 
 QL_INLINE Lease& Core::new_lease(OperationState& operation, const Token& token, Nanos ttl) {
     Lease& lease = leases_.take(*this);
@@ -580,18 +578,7 @@ void Core::lose(Lease& lease, Hold end) {
     env_.disarm(lease.timer());
     if (observations_) observe_hold_end(lease, HoldEnd::lost);
     queues_.on_free(lease, all_nodes().minus(lease.may_hold), false);
-    if (!front_.wants_loss(lease)) return;
-    ++lease.users;
-    runner_.call_back(lease.loss_task());
-}
-
-void Core::announce_loss(Lease& lease) {
-    if (std::exchange(lease.loss_announced, true)) {
-        --lease.users;
-        return recycle_if_unused(lease);
-    }
-    front_.loss_of(lease).request_stop();
-    runner_.run_in_loop(lease.loss_task());
+    front_.on_lost(lease);
 }
 
 // ---- the observer ----

@@ -29,9 +29,8 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
       public:
         /// The nodes are closed. Call finish_close() when everything else is.
         virtual void on_nodes_closed() = 0;
-        /// Returns true if the user has called Lock::lost().
-        virtual bool wants_loss(Lease& lease) = 0;
-        virtual std::stop_source loss_of(Lease& lease) = 0;
+        /// The lock is lost. Stops the tokens of Lock::lost().
+        virtual void on_lost(Lease& lease) = 0;
         virtual std::shared_ptr<ServiceState> share() = 0;
         /// For ServiceStats: the number of leases in use, and the memory of the loop's pools.
         virtual void on_leases(std::size_t live, std::size_t pooled_bytes) noexcept = 0;
@@ -53,7 +52,6 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
     void on_operation_timer(OperationState& operation);
     void on_lease_timer(Lease& lease);
     void on_handle_dropped(Lease& lease);
-    void announce_loss(Lease& lease);  // on the callback thread, and then again on the loop
 
     // ---- what wait queues and surveys need ----
     env::Env& env() noexcept { return env_; }
@@ -140,7 +138,6 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
     void publish_stats() noexcept;
 
     env::Env& env_;
-    env::Runner& runner_;
     const Settings settings_;
     std::vector<std::unique_ptr<nodes::Node>> nodes_;
     std::unique_ptr<Observations> observations_;

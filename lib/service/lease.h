@@ -34,6 +34,12 @@ enum class Hold : std::uint8_t {
     closed,    ///< lost, and released because its service was closed
 };
 
+/// Stops the tokens of Lock::lost(), and then deletes itself.
+struct LossNotice final : env::Task {
+    void run() override { std::unique_ptr<LossNotice>(this)->source.request_stop(); }
+    std::stop_source source;
+};
+
 class Lease final : public ListHook<Lease> {
   public:
     explicit Lease(Core& core) : core_(core) {}
@@ -71,14 +77,13 @@ class Lease final : public ListHook<Lease> {
         fence_ = 0;
         renewal = {};
         renew_at = protocol::RenewalPlan::kNever;
-        lost_source.reset();
+        loss_notice.reset();
         operation = nullptr;
         next_extension = nullptr;
         users = 0;
         turn_left = 0;
         keeps_others_waiting = false;
         held_since = Instant::max();
-        loss_announced = false;
         holders_.store(0, std::memory_order_relaxed);
         hold_.store(Hold::none, std::memory_order_relaxed);
         resource_.assign(resource);
@@ -111,23 +116,19 @@ class Lease final : public ListHook<Lease> {
     // ---- owned by the front and Core ----
     std::shared_ptr<ServiceState> keep;  ///< set while a handle exists
     env::Task& drop_task() noexcept { return drop_task_; }
-    env::Task& loss_task() noexcept { return loss_task_; }
-    std::optional<std::stop_source> lost_source;  ///< guarded by ServiceState::lost_mutex_
-    OperationState* operation = nullptr;          ///< waits for the current round; may be null
-    OperationState* next_extension = nullptr;     ///< extensions waiting for the current one
+    std::unique_ptr<LossNotice> loss_notice;   ///< guarded by ServiceState::lost_mutex_
+    OperationState* operation = nullptr;       ///< waits for the current round; may be null
+    OperationState* next_extension = nullptr;  ///< extensions waiting for the current one
     int users = 0;  ///< the handle, operations and queued tasks; recycled when it is 0
     /// Rule W5: how many grants in a row this process still has, including this one.
     std::int8_t turn_left = 0;
     /// Held, and local waiters are not yet notified of its end.
     bool keeps_others_waiting = false;
-    bool loss_announced = false;
     Instant held_since = Instant::max();  ///< max(): the observer does not count it as held.
 
   private:
     void on_timer();
     void on_dropped();
-    /// Runs twice for one loss: as a callback, and after that on the loop.
-    void on_loss();
 
     Core& core_;
     SmallBytes resource_;
@@ -135,7 +136,6 @@ class Lease final : public ListHook<Lease> {
     std::int64_t fence_ = 0;
     env::TimerOf<&Lease::on_timer> timer_{*this, true};
     env::TaskOf<&Lease::on_dropped> drop_task_{*this};
-    env::TaskOf<&Lease::on_loss> loss_task_{*this};
     std::atomic<Instant::rep> validity_end_{0};
     std::atomic<std::uint32_t> holders_{0};
     std::atomic<Hold> hold_{Hold::none};

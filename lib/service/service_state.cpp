@@ -67,31 +67,24 @@ ServiceStats ServiceState::stats() {
 // ---- loss ----
 
 std::stop_token ServiceState::lost_token(Lease& lease) {
-    std::stop_source source(std::nostopstate);
-    if (runner_->forked()) {  // See stats(). A child holds no locks.
-        source = std::stop_source();
-        source.request_stop();
-        return source.get_token();
-    }
-    {
+    if (!runner_->forked()) {  // See stats(). A child holds no locks.
         const std::lock_guard lock(lost_mutex_);
-        if (!lease.lost_source) lease.lost_source.emplace();
-        source = *lease.lost_source;
+        // If the lock is lost after this look, on_lost() finds the notice.
+        if (const Hold hold = lease.hold(); hold != Hold::lost && hold != Hold::closed) {
+            if (!lease.loss_notice) lease.loss_notice = std::make_unique<LossNotice>();
+            return lease.loss_notice->source.get_token();
+        }
     }
-    // If the lock was lost before this call, nobody else stops the token.
-    const Hold hold = lease.hold();
-    if (hold == Hold::lost || hold == Hold::closed) source.request_stop();
-    return source.get_token();
+    std::stop_source stopped;
+    stopped.request_stop();
+    return stopped.get_token();
 }
 
-bool ServiceState::wants_loss(Lease& lease) {
-    const std::lock_guard lock(lost_mutex_);
-    return lease.lost_source.has_value();
-}
-
-std::stop_source ServiceState::loss_of(Lease& lease) {
-    const std::lock_guard lock(lost_mutex_);
-    return *lease.lost_source;
+void ServiceState::on_lost(Lease& lease) {
+    std::unique_lock lock(lost_mutex_);
+    LossNotice* const notice = lease.loss_notice.release();
+    lock.unlock();
+    if (notice != nullptr) runner_->call_back_urgently(*notice);
 }
 
 // ---- the end ----

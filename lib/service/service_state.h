@@ -88,8 +88,7 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
 
   private:
     void on_nodes_closed() override;
-    bool wants_loss(Lease& lease) override;
-    std::stop_source loss_of(Lease& lease) override;
+    void on_lost(Lease& lease) override;
     std::shared_ptr<ServiceState> share() override { return shared_from_this(); }
     void on_leases(std::size_t live, std::size_t pooled_bytes) noexcept override {
         live_leases_.store(live, std::memory_order_relaxed);
@@ -108,7 +107,7 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
     std::atomic<OperationState*> spare_{nullptr};
     std::mutex pool_mutex_;  // guards the pool of operations
     Pool<OperationState> operations_;
-    std::mutex lost_mutex_;  // guards every Lease::lost_source
+    std::mutex lost_mutex_;  // guards every Lease::loss_notice
 };
 
 /// The part of LockService::open() that needs a loop. The service gets `nodes`, and after them

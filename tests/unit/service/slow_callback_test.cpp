@@ -1,12 +1,15 @@
 // The user's callbacks may block for as long as they like, and no lock is lost.
 #include <quorumlock/lock_service.h>
 
+#include <atomic>
 #include <chrono>
 #include <future>
+#include <list>
 #include <memory>
 #include <optional>
 #include <stop_token>
 #include <thread>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -41,6 +44,14 @@ bool outlives_its_lease(const Lock& lock) {
     return lock.held();
 }
 
+bool stops(const std::stop_token& token) {
+    const auto end = std::chrono::steady_clock::now() + 10s;
+    while (!token.stop_requested() && std::chrono::steady_clock::now() < end) {
+        std::this_thread::sleep_for(1ms);
+    }
+    return token.stop_requested();
+}
+
 constexpr AcquireOptions renewed() { return {.ttl = 2s, .renew = Renewal(30ms)}; }
 
 TEST(SlowCallback, of_an_observer_stops_no_renewal) {
@@ -52,11 +63,64 @@ TEST(SlowCallback, of_an_observer_stops_no_renewal) {
     observer->leave.set_value();
 }
 
+TEST(SlowCallback, of_an_observer_hides_no_loss) {
+    const auto observer = std::make_shared<StuckObserver>();
+    LockService locks = LockService::open({"memory:"}, {.observer = observer}).value();
+    Lock lock = acquired(locks, "r", {.ttl = 50s});
+    const std::stop_token lost = lock.lost();
+    observer->entered.get_future().wait();
+    EXPECT_TRUE(locks.release("r", lock.token()).get());
+    EXPECT_FALSE(lock.extend(50s).get());
+    EXPECT_TRUE(stops(lost));
+    observer->leave.set_value();
+}
+
+// Closing releases the locks. Each callback blocks until all of them have begun.
+TEST(SlowCallback, of_many_lost_locks_do_not_wait_for_each_other_when_the_service_ends) {
+    constexpr int kLocks = 8;
+    std::optional<LockService> locks = LockService::open({"memory:"}).value();
+    std::vector<Lock> held;
+    std::atomic<int> begun = 0, ended = 0;
+    std::stop_source all_begun;
+    const auto block = [&] {
+        if (++begun == kLocks) all_begun.request_stop();
+        if (stops(all_begun.get_token())) ++ended;
+    };
+    std::list<std::stop_callback<decltype(block)>> callbacks;
+    for (int i = 0; i < kLocks; ++i) {
+        held.push_back(acquired(*locks, std::to_string(i).c_str(), {.ttl = 50s}));
+        callbacks.emplace_back(held.back().lost(), block);
+    }
+    locks.reset();
+    EXPECT_EQ(ended, kLocks) << "the destructor waits for them";
+}
+
+TEST(SlowCallback, a_loss_that_overtakes_it_may_destroy_the_service) {
+    const auto observer = std::make_shared<StuckObserver>();
+    std::optional<LockService> locks =
+        LockService::open({"memory:"}, {.observer = observer}).value();
+    Lock lock = acquired(*locks, "r", {.ttl = 50s});
+    std::stop_source destroyed;
+    std::promise<void> may_destroy;
+    const std::stop_callback destroy(lock.lost(), [&] {
+        may_destroy.get_future().wait();
+        observer->leave.set_value();
+        locks.reset();
+        destroyed.request_stop();
+    });
+    observer->entered.get_future().wait();
+    EXPECT_TRUE(locks->release("r", lock.token()).get());
+    EXPECT_FALSE(lock.extend(50s).get());
+    may_destroy.set_value();
+    EXPECT_TRUE(stops(destroyed.get_token()));
+}
+
 TEST(SlowCallback, of_one_lost_lock_neither_loses_another_nor_hides_its_loss) {
     LockService locks = LockService::open({"memory:"}).value();
     const Lock brief = acquired(locks, "brief", {.ttl = 200ms});
     const Lock lasting = acquired(locks, "lasting", renewed());
     const Lock next = acquired(locks, "next", {.ttl = 250ms});
+    const std::stop_token next_lost = next.lost();
     std::promise<void> entered;
     std::promise<void> leave;
     const std::stop_callback stuck(brief.lost(), [&] {
@@ -65,8 +129,7 @@ TEST(SlowCallback, of_one_lost_lock_neither_loses_another_nor_hides_its_loss) {
     });
     entered.get_future().wait();
     EXPECT_TRUE(outlives_its_lease(lasting));
-    while (next.remaining() > 0ns) std::this_thread::sleep_for(1ms);
-    // The loop notices the loss, although no callback can report it yet.
+    EXPECT_TRUE(stops(next_lost));
     EXPECT_FALSE(next.held());
     EXPECT_FALSE(locks.extend("next", next.token(), 1s).get().has_value());
     leave.set_value();

@@ -1,0 +1,74 @@
+#include "lib/env/urgent_callbacks.h"
+
+#include <algorithm>
+#include <chrono>
+#include <exception>
+#include <utility>
+
+#include "lib/env/system.h"
+
+namespace quorumlock::env {
+
+namespace {
+
+/// How long tasks may wait before one more thread takes part.
+constexpr auto kLongestDelay = std::chrono::milliseconds(2);
+
+}  // namespace
+
+bool UrgentCallbacks::add(Task& task) noexcept {
+    const Lock lock(mutex_);
+    tasks_.push(task);
+    if (!watched_) start_spare();
+    return !std::exchange(announced_, true);
+}
+
+void UrgentCallbacks::run() {
+    Lock lock(mutex_);
+    announced_ = false;
+    run_all(lock);
+}
+
+/// Takes one task at a time, so that other threads can take the rest if it blocks.
+void UrgentCallbacks::run_all(Lock& lock) {
+    while (Task* const task = tasks_.pop()) {
+        lock.unlock();
+        task->run();
+        lock.lock();
+    }
+    changed_.notify_all();
+}
+
+void UrgentCallbacks::start_spare() noexcept {
+    try {
+        std::list<std::thread::id> place(1);
+        std::thread spare = start_thread(
+            "ql-loss",
+            [self = shared_from_this(), at = place.begin()] { self->work_as_spare(at); });
+        place.front() = spare.get_id();
+        spares_.splice(spares_.end(), place);
+        spare.detach();
+        watched_ = true;
+    } catch (const std::exception&) {
+        watched_ = false;  // No thread or no memory is left. The callback thread still comes.
+    }
+}
+
+void UrgentCallbacks::work_as_spare(std::list<std::thread::id>::iterator self) {
+    Lock lock(mutex_);
+    watched_ = !changed_.wait_for(lock, kLongestDelay, [this] { return tasks_.empty(); });
+    if (watched_) {
+        start_spare();  // The next task may block this thread too.
+        run_all(lock);
+    }
+    spares_.erase(self);
+    changed_.notify_all();
+}
+
+void UrgentCallbacks::wait() noexcept {
+    Lock lock(mutex_);
+    if (std::ranges::count(spares_, std::this_thread::get_id()) > 0) return;
+    changed_.wait(lock, [this] { return spares_.empty(); });
+}
+
+}  // namespace quorumlock::env

@@ -1,0 +1,39 @@
+// Callbacks that must not wait for other callbacks: those that report a lost lock. Usually the
+// callback thread runs them. If it is held up, spare threads do.
+#pragma once
+
+#include <condition_variable>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <thread>
+
+#include "lib/env/task_queue.h"
+
+namespace quorumlock::env {
+
+/// Any thread. Spare threads keep this object alive, and know nothing of the service.
+class UrgentCallbacks final : public Task, public std::enable_shared_from_this<UrgentCallbacks> {
+  public:
+    /// Returns true if the caller must queue this object for the callback thread.
+    bool add(Task& task) noexcept;
+    /// Waits until no other thread runs one of the tasks. Returns at once within such a task.
+    void wait() noexcept;
+
+  private:
+    using Lock = std::unique_lock<std::mutex>;
+
+    void run() override;
+    void run_all(Lock& lock);
+    void start_spare() noexcept;
+    void work_as_spare(std::list<std::thread::id>::iterator self);
+
+    std::mutex mutex_;  // guards all below; never held while a task runs
+    std::condition_variable changed_;
+    TaskQueue tasks_;
+    std::list<std::thread::id> spares_;
+    bool announced_ = false;  // the callback thread will call run()
+    bool watched_ = false;    // a spare thread watches the queue
+};
+
+}  // namespace quorumlock::env
