@@ -215,10 +215,6 @@ QL_RARE void Core::list_nodes(OperationState& operation) {
 
 // ---- leases ----
 
-// The timer and the tasks of a lease are events of Core.
-void Lease::on_timer() { core_.on_lease_timer(*this); }
-void Lease::on_dropped() { core_.on_handle_dropped(*this); }
-
 QL_INLINE Lease& Core::new_lease(OperationState& operation, const Token& token, Nanos ttl) {
     Lease& lease = leases_.take(*this);
     live_leases_.push_back(lease);
@@ -241,10 +237,12 @@ void Core::detach(Lease& lease, OperationState& operation) {
 
 void Core::recycle_if_unused(Lease& lease) {
     if (lease.users > 0) return;
+    WatchedLease& watched = WatchedLease::of(lease);
+    if (watched.armed()) env_.disarm(watched);
     rounds_.forget(lease);
     live_leases_.remove(lease);
     publish_stats();
-    leases_.give_back(lease);
+    leases_.give_back(watched);
 }
 
 void Core::publish_stats() noexcept {
@@ -420,7 +418,7 @@ QL_RARE void Core::plan_renewal(Lease& lease, NextRenewal next) {
 }
 
 void Core::watch(Lease& lease) {
-    env_.arm(lease.timer(), std::min(lease.renew_at, lease.validity_end()));
+    env_.arm(WatchedLease::of(lease), std::min(lease.renew_at, lease.validity_end()));
 }
 
 void Core::on_lease_timer(Lease& lease) {
@@ -516,6 +514,7 @@ void Core::start_release(OperationState& operation, Lease& lease) {
     if (observations_) observe_hold_end(lease, HoldEnd::released);
     fail_extensions(lease);
     attach(lease, operation);
+    env_.disarm(WatchedLease::of(lease));
     const NodeSet refused = all_nodes().minus(lease.may_hold);
     rounds_.release(lease).start(settings_.time_limit(lease.ttl));
     publish_stats();
@@ -575,7 +574,7 @@ QL_FLAT void Core::on_handle_dropped(Lease& lease) {
 /// held() is false for ever, and the token of lost() is stopped (rules E4, L1, L2).
 void Core::lose(Lease& lease, Hold end) {
     if (!lease.end_hold(end)) return;
-    env_.disarm(lease.timer());
+    env_.disarm(WatchedLease::of(lease));
     if (observations_) observe_hold_end(lease, HoldEnd::lost);
     queues_.on_free(lease, all_nodes().minus(lease.may_hold), false);
     front_.on_lost(lease);

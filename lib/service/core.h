@@ -50,8 +50,16 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
     void start(OperationState& operation);
     void cancel(OperationState& operation);
     void on_operation_timer(OperationState& operation);
-    void on_lease_timer(Lease& lease);
-    void on_handle_dropped(Lease& lease);
+
+    /// A lease with its two events: the time for a renewal or the end of the validity has come, and
+    /// the handle was dropped. All leases are of this type.
+    struct WatchedLease final : Lease, env::Timer, env::Task {
+        explicit WatchedLease(Core& owner) : Timer(true), core(owner) {}
+        static WatchedLease& of(Lease& lease) noexcept { return static_cast<WatchedLease&>(lease); }
+        void fire() override { core.on_lease_timer(*this); }
+        void run() override { core.on_handle_dropped(*this); }
+        Core& core;
+    };
 
     // ---- what wait queues and surveys need ----
     env::Env& env() noexcept { return env_; }
@@ -110,6 +118,8 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
     using NextRenewal = Instant (protocol::RenewalPlan::*)(Instant, Instant, std::uint64_t) const;
     void plan_renewal(Lease& lease, NextRenewal next);
     void watch(Lease& lease);
+    void on_lease_timer(Lease& lease);
+    void on_handle_dropped(Lease& lease);
     void lose(Lease& lease, Hold end = Hold::lost);
     void extend(Lease& lease, Nanos ttl, bool renewal);
     void on_extended(Extension& extension) override;
@@ -151,7 +161,7 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
     List<OperationState> operations_;
     WaitQueues queues_{*this};
     List<Lease> live_leases_;
-    Pool<Lease> leases_;
+    Pool<WatchedLease> leases_;
     std::optional<Error> left_behind_;
     bool out_of_memory_ = false;
     Front& front_;

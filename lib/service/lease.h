@@ -1,5 +1,6 @@
-// What is known about one token, from the acquire to its release or undo. Rounds (round.h) and Core
-// work on it. Leases are pooled and belong to the loop. Lock handles read them from other threads.
+// What is known about one token, from the acquire to its release or undo. It is a record that calls
+// nobody: Core and the rounds work on it. Leases are pooled and belong to the loop. Lock handles
+// read them from other threads.
 #pragma once
 
 #include <array>
@@ -19,7 +20,6 @@
 
 namespace quorumlock::detail {
 
-class Core;
 class OperationState;
 class Round;
 class ServiceState;
@@ -40,10 +40,8 @@ struct LossNotice final : env::Task {
     std::stop_source source;
 };
 
-class Lease final : public ListHook<Lease> {
+class Lease : public ListHook<Lease> {
   public:
-    explicit Lease(Core& core) : core_(core) {}
-
     // ---- any thread while a handle exists ----
     std::string_view resource() const noexcept { return resource_.view(); }
     const Token& token() const noexcept { return token_; }
@@ -103,8 +101,6 @@ class Lease final : public ListHook<Lease> {
     void add_holder(int node) noexcept {  // only the loop writes
         holders_.store((holders() | NodeSet::only(node)).bits(), std::memory_order_relaxed);
     }
-    /// For the next renewal, or the end of the validity.
-    env::Timer& timer() noexcept { return timer_; }
 
     Round* round = nullptr;  ///< Null while the nodes are asked nothing.
     Nanos ttl{0};            ///< The longest so far: a node may keep the key for this long.
@@ -114,8 +110,7 @@ class Lease final : public ListHook<Lease> {
     NodeSet may_hold;  ///< Granted or unknown, and not yet asked to release.
 
     // ---- owned by the front and Core ----
-    std::shared_ptr<ServiceState> keep;  ///< set while a handle exists
-    env::Task& drop_task() noexcept { return drop_task_; }
+    std::shared_ptr<ServiceState> keep;        ///< set while a handle exists
     std::unique_ptr<LossNotice> loss_notice;   ///< guarded by ServiceState::lost_mutex_
     OperationState* operation = nullptr;       ///< waits for the current round; may be null
     OperationState* next_extension = nullptr;  ///< extensions waiting for the current one
@@ -127,15 +122,9 @@ class Lease final : public ListHook<Lease> {
     Instant held_since = Instant::max();  ///< max(): the observer does not count it as held.
 
   private:
-    void on_timer();
-    void on_dropped();
-
-    Core& core_;
     SmallBytes resource_;
     Token token_;
     std::int64_t fence_ = 0;
-    env::TimerOf<&Lease::on_timer> timer_{*this, true};
-    env::TaskOf<&Lease::on_dropped> drop_task_{*this};
     std::atomic<Instant::rep> validity_end_{0};
     std::atomic<std::uint32_t> holders_{0};
     std::atomic<Hold> hold_{Hold::none};

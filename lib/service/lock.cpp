@@ -27,7 +27,7 @@ void drop_handle(detail::Lease* lease) noexcept {
         new (std::nothrow) std::shared_ptr<ServiceState>(std::move(keep));
         return;
     }
-    keep->runner().run_in_loop(lease->drop_task());
+    keep->runner().run_in_loop(detail::Core::WatchedLease::of(*lease));
 }
 
 QL_RARE Operation<void> no_lock() {

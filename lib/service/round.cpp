@@ -57,7 +57,6 @@ void Rounds::undo(Lease& lease) {
 
 void Rounds::forget(Lease& lease) {
     if (lease.round != nullptr) lease.round->end();
-    if (lease.timer().armed()) env_.disarm(lease.timer());
     lease.may_hold.clear();
 }
 
@@ -374,7 +373,6 @@ void Extension::end() {
 
 void Release::start(Nanos time_limit) {
     Lease& lease = *lease_;
-    env_.disarm(lease.timer());
     // Rule R1: nodes that certainly never held the token are not asked.
     rounds_.all_.minus(lease.may_hold).each([&](int node) {
         reply(node).answered = true;

@@ -183,7 +183,7 @@ class Rounds {
     Release& release(Lease& lease) { return take(releases_, lease); }
     /// Undoes what may be on the nodes, in the background (rule A6). Then forgets the token.
     void undo(Lease& lease);
-    /// Ends the lease's round and its timer. The nodes keep the lock.
+    /// Ends the lease's round. The nodes keep the lock.
     void forget(Lease& lease);
 
     /// Returns true while fewer than half of max_backlog renewals are open. After a pause of the
