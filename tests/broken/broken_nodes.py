@@ -13,7 +13,7 @@ import sys
 FLAWS = [
     ("grants_twice", "ProviderTest.a_held_lock_excludes_others_and_says_contended"),
     ("grants_twice", "NodeTest.one_token_holds_a_resource_until_it_is_released"),
-    ("inspects_nothing", "ProviderTest.inspect_tells_who_holds_a_resource"),
+    ("inspects_nothing", "ProviderTest.inspect_reports_who_holds_a_resource"),
     ("releases_for_anybody", "ProviderTest.a_wrong_token_touches_nothing"),
     ("shortens", "NodeTest.an_extension_lengthens_and_never_shortens"),
     ("expires_early", "ProviderTest.nobody_else_gets_a_lock_before_its_validity_ends"),
@@ -23,7 +23,7 @@ FLAWS = [
     ("never_undoes", "NodeTest.an_undo_reaches_an_acquire_that_was_given_up"),
     ("answers_at_once", "NodeTest.after_close_it_fails_with_a_cause"),
     ("answers_twice", "NodeTest.every_ask_has_one_answer"),
-    ("answers_what_was_given_up", "NodeTest.what_was_given_up_stays_silent"),
+    ("answers_what_was_given_up", "NodeTest.what_was_given_up_gets_no_answer"),
     ("cannot_extend_unsaid", "ProviderTest.extend_lengthens"),
     ("cannot_extend_unsaid", "NodeTest.it_says_who_it_is_and_what_it_can_do"),
     ("can_extend_denied", "ProviderTest.extend_lengthens"),

@@ -39,7 +39,7 @@ TEST_P(ServerTest, the_key_is_the_resource_and_its_value_the_token) {
     }
 }
 
-TEST_P(ServerTest, nodes_tell_what_server_they_are) {
+TEST_P(ServerTest, nodes_report_what_server_they_are) {
     auto nodes = service().nodes().get();
     ASSERT_TRUE(is_ok(nodes));
     for (const NodeInfo& node : *nodes) {
@@ -58,7 +58,7 @@ TEST_P(ServerTest, close_leaves_no_key_behind) {
     for (const auto& server : servers()) EXPECT_EQ(server->command({"EXISTS", "r"}), "0");
 }
 
-TEST_P(SidecarTest, nodes_tell_whose_sidecar_they_are) {
+TEST_P(SidecarTest, nodes_report_whose_sidecar_they_are) {
     auto nodes = service().nodes().get();
     ASSERT_TRUE(is_ok(nodes));
     for (const NodeInfo& node : *nodes) {

@@ -41,7 +41,7 @@ void expect_waits(const nlohmann::json& said) {
     EXPECT_LE(said["wait_p50_us"], said["p50_us"]) << "the grant comes before the release";
 }
 
-TEST_F(CliBench, one_process_tells_waits_and_commands) {
+TEST_F(CliBench, one_process_reports_waits_and_commands) {
     const CliEnd end = contended({"--workers", "4", "--cycles", "40", "--json"});
     ASSERT_EQ(end.how, "exit code 0") << end.err;
     const auto said = end.json();
@@ -67,14 +67,14 @@ TEST_F(CliBench, processes_count_over_the_same_seconds) {
     EXPECT_GT(said["commands_per_node_per_acquisition"], 0.5);
 }
 
-TEST_F(CliBench, threads_tell_the_same) {
+TEST_F(CliBench, threads_report_the_same) {
     const CliEnd end = contended({"--threads", "3", "--cycles", "30", "--json"});
     ASSERT_EQ(end.how, "exit code 0") << end.err;
     expect_waits(end.json());
     EXPECT_EQ(end.json()["mode"], "threads contended");
 }
 
-TEST_F(CliBench, people_are_told_in_lines) {
+TEST_F(CliBench, prints_lines_for_people) {
     const CliEnd end = contended({"--workers", "2", "--cycles", "20"});
     EXPECT_EQ(end.how, "exit code 0") << end.err;
     EXPECT_THAT(end.out, HasSubstr("\nwait for the lock:    p50 "));
@@ -85,7 +85,7 @@ TEST_F(CliBench, people_are_told_in_lines) {
                 Not(HasSubstr("wait_p50_us")));
 }
 
-TEST_F(CliBench, nodes_that_do_not_count_tell_no_commands) {
+TEST_F(CliBench, nodes_that_do_not_count_report_no_commands) {
     const CliEnd end = contended({"--workers", "2", "--cycles", "20", "--json"}, "memory:");
     ASSERT_EQ(end.how, "exit code 0") << end.err;
     EXPECT_EQ(end.json()["commands_per_node_per_acquisition"], 0);

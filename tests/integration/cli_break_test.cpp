@@ -163,7 +163,7 @@ TEST_F(CliBreak, several_tokens_without_a_quorum) {
     EXPECT_EQ(with_nodes({"break", "a", "--yes", "--token", kStranger}).how, "exit code 1");
 }
 
-TEST_F(CliBreak, who_did_it_is_told_to_people_machines_and_telemetry) {
+TEST_F(CliBreak, who_did_it_is_reported_to_people_machines_and_telemetry) {
     acquired("a");
     const CliEnd people = cli({"--nodes", joined(uris()), "break", "a", "--yes"},
                               {{"SUDO_USER", "joe"}, {"USER", "root"}});

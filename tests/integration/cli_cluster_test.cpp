@@ -244,7 +244,7 @@ TEST_F(CliCluster, an_error_says_how_to_start_local_servers_that_are_gone) {
     EXPECT_THAT(end.err, HasSubstr("; start the local servers with: quorumlock cluster up\n"));
 }
 
-TEST_F(CliCluster, a_missing_redis_server_is_told_in_one_line) {
+TEST_F(CliCluster, a_missing_redis_server_is_reported_in_one_line) {
     const CliEnd end = cli({"cluster", "up", "--dir", dir_.file("c")}, {{"PATH", "/nowhere"}});
     EXPECT_EQ(end.how, "exit code 69");
     EXPECT_EQ(end.lines_of_err(), 1U);

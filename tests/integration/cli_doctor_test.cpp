@@ -184,7 +184,7 @@ TEST_F(CliDoctor, eviction) {
                 AllOf(HasSubstr("volatile-lru"), HasSubstr("evicts held locks")));
 }
 
-TEST_F(CliDoctor, no_persistence_without_the_guard) {
+TEST_F(CliDoctor, no_persistence_without_the_quarantine) {
     const RedisServer second({.config = {"appendonly yes", "appendfsync everysec"}});
     const RedisServer always({.config = {"appendonly yes", "appendfsync always"}});
     const std::vector<std::string> nodes{server(0).uri(), second.uri(), always.uri()};
@@ -277,7 +277,7 @@ TEST_F(CliDoctor, a_scan_is_bounded) {
                 HasSubstr("about 1000 keys were checked, and there are more"));
 }
 
-TEST_F(CliDoctor, servers_that_have_just_started_are_guarded) {
+TEST_F(CliDoctor, servers_that_have_just_started_are_quarantined) {
     const CliEnd end = doctor(uris(), {"--restart-guard", "strict"});
     EXPECT_EQ(end.how, "exit code 2");
     ASSERT_EQ(complaints(end).size(), 6U) << end.out;

@@ -41,7 +41,7 @@ TEST_F(CliHold, a_frozen_node_costs_no_lock) {
     expect_clean(end);
 }
 
-TEST_F(CliHold, a_lost_lock_is_no_clean_run) {
+TEST_F(CliHold, a_lost_lock_is_not_a_clean_run) {
     Process bench(cli_argv(args("7")), cli_options());
     ASSERT_TRUE(eventually([&] { return count(4, "bench:*") == 300; }));
     const std::string one =

@@ -53,7 +53,7 @@ TEST_F(CliLead, one_leads_and_another_takes_over_when_it_dies) {
     EXPECT_TRUE(clean("jobs"));
 }
 
-TEST_F(CliLead, who_loses_the_lead_ends_its_command_and_leads_again_later) {
+TEST_F(CliLead, a_leader_that_loses_the_lead_ends_its_command_and_leads_again_later) {
     auto one = machine(kLeads);
     ASSERT_TRUE(one->wait_for_out("leads "));
     ASSERT_EQ(with_nodes({"break", "jobs", "--yes"}).how, "exit code 0");
@@ -75,7 +75,7 @@ TEST_F(CliLead, says_what_the_servers_reply_when_they_refuse_to_write) {
     EXPECT_TRUE(one->wait_for_out("leads "));
 }
 
-TEST_F(CliLead, is_not_kept_waiting_by_a_key_that_is_no_lock) {
+TEST_F(CliLead, is_not_kept_waiting_by_a_key_that_is_not_a_lock) {
     for (int i = 0; i < 3; ++i) server(i).command({"SET", "jobs", "of an application"});
     const CliEnd lead = end_of(*machine(kLeads));
     EXPECT_EQ(lead.how, "exit code 64");
@@ -98,7 +98,7 @@ TEST_F(CliLead, ends_with_its_command) {
                 HasSubstr("write: quorumlock lead NAME [OPTIONS] -- true ..."));
 }
 
-TEST_F(CliLead, a_command_that_waits_for_its_own_lock_is_told_so) {
+TEST_F(CliLead, a_command_that_waits_for_its_own_lock_gets_an_error) {
     const CliEnd end = with_nodes({"run", "a", "--", cli_path(), "run", "a", "--wait", "forever",
                                    "--nodes", joined(uris()), "--", "true"});
     EXPECT_EQ(end.how, "exit code 64");

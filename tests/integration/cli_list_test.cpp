@@ -82,7 +82,7 @@ TEST_F(CliList, the_last_fencing_number_is_between_the_holders_and_the_next_ones
     }
 }
 
-TEST_F(CliList, a_limit_is_told_when_it_cuts) {
+TEST_F(CliList, a_limit_is_reported_when_it_cuts) {
     for (const char* name : {"a", "b", "c"}) acquire(name);
     const CliEnd end = list({"--limit", "1"});
     EXPECT_THAT(end.out, Not(HasSubstr("\nb ")));

@@ -112,7 +112,7 @@ TEST_F(CliLock, extend_makes_it_last_and_says_what_it_proves) {
     EXPECT_EQ(other.out, "");
 }
 
-TEST_F(CliLock, inspect_tells_the_holder_node_by_node) {
+TEST_F(CliLock, inspect_reports_the_holder_node_by_node) {
     const CliEnd taken = with_nodes({"acquire", "a"});
     ASSERT_EQ(taken.how, "exit code 0") << taken.err;
     const std::string token = taken.json()["token"];
@@ -194,7 +194,7 @@ TEST_F(CliLock, three_dead_nodes_are_no_quorum_with_a_line_for_each) {
     EXPECT_TRUE(clean("a"));
 }
 
-TEST_F(CliLock, a_refused_password_is_told_without_being_shown) {
+TEST_F(CliLock, a_refused_password_is_reported_without_being_shown) {
     RedisServer locked({.password = "hush-hush"});
     const std::string right = locked.uri();
     std::string wrong = right;
@@ -225,7 +225,7 @@ TEST_F(CliLock, ctrl_c_while_waiting_leaves_nothing_behind) {
     EXPECT_TRUE(clean("a"));
 }
 
-TEST_F(CliLock, a_token_that_cannot_be_told_is_released) {
+TEST_F(CliLock, a_token_that_cannot_be_printed_is_released) {
     Process process({"sh", "-c", "exec \"$0\" acquire a --nodes \"$1\" > /dev/full", cli_path(),
                      joined(uris())},
                     cli_options());
@@ -327,7 +327,7 @@ TEST_F(CliLock, nodes_is_a_table_for_people_and_an_object_with_json) {
     EXPECT_FALSE(object["nodes"][0].contains("guarded_ms"));
 }
 
-TEST_F(CliLock, nodes_tells_how_long_a_guard_lasts_and_the_flag_turns_it_off) {
+TEST_F(CliLock, nodes_shows_how_long_a_quarantine_lasts_and_the_flag_turns_it_off) {
     const CliEnd table = with_nodes({"nodes", "--restart-guard", "strict"});
     EXPECT_EQ(table.how, "exit code 69");
     EXPECT_THAT(table.out, HasSubstr("grants no new ones for"));

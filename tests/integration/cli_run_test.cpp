@@ -71,7 +71,7 @@ TEST(CliRun, has_a_guard_that_pkill_does_not_take_for_run) {
                 "lock-guard\nlock-guard");
 }
 
-TEST(CliRun, tells_what_cannot_be_run_as_a_shell_does) {
+TEST(CliRun, reports_what_cannot_be_run_as_a_shell_does) {
     const CliEnd missing = ran(run_argv({}, {"no-such-command"}));
     EXPECT_EQ(missing.how, "exit code 127");
     EXPECT_EQ(missing.err, "quorumlock: run: no-such-command: No such file or directory\n");
@@ -223,7 +223,7 @@ TEST(CliRun, a_short_stop_of_run_does_no_harm) {
     EXPECT_EQ(end_of(process).how, "exit code 0");
 }
 
-TEST(CliRun, tells_when_the_exit_code_cannot_be_written) {
+TEST(CliRun, reports_when_the_exit_code_cannot_be_written) {
     const CliEnd end = ran(run_sh("exit 7", {"--exit-code-file", "/dev/full"}));
     EXPECT_EQ(end.how, "exit code 7");
     EXPECT_THAT(end.err, HasSubstr("--exit-code-file: cannot write 7: No space left on device"));

@@ -100,7 +100,7 @@ TEST(CliTerminal, a_shell_stops_and_continues_the_job) {
     EXPECT_TRUE(bash.shows("code 5"));
 }
 
-TEST(CliTerminal, a_job_stopped_past_its_lease_is_told_so_when_it_comes_back) {
+TEST(CliTerminal, a_job_stopped_past_its_lease_is_notified_when_it_comes_back) {
     OnTerminal bash(shell());
     bash.type(run_line("echo se\"\"lf $$ .; exec sleep 60", "--ttl 400ms"));
     ASSERT_TRUE(bash.shows("self "));

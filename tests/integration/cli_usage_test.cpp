@@ -201,7 +201,7 @@ TEST(Cli, warns_in_json_too) {
     EXPECT_THAT(nlohmann::json::parse(line)["notice"].get<std::string>(), StartsWith("warning: "));
 }
 
-TEST(Cli, takes_global_flags_before_and_behind_the_verb_and_a_verb_as_resource) {
+TEST(Cli, takes_global_flags_before_and_after_the_verb_and_a_verb_as_resource) {
     EXPECT_EQ(cli({"--nodes", "memory:", "acquire", "run"}).json()["resource"], "run");
     EXPECT_EQ(cli({"acquire", "acquire", "--nodes", "memory:"}).json()["resource"], "acquire");
     EXPECT_EQ(cli({"acquire", "--nodes=memory:", "--", "--x"}).json()["resource"], "--x");
@@ -211,7 +211,7 @@ TEST(Cli, takes_global_flags_before_and_behind_the_verb_and_a_verb_as_resource) 
               "exit code 0");
 }
 
-TEST(Cli, tells_a_name_that_is_not_utf8_as_base64) {
+TEST(Cli, reports_a_name_that_is_not_utf8_as_base64) {
     const auto object = cli({"acquire", "a\xff\xfe", "--nodes", "memory:"}).json();
     EXPECT_EQ(object["resource_base64"], "Yf/+");
     EXPECT_FALSE(object.contains("resource"));

@@ -55,7 +55,7 @@ class DaprFaultTest : public ::testing::Test {
 
 }  // namespace
 
-TEST_F(DaprFaultTest, redis_killed_behind_it_is_told_in_the_sidecars_words) {
+TEST_F(DaprFaultTest, redis_killed_behind_it_is_reported_in_the_sidecars_words) {
     redis_->kill9();
     const auto lock = try_it();
     ASSERT_TRUE(fails_with(Errc::no_quorum, lock));
@@ -68,7 +68,7 @@ TEST_F(DaprFaultTest, redis_killed_behind_it_is_told_in_the_sidecars_words) {
     EXPECT_EQ(redis_->command({"EXISTS", sidecar_->key("r")}), "0");
 }
 
-TEST_F(DaprFaultTest, redis_frozen_behind_it_is_told_and_what_it_applies_later_is_undone) {
+TEST_F(DaprFaultTest, redis_frozen_behind_it_is_reported_and_what_it_applies_later_is_undone) {
     redis_->freeze();
     const Stopwatch watch;
     const auto lock = try_it();
@@ -141,7 +141,7 @@ TEST_F(DaprFaultTest, the_sidecar_killed_in_the_middle_of_an_acquire_leaves_noth
     EXPECT_TRUE(nothing_left("r"));
 }
 
-TEST_F(DaprFaultTest, a_sidecar_that_is_gone_is_told_and_found_again) {
+TEST_F(DaprFaultTest, a_sidecar_that_is_gone_is_reported_and_found_again) {
     sidecar_->kill9();
     const auto lock = try_it();
     ASSERT_TRUE(fails_with(Errc::no_quorum, lock));

@@ -138,7 +138,7 @@ TEST_F(DaprTest, a_missing_or_wrong_token_is_rejected_and_the_right_one_is_not_s
     ::unsetenv("QL_TEST_TOKEN");
 }
 
-TEST_F(DaprTest, what_redis_says_behind_it_is_told) {
+TEST_F(DaprTest, what_redis_says_behind_it_is_reported) {
     start();
     LockService service = open_service({sidecar_->uri()});
     ASSERT_EQ(redis_->command({"CONFIG", "SET", "maxmemory", "1"}), "OK");

@@ -120,7 +120,7 @@ TEST(Fences, a_full_server_refuses_and_leaves_no_key) {
 }
 
 // The user may not write the counter. The lock's key must not stay behind.
-TEST(Fences, whoever_may_not_write_the_counter_gets_no_lock) {
+TEST(Fences, a_user_that_may_not_write_the_counter_gets_no_lock) {
     RedisServer server;
     ASSERT_EQ(server.command({"ACL", "SETUSER", "locker", "on", ">pw", "~r", "+@all"}), "OK");
     LockService service = open_service({"redis://locker:pw@" + server.label()});
@@ -131,7 +131,7 @@ TEST(Fences, whoever_may_not_write_the_counter_gets_no_lock) {
 }
 
 // The permissions of docs/operations/permissions.md.
-TEST(Fences, need_no_more_than_the_rights_that_are_told) {
+TEST(Fences, need_no_more_than_the_documented_rights) {
     RedisServer server;
     ASSERT_EQ(server.command({"ACL",     "SETUSER",   "locks", "on",
                               ">pw",     "resetkeys", "~r",    "~quorumlock:fence:*",

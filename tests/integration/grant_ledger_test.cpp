@@ -47,7 +47,7 @@ TEST_F(GrantLedgerTest, is_made_by_several_at_once) {
     }
 }
 
-TEST_F(GrantLedgerTest, takes_holders_one_behind_the_other_and_refuses_a_stale_write) {
+TEST_F(GrantLedgerTest, takes_holders_one_after_the_other_and_refuses_a_stale_write) {
     EXPECT_TRUE(ledger_.write(grant(5, 1, 2)));
     ledger_.was_held(grant(5, 1, 2), at(3));
     add(7, 1, 4, 5);                              // requested early, granted late
@@ -100,7 +100,7 @@ TEST_F(GrantLedgerTest, counts_those_that_hold_at_once_whatever_their_resources)
     EXPECT_EQ(ledger_.most_at_once(), 3);
 }
 
-TEST_F(GrantLedgerTest, tells_when_grants_came_and_when_none_did) {
+TEST_F(GrantLedgerTest, reports_when_grants_came_and_when_none_did) {
     add(5, 1, 2);
     add(6, 3, 4);
     add(7, 5, 9);

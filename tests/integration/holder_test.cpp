@@ -25,7 +25,7 @@ class HolderTest : public FiveRedis {
     const std::string me_ = ", pid " + std::to_string(::getpid()) + " \\(report\\)";
 };
 
-TEST_F(HolderTest, is_named_to_those_who_are_refused_and_in_an_inspection) {
+TEST_F(HolderTest, is_named_to_refused_clients_and_in_an_inspection) {
     LockService holder = open("report"), other = open("");
     const auto lock = holder.acquire("a").get();
     ASSERT_TRUE(lock);

@@ -347,7 +347,7 @@ TEST_F(LyingWell, two_that_grant_everything_and_one_honest_grant_are_a_quorum) {
     EXPECT_TRUE(is_ok(acquire(0s, false))) << "a lock over lying servers is no lock";
 }
 
-TEST_F(LyingWell, a_waiter_ends_under_pushes_without_end_and_is_still_woken) {
+TEST_F(LyingWell, a_waiter_ends_under_notifications_without_end_and_is_still_woken) {
     open(2, [] { return pushes("*2\r\n" + bulk("r") + bulk("x")); });
     for (std::size_t i = 0; i < kNodes; ++i) occupy(i);
     EXPECT_TRUE(fails_with(Errc::contended, acquire(1s)));

@@ -198,7 +198,7 @@ TEST_F(OtlpTest, metrics_go_at_their_interval_and_once_more_at_the_end) {
     EXPECT_TRUE(told().empty());
 }
 
-TEST_F(OtlpTest, metrics_that_nobody_takes_are_told_of) {
+TEST_F(OtlpTest, metrics_that_nobody_takes_are_reported) {
     OtlpOptions options = to("http://127.0.0.1:" + std::to_string(testing::free_port()));
     options.metrics = true;
     options.drain_timeout = 50ms;
@@ -313,7 +313,7 @@ TEST_F(OtlpTest, a_frozen_receiver_holds_nobody_up) {
     EXPECT_EQ(exporter->counts().exported, 1U);
 }
 
-TEST_F(OtlpTest, a_mad_receiver_is_told_of) {
+TEST_F(OtlpTest, a_mad_receiver_is_reported) {
     struct Case {
         const char* answer;
         const char* line;
@@ -359,7 +359,7 @@ TEST_F(OtlpTest, the_environment_says_where) {
         "till");
 }
 
-TEST_F(OtlpTest, a_wrong_endpoint_is_told_at_once) {
+TEST_F(OtlpTest, a_wrong_endpoint_is_reported_at_once) {
     const auto exporter = OtlpExporter::open({.endpoint = "collector:4318"});
     ASSERT_FALSE(exporter);
     EXPECT_EQ(exporter.error().code(), Errc::invalid_argument);
@@ -367,7 +367,7 @@ TEST_F(OtlpTest, a_wrong_endpoint_is_told_at_once) {
               "endpoint must be http://host[:port][/path], with a port of 1 .. 65535");
 }
 
-TEST_F(OtlpTest, the_one_who_is_told_cannot_flush_but_may_drop_the_exporter) {
+TEST_F(OtlpTest, the_error_callback_cannot_flush_but_may_drop_the_exporter) {
     OtlpOptions options = to("http://127.0.0.1:" + std::to_string(testing::free_port()) + "/x");
     options.retry_for = 0s;
     options.schedule_delay = 1ms;

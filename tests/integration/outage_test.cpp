@@ -49,7 +49,7 @@ TEST_F(OutageTest, three_dead_nodes_are_no_quorum_naming_each_cause) {
     EXPECT_TRUE(clean("r"));
 }
 
-TEST_F(OutageTest, no_quorum_from_the_start_is_told_without_waiting_for_the_dead) {
+TEST_F(OutageTest, no_quorum_from_the_start_is_reported_without_waiting_for_the_dead) {
     for (int i : {0, 2, 3}) server(i).kill9();
     LockService service = open_service(uris(), unguarded());
     const Stopwatch watch;
@@ -208,7 +208,7 @@ TEST_F(OutageTest, renewal_survives_an_outage_shorter_than_the_validity) {
 }
 
 // Hazard 17: rule L1, when every node hangs.
-TEST_F(OutageTest, loss_is_told_by_our_own_clock_when_all_nodes_hang) {
+TEST_F(OutageTest, loss_is_reported_by_our_own_clock_when_all_nodes_hang) {
     LockService service = open_service(uris());
     auto lock = service.acquire("r", {.ttl = 1s, .renew = true}).get();
     ASSERT_TRUE(is_ok(lock));

@@ -88,7 +88,7 @@ TEST_F(QuarantineTest, the_first_start_of_all_works_at_once_unless_strict) {
     EXPECT_EQ(info_of(strict, server(0).label()).quarantined, 0s);
 }
 
-TEST_F(QuarantineTest, the_first_start_is_told_once) {
+TEST_F(QuarantineTest, the_first_start_is_reported_once) {
     struct Notices final : Observer {
         void on_notice(const NoticeEvent& event) override { lines.emplace_back(event.resource); }
         std::vector<std::string> lines;

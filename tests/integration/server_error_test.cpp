@@ -254,7 +254,7 @@ TEST(OneServerTest, a_server_without_set_is_rejected_by_name) {
 
 // The error may come at once or at the release. In any case there is one, and the lock ends with
 // its ttl.
-TEST(OneServerTest, a_server_without_evalsha_is_told_and_nothing_stays) {
+TEST(OneServerTest, a_server_without_evalsha_is_reported_and_nothing_stays) {
     RedisServer server(RedisOptions{.config = {"rename-command EVALSHA \"\""}});
     LockService service = open_service({server.uri()});
     auto lock = service.try_acquire("r", {.ttl = 300ms}).get();

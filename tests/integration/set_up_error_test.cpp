@@ -190,7 +190,7 @@ TEST(OpenTest, a_host_name_is_looked_up) {
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
 }
 
-TEST(OpenTest, a_name_that_does_not_exist_is_told) {
+TEST(OpenTest, a_name_that_does_not_exist_is_reported) {
     ServiceOptions options;
     options.connect_timeout = 5s;
     LockService service = open_service({"redis://no-such-host.invalid:7001"}, options);

@@ -130,7 +130,7 @@ TEST_F(TlsTest, one_bad_certificate_of_five_costs_one_vote) {
     EXPECT_NE(info.cause.find("certificate has expired"), std::string::npos) << info.cause;
 }
 
-TEST_F(TlsTest, verify_none_is_told_once) {
+TEST_F(TlsTest, verify_none_is_reported_once) {
     RedisServer& server = add(tls(files_));
     const std::string uri = "rediss://" + server.label() + "?verify=none";
     const auto notices = std::make_shared<Notices>();
@@ -147,7 +147,7 @@ TEST_F(TlsTest, verify_none_is_told_once) {
     EXPECT_EQ(told, 1);
 }
 
-TEST_F(TlsTest, a_plain_port_is_told) {
+TEST_F(TlsTest, a_plain_port_is_reported) {
     const auto plain = start_servers(1);
     ServiceOptions options = patient();
     options.connect_timeout = 2s;
@@ -158,7 +158,7 @@ TEST_F(TlsTest, a_plain_port_is_told) {
         says(lock.error(), {"the server answers in plain text, but rediss:// asks for TLS"}));
 }
 
-TEST_F(TlsTest, a_missing_client_certificate_is_told) {
+TEST_F(TlsTest, a_missing_client_certificate_is_reported) {
     RedisTls set_up = tls(files_);
     set_up.auth_clients = true;
     RedisServer& server = add(set_up);

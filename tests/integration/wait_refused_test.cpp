@@ -29,7 +29,7 @@ class WaitRefusedTest : public WaitFixture, public ::testing::WithParamInterface
 
 }  // namespace
 
-TEST_P(WaitRefusedTest, waiters_ask_again_and_a_person_is_told_once_for_each_server) {
+TEST_P(WaitRefusedTest, waiters_ask_again_and_the_user_is_warned_once_for_each_server) {
     const auto notices = std::make_shared<Notices>();
     ServiceOptions options = patient();
     options.observer = notices;

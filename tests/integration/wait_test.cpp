@@ -30,7 +30,7 @@ TEST_F(WaitTest, the_first_waiter_of_a_service_that_pauses_for_minutes_is_woken)
     expect_granted(waiter);
 }
 
-TEST_F(WaitTest, a_release_wakes_one_who_asks_for_no_fencing_number) {
+TEST_F(WaitTest, a_release_wakes_a_waiter_that_asks_for_no_fencing_number) {
     expect_woken_by([](Lock& held) { EXPECT_TRUE(is_ok(held.release().get())); }, false);
     EXPECT_TRUE(clean("r"));
 }
@@ -68,7 +68,7 @@ TEST_F(WaitTest, what_a_killed_process_held_wakes_when_it_has_expired) {
     expect_granted(waiter, kTtl + kByPush);
 }
 
-TEST_F(WaitTest, one_who_waited_on_lost_scripts_is_woken_all_the_same) {
+TEST_F(WaitTest, a_waiter_that_waited_on_lost_scripts_is_woken_all_the_same) {
     expect_woken_by([this](Lock& held) {
         for (int i = 0; i < kNodes; ++i) ASSERT_EQ(server(i).command({"SCRIPT", "FLUSH"}), "OK");
         EXPECT_TRUE(is_ok(held.release().get()));
@@ -76,7 +76,7 @@ TEST_F(WaitTest, one_who_waited_on_lost_scripts_is_woken_all_the_same) {
     EXPECT_TRUE(clean("r"));
 }
 
-TEST_F(WaitTest, a_cut_push_connection_comes_back_and_wakes) {
+TEST_F(WaitTest, a_cut_notification_connection_comes_back_and_wakes) {
     expect_woken_by([this](Lock& held) {
         const std::vector<long> before = of_each([this](int i) { return armings(i); });
         for (int i = 0; i < kNodes; ++i) {

@@ -24,7 +24,7 @@ TEST(Leases, without_restarts) {
                              22855);
 }
 
-TEST(Leases, G1_a_guarded_node_costs_no_exclusion) {
+TEST(Leases, G1_a_quarantined_node_costs_no_exclusion) {
     expect_holds<LeaseWorld>(LeaseRules{}, 15133);
     expect_holds<LeaseWorld>(LeaseRules{.extensions = 3, .restarts = 2}, 239440);
 }
@@ -45,7 +45,7 @@ TEST(Leases, G1_three_attempts) {
 
 /// With the full quarantine it does not matter when a repair is sent. The rule is stricter because
 /// of nodes that hide their start time, which cannot be quarantined.
-TEST(Leases, H1_repairs_may_come_early_under_the_whole_guard) {
+TEST(Leases, H1_repairs_may_come_early_under_the_whole_quarantine) {
     expect_holds<LeaseWorld>(LeaseRules{.repair = Repair::at_once}, 20052);
     expect_holds<LeaseWorld>(LeaseRules{.repair = Repair::in_the_extension}, 9985);
 }
@@ -78,15 +78,15 @@ INSTANTIATE_TEST_SUITE_P(
     G, LeaseMistake,
     ::testing::Values(
         Wrong{"G1_left_out", kTwoHold, 9, {.guard = Guard::none}},
-        Wrong{"G1_heals_that_count_at_once",
+        Wrong{"G1_repairs_that_count_at_once",
               kTwoHold,
               14,
               {.guard = Guard::no_acquire, .repair = Repair::in_the_extension}},
-        Wrong{"G1_heals_that_count_in_the_next_round",
+        Wrong{"G1_repairs_that_count_in_the_next_round",
               kTwoHold,
               16,
               {.guard = Guard::no_acquire, .repair = Repair::at_once}},
-        Wrong{"G1_heals_after_a_majority_of_plain_extensions",
+        Wrong{"G1_repairs_after_a_majority_of_plain_extensions",
               kTwoHold,
               20,
               {.guard = Guard::no_acquire}},

@@ -91,7 +91,7 @@ class Hunting(unittest.TestCase):
     def hunt(self, script, seeds=20000, limit=60):
         return mutants.hunt(self.mutant, self.program("wrong", script), self.base_line, seeds, limit)
 
-    def test_a_kill_tells_the_checker_and_the_seeds(self):
+    def test_a_kill_reports_the_checker_and_the_seeds(self):
         script = ('[ $2 = 101 ] && echo "seed 123: [loss] late" && sleep 60\n'
                   'echo "9 seeds, 0 violations, x"')
         self.assertEqual(self.hunt(script), ("killed by loss after 123 seeds", 123))
@@ -106,18 +106,18 @@ class Hunting(unittest.TestCase):
         for (first, count), (following, _) in zip(runs, runs[1:]):
             self.assertEqual(first + count, following)
 
-    def test_the_wrong_checker_is_no_kill(self):
+    def test_the_wrong_checker_is_not_a_kill(self):
         what, seeds = self.hunt('echo "seed 7: [cause] x"; echo "9 seeds, 1 violations, x";'
                                 'exit 1')
         self.assertEqual((what, seeds),
                          ("killed by cause (seed 7), not by exclusion or loss: no kill", None))
 
-    def test_a_crash_is_no_kill(self):
+    def test_a_crash_is_not_a_kill(self):
         for script in ("kill -SEGV $$", "exit 3", "true", 'echo "seed 1: [cause] x"; exit 1'):
             with self.assertRaisesRegex(mutants.Bad, "crashed: no kill"):
                 self.hunt(script)
 
-    def test_a_time_out_is_no_kill(self):
+    def test_a_time_out_is_not_a_kill(self):
         what, seeds = self.hunt("exec sleep 60", limit=0.2)
         self.assertEqual((what, seeds), ("timed out after 0.2 s: no kill", None))
 

@@ -212,7 +212,7 @@ class Failover {
 
 constexpr std::uint64_t kSeeds = 25;
 
-TEST(Failover, lets_no_second_holder_in_under_a_strict_guard) {
+TEST(Failover, lets_no_second_holder_in_under_a_strict_quarantine) {
     for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
         const Outcome outcome = Failover(RestartGuard::strict, seed).run();
         EXPECT_EQ(outcome.double_holders, 0) << "seed " << seed;
@@ -221,7 +221,7 @@ TEST(Failover, lets_no_second_holder_in_under_a_strict_guard) {
 }
 
 // Shows that two clients can hold a lock at once in this world.
-TEST(Failover, costs_seconds_and_may_let_two_hold_under_the_default_guard) {
+TEST(Failover, costs_seconds_and_may_let_two_hold_under_the_default_quarantine) {
     int with_two = 0;
     for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
         const Outcome outcome = Failover(RestartGuard::automatic, seed).run();

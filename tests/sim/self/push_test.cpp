@@ -103,7 +103,7 @@ class SimPush : public ::testing::Test {
     std::unique_ptr<Wire> main, ear;
 };
 
-TEST_F(SimPush, takes_its_way_whoever_has_caused_it) {
+TEST_F(SimPush, takes_its_way_whatever_has_caused_it) {
     remember();
     server.execute({"DEL", "k"});
     EXPECT_EQ(until_heard(kSecond), kMilli);

@@ -16,7 +16,7 @@ TEST_F(SimRedisConnection, ids_count_from_one_and_are_never_given_twice) {
     EXPECT_EQ(say(third, {"CLIENT", "ID"}), ":3\r\n");
 }
 
-TEST_F(SimRedisConnection, one_too_many_is_told_closed_and_not_counted) {
+TEST_F(SimRedisConnection, one_too_many_is_reported_closed_and_not_counted) {
     redis.state.max_clients = 2;
     const ClientId second = redis.accept(now);
     const ClientId refused = redis.accept(now);
@@ -88,7 +88,7 @@ TEST_F(SimRedisConnection, a_pipeline_is_answered_in_order) {
     EXPECT_EQ(redis.output(me), "+PONG\r\n");
 }
 
-TEST_F(SimRedisConnection, what_is_no_request_is_answered_and_closes) {
+TEST_F(SimRedisConnection, what_is_not_a_request_is_answered_and_closes) {
     redis.receive(me, encoded({"PING"}) + "*1\r\n:5\r\n" + encoded({"PING"}), now);
     EXPECT_EQ(redis.output(me), "+PONG\r\n-ERR Protocol error: expected '$', got ':'\r\n");
     EXPECT_TRUE(redis.closing(me));

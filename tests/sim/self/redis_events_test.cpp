@@ -8,7 +8,7 @@ using ::testing::ElementsAre;
 
 using SimRedisEventsTest = RedisFixture;
 
-TEST_F(SimRedisEventsTest, a_command_is_told_before_what_it_does_and_also_when_it_is_refused) {
+TEST_F(SimRedisEventsTest, a_command_is_reported_before_what_it_does_and_also_when_it_is_refused) {
     say({"SET", "k", "v"});
     redis.state.busy = true;
     say({"get", "k"});
@@ -17,7 +17,7 @@ TEST_F(SimRedisEventsTest, a_command_is_told_before_what_it_does_and_also_when_i
                 ElementsAre("1: SET k v", "set k=v by 1", "1: get k", "1: NONSENSE"));
 }
 
-TEST_F(SimRedisEventsTest, every_way_to_write_is_told) {
+TEST_F(SimRedisEventsTest, every_way_to_write_is_reported) {
     say({"SET", "k", "1", "PX", "10"});
     say({"SET", "k", "2"});
     say({"INCR", "k"});
@@ -34,7 +34,7 @@ TEST_F(SimRedisEventsTest, every_way_to_write_is_told) {
                     "set l= by 1", "set l= by 1", "gone l= deleted by 1"));
 }
 
-TEST_F(SimRedisEventsTest, what_a_script_does_is_told_as_its_client_s) {
+TEST_F(SimRedisEventsTest, what_a_script_does_is_reported_as_its_client_s) {
     say({"SET", "k", "mine", "PX", "10"});
     events.take();
     const ClientId other = redis.accept(now);
@@ -44,7 +44,7 @@ TEST_F(SimRedisEventsTest, what_a_script_does_is_told_as_its_client_s) {
                 ElementsAre("set k=mine until 1000021000 by 2", "gone k=mine deleted by 2"));
 }
 
-TEST_F(SimRedisEventsTest, a_refused_write_is_not_told) {
+TEST_F(SimRedisEventsTest, a_refused_write_is_not_reported) {
     say({"SET", "k", "v"});
     events.take();
     say({"SET", "k", "w", "NX"});
@@ -54,7 +54,7 @@ TEST_F(SimRedisEventsTest, a_refused_write_is_not_told) {
     EXPECT_TRUE(events.changes().empty());
 }
 
-TEST_F(SimRedisEventsTest, what_people_do_by_hand_is_told_as_nobody_s) {
+TEST_F(SimRedisEventsTest, what_people_do_by_hand_is_reported_as_nobody_s) {
     say({"SET", "a", "1"});
     say({"SET", "b", "2"});
     say({"SET", "c", "3", "PX", "1"});
@@ -72,7 +72,7 @@ TEST_F(SimRedisEventsTest, what_people_do_by_hand_is_told_as_nobody_s) {
     EXPECT_EQ(redis.keys(now), 0U);
 }
 
-TEST_F(SimRedisEventsTest, a_flush_is_told_key_by_key) {
+TEST_F(SimRedisEventsTest, a_flush_is_reported_key_by_key) {
     say({"SET", "a", "1"});
     say({"SELECT", "2"});
     say({"SET", "b", "2"});

@@ -24,7 +24,7 @@ TEST_F(SimRedisExpiry, a_key_lives_through_its_last_millisecond) {
     EXPECT_EQ(say({"PTTL", "k"}), ":-2\r\n");
 }
 
-TEST_F(SimRedisExpiry, is_told_when_it_is_found_out_and_once) {
+TEST_F(SimRedisExpiry, is_reported_when_it_is_found_out_and_once) {
     say({"SET", "k", "v", "PX", "10"});
     EXPECT_THAT(events.changes(), ElementsAre("set k=v until 1000011000 by 1"));
     now += 1'000'000;

@@ -65,7 +65,7 @@ TEST_F(SimRedisStates, rights_are_taken_one_by_one) {
     EXPECT_TRUE(works({"CLIENT", "KILL", "ID", "9"}));
 }
 
-TEST_F(SimRedisStates, a_password_is_asked_of_those_who_come_after_it) {
+TEST_F(SimRedisStates, a_password_is_asked_of_clients_that_connect_after_it) {
     redis.state.password = "secret";
     EXPECT_TRUE(works({"GET", "k"}));
     me = redis.accept(now);

@@ -46,7 +46,7 @@ TEST_F(TruthConnections, killing_oneself_answers_first) {
     same(1, {"PING"});
 }
 
-TEST_F(TruthConnections, nothing_is_executed_behind_the_own_end) {
+TEST_F(TruthConnections, nothing_is_executed_after_its_own_end) {
     same(2, {"CLIENT", "ID"});
     same_bytes({all({{"SET", "a", "1"}, {"QUIT"}, {"SET", "b", "1"}})});
     same_bytes({all({{"SET", "c", "1"},
@@ -74,7 +74,7 @@ TEST_F(TruthConnections, bytes_may_come_in_any_pieces) {
     }
 }
 
-TEST_F(TruthConnections, what_is_no_request_ends_the_connection) {
+TEST_F(TruthConnections, what_is_not_a_request_ends_the_connection) {
     const std::string ping = encoded({"PING"});
     for (const char* bad : {"*x\r\n", "*1x\r\n", "* 1\r\n", "*01\r\n", "*\r\n", "*2147483648\r\n",
                             "*1\r\n+PING\r\n", "*1\r\n:1\r\n", "*1\r\nPING\r\n", "*1\r\n\r\n",

@@ -6,7 +6,7 @@ namespace {
 
 using TruthExpiry = Truth;
 
-TEST_F(TruthExpiry, an_absolute_time_in_the_past_is_no_life) {
+TEST_F(TruthExpiry, an_absolute_time_in_the_past_is_not_a_lifetime) {
     same({"SET", "k", "v", "PXAT", "1"});
     same({"EXISTS", "k"});
     same({"SET", "k", "v", "EXAT", "1", "NX"});

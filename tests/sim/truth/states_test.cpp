@@ -211,7 +211,7 @@ class TruthMaxClients : public TruthState {
     }
 };
 
-TEST_F(TruthMaxClients, one_more_is_told_and_closed) {
+TEST_F(TruthMaxClients, one_more_is_reported_and_closed) {
     same(1, {"PING"});
     same(2, {"PING"});
     same(3, {"PING"});

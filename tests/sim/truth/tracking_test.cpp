@@ -50,13 +50,13 @@ class TruthTracking : public Truth {
     bool told() const { return twins.pushed(); }
 };
 
-TEST_F(TruthTracking, every_change_is_told_to_everybody_once) {
+TEST_F(TruthTracking, every_change_is_reported_to_everybody_once) {
     listen();
     change_in_every_way("k");
     EXPECT_TRUE(told());
 }
 
-TEST_F(TruthTracking, a_script_s_changes_are_told_like_others) {
+TEST_F(TruthTracking, a_script_s_changes_are_reported_like_others) {
     listen();
     for (const char* body : {"redis.call('SET',KEYS[1],1) redis.call('SET',KEYS[2],1)",
                              "redis.call('DEL',KEYS[2]) redis.call('DEL',KEYS[1])",
@@ -95,7 +95,7 @@ TEST_F(TruthTracking, a_script_that_reads_anything_remembers_all_its_keys) {
     EXPECT_TRUE(told());
 }
 
-TEST_F(TruthTracking, a_refused_acquire_arms_and_a_granted_one_does_not) {
+TEST_F(TruthTracking, a_refused_acquire_subscribes_and_a_granted_one_does_not) {
     const Command acquire{
         "EVAL", std::string(nodes::kAcquireScript), "2", "k", "f", kToken, "100000", "900000", "0"};
     same({"SET", "f", "41"});
@@ -174,7 +174,7 @@ TEST_F(TruthTracking, names_are_remembered_whatever_their_database) {
     EXPECT_TRUE(told());
 }
 
-TEST_F(TruthTracking, nobody_is_told_through_one_that_is_gone_or_does_not_listen) {
+TEST_F(TruthTracking, nobody_is_notified_through_one_that_is_gone_or_does_not_listen) {
     listen();
     const std::vector<Step> silencers = {{3, {"QUIT"}},
                                          {3, {"UNSUBSCRIBE"}},
@@ -211,7 +211,7 @@ TEST_F(TruthTracking, any_channel_makes_a_listener_and_oneself_may_be_one) {
     same(2, {"CLIENT", "GETNAME"});
 }
 
-TEST_F(TruthTracking, an_expiry_is_told_when_somebody_finds_it_out) {
+TEST_F(TruthTracking, an_expiry_is_reported_when_somebody_finds_it_out) {
     listen();
     for (const Command& finder :
          std::vector<Command>{{"GET", "k"},
@@ -233,7 +233,7 @@ TEST_F(TruthTracking, an_expiry_is_told_when_somebody_finds_it_out) {
     EXPECT_TRUE(told());
 }
 
-TEST_F(TruthTracking, an_expiry_is_told_when_nobody_asks) {
+TEST_F(TruthTracking, an_expiry_is_reported_when_nobody_asks) {
     listen();
     same({"SET", "later", "v", "PX", "100000"});
     cached(2, {"EXISTS", "later"});

@@ -15,7 +15,7 @@ TEST(Printable, text_stays_as_it_is) {
     }
 }
 
-TEST(Printable, what_a_terminal_obeys_and_what_is_no_text_becomes_hex) {
+TEST(Printable, what_a_terminal_obeys_and_what_is_not_text_becomes_hex) {
     EXPECT_EQ(printable("a\nb\x1b[1m\x7f"), "a\\x0ab\\x1b[1m\\x7f");
     EXPECT_EQ(printable("a\xc2\x9b"
                         "31m"),

@@ -35,7 +35,7 @@ void expect_same(const LatencyHistogram& a, const LatencyHistogram& b) {
         EXPECT_EQ(a.quantile(share), b.quantile(share));
 }
 
-TEST(LatencyHistogram, tells_quantiles_to_one_percent) {
+TEST(LatencyHistogram, reports_quantiles_to_one_percent) {
     const LatencyHistogram all = up_to(10'000);
     EXPECT_EQ(all.min(), 1000);
     EXPECT_EQ(all.max(), 10'000'000);
@@ -205,7 +205,7 @@ TEST(Compare, tells_slower_from_noise) {
     }
 }
 
-TEST(Compare, refuses_what_is_no_run) {
+TEST(Compare, refuses_what_is_not_a_run) {
     for (const char* text : {"[]", "{}", "1", R"({"slice_seconds":0,"seconds":3})",
                              R"({"slice_seconds":0.1,"seconds":1e300,"acquire":{}})",
                              R"({"slice_seconds":0.1,"seconds":3,"acquire":{"slices":[[0]]}})"}) {

@@ -72,7 +72,7 @@ TEST(DoctorFindings, plain_text_to_another_machine) {
     EXPECT_THAT(words(judge(nodes, {}), 1, "transport"), HasSubstr("any certificate"));
 }
 
-TEST(DoctorFindings, one_young_server_is_guarded_for_what_is_left) {
+TEST(DoctorFindings, one_young_server_is_quarantined_for_what_is_left) {
     auto nodes = three();
     nodes[2] = server("c", "20");
     const auto findings = judge(nodes, {});
@@ -83,7 +83,7 @@ TEST(DoctorFindings, one_young_server_is_guarded_for_what_is_left) {
     EXPECT_EQ(not_in_order(judge(nodes, off), 2), "error persistence");
 }
 
-TEST(DoctorFindings, no_number_that_a_server_tells_overflows) {
+TEST(DoctorFindings, no_number_that_a_server_reports_overflows) {
     std::vector<DoctorNode> nodes{server("a", "9223372036854775807"), server("b"), server("c")};
     auto& info = nodes[1].redis->info;
     info = info.substr(0, info.find("maxmemory:")) +
@@ -121,7 +121,7 @@ TEST(DoctorFindings, a_primary_that_is_cut_off_must_stop_by_itself) {
     EXPECT_EQ(not_in_order(judge({primary("sentinel", "0")}, {}), 0), "warning role");
 }
 
-TEST(DoctorFindings, a_managed_endpoint_is_not_told_to_remove_its_replicas) {
+TEST(DoctorFindings, a_managed_endpoint_is_not_advised_to_remove_its_replicas) {
     const DoctorNode node = primary("redis", "1");
     EXPECT_EQ(not_in_order(judge({node}, {}), 0), "note failover") << "CONFIG GET is refused";
     EXPECT_EQ(not_in_order(judge({node, server("b"), server("c")}, {}), 0), "warning role");
@@ -154,7 +154,7 @@ TEST(DoctorFindings, all_servers_young_is_a_first_start) {
     EXPECT_THAT(words(judge(nodes, {}), -1, "guard"), HasSubstr("no lock can be taken for 41.6 s"));
 }
 
-TEST(DoctorFindings, a_server_that_does_not_tell_of_itself) {
+TEST(DoctorFindings, a_server_that_does_not_identify_itself) {
     auto nodes = three();
     nodes[0].redis->info.clear();
     nodes[0].redis->refused[static_cast<std::size_t>(nodes::Right::info)] = "NOPERM";

@@ -29,7 +29,7 @@ TEST(NodeText, says_nothing_of_a_clock_within_a_second) {
     EXPECT_FALSE(node_json(info).contains("guarded_ms"));
 }
 
-TEST(NodeText, tells_a_clock_that_is_off_and_which_way) {
+TEST(NodeText, reports_a_clock_that_is_off_and_which_way) {
     NodeInfo info = well();
     info.clock_ahead = 1500ms;
     EXPECT_EQ(node_json(info)["clock_ahead_ms"], 1500.0);
@@ -40,7 +40,7 @@ TEST(NodeText, tells_a_clock_that_is_off_and_which_way) {
     EXPECT_EQ(node_row(info).back(), "something else; its clock is 61.0 s behind");
 }
 
-TEST(NodeText, tells_what_is_left_of_a_guard) {
+TEST(NodeText, reports_what_is_left_of_a_quarantine) {
     NodeInfo info = well();
     info.ready = false;
     info.quarantined = 12s;

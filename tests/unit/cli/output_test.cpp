@@ -15,13 +15,13 @@ std::string put(std::string_view bytes) {
     return object.dump();
 }
 
-TEST(Output, tells_utf8_as_text) {
+TEST(Output, reports_utf8_as_text) {
     for (const char* text : {"", "plain", "\xc3\xa9", "\xe2\x82\xac", "\xf0\x9f\x94\x92"}) {
         EXPECT_EQ(put(text), std::string("{\"k\":\"") + text + "\"}");
     }
 }
 
-TEST(Output, tells_other_bytes_as_base64) {
+TEST(Output, reports_other_bytes_as_base64) {
     EXPECT_EQ(put("\xff"), "{\"k_base64\":\"/w==\"}");
     EXPECT_EQ(put("a\xff"), "{\"k_base64\":\"Yf8=\"}");
     EXPECT_EQ(put("a\xff\xfe"), "{\"k_base64\":\"Yf/+\"}");

@@ -132,7 +132,7 @@ TEST_F(Checkup, a_clock_beyond_measure_is_bounded_and_one_that_is_none_is_not_se
     EXPECT_LT(facts().first_clock->ahead, std::chrono::hours(24 * 365 * 100));
 }
 
-TEST_F(Checkup, what_is_no_redis) {
+TEST_F(Checkup, what_is_not_redis) {
     for (const auto& [bytes, kind] :
          {std::pair<std::string, CauseClass>("HTTP/1.1 400 Bad Request\r\n\r\n",
                                              CauseClass::broken),

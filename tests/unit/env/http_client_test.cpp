@@ -129,7 +129,7 @@ TEST_F(HttpClientTest, the_connection_is_kept_for_the_next_request) {
     EXPECT_EQ(second.body, "2");
 }
 
-TEST_F(HttpClientTest, retry_after_is_told_and_bounded) {
+TEST_F(HttpClientTest, retry_after_is_reported_and_bounded) {
     Listener listener;
     Descriptor server;
     bool first = true;
@@ -240,7 +240,7 @@ TEST_F(HttpClientTest, silence_ends_at_the_time_limit) {
     EXPECT_TRUE(asked.may_be_sent);
 }
 
-TEST_F(HttpClientTest, a_long_body_is_cut_and_long_headers_are_no_answer) {
+TEST_F(HttpClientTest, a_long_body_is_cut_and_long_headers_are_not_an_answer) {
     Listener listener;
     Asked longer, headed;
     ask(longer, listener.endpoint());
@@ -260,7 +260,7 @@ TEST_F(HttpClientTest, a_long_body_is_cut_and_long_headers_are_no_answer) {
     EXPECT_EQ(headed.why, "its headers have more than 64 KiB");
 }
 
-TEST_F(HttpClientTest, what_is_no_http_is_no_answer) {
+TEST_F(HttpClientTest, what_is_not_http_is_not_an_answer) {
     Listener listener;
     for (const char* garbage : {"-ERR unknown command\r\n", "\x15\x03\x01\x02",
                                 "HTTP/1.1 200 OK\r\n"
@@ -302,7 +302,7 @@ TEST_F(HttpClientTest, the_environments_proxy_is_not_asked) {
     ::unsetenv("ALL_PROXY");
 }
 
-TEST_F(HttpClientTest, a_destroyed_call_is_silent_and_closes_its_connection) {
+TEST_F(HttpClientTest, a_destroyed_call_does_not_call_back_and_closes_its_connection) {
     Listener listener;
     Asked given_up, kept;
     ask(given_up, listener.endpoint());

@@ -34,7 +34,7 @@ TEST(FastRandom, gives_the_published_numbers_of_xoshiro256starstar) {
     EXPECT_EQ(random.next(), 1215971899390074240U);
 }
 
-TEST(FastRandom, an_all_zero_seed_is_no_dead_end) {
+TEST(FastRandom, an_all_zero_seed_is_not_a_dead_end) {
     FastRandom random({0, 0, 0, 0});
     std::set<std::uint64_t> seen;
     for (int i = 0; i < 100; ++i) seen.insert(random.next());

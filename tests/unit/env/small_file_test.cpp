@@ -38,7 +38,7 @@ TEST(SmallFile, a_missing_file_is_named) {
     EXPECT_EQ(content.why, "cannot read " + dir.file("none") + ": no such file or directory");
 }
 
-TEST(SmallFile, what_is_no_regular_file_is_refused_without_waiting_for_it) {
+TEST(SmallFile, what_is_not_a_regular_file_is_refused_without_waiting_for_it) {
     TempDir dir;
     ASSERT_EQ(mkfifo(dir.file("pipe").c_str(), 0600), 0);
     EXPECT_EQ(read_small_file(dir.file("pipe")).why,

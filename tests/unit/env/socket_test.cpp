@@ -49,7 +49,7 @@ TEST(StartConnect, sets_the_options_of_every_tcp_socket) {
     EXPECT_EQ(option(IPPROTO_TCP, TCP_USER_TIMEOUT), 30'000);
 }
 
-TEST(StartConnect, names_what_is_no_address_and_what_is_too_long_a_path) {
+TEST(StartConnect, names_what_is_not_an_address_and_what_is_too_long_a_path) {
     EXPECT_EQ(start_connect({.address = "localhost", .port = 1, .path = ""}).why,
               "not a numeric address: localhost");
     const Connecting connecting =
@@ -58,7 +58,7 @@ TEST(StartConnect, names_what_is_no_address_and_what_is_too_long_a_path) {
     EXPECT_EQ(connecting.why, "a unix socket's path is up to 107 bytes, this one has 108");
 }
 
-TEST(ConnectedToItself, a_socket_that_met_itself_is_recognised) {
+TEST(ConnectedToItself, a_socket_that_connected_to_itself_is_recognised) {
     Descriptor fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
     sockaddr_in address{};
     address.sin_family = AF_INET;

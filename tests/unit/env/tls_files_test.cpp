@@ -29,7 +29,7 @@ class TlsFilesTest : public ::testing::Test {
     std::string cert, key;
 };
 
-TEST_F(TlsFilesTest, good_ones_are_no_trouble) {
+TEST_F(TlsFilesTest, good_ones_cause_no_trouble) {
     EXPECT_EQ(checked(), "");
     cert = own.cert;
     key = own.key;
@@ -44,7 +44,7 @@ std::int64_t in_days(std::chrono::seconds end) {
     return std::chrono::round<std::chrono::days>(end - now).count();
 }
 
-TEST_F(TlsFilesTest, tell_when_their_certificates_end) {
+TEST_F(TlsFilesTest, report_when_their_certificates_end) {
     const testing::Authority next(dir, "next", 700);
     own = authority.issue("own", {.common_name = "me", .to = 12});
     std::ifstream first(authority.file()), second(next.file());
@@ -61,13 +61,13 @@ TEST_F(TlsFilesTest, tell_when_their_certificates_end) {
     EXPECT_EQ(in_days(told.ca[1].end), 700);
 }
 
-TEST_F(TlsFilesTest, tell_nothing_where_there_is_nothing_to_read) {
+TEST_F(TlsFilesTest, report_nothing_where_there_is_nothing_to_read) {
     EXPECT_TRUE(file_certificates({}).own.empty());
     EXPECT_TRUE(file_certificates({}).ca.empty());
     EXPECT_TRUE(file_certificates({.ca = dir.file("none")}).ca.empty());
 }
 
-TEST_F(TlsFilesTest, a_missing_or_wrong_authority_is_told) {
+TEST_F(TlsFilesTest, a_missing_or_wrong_authority_is_reported) {
     ca = dir.file("none");
     EXPECT_EQ(checked(), "ca: cannot read " + ca + ": no such file or directory");
     ca = dir.write("text", "hello\n");
@@ -96,7 +96,7 @@ TEST_F(TlsFilesTest, a_directory_needs_hashed_names) {
     EXPECT_EQ(checked(), "");
 }
 
-TEST_F(TlsFilesTest, a_wrong_certificate_or_key_is_told) {
+TEST_F(TlsFilesTest, a_wrong_certificate_or_key_is_reported) {
     cert = dir.file("none");
     key = own.key;
     EXPECT_EQ(checked(), "cert: cannot read " + cert + ": no such file or directory");
@@ -111,7 +111,7 @@ TEST_F(TlsFilesTest, a_wrong_certificate_or_key_is_told) {
     EXPECT_EQ(checked(), "key: " + key + " is not the key of the certificate in " + cert);
 }
 
-TEST_F(TlsFilesTest, a_locked_key_is_told_and_nobody_is_asked) {
+TEST_F(TlsFilesTest, a_locked_key_is_reported_and_nobody_is_asked) {
     cert = own.cert;
     key = dir.file("locked");
     testing::Process lock(

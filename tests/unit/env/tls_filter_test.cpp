@@ -165,7 +165,7 @@ INSTANTIATE_TEST_SUITE_P(
                     {"no alternative names (SAN)"}}),
     [](const auto& one) { return std::string(one.param.name); });
 
-TEST_F(TlsFilterTest, the_certificates_that_were_shown_are_kept_whoever_looks_at_them) {
+TEST_F(TlsFilterTest, the_certificates_that_were_shown_are_kept_for_every_reader) {
     for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
         for (const Verify verify : {Verify::full, Verify::chain, Verify::none}) {
             options.verify = verify;
@@ -246,7 +246,7 @@ TEST_F(TlsFilterTest, a_bit_that_flips_on_the_way_ends_it) {
     }
 }
 
-TEST_F(TlsFilterTest, garbage_instead_of_a_handshake_is_told) {
+TEST_F(TlsFilterTest, garbage_instead_of_a_handshake_is_reported) {
     FastRandom random({9, 10, 11, 12});
     for (int i = 0; i < 500; ++i) {
         begin();

@@ -137,13 +137,13 @@ TEST_F(TlsStreamTest, an_end_without_close_notify_is_a_broken_connection) {
     EXPECT_EQ(user.why, "broken off without TLS's close_notify: closed by the server");
 }
 
-TEST_F(TlsStreamTest, letting_go_is_told_to_the_server) {
+TEST_F(TlsStreamTest, letting_go_is_reported_to_the_server) {
     shake();
     user.stream.reset();
     EXPECT_FALSE(peer.receive(1).empty());
 }
 
-TEST_F(TlsStreamTest, a_server_that_closes_half_way_is_told) {
+TEST_F(TlsStreamTest, a_server_that_closes_half_way_is_reported) {
     begin();
     for (std::string hello; hello.empty(); hello = peer.receive_now()) env->turn(false);
     peer.close();

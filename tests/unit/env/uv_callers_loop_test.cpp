@@ -80,7 +80,7 @@ TEST_F(CallersLoopTest, shares_the_loop_with_its_owners_timers) {
     uv_run(&loop, UV_RUN_NOWAIT);
 }
 
-TEST_F(CallersLoopTest, closing_is_asynchronous_and_tells_when_it_is_done) {
+TEST_F(CallersLoopTest, closing_is_asynchronous_and_reports_when_it_is_done) {
     Listener listener;
     User user;
     user.stream = env->connect(listener.endpoint(), user);

@@ -133,7 +133,7 @@ TEST_F(UvEnvTest, tasks_posted_without_end_do_not_hold_the_loop) {
     EXPECT_FALSE(endless.queued);
 }
 
-TEST_F(UvEnvTest, a_turn_takes_in_what_came_then_waits_then_tells_once_that_it_woke) {
+TEST_F(UvEnvTest, a_turn_takes_in_what_came_then_waits_then_reports_once_that_it_woke) {
     Listener listener;
     User users[2];
     Descriptor servers[2] = {connected(users[0], listener), connected(users[1], listener)};

@@ -54,7 +54,7 @@ TEST_F(UvLookupTest, what_cannot_be_a_name_is_answered_later_too) {
     EXPECT_EQ(answered.why, "name not found");
 }
 
-TEST_F(UvLookupTest, a_destroyed_look_up_is_silent) {
+TEST_F(UvLookupTest, a_destroyed_look_up_does_not_call_back) {
     Answered named, numeric, another;
     named.lookup = env->look_up("localhost", named);
     numeric.lookup = env->look_up("127.0.0.1", numeric);

@@ -205,7 +205,7 @@ TEST_F(UvStreamTest, a_flood_gets_no_more_than_one_read_a_turn) {
     EXPECT_EQ(most, 1);
 }
 
-TEST_F(UvStreamTest, a_send_error_is_told_later_and_after_the_servers_last_words) {
+TEST_F(UvStreamTest, a_send_error_is_reported_later_and_after_the_servers_last_words) {
     Listener listener;
     User user;
     Descriptor server = connected(user, listener);
@@ -287,7 +287,7 @@ TEST_F(UvStreamTest, a_stream_may_be_destroyed_in_the_last_words_after_a_send_er
     EXPECT_EQ(user.closed, 0);
 }
 
-TEST_F(UvStreamTest, a_destroyed_stream_is_silent_at_once) {
+TEST_F(UvStreamTest, a_destroyed_stream_stops_calling_back_at_once) {
     Listener listener;
     User waiting, failed, opening, buffered;
     connect(waiting, listener.endpoint());

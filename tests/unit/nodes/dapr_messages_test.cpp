@@ -223,7 +223,7 @@ TEST(DaprMessages, names_and_stores_are_encoded) {
     EXPECT_EQ(target("unlock", "a b?\xff"), "/v1.0-alpha1/unlock/a%20b%3F%FF");
 }
 
-TEST(DaprMessages, metadata_tells_who_the_sidecar_is_and_what_it_lacks) {
+TEST(DaprMessages, metadata_identifies_the_sidecar_and_says_what_it_lacks) {
     const auto full = said(200, R"({"id":"app","runtimeVersion":"1.16.0","components":[
         {"name":"st","type":"state.redis"},{"name":"l1","type":"lock.redis"}]})");
     Metadata metadata = read_metadata(full, "l1", kContext);

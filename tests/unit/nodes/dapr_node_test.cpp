@@ -62,7 +62,7 @@ TEST_F(DaprNodeTest, what_the_sidecar_rejects_is_failed_with_its_own_text_and_ne
     EXPECT_TRUE(node->ready());
 }
 
-TEST_F(DaprNodeTest, a_release_tells_what_the_sidecar_says) {
+TEST_F(DaprNodeTest, a_release_reports_what_the_sidecar_says) {
     open();
     const std::pair<int, Outcome> rows[] = {
         {0, Outcome::released}, {1, Outcome::absent}, {2, Outcome::taken}};
@@ -164,7 +164,7 @@ TEST_F(DaprNodeTest, daprs_own_variable_is_the_token_where_the_uri_names_none) {
     EXPECT_THAT(env.requests.back()->headers, ElementsAre("dapr-api-token: from dapr"));
 }
 
-TEST_F(DaprNodeTest, a_token_that_cannot_be_read_or_would_break_its_header_is_told) {
+TEST_F(DaprNodeTest, a_token_that_cannot_be_read_or_would_break_its_header_is_reported) {
     uri.password_file = "/run/token";
     open();
     EXPECT_EQ(node->status().cause.text,
@@ -177,7 +177,7 @@ TEST_F(DaprNodeTest, a_token_that_cannot_be_read_or_would_break_its_header_is_to
     EXPECT_THAT(env.requests, IsEmpty());
 }
 
-TEST_F(DaprNodeTest, the_environment_tells_where_the_sidecar_is) {
+TEST_F(DaprNodeTest, the_environment_says_where_the_sidecar_is) {
     struct Row {
         const char *endpoint, *port, *label;
     };
@@ -259,7 +259,7 @@ TEST_F(DaprNodeTest, an_unresponsive_store_without_undos_is_asked_by_the_next_ac
     EXPECT_TRUE(node->ready()) << "nobody else would find out that it is back";
 }
 
-TEST_F(DaprNodeTest, who_answers_garbage_is_asked_as_little_as_who_is_unresponsive) {
+TEST_F(DaprNodeTest, a_node_that_answers_garbage_is_asked_as_little_as_an_unresponsive_one) {
     open();
     acquire('a', 1);
     answer("lock", 200, "<html>");

@@ -117,7 +117,7 @@ TEST_F(DaprNodeTest, the_undo_of_an_acquire_under_way_waits_for_its_answer) {
 }
 
 // Rule D4: two requests use two connections, so the later one could overtake the earlier one.
-TEST_F(DaprNodeTest, an_acquire_waits_behind_the_undo_of_the_same_resource) {
+TEST_F(DaprNodeTest, an_acquire_waits_for_the_undo_of_the_same_resource) {
     open();
     undo('a');
     acquire('b', 1);
@@ -133,7 +133,7 @@ TEST_F(DaprNodeTest, an_acquire_waits_behind_the_undo_of_the_same_resource) {
 }
 
 // If a quorum has granted the lock, it may be released before the slowest node has replied.
-TEST_F(DaprNodeTest, a_release_goes_out_behind_its_own_acquire) {
+TEST_F(DaprNodeTest, a_release_goes_out_after_its_own_acquire) {
     open();
     give_up(acquire('a', 1), false);
     ask(Step::release, 'a', 2);
@@ -149,7 +149,7 @@ TEST_F(DaprNodeTest, a_release_goes_out_behind_its_own_acquire) {
     EXPECT_EQ(node->pending_undos(), 0U);
 }
 
-TEST_F(DaprNodeTest, of_two_releases_behind_an_acquire_both_are_answered) {
+TEST_F(DaprNodeTest, of_two_releases_after_an_acquire_both_are_answered) {
     open();
     acquire('a', 1);
     ask(Step::release, 'a', 2);
@@ -286,7 +286,7 @@ TEST_F(DaprNodeTest, one_undo_finds_out_for_all_whether_the_store_is_back) {
     EXPECT_EQ(node->pending_undos(), 0U);
 }
 
-TEST_F(DaprNodeTest, a_key_that_is_no_lock_is_not_undone_for_ever) {
+TEST_F(DaprNodeTest, a_key_that_is_not_a_lock_is_not_undone_for_ever) {
     open();
     acquire('a', 1, s(2));
     answer("lock", 200, kRefused);

@@ -139,7 +139,7 @@ TEST_F(MemoryNodeTest, a_lease_ends_at_its_ttl_and_not_before) {
     EXPECT_EQ(answer_to(Step::acquire, 'b', 10s), is(Outcome::granted));
 }
 
-TEST_F(MemoryNodeTest, a_refusal_tells_the_remaining_time_rounded_up_when_asked_to) {
+TEST_F(MemoryNodeTest, a_refusal_reports_the_remaining_time_rounded_up_when_asked_to) {
     open();
     want_remaining_ = true;
     EXPECT_EQ(answer_to(Step::acquire, 'a', 10s), is(Outcome::granted));
@@ -194,7 +194,7 @@ TEST_F(MemoryNodeTest, undo_reaches_an_acquire_that_was_given_up) {
     EXPECT_EQ(answer_to(Step::inspect, 'x'), is(Outcome::absent));
 }
 
-TEST_F(MemoryNodeTest, only_the_ticket_given_up_is_silent) {
+TEST_F(MemoryNodeTest, only_the_ticket_given_up_gets_no_answer) {
     open();
     answer_to(Step::acquire, 'x', 1s, "before");
     heard_.clear();

@@ -61,7 +61,7 @@ TEST_F(RedisCommandsTest, write_each_step) {
               command({"EVALSHA", kReleaseSha, "1", "r", token}));
 }
 
-TEST_F(RedisCommandsTest, write_the_note_behind_the_token) {
+TEST_F(RedisCommandsTest, write_the_note_after_the_token) {
     const std::string value = std::string(token_.view()) + " 1 host7, pid 4711";
     const std::string_view note = std::string_view(value).substr(33);
     EXPECT_EQ(written({.step = Step::acquire, .ttl = 10s, .note = note}),

@@ -221,7 +221,7 @@ TEST_F(RedisNodeBroken, close_before_the_first_connection_and_in_the_handshake_i
     EXPECT_EQ(env.timers(), 0u);
 }
 
-TEST_F(RedisNodeBroken, a_node_may_end_with_answers_still_to_be_told) {
+TEST_F(RedisNodeBroken, a_node_may_end_with_answers_still_to_be_reported) {
     redis.accepts = false;
     open();
     acquire('a', 1);

@@ -51,7 +51,7 @@ TEST_F(RedisNodeErrors, only_errors_raised_before_execution_are_failed) {
     EXPECT_EQ(env.connections.size(), 1u);
 }
 
-TEST_F(RedisNodeErrors, the_servers_words_are_kept_and_our_advice_stands_behind) {
+TEST_F(RedisNodeErrors, the_servers_words_are_kept_and_our_advice_follows) {
     acquire('a', 1);
     env.run();
     redis.reply("-OOM command not allowed when used memory > 'maxmemory'.\r\n");
@@ -169,7 +169,7 @@ TEST_F(RedisNodeErrors, an_extension_is_not_said_again_once_given_up) {
     EXPECT_EQ(node->status().backlog, 0u);
 }
 
-TEST_F(RedisNodeErrors, an_extension_is_not_said_again_behind_a_later_command_of_its_token) {
+TEST_F(RedisNodeErrors, an_extension_is_not_said_again_after_a_later_command_of_its_token) {
     // Rule N9
     ask(Step::extend, 'a', 1);
     ask(Step::release, 'a', 2);

@@ -34,7 +34,7 @@ class RedisNodeFence : public RedisNodeTest {
     }
 };
 
-TEST_F(RedisNodeFence, an_acquire_asks_for_the_counter_and_tells_it) {
+TEST_F(RedisNodeFence, an_acquire_asks_for_the_counter_and_reports_it) {
     open();
     for (std::uint32_t tag = 1; tag <= 4; ++tag) acquire_fenced('a', tag);
     env.run();
@@ -47,7 +47,7 @@ TEST_F(RedisNodeFence, an_acquire_asks_for_the_counter_and_tells_it) {
                             Heard{4, Outcome::failed, 0, CauseClass::no_space}));
 }
 
-TEST_F(RedisNodeFence, what_is_no_answer_to_an_acquire_ends_the_connection) {
+TEST_F(RedisNodeFence, what_is_not_an_answer_to_an_acquire_ends_the_connection) {
     for (const char* const reply :
          {"+OK\r\n", ":1\r\n", ":0\r\n", "*1\r\n:1\r\n", "*2\r\n:2\r\n:5\r\n",
           "*2\r\n:1\r\n$1\r\n5\r\n", ":-5\r\n", ":9007199254740992\r\n"}) {
@@ -170,7 +170,7 @@ TEST_F(RedisNodeFence, an_unanswered_repair_makes_its_undo_unsure_where_nothing_
     EXPECT_THAT(redis.take(), ElementsAre(release(2, 'a'))) << "repeated";
 }
 
-TEST_F(RedisNodeFence, no_time_that_a_server_tells_of_itself_overflows) {
+TEST_F(RedisNodeFence, no_time_that_a_server_reports_about_itself_overflows) {
     constexpr auto kHundredYears = std::chrono::hours(24 * 365 * 100);
     redis.server_lines =
         "uptime_in_seconds:9223372036854775807\r\nserver_time_usec:9223372036854775807\r\n";
@@ -191,7 +191,7 @@ TEST_F(RedisNodeFence, a_quarantined_server_lets_no_reader_in) {
     EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::busy}));
 }
 
-TEST_F(RedisNodeFence, a_guarded_server_has_no_vote_of_any_kind_until_its_time_is_over) {
+TEST_F(RedisNodeFence, a_quarantined_server_has_no_vote_of_any_kind_until_its_time_is_over) {
     // Rule G1
     redis.server_lines = "uptime_in_seconds:7\r\n";
     admission.quarantined_until = env.now() + s(60);
@@ -273,7 +273,7 @@ TEST_F(RedisNodeFence, an_uptime_that_is_a_second_too_long_hides_no_restart) {
     EXPECT_TRUE(identities[1].restarted && !identities[1].replaced);
 }
 
-TEST_F(RedisNodeFence, a_guard_can_be_lifted) {
+TEST_F(RedisNodeFence, a_quarantine_can_be_lifted) {
     admission.quarantined_until = env.now() + s(60);
     open();
     EXPECT_FALSE(node->ready());
@@ -312,7 +312,7 @@ TEST_F(RedisNodeFence, a_restart_a_promotion_and_a_backup_are_told_apart) {
     EXPECT_EQ(identities[4].run_id, "run-2");
 }
 
-TEST_F(RedisNodeFence, a_replica_that_is_promoted_is_known_by_who_met_no_other) {
+TEST_F(RedisNodeFence, a_replica_that_is_promoted_is_recognised_by_a_service_that_saw_no_other) {
     redis.replication = "role:slave\r\nmaster_replid:of-the-primary\r\n";
     open();
     EXPECT_TRUE(identities.empty());

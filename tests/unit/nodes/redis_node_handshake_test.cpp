@@ -43,7 +43,7 @@ TEST_F(RedisNodeHandshake, everything_is_asked_in_one_write_and_nothing_else_bef
     EXPECT_THAT(ready_changes, IsEmpty());
 }
 
-TEST_F(RedisNodeHandshake, a_ready_node_tells_what_it_learned) {
+TEST_F(RedisNodeHandshake, a_ready_node_reports_what_it_learned) {
     redis.server_lines = "valkey_version:8.0.1\r\n";
     redis.answers = false;
     open();
@@ -165,7 +165,7 @@ TEST_F(RedisNodeHandshake, versions_from_6_2_on_will_do) {
     }
 }
 
-TEST_F(RedisNodeHandshake, a_refused_name_or_id_or_info_is_no_hindrance) {
+TEST_F(RedisNodeHandshake, a_refused_name_or_id_or_info_is_not_a_hindrance) {
     redis.instead["CLIENT SETNAME"] = "-ERR unknown command `CLIENT`\r\n";
     redis.instead["CLIENT ID"] = "-NOPERM this user has no permissions\r\n";
     redis.instead["INFO"] = "-NOPERM this user may not run info\r\n";
@@ -318,7 +318,7 @@ TEST_F(RedisNodeHandshake, a_name_that_leads_to_two_servers_has_no_vote) {
     EXPECT_EQ(identities.size(), 1u);
 }
 
-TEST_F(RedisNodeHandshake, a_mute_address_of_the_name_takes_no_time_from_the_handshake) {
+TEST_F(RedisNodeHandshake, an_unresponsive_address_of_the_name_takes_no_time_from_the_handshake) {
     uri.host = "db";
     env.names["db"] = {"10.0.0.1", "10.0.0.2"};
     env.on_connect = [&](testing::FakeConnection& c) {
@@ -339,7 +339,7 @@ TEST_F(RedisNodeHandshake, a_name_may_lead_to_one_server_by_several_addresses) {
     EXPECT_TRUE(env.connections[1]->dropped_by_client());
 }
 
-TEST_F(RedisNodeHandshake, the_most_telling_addresss_cause_is_kept) {
+TEST_F(RedisNodeHandshake, the_most_informative_addresss_cause_is_kept) {
     uri.host = "db";
     uri.password = "wrong";
     redis.password = "right";
@@ -353,7 +353,7 @@ TEST_F(RedisNodeHandshake, the_most_telling_addresss_cause_is_kept) {
     EXPECT_THAT(cause(), HasSubstr("WRONGPASS"));
 }
 
-TEST_F(RedisNodeHandshake, a_name_without_address_and_a_mute_name_service_are_told_apart) {
+TEST_F(RedisNodeHandshake, a_name_without_address_and_an_unresponsive_name_service_are_told_apart) {
     uri.host = "nowhere";
     env.name_errors["nowhere"] = "name not found";
     open();

@@ -156,7 +156,7 @@ TEST_F(RedisNodeServer, an_extension_never_shortens) {
     EXPECT_EQ(server.command({"PTTL", "r"}), "-1");
 }
 
-TEST_F(RedisNodeServer, flushed_scripts_and_foreign_keys_are_met) {
+TEST_F(RedisNodeServer, flushed_scripts_and_foreign_keys_are_handled) {
     RedisServer server;
     open(server.uri());
     EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::granted);
@@ -255,7 +255,7 @@ TEST_F(RedisNodeServer, a_lock_that_cannot_be_counted_is_taken_back) {
     EXPECT_EQ(outcome(Step::release, 'a'), Outcome::released);
 }
 
-TEST_F(RedisNodeServer, a_server_that_was_a_replica_for_a_moment_is_met_anew) {
+TEST_F(RedisNodeServer, a_server_that_was_a_replica_for_a_moment_is_identified_anew) {
     // Rule G1
     RedisServer primary;
     RedisServer server;
@@ -272,7 +272,7 @@ TEST_F(RedisNodeServer, a_server_that_was_a_replica_for_a_moment_is_met_anew) {
     run_until([this] { return promotions_ == 1; });
 }
 
-TEST_F(RedisNodeServer, a_backup_is_no_promotion) {
+TEST_F(RedisNodeServer, a_backup_is_not_a_promotion) {
     // Rule G1. For Redis, a first replica and `redis-cli --rdb` look the same.
     RedisServer server;
     open(server.uri());
@@ -367,7 +367,7 @@ TEST(RedisReaders, wait_for_a_writer_though_another_one_has_given_up) {
 }
 
 // Rule G1
-TEST(RedisPromotion, the_record_names_the_promotion_and_tells_its_age) {
+TEST(RedisPromotion, the_record_names_the_promotion_and_reports_its_age) {
     RedisServer server;
     const auto age = [&](const char* history) {
         return std::stol(server.command(

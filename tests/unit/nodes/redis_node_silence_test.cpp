@@ -45,7 +45,7 @@ TEST_F(RedisNodeSilence, a_node_that_let_a_time_limit_pass_gets_no_new_commands)
                             Heard{4, Outcome::failed, 0, CauseClass::unresponsive, text}));
 }
 
-TEST_F(RedisNodeSilence, releases_and_undos_still_go_out_behind_their_acquires) {
+TEST_F(RedisNodeSilence, releases_and_undos_still_go_out_after_their_acquires) {
     fall_unresponsive();
     undo('a');
     ask(Step::release, 'b', 2);
@@ -211,7 +211,7 @@ TEST_F(RedisNodeSilence, what_waits_for_a_connection_hears_that_there_is_none) {
     EXPECT_THAT(redis.take(), ElementsAre("3: CLIENT KILL ID 7", release(3, 'b')));
 }
 
-TEST_F(RedisNodeSilence, a_server_that_comes_back_guarded_is_not_asked_what_has_waited) {
+TEST_F(RedisNodeSilence, a_server_that_comes_back_quarantined_is_not_asked_what_has_waited) {
     env.advance(s(6));
     redis.run_id = "run-2";
     admission.quarantined_until = env.now() + s(60);

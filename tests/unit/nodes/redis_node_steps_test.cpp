@@ -29,7 +29,7 @@ TEST_F(RedisNodeSteps, acquire_is_a_plain_set_nx_px_and_says_granted_or_refused)
     EXPECT_EQ(node->status().backlog, 0u);
 }
 
-TEST_F(RedisNodeSteps, a_refusal_tells_the_holders_remaining_time_where_asked) {
+TEST_F(RedisNodeSteps, a_refusal_reports_the_holders_remaining_time_where_asked) {
     for (std::uint32_t tag = 1; tag <= 3; ++tag) ask(Step::acquire, 'a', tag, s(1), true);
     env.run();
     const std::string line = "1: ACQUIRE r " + word('a') + " 1000";
@@ -63,7 +63,7 @@ TEST_F(RedisNodeSteps, release_says_released_absent_or_taken_and_is_pending_unti
     EXPECT_EQ(node->pending_undos(), 0u);
 }
 
-TEST_F(RedisNodeSteps, inspect_tells_any_token_and_its_remaining_time) {
+TEST_F(RedisNodeSteps, inspect_reports_any_token_and_its_remaining_time) {
     for (std::uint32_t tag = 1; tag <= 3; ++tag) ask(Step::inspect, 'a', tag);
     env.run();
     const std::string sent = "1: INSPECT_TEXT r quorumlock:fence:{r}";
@@ -117,7 +117,7 @@ TEST_F(RedisNodeSteps, what_was_given_up_is_not_answered_and_keeps_its_place) {
     EXPECT_TRUE(node->ready());
 }
 
-TEST_F(RedisNodeSteps, an_undo_stands_behind_its_acquire_and_before_the_next_one) {
+TEST_F(RedisNodeSteps, an_undo_is_sent_after_its_acquire_and_before_the_next_one) {
     // Rule N5
     acquire('a', 1);
     undo('a');

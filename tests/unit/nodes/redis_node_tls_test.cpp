@@ -56,7 +56,7 @@ TEST_F(RedisNodeTls, silence_leads_to_a_question_in_plain_text) {
     EXPECT_TRUE(env.connections[1]->dropped_by_client());
 }
 
-TEST_F(RedisNodeTls, who_says_nothing_to_either_is_unresponsive) {
+TEST_F(RedisNodeTls, a_server_that_says_nothing_to_either_is_unresponsive) {
     open_unanswered();
     env.advance(ms(500));
     env.last().open();
@@ -77,7 +77,7 @@ TEST_F(RedisNodeTls, an_answer_ends_the_question) {
     EXPECT_TRUE(env.connections[1]->dropped_by_client());
 }
 
-TEST_F(RedisNodeTls, a_close_during_the_handshake_is_no_hint_at_tls) {
+TEST_F(RedisNodeTls, a_close_during_the_handshake_is_not_a_hint_at_tls) {
     redis.answers = false;
     open();
     env.last().close("the server wants a client certificate (cert= and key=)");

@@ -28,7 +28,7 @@ class RedisNodeUndo : public RedisNodeTest {
     }
 };
 
-TEST_F(RedisNodeUndo, an_unanswered_undo_is_said_again_behind_a_client_kill) {
+TEST_F(RedisNodeUndo, an_unanswered_undo_is_said_again_after_a_client_kill) {
     acquire('a', 1);
     undo('a');
     env.run();
@@ -99,7 +99,7 @@ TEST_F(RedisNodeUndo, an_acquire_that_never_left_needs_no_undo) {
     EXPECT_EQ(node->pending_undos(), 0u);
 }
 
-TEST_F(RedisNodeUndo, an_unanswered_release_is_told_unknown_and_becomes_an_undo) {
+TEST_F(RedisNodeUndo, an_unanswered_release_is_reported_unknown_and_becomes_an_undo) {
     ask(Step::release, 'a', 1);
     env.run();
     redis.take();
@@ -123,7 +123,7 @@ TEST_F(RedisNodeUndo, releases_without_end_to_a_node_that_is_down_are_bounded) {
     EXPECT_EQ(node->pending_undos(), 10 * options.max_backlog);
 }
 
-TEST_F(RedisNodeUndo, a_restarted_server_is_not_told_to_kill_a_strangers_connection) {
+TEST_F(RedisNodeUndo, a_restarted_server_is_not_asked_to_kill_a_strangers_connection) {
     acquire('a', 1);
     undo('a');
     env.run();
@@ -137,7 +137,7 @@ TEST_F(RedisNodeUndo, a_restarted_server_is_not_told_to_kill_a_strangers_connect
     EXPECT_THAT(redis.take(), IsEmpty()) << "its old process is gone: once is enough";
 }
 
-TEST_F(RedisNodeUndo, each_former_connection_is_killed_and_a_lost_one_is_no_error) {
+TEST_F(RedisNodeUndo, each_former_connection_is_killed_and_a_lost_one_is_not_an_error) {
     acquire('a', 1);
     undo('a');
     env.run();
@@ -152,7 +152,7 @@ TEST_F(RedisNodeUndo, each_former_connection_is_killed_and_a_lost_one_is_no_erro
     EXPECT_EQ(cause(), "");
 }
 
-TEST_F(RedisNodeUndo, a_server_that_hides_its_run_id_now_is_not_told_to_kill) {
+TEST_F(RedisNodeUndo, a_server_that_hides_its_run_id_now_is_not_asked_to_kill) {
     undo('a');
     env.run();
     redis.take();
@@ -163,7 +163,7 @@ TEST_F(RedisNodeUndo, a_server_that_hides_its_run_id_now_is_not_told_to_kill) {
     EXPECT_EQ(node->pending_undos(), 1u) << "so it is repeated";
 }
 
-TEST_F(RedisNodeUndo, a_break_while_killing_does_not_forget_whom_to_kill) {
+TEST_F(RedisNodeUndo, a_break_while_killing_does_not_forget_which_connection_to_kill) {
     redis.auto_kill = false;
     acquire('a', 1);
     undo('a');
@@ -283,7 +283,7 @@ TEST_F(RedisNodeUndo, without_an_id_or_a_run_id_it_is_the_same) {
     }
 }
 
-TEST_F(RedisNodeUndo, a_server_that_cannot_execute_it_now_is_told_again_until_it_answers) {
+TEST_F(RedisNodeUndo, a_server_that_cannot_execute_it_now_is_asked_again_until_it_answers) {
     undo('a', s(10));
     env.run();
     redis.take();
@@ -301,7 +301,7 @@ TEST_F(RedisNodeUndo, a_server_that_cannot_execute_it_now_is_told_again_until_it
     EXPECT_EQ(node->pending_undos(), 0u);
 }
 
-TEST_F(RedisNodeUndo, of_an_acquire_that_was_certainly_not_applied_is_not_told_again) {
+TEST_F(RedisNodeUndo, of_an_acquire_that_was_certainly_not_applied_is_not_sent_again) {
     for (const char who : {'a', 'b'}) {
         node->give_up(acquire(who, 1), false);
         undo(who);

@@ -96,7 +96,7 @@ TEST_F(RedisNodeWake, opens_no_second_connection_before_somebody_waits) {
     EXPECT_THAT(env.connections, SizeIs(2));
 }
 
-TEST_F(RedisNodeWake, subscribes_before_it_asks_to_be_told_there) {
+TEST_F(RedisNodeWake, subscribes_before_it_asks_for_notifications_there) {
     redis.password = uri.password = "secret";
     open();
     (void)std::exchange(redis.handshakes, {});
@@ -132,7 +132,7 @@ TEST_F(RedisNodeWake, the_password_file_is_read_again_at_each_connect) {
     EXPECT_THAT(redis.handshakes, Contains("3: AUTH new"));
 }
 
-TEST_F(RedisNodeWake, is_not_told_of_anything_by_another_process_at_the_same_address) {
+TEST_F(RedisNodeWake, is_not_notified_of_anything_by_another_process_at_the_same_address) {
     open();
     redis.run_id = "run-2";
     node->prepare_wake();
@@ -145,7 +145,7 @@ TEST_F(RedisNodeWake, is_not_told_of_anything_by_another_process_at_the_same_add
     EXPECT_THAT(woken, IsEmpty());
 }
 
-TEST_F(RedisNodeWake, a_fenced_acquire_arms_in_the_same_write) {
+TEST_F(RedisNodeWake, a_fenced_acquire_subscribes_in_the_same_write) {
     watch();
     acquire_subscribed('a', true);
     const auto seen = redis.take();
@@ -182,7 +182,7 @@ TEST_F(RedisNodeWake, before_tracking_is_on_nothing_is_subscribed) {
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
-TEST_F(RedisNodeWake, arms_again_behind_noscript) {
+TEST_F(RedisNodeWake, subscribes_again_after_noscript) {
     watch();
     acquire_subscribed('a', true);
     (void)redis.take();
@@ -197,14 +197,14 @@ TEST_F(RedisNodeWake, arms_again_behind_noscript) {
 
 // A command that nobody waits for is not repeated. But a waiter that relies on its notification
 // must be woken.
-TEST_F(RedisNodeWake, tells_of_an_arming_that_noscript_has_eaten) {
+TEST_F(RedisNodeWake, reports_a_subscription_that_noscript_has_eaten) {
     watch();
     node->give_up(acquire_subscribed('a', true), false);
     feed(0, "+OK\r\n-NOSCRIPT No matching script. Please use EVAL.\r\n");
     EXPECT_THAT(woken, ElementsAre("r"));
 }
 
-TEST_F(RedisNodeWake, tells_of_a_late_grant_since_no_notification_follows_it) {
+TEST_F(RedisNodeWake, reports_a_late_grant_since_no_notification_follows_it) {
     watch();
     node->give_up(acquire_subscribed('a', true), false);
     feed(0, "+OK\r\n:77\r\n");
@@ -218,7 +218,7 @@ TEST_F(RedisNodeWake, is_not_subscribed_where_arming_was_refused) {
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
-TEST_F(RedisNodeWake, a_server_that_was_busy_is_asked_to_tell_of_changes_again) {
+TEST_F(RedisNodeWake, a_server_that_was_busy_is_asked_to_report_changes_again) {
     watch();
     acquire_subscribed('a', true);
     feed(0, "-BUSY Redis is busy running a script.\r\n*2\r\n:0\r\n:77\r\n");
@@ -237,7 +237,7 @@ TEST_F(RedisNodeWake, a_server_that_was_busy_is_asked_to_tell_of_changes_again) 
     EXPECT_THAT(refused, IsEmpty());
 }
 
-TEST_F(RedisNodeWake, a_permission_that_is_taken_away_later_is_told) {
+TEST_F(RedisNodeWake, a_permission_that_is_taken_away_later_is_reported) {
     watch();
     acquire_subscribed('a', true);
     feed(0, std::string(kForbidden) + "*2\r\n:0\r\n:77\r\n");
@@ -252,7 +252,7 @@ TEST_F(RedisNodeWake, nothing_is_subscribed_where_arming_was_refused) {
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
-TEST_F(RedisNodeWake, tells_of_the_keys_in_a_message_but_not_of_counters) {
+TEST_F(RedisNodeWake, reports_the_keys_in_a_message_but_not_of_counters) {
     watch();
     feed(1, message(keys({"r", "quorumlock:fence:{r}", "other"})));
     EXPECT_THAT(woken, ElementsAre("r", "other"));
@@ -265,19 +265,19 @@ TEST_F(RedisNodeWake, a_refusal_after_tracking_was_forbidden_is_not_subscribed) 
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
-TEST_F(RedisNodeWake, a_message_of_no_key_tells_of_any) {
+TEST_F(RedisNodeWake, a_message_of_no_key_notifies_all_waiters) {
     watch();
     feed(1, message("*-1\r\n"));
     EXPECT_THAT(woken, ElementsAre(""));
 }
 
-TEST_F(RedisNodeWake, messages_of_other_channels_tell_nothing) {
+TEST_F(RedisNodeWake, messages_of_other_channels_report_nothing) {
     watch();
     feed(1, "*3\r\n$7\r\nmessage\r\n$1\r\nx\r\n" + keys({"r"}));
     EXPECT_THAT(woken, IsEmpty());
 }
 
-TEST_F(RedisNodeWake, a_lost_second_connection_tells_of_any_and_is_opened_again) {
+TEST_F(RedisNodeWake, a_lost_second_connection_notifies_all_waiters_and_is_opened_again) {
     watch();
     env.connections[1]->close();
     env.run();
@@ -311,7 +311,7 @@ TEST_F(RedisNodeWake, what_was_subscribed_by_an_earlier_subscription_is_not_subs
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
-TEST_F(RedisNodeWake, a_lost_first_connection_tells_of_any_and_ends_the_second) {
+TEST_F(RedisNodeWake, a_lost_first_connection_notifies_all_waiters_and_ends_the_second) {
     watch();
     env.connections[0]->close();
     env.run();
@@ -356,7 +356,7 @@ TEST_F(RedisNodeWake, a_flood_of_notifications_ends_the_second_connection_for_a_
     EXPECT_TRUE(node->can_wake());
 }
 
-TEST_F(RedisNodeWake, as_many_notifications_as_were_subscribed_are_no_flood) {
+TEST_F(RedisNodeWake, as_many_notifications_as_were_subscribed_are_not_a_flood) {
     watch();
     for (int i = 0; i < 1500; ++i) {
         acquire_subscribed('a', true);

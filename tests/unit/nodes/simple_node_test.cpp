@@ -114,7 +114,7 @@ TEST_F(SimpleNodeTest, notes_need_to_be_valid_only_during_the_call) {
     EXPECT_EQ(heard, Words{is(1, Outcome::refused, "ours")});
 }
 
-TEST_F(SimpleNodeTest, what_is_given_up_stays_silent) {
+TEST_F(SimpleNodeTest, what_is_given_up_gets_no_answer) {
     const Ticket first = ask(Step::acquire, 'a');
     ask(Step::inspect, 'a');
     node.give_up(first, true);
@@ -210,7 +210,7 @@ TEST_F(SimpleNodeTest, an_undo_ends_with_the_lease) {
 }
 
 // Rule N5.
-TEST_F(SimpleNodeTest, an_acquire_stands_behind_the_undo_of_its_resource) {
+TEST_F(SimpleNodeTest, an_acquire_is_sent_after_the_undo_of_its_resource) {
     node.undo("r", token('a'), 10s);
     ask(Step::acquire, 'b');
     ask(Step::acquire, 'b', "other");
@@ -220,7 +220,7 @@ TEST_F(SimpleNodeTest, an_acquire_stands_behind_the_undo_of_its_resource) {
     EXPECT_EQ(node.asked.back(), "acquire r b");
 }
 
-TEST_F(SimpleNodeTest, a_release_stands_behind_its_acquire) {
+TEST_F(SimpleNodeTest, a_release_is_sent_after_its_acquire) {
     ask(Step::acquire, 'a');
     const Ticket release = ask(Step::release, 'a');
     ask(Step::release, 'b');

@@ -174,7 +174,7 @@ TEST(AcquireRound, answers_after_a_failure_only_move_the_node) {
     EXPECT_TRUE(round.to_undo().empty());
 }
 
-TEST(AcquireRound, a_quorum_that_comes_after_the_failure_is_no_win) {
+TEST(AcquireRound, a_quorum_that_comes_after_the_failure_is_not_a_win) {
     AcquireRound round = begun(3);
     ASSERT_EQ(round.on_time_limit(kStart + 5ms), no_quorum);
     for (int node = 0; node < 3; ++node) {

@@ -41,7 +41,7 @@ TEST_F(Fenced, a_number_that_a_quorum_has_reached_is_won_in_one_round_trip) {
     EXPECT_TRUE(round.to_raise().empty());
 }
 
-TEST_F(Fenced, a_grant_without_a_number_is_no_vote_and_is_undone) {
+TEST_F(Fenced, a_grant_without_a_number_is_not_a_vote_and_is_undone) {
     begin(3);
     EXPECT_EQ(grant(0, 0), open);
     EXPECT_TRUE(round.votes().unknown.has(0));
@@ -49,7 +49,7 @@ TEST_F(Fenced, a_grant_without_a_number_is_no_vote_and_is_undone) {
     EXPECT_EQ(grant(1, -1), no_quorum);
 }
 
-TEST_F(Fenced, a_grant_with_a_number_beyond_the_last_is_no_vote_and_nobody_is_raised_to_it) {
+TEST_F(Fenced, a_grant_with_a_number_beyond_the_last_is_not_a_vote_and_nobody_is_raised_to_it) {
     begin(3);
     EXPECT_EQ(grant(0, (std::int64_t{1} << 53)), open);
     EXPECT_TRUE(round.votes().unknown.has(0));
@@ -148,7 +148,7 @@ TEST_F(Fenced, a_raise_that_is_answered_too_late_wins_nothing) {
     EXPECT_EQ(round.on_raise(0, true, kStart + 988ms), expired);
 }
 
-TEST_F(Fenced, stragglers_are_raised_behind_the_decision_and_not_waited_for) {
+TEST_F(Fenced, stragglers_are_raised_after_the_decision_and_not_waited_for) {
     // Rule F4
     begin(5);
     grant(0, 9);

@@ -93,7 +93,7 @@ TEST(Quarantines, a_server_that_starts_after_the_first_start_is_quarantined) {
               kNow + 79s);
 }
 
-TEST(Quarantines, one_old_server_means_that_this_is_no_first_start) {
+TEST(Quarantines, one_old_server_means_that_this_is_not_a_first_start) {
     Quarantines quarantines(RestartGuard::automatic, kSpan, 3);
     quarantines.on_handshake(0, up_for(5s), kNow);
     quarantines.on_handshake(1, up_for(5s), kNow);
@@ -104,7 +104,7 @@ TEST(Quarantines, one_old_server_means_that_this_is_no_first_start) {
     EXPECT_FALSE(quarantines.can_decide()) << "once and for all";
 }
 
-TEST(Quarantines, a_node_that_may_vote_already_means_that_this_is_no_first_start) {
+TEST(Quarantines, a_node_that_may_vote_already_means_that_this_is_not_a_first_start) {
     Quarantines quarantines(RestartGuard::automatic, kSpan, 3);
     quarantines.on_handshake(0, up_for(5s), kNow);
     quarantines.on_handshake(1, up_for(5s), kNow);

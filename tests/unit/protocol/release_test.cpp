@@ -83,7 +83,7 @@ TEST(ReleaseRound, settles_with_many_nodes_in_either_order) {
     }
 }
 
-TEST(ReleaseRound, nodes_that_refused_the_acquire_are_not_told_and_cost_nothing) {
+TEST(ReleaseRound, nodes_that_refused_the_acquire_get_no_release_and_cost_nothing) {
     ReleaseRound round = begun(5, NodeSet::first(3));
     EXPECT_EQ(round.decision(), open);
     EXPECT_EQ(round.votes().open, NodeSet::first(3));
@@ -104,7 +104,7 @@ TEST(ReleaseRound, one_absence_beyond_the_spare_nodes_is_not_held) {
     EXPECT_EQ(tied.on_vote(1, NodeVote::refused), not_held) << "three of four is out of reach";
 }
 
-TEST(ReleaseRound, with_nobody_to_tell_it_is_decided_at_once) {
+TEST(ReleaseRound, with_no_node_to_ask_it_is_decided_at_once) {
     for (int nodes : {1, 2, 3, 4, 5, 32}) {
         EXPECT_EQ(begun(nodes, NodeSet{}).decision(), not_held);
     }

@@ -113,14 +113,14 @@ TEST(RenewalPlan, max_hold_counts_from_the_acquire) {
     EXPECT_EQ(plan.after_success(kStart + 10s, kStart + 40s, 0), down(kStart + 20s, 23));
 }
 
-TEST(RenewalPlan, the_longest_max_hold_is_no_bound_and_does_not_overflow) {
+TEST(RenewalPlan, the_longest_max_hold_is_not_a_bound_and_does_not_overflow) {
     EXPECT_EQ(begun(0ns, Nanos::max()).after_success(kStart, kStart + 30s, 0),
               down(kStart + 10s, 23));
     EXPECT_EQ(begun(0ns, Nanos::max() - 1h).after_success(kStart, kStart + 3s, 0),
               down(kStart + 1s, 19));
 }
 
-TEST(RenewalPlan, a_crowded_renewal_comes_a_little_later_and_never_behind_the_end) {
+TEST(RenewalPlan, a_crowded_renewal_comes_a_little_later_and_never_after_the_end) {
     RenewalPlan plan = begun();
     const Nanos pause = Nanos(25'600ms) / 256;
     EXPECT_EQ(plan.when_crowded(kStart, kStart + 25'600ms, 0), down(kStart + pause, 16));

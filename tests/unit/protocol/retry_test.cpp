@@ -102,7 +102,7 @@ TEST(Retry, the_end_of_the_holders_lease_comes_before_a_longer_back_off) {
     EXPECT_EQ(begun(100ms, 1s).next(0, 1h, kForever), 50ms);
 }
 
-TEST(Retry, a_holders_lease_without_an_end_or_beyond_all_bounds_is_no_reason_to_hurry) {
+TEST(Retry, a_holders_lease_without_an_end_or_beyond_all_bounds_is_not_a_reason_to_hurry) {
     EXPECT_EQ(begun(100ms, 1s).next(0, -1ms, kForever), 50ms);
     EXPECT_EQ(begun(100ms, 1s).next(0, Nanos::max(), kForever), 50ms);
     EXPECT_EQ(begun(100ms, 1s).next(0, Nanos::min(), kForever), 50ms);

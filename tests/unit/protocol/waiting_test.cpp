@@ -85,7 +85,7 @@ TEST_F(waiting, a_lease_whose_end_is_unknown_or_far_off_is_checked_every_10_s) {
     EXPECT_EQ(due(), 1ms);
 }
 
-TEST_F(waiting, without_a_quorum_of_answers_it_backs_off_and_ignores_pushes) {
+TEST_F(waiting, without_a_quorum_of_answers_it_backs_off_and_ignores_notifications) {
     plan.begin(3, 0ms, 80ms);
     plan.on_asked(kAll);
     plan.on_failed({.no_quorum = true, .subscribed = nodes({0})}, at(0ms), 0);
@@ -110,7 +110,7 @@ TEST_F(waiting, wakes_when_a_quorum_may_be_free) {
     EXPECT_EQ(plan.candidates(), nodes({0, 1, 2}));
 }
 
-TEST_F(waiting, a_node_that_granted_the_lock_needs_no_push) {
+TEST_F(waiting, a_node_that_granted_the_lock_needs_no_notification) {
     plan.on_asked(kAll);
     plan.on_failed({.refused = true, .subscribed = nodes({0, 1}), .granted = nodes({2})}, at(0ms),
                    0);
@@ -119,7 +119,7 @@ TEST_F(waiting, a_node_that_granted_the_lock_needs_no_push) {
     EXPECT_EQ(plan.candidates(), nodes({0, 2}));
 }
 
-TEST_F(waiting, a_push_during_an_attempt_counts_once) {
+TEST_F(waiting, a_notification_during_an_attempt_counts_once) {
     plan.on_asked(kAll);
     push({0, 1}, 1ms);
     plan.on_failed({.refused = true, .subscribed = nodes({0, 1, 2})}, at(2ms), 0);
@@ -129,7 +129,7 @@ TEST_F(waiting, a_push_during_an_attempt_counts_once) {
 }
 
 // The notification overtook the refusal that subscribed the waiter. There will be no other.
-TEST_F(waiting, a_node_that_sent_its_push_during_the_attempt_is_not_relied_on) {
+TEST_F(waiting, a_node_that_sent_its_notification_during_the_attempt_is_not_relied_on) {
     plan.on_asked(kAll);
     push({0}, 1ms);
     plan.on_failed({.refused = true, .subscribed = nodes({0, 1})}, at(2ms), 0);
@@ -138,7 +138,7 @@ TEST_F(waiting, a_node_that_sent_its_push_during_the_attempt_is_not_relied_on) {
 
 // ---- rule W4: the first node ----
 
-TEST_F(waiting, after_the_first_node_refused_only_its_push_wakes) {
+TEST_F(waiting, after_the_first_node_refused_only_its_notification_wakes) {
     refuse(0ms, nodes({0, 1, 2}));
     push({0, 1, 2}, 50ms);
     refuse_first(1, 55ms);
@@ -178,7 +178,7 @@ TEST_F(waiting, a_first_node_that_cannot_vote_yields_to_the_next_at_once) {
 
 // ---- rule W2: the pause ----
 
-TEST_F(waiting, the_pause_is_random_and_shrinks_with_each_push_in_vain) {
+TEST_F(waiting, the_pause_is_random_and_shrinks_with_each_notification_in_vain) {
     refuse(0ms, nodes({0, 1, 2}));
     push({0, 1, 2}, 0ms, static_cast<std::uint64_t>(Nanos(kPause).count()));
     EXPECT_EQ(due(), kRound);

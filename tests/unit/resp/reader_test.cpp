@@ -254,7 +254,7 @@ TEST(Reader, a_line_without_end_is_cut_off) {
               "error(" + std::string(60'000, 'x') + ")");
 }
 
-TEST(Reader, bad_numbers_are_no_replies) {
+TEST(Reader, bad_numbers_are_not_replies) {
     for (const std::string_view bytes :
          {":9223372036854775808\r\n", ":\r\n", ":1x\r\n", "$-2\r\n", "$x\r\n",
           "$99999999999999999999\r\n", "*-2\r\n", "*x\r\n", "*1\r\n:x\r\n"}) {

@@ -15,7 +15,7 @@ TEST(Writer, a_command_is_an_array_of_strings) {
     EXPECT_EQ(out, "*3\r\n$3\r\nSET\r\n$3\r\nkey\r\n$5\r\nvalue\r\n");
 }
 
-TEST(Writer, commands_are_appended_one_behind_the_other) {
+TEST(Writer, commands_are_appended_one_after_the_other) {
     std::string out = "x";
     append_command(out, {"PING"});
     append_command(out, {"PTTL", "k"});

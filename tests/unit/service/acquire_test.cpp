@@ -10,7 +10,7 @@ namespace {
 
 using Mode = ScriptedNode::Mode;
 
-TEST(service_acquire, holds_on_every_node_and_tells_its_validity) {
+TEST(service_acquire, holds_on_every_node_and_reports_its_validity) {
     ServiceWorld world(5);
     world.open();
     auto lock = world.try_acquire("r", 10s);

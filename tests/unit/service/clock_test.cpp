@@ -64,7 +64,7 @@ TEST(service_clock, a_wall_clock_that_jumps_by_years_changes_nothing) {
 }
 
 // Between the resume and the first turn of the loop, only held() can know that the lock has ended.
-TEST(service_clock, after_a_suspend_the_first_held_is_right_and_loss_is_told_on_resume) {
+TEST(service_clock, after_a_suspend_the_first_held_is_right_and_loss_is_reported_on_resume) {
     ServiceWorld world(3);
     world.open();
     auto lock = world.try_acquire("r", 10s);

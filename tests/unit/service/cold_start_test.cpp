@@ -85,7 +85,7 @@ TEST_P(ColdStart, a_node_that_hangs_costs_a_second_if_it_may_be_older) {
     EXPECT_EQ(operation.get().has_value(), GetParam() != RestartGuard::strict);
 }
 
-TEST_P(ColdStart, the_observer_is_told_once_that_nobody_is_guarded) {
+TEST_P(ColdStart, the_observer_is_notified_once_that_nobody_is_quarantined) {
     start_all_now();
     world.open(with(GetParam()));
     world.meet_all();
@@ -106,7 +106,7 @@ INSTANTIATE_TEST_SUITE_P(, ColdStart,
                                                                           : "off";
                          });
 
-TEST_F(Identified, a_minority_that_has_just_started_is_no_cold_start) {
+TEST_F(Identified, a_minority_that_has_just_started_is_not_a_cold_start) {
     world.servers[1].started = env.now();
     world.open(with(RestartGuard::automatic));
     world.meet_all();
@@ -185,7 +185,7 @@ TEST_F(Identified, servers_of_unknown_age_vote_at_once_and_rule_out_a_first_star
 
 // ---- waiting for the end of a quarantine ----
 
-TEST_F(Identified, an_acquire_waits_out_the_guard_of_all_servers) {
+TEST_F(Identified, an_acquire_waits_out_the_quarantine_of_all_servers) {
     start_all_now();
     world.open(with(RestartGuard::strict));
     world.meet_all();
@@ -200,7 +200,7 @@ TEST_F(Identified, an_acquire_waits_out_the_guard_of_all_servers) {
     EXPECT_EQ(world.scripted.holding("r"), 3);
 }
 
-TEST_F(Identified, an_acquire_waits_out_the_guard_of_a_majority_that_restarts) {
+TEST_F(Identified, an_acquire_waits_out_the_quarantine_of_a_majority_that_restarts) {
     world.open(with(RestartGuard::automatic));
     world.meet_all();
     start_again(0);
@@ -214,7 +214,7 @@ TEST_F(Identified, an_acquire_waits_out_the_guard_of_a_majority_that_restarts) {
     EXPECT_THAT(notices->texts, IsEmpty()) << "nothing is started for the first time";
 }
 
-TEST_F(Identified, who_does_not_wait_so_long_is_told_of_the_guard) {
+TEST_F(Identified, a_shorter_wait_reports_the_quarantine) {
     world.open(with(RestartGuard::automatic));
     world.meet_all();
     start_again(0);

@@ -65,7 +65,7 @@ TEST(Election, one_leads_until_it_resigns_and_the_next_has_a_larger_term) {
     EXPECT_THAT(second.told, ElementsAre("elected"));
 }
 
-TEST(Election, who_loses_the_lead_is_told_and_takes_part_again) {
+TEST(Election, a_leader_that_loses_the_lead_is_notified_and_takes_part_again) {
     ElectionWorld world;
     Candidate one(world);
     world.env.run();

@@ -46,7 +46,7 @@ TEST_F(ServiceFence, raises_to_the_largest_and_waits_for_it) {
     EXPECT_EQ(node(1).count("raise"), 0u);
 }
 
-TEST_F(ServiceFence, a_late_grant_is_raised_behind_the_answer) {
+TEST_F(ServiceFence, a_late_grant_is_raised_after_the_answer) {
     // Rule F4
     open({6, 6, 2});
     node(2).mode = Mode::hang;
@@ -84,7 +84,7 @@ TEST_F(ServiceFence, an_unresponsive_raise_has_a_time_limit_of_its_own_and_is_un
     EXPECT_EQ(node(1).count("undo"), 1u);
 }
 
-TEST_F(ServiceFence, a_raise_that_fails_is_no_vote) {
+TEST_F(ServiceFence, a_raise_that_fails_is_not_a_vote) {
     open({4, 9, 0});
     node(2).mode = Mode::fail;
     node(1).mode = Mode::hang;
@@ -120,7 +120,7 @@ TEST_F(ServiceFence, a_raise_that_is_asked_again_is_not_waited_for_without_end) 
     EXPECT_EQ(pending.get().error().code(), Errc::no_quorum);
 }
 
-TEST_F(ServiceFence, a_key_that_is_lost_before_its_counter_is_raised_is_no_vote) {
+TEST_F(ServiceFence, a_key_that_is_lost_before_its_counter_is_raised_is_not_a_vote) {
     open({4, 9, 0});
     node(2).mode = Mode::fail;
     node(1).mode = Mode::hang;
@@ -244,7 +244,7 @@ TEST_F(ServiceRepair, an_absence_heard_after_the_loss_is_not_repaired) {
     EXPECT_EQ(node(2).count("heal"), 0u);
 }
 
-TEST_F(ServiceRepair, a_repair_under_way_when_the_lock_is_released_is_undone_behind_it) {
+TEST_F(ServiceRepair, a_repair_under_way_when_the_lock_is_released_is_undone_afterwards) {
     node(2).keys.clear();
     node(2).mode = Mode::hang;
     auto extending = lock->extend(2s);

@@ -33,7 +33,7 @@ TEST(service_hold, held_reads_the_clock_even_when_no_timer_could_fire) {
     EXPECT_EQ(lock->remaining(), Nanos{0});
 }
 
-TEST(service_hold, loss_is_told_at_the_local_expiry_though_every_node_hangs) {
+TEST(service_hold, loss_is_reported_at_the_local_expiry_though_every_node_hangs) {
     ServiceWorld world(3);
     world.open();
     auto lock = world.try_acquire("r", 1s);
@@ -46,7 +46,7 @@ TEST(service_hold, loss_is_told_at_the_local_expiry_though_every_node_hangs) {
     EXPECT_FALSE(lock->held());
 }
 
-TEST(service_hold, loss_is_told_right_after_a_pause) {
+TEST(service_hold, loss_is_reported_right_after_a_pause) {
     ServiceWorld world(3);
     world.open();
     auto lock = world.try_acquire("r", 1s);
@@ -64,7 +64,7 @@ TEST(service_hold, lost_asked_after_the_loss_is_stopped_already) {
     EXPECT_TRUE(lock->lost().stop_requested());
 }
 
-TEST(service_hold, release_in_time_is_no_loss) {
+TEST(service_hold, release_in_time_is_not_a_loss) {
     ServiceWorld world(3);
     world.open();
     auto lock = world.try_acquire("r", 1s);
@@ -274,7 +274,7 @@ TEST(service_renew, one_failed_round_keeps_the_lock_until_its_expiry) {
     EXPECT_EQ(lost.count, 0);
 }
 
-TEST(service_renew, stops_and_tells_the_loss_when_nodes_stay_away) {
+TEST(service_renew, stops_and_reports_the_loss_when_nodes_stay_away) {
     ServiceWorld world(3);
     world.open();
     auto lock = acquire_renewed(world, true);

@@ -91,7 +91,7 @@ TEST(service_memory, an_unanswered_repair_keeps_its_round) {
 }
 
 /// The loss is reported while the handle is destroyed.
-TEST(service_memory, a_lost_lock_goes_back_when_told_and_dropped) {
+TEST(service_memory, a_lost_lock_goes_back_when_reported_and_dropped) {
     ServiceWorld world(3);
     world.open();
     for (int i = 0; i < 3; ++i) {

@@ -68,7 +68,7 @@ TEST(MockNamedLocks, execute_does_not_run_what_is_not_acquired) {
     EXPECT_FALSE(ran);
 }
 
-TEST(MockNamedLocks, execute_releases_behind_an_exception) {
+TEST(MockNamedLocks, execute_releases_after_an_exception) {
     StrictMock<MockNamedLocks> locks;
     EXPECT_CALL(locks, try_acquire).Times(2);
     EXPECT_CALL(locks, release).Times(2);

@@ -117,7 +117,7 @@ TEST_F(ExecuteInTime, any_awaitable_will_do) {
     EXPECT_EQ(world_.holding("other"), 3);
 }
 
-TEST_F(ExecuteInTime, expiry_under_a_slow_coroutine_is_told_to_it_and_to_the_caller) {
+TEST_F(ExecuteInTime, expiry_under_a_slow_coroutine_is_reported_to_it_and_to_the_caller) {
     bool lost_seen = false;
     auto slow = [&](std::stop_token lost) -> Task<> {
         world_.set_all(Mode::hang);
@@ -135,7 +135,7 @@ TEST_F(ExecuteInTime, expiry_under_a_slow_coroutine_is_told_to_it_and_to_the_cal
     EXPECT_TRUE(lost_seen);
 }
 
-TEST_F(ExecuteInTime, released_by_its_name_meanwhile_is_told) {
+TEST_F(ExecuteInTime, released_by_its_name_meanwhile_is_reported) {
     auto execution = world_.after(Nanos{0}, locks_->execute_async("r", [&]() -> Task<bool> {
         auto released = co_await locks_->release("r");
         co_return released.value();
@@ -166,7 +166,7 @@ TEST_F(ExecuteInTime, lost_on_the_nodes_is_seen_at_the_end) {
     EXPECT_FALSE(execution->held());
 }
 
-TEST_F(ExecuteInTime, what_f_captured_is_gone_when_the_end_is_told) {
+TEST_F(ExecuteInTime, what_f_captured_is_gone_when_the_end_is_reported) {
     auto captured = std::make_shared<int>(7);
     auto execution =
         world_.after(Nanos{0}, locks_->execute_async("r", [captured] { return *captured; }));

@@ -205,7 +205,7 @@ TEST_F(NamedLocksInTime, outage_is_an_error_and_not_false) {
     EXPECT_FALSE(releases("r")) << "it is not held any more";
 }
 
-TEST_F(NamedLocksInTime, wrong_arguments_are_told_by_every_verb) {
+TEST_F(NamedLocksInTime, wrong_arguments_are_reported_by_every_verb) {
     EXPECT_TRUE(fails_with(Errc::invalid_argument, now(locks_->try_acquire("", 10s))));
     EXPECT_TRUE(fails_with(Errc::invalid_argument, now(locks_->try_acquire("r", 61s))));
     EXPECT_TRUE(fails_with(Errc::invalid_argument, now(locks_->release(""))));
@@ -227,7 +227,7 @@ TEST_F(NamedLocksInTime, stop_token_cancels_and_undoes) {
     EXPECT_EQ(world_.holding("r"), 0);
 }
 
-TEST_F(NamedLocksInTime, acquire_that_is_cancelled_already_is_told_so_whoever_holds) {
+TEST_F(NamedLocksInTime, acquire_that_is_cancelled_already_says_so_even_if_the_lock_is_held) {
     ASSERT_TRUE(acquires("r"));
     std::stop_source stop;
     stop.request_stop();

@@ -115,7 +115,7 @@ TEST_F(Observed, acquire_extend_and_release_with_their_node_answers) {
     EXPECT_EQ(recorder_->answers.back().substr(6), "release granted 0");
 }
 
-TEST_F(Observed, a_lock_that_is_broken_is_told_with_who_did_it_and_once) {
+TEST_F(Observed, a_lock_that_is_broken_is_reported_once_with_who_broke_it) {
     auto lock = world_.try_acquire("r", 10s);
     const std::string token(lock->token());
     (void)told();
@@ -175,7 +175,7 @@ TEST_F(Observed, contention_waiting_and_outage) {
     EXPECT_EQ(outage.back(), "acquire x no_quorum in 0 ttl 1000 waited 0 tries 1");
 }
 
-TEST_F(Observed, a_hand_over_is_told_with_the_acquire) {
+TEST_F(Observed, a_handoff_is_reported_with_the_acquire) {
     auto first = world_.after(Nanos{0}, world_.locks->acquire("r", {.ttl = 1s, .wait = 1min}));
     ASSERT_TRUE(first);
     auto second = world_.locks->acquire("r", {.ttl = 1s, .wait = 1min});
@@ -190,7 +190,7 @@ TEST_F(Observed, a_hand_over_is_told_with_the_acquire) {
     EXPECT_EQ(recorder_->answers.back(), "node2 acquire granted 0");
 }
 
-TEST_F(Observed, unresponsive_node_is_told_as_unknown_at_its_time_limit) {
+TEST_F(Observed, unresponsive_node_is_reported_as_unknown_at_its_time_limit) {
     world_.nodes[2]->mode = Mode::hang;
     auto lock = world_.try_acquire("r", 10s);
     world_.env.advance(1s);
@@ -233,7 +233,7 @@ TEST_F(Observed, pending_undos_are_counted_until_they_are_confirmed) {
     EXPECT_EQ(recorder_->gauges.undo_pending, 0U);
 }
 
-TEST_F(Observed, execute_tells_of_runs_contention_and_outages) {
+TEST_F(Observed, execute_reports_runs_contention_and_outages) {
     NamedLocks locks = NamedLocks::over(*world_.locks);
     (void)world_.after(Nanos{0}, locks.execute_async(
                                      "r", [] {}, 5s));
@@ -250,7 +250,7 @@ TEST_F(Observed, execute_tells_of_runs_contention_and_outages) {
     EXPECT_EQ(told().back(), "execute x no_quorum in 0 expiry 5000 did not run");
 }
 
-TEST_F(Observed, wrong_arguments_are_told_without_an_attempt) {
+TEST_F(Observed, wrong_arguments_are_reported_without_an_attempt) {
     // Its operation returns to the pool, and is used again.
     ASSERT_TRUE(world_.try_acquire("x", 1s));
     (void)told();
@@ -258,7 +258,7 @@ TEST_F(Observed, wrong_arguments_are_told_without_an_attempt) {
     EXPECT_EQ(told(), (Lines{"acquire r invalid_argument in 0 ttl 1 waited 0 tries 0"}));
 }
 
-TEST_F(Observed, never_told_inside_the_call) {
+TEST_F(Observed, never_reported_inside_the_call) {
     auto asking = world_.locks->acquire("r", {.ttl = 1ms});  // refused at once
     EXPECT_TRUE(recorder_->lines.empty());
     EXPECT_EQ(told().size(), 1U);
@@ -293,7 +293,7 @@ TEST(ObserverThread, is_that_of_callbacks_and_not_the_blocked_caller_s) {
     EXPECT_EQ(callback.get_future().get(), by);
 }
 
-TEST(Observers, all_are_told_in_their_order) {
+TEST(Observers, all_are_reported_in_their_order) {
     const auto first = std::make_shared<Recorder>();
     const auto second = std::make_shared<Recorder>();
     Observers both({first, second});

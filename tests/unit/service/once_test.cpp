@@ -60,7 +60,7 @@ TEST_F(OnceTest, calls_it_again_after_a_failure) {
     EXPECT_TRUE(once()->ran);
 }
 
-TEST_F(OnceTest, one_node_that_knows_of_the_run_is_enough_and_tells_the_others) {
+TEST_F(OnceTest, one_node_that_knows_of_the_run_is_enough_and_the_others_are_marked) {
     ASSERT_TRUE(once());
     nodes[0].marks.clear();
     nodes[1].marks.clear();
@@ -94,7 +94,7 @@ TEST(OnceRecord, that_has_ended_counts_as_none_and_hides_no_other) {
     EXPECT_TRUE(fails_with(Errc::no_quorum, last_run()));
 }
 
-TEST_F(OnceTest, does_not_run_while_less_than_a_majority_can_tell) {
+TEST_F(OnceTest, does_not_run_while_less_than_a_majority_can_report) {
     nodes[1].next = nodes[2].next = {Mode::normal, Mode::fail};
     const auto result = once();
     ASSERT_TRUE(fails_with(Errc::no_quorum, result));

@@ -30,7 +30,7 @@ TEST(service_release, held_is_false_before_the_first_byte_leaves) {
     EXPECT_FALSE(operation.done());
 }
 
-TEST(service_release, node_that_never_held_it_is_not_told) {
+TEST(service_release, node_that_never_held_it_gets_no_release) {
     ServiceWorld world(3);
     world.open();
     world.nodes[2]->mode = Mode::fail;
@@ -46,7 +46,7 @@ TEST(service_release, node_that_never_held_it_is_not_told) {
     EXPECT_EQ(world.nodes[2]->count("release"), 0U);
 }
 
-TEST(service_release, node_that_hung_in_the_acquire_is_told) {
+TEST(service_release, node_that_hung_in_the_acquire_gets_the_release) {
     ServiceWorld world(3);
     world.open();
     world.nodes[2]->mode = Mode::apply_and_hang;
@@ -115,7 +115,7 @@ TEST(service_release, during_a_renewal_ends_the_renewal) {
     EXPECT_EQ(world.holding("r"), 0);
 }
 
-TEST(service_release, extension_under_way_is_told_not_held) {
+TEST(service_release, extension_under_way_gets_not_held) {
     ServiceWorld world(3);
     world.open();
     auto lock = world.try_acquire("r", 3s);

@@ -50,7 +50,7 @@ TEST_F(ServersTest, later_it_only_loses_its_vote) {
     EXPECT_EQ(connect(1, "a").refused.kind, CauseClass::none) << "and leaves the server to it";
 }
 
-TEST_F(ServersTest, who_does_not_tell_a_run_id_is_taken_for_one_of_its_own) {
+TEST_F(ServersTest, a_server_without_a_run_id_is_taken_for_one_of_its_own) {
     connect(0, "");
     EXPECT_EQ(connect(1, "").refused.kind, CauseClass::none);
 }

@@ -135,7 +135,7 @@ TEST_F(Several, names_in_any_order_do_not_block_each_other) {
     EXPECT_EQ(turns, 100);
 }
 
-TEST_F(Several, who_does_not_wait_finds_the_only_free_place) {
+TEST_F(Several, a_caller_that_does_not_wait_finds_the_only_free_place) {
     std::vector<Lock> held;
     for (int i = 0; i < 8; ++i) held.push_back(locks.acquire_slot("r", 8).get().value());
     for (Lock& each : held) {

@@ -140,7 +140,7 @@ TEST_F(SharedLocks, a_reader_cannot_become_the_writer) {
     EXPECT_THAT(writer.error().message(), HasSubstr("this program has the lock already"));
 }
 
-TEST_F(SharedLocks, whoever_breaks_the_lock_takes_it_from_all_readers) {
+TEST_F(SharedLocks, breaking_the_lock_takes_it_from_all_readers) {
     const auto one = try_for(true), two = try_for(true);
     auto seen = locks->inspect("r");
     env.run();

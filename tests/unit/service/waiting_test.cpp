@@ -18,7 +18,7 @@ ServiceOptions steady() { return {.retry_delay = 10ms, .retry_delay_max = 10ms};
 
 // ---- rule W3: the queue ----
 
-TEST(service_waiting, only_the_head_of_the_line_asks) {
+TEST(service_waiting, only_the_first_waiter_asks) {
     Waiters waiters;
     waiters.open(true);
     waiters.hold_elsewhere();
@@ -28,7 +28,7 @@ TEST(service_waiting, only_the_head_of_the_line_asks) {
     EXPECT_EQ(waiters.asked(), 3U);
 }
 
-TEST(service_waiting, lines_of_different_resources_do_not_wait_for_each_other) {
+TEST(service_waiting, queues_of_different_resources_do_not_wait_for_each_other) {
     Waiters waiters;
     waiters.open(true);
     waiters.hold_elsewhere();
@@ -61,7 +61,7 @@ TEST(service_waiting, a_free_lock_goes_to_them_in_their_order) {
     }
 }
 
-TEST(service_waiting, who_is_cancelled_in_line_leaves_at_once_and_nobody_is_asked) {
+TEST(service_waiting, a_cancelled_waiter_leaves_at_once_and_nobody_is_asked) {
     Waiters waiters;
     waiters.open(true);
     waiters.hold_elsewhere();
@@ -78,7 +78,7 @@ TEST(service_waiting, who_is_cancelled_in_line_leaves_at_once_and_nobody_is_aske
     EXPECT_EQ(waiters.asked("undo"), 0U);
 }
 
-TEST(service_waiting, whose_time_is_over_behind_others_leaves_and_says_so) {
+TEST(service_waiting, a_waiter_that_times_out_in_the_queue_leaves_and_says_so) {
     Waiters waiters;
     waiters.open(true);
     waiters.wait();  // it gets the lock and keeps it
@@ -173,7 +173,7 @@ TEST(service_waiting, nobody_is_watched_before_somebody_has_to_wait) {
     for (const auto* node : waiters.world.nodes) EXPECT_TRUE(node->watched);
 }
 
-TEST(service_waiting, subscribed_it_asks_nothing_and_a_push_wakes_it) {
+TEST(service_waiting, subscribed_it_asks_nothing_and_a_notification_wakes_it) {
     Waiters waiters;
     waiters.open(true);
     waiters.hold_elsewhere();
@@ -186,7 +186,7 @@ TEST(service_waiting, subscribed_it_asks_nothing_and_a_push_wakes_it) {
     EXPECT_EQ(waiters.done(), "0") << "no time has passed";
 }
 
-TEST(service_waiting, a_push_of_another_resource_wakes_nobody) {
+TEST(service_waiting, a_notification_of_another_resource_wakes_nobody) {
     Waiters waiters;
     waiters.open(true);
     waiters.hold_elsewhere();
@@ -196,7 +196,7 @@ TEST(service_waiting, a_push_of_another_resource_wakes_nobody) {
     EXPECT_EQ(waiters.asked(), 3U);
 }
 
-TEST(service_waiting, a_push_of_any_wakes_every_line) {
+TEST(service_waiting, a_notification_of_any_wakes_every_queue) {
     Waiters waiters;
     waiters.open(true);
     waiters.hold_elsewhere();
@@ -212,7 +212,7 @@ TEST(service_waiting, a_push_of_any_wakes_every_line) {
     EXPECT_TRUE(other.get());
 }
 
-TEST(service_waiting, a_push_of_any_wakes_many_lines_in_waves) {
+TEST(service_waiting, a_notification_of_any_wakes_many_queues_in_waves) {
     ServiceOptions options;
     options.max_backlog = 16;
     Waiters waiters(3, options);
@@ -234,7 +234,7 @@ TEST(service_waiting, a_push_of_any_wakes_many_lines_in_waves) {
     EXPECT_EQ(waiters.asked(), 20U);
 }
 
-TEST(service_waiting, a_push_that_is_lost_costs_the_rest_of_the_lease_and_no_more) {
+TEST(service_waiting, a_notification_that_is_lost_costs_the_rest_of_the_lease_and_no_more) {
     Waiters waiters;
     waiters.open(true);
     waiters.hold_elsewhere(300ms);
@@ -267,7 +267,7 @@ TEST(service_waiting, subscribed_by_one_of_three_it_asks_again_and_again) {
     EXPECT_GT(waiters.asked(), 3U);
 }
 
-TEST(service_waiting, a_push_while_it_asks_is_not_lost) {
+TEST(service_waiting, a_notification_while_it_asks_is_not_lost) {
     Waiters waiters;
     waiters.open(true);
     waiters.hold_elsewhere();
@@ -283,7 +283,7 @@ TEST(service_waiting, a_push_while_it_asks_is_not_lost) {
     EXPECT_EQ(waiters.done(), "0");
 }
 
-TEST(service_waiting, with_nobody_to_tell_it_asks_at_random_intervals) {
+TEST(service_waiting, without_notifications_it_asks_at_random_intervals) {
     Waiters waiters(1, steady());
     waiters.open(false);
     waiters.hold_elsewhere();
@@ -293,7 +293,7 @@ TEST(service_waiting, with_nobody_to_tell_it_asks_at_random_intervals) {
     EXPECT_LT(waiters.asked(), 1000U / 5);
 }
 
-TEST(service_waiting, an_expired_lock_of_this_service_wakes_its_line) {
+TEST(service_waiting, an_expired_lock_of_this_service_wakes_its_queue) {
     Waiters waiters;
     waiters.open(true);
     auto lock = waiters.world.try_acquire("r", 1s);
@@ -423,7 +423,7 @@ TEST(service_waiting, a_leftover_key_delays_the_first_waiter_by_100_ms_at_most) 
     EXPECT_EQ(waiters.done(), "0");
 }
 
-TEST(service_waiting, a_leftover_key_delays_nobody_who_knows_of_it) {
+TEST(service_waiting, a_leftover_key_does_not_delay_a_waiter_that_knows_of_it) {
     Waiters waiters;
     const std::size_t first = wait_behind_first(waiters);
     ASSERT_LT(first, 3U);
@@ -450,7 +450,7 @@ TEST(service_waiting, a_single_node_is_asked_by_the_same_rule) {
 
 // ---- closing ----
 
-TEST(service_waiting, closing_ends_the_whole_line_and_leaves_nothing) {
+TEST(service_waiting, closing_ends_the_whole_queue_and_leaves_nothing) {
     Waiters waiters;
     waiters.open(true);
     waiters.hold_elsewhere();

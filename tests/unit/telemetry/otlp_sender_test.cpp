@@ -101,7 +101,7 @@ TEST_F(OtlpSenderTest, in_a_hurry_nothing_waits) {
     EXPECT_EQ(asked(), 1U);
 }
 
-TEST_F(OtlpSenderTest, one_batch_at_a_time_and_the_next_behind_it) {
+TEST_F(OtlpSenderTest, one_batch_at_a_time_and_the_next_after_it) {
     end_spans(7);
     EXPECT_EQ(asked(), 1U);
     answer(200);

@@ -62,7 +62,7 @@ TEST(OtlpText, a_failure_has_the_status_error_and_its_type) {
     EXPECT_EQ(status, json::parse(R"({"code": 2, "message": "no_quorum"})"));
 }
 
-TEST(OtlpText, a_name_that_is_no_text_stays_apart_from_others) {
+TEST(OtlpText, a_name_that_is_not_text_stays_apart_from_others) {
     FinishedSpan span = some_span();
     span.attributes = {{"lock.resource_id", std::string("\xff\x01z")}};
     const json spans = text_of(span)["resourceSpans"][0]["scopeSpans"][0]["spans"];

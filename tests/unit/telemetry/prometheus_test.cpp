@@ -84,7 +84,7 @@ TEST(Prometheus, histograms_are_cumulative_and_in_seconds) {
     EXPECT_TRUE(has_line(text, "quorumlock_acquire_seconds_count 3"));
 }
 
-TEST(Prometheus, nodes_have_their_own_series_and_silence_is_no_round_trip) {
+TEST(Prometheus, nodes_have_their_own_series_and_silence_is_not_a_round_trip) {
     PrometheusMetrics metrics;
     NodeAnswerEvent event;
     event.node = "a\"b\\c";

@@ -61,7 +61,7 @@ TEST_F(Tracing, acquire_that_succeeded) {
               "lock.expiry_seconds=30.000000 lock.acquired=true");
 }
 
-TEST_F(Tracing, contention_is_no_failure) {
+TEST_F(Tracing, contention_is_not_a_failure) {
     observer_.on_acquire(at(AcquireEvent{}, Errc::contended));
     EXPECT_EQ(only(),
               "DistributedLock.Acquire 700..1000 ok lock.provider=redis lock.resource_id=orders:42 "
@@ -88,7 +88,7 @@ TEST_F(Tracing, extend_and_release) {
                                     "lock.resource_id=orders:42 error.type=not_held"}));
 }
 
-TEST_F(Tracing, execute_tells_whether_it_ran_and_was_held) {
+TEST_F(Tracing, execute_reports_whether_it_ran_and_was_held) {
     ExecuteEvent event;
     event.expiry = 1s;
     event.ran = true;

@@ -176,7 +176,7 @@ TEST_P(ProviderTest, a_detached_lock_keeps_its_key) {
 }
 
 // Hazard 17.
-TEST_P(ProviderTest, loss_is_told_when_the_validity_ends) {
+TEST_P(ProviderTest, loss_is_reported_when_the_validity_ends) {
     Lock lock = must_acquire("r", {.ttl = 200ms});
     std::atomic<bool> told{false}, held_then{true};
     std::stop_callback on_loss(lock.lost(), [&] {
@@ -188,7 +188,7 @@ TEST_P(ProviderTest, loss_is_told_when_the_validity_ends) {
     EXPECT_TRUE(lock.lost().stop_requested());
 }
 
-TEST_P(ProviderTest, a_release_in_time_is_no_loss) {
+TEST_P(ProviderTest, a_release_in_time_is_not_a_loss) {
     Lock lock = must_acquire("r", {.ttl = 500ms});
     const std::stop_token lost = lock.lost();
     ASSERT_TRUE(is_ok(lock.release().get()));
@@ -212,7 +212,7 @@ TEST_P(ProviderTest, renewal_keeps_a_lock_beyond_its_ttl) {
     EXPECT_TRUE(nothing_left(service(), "r"));
 }
 
-// Hazard 28: bounded. That it can be off is loss_is_told_when_the_validity_ends.
+// Hazard 28: bounded. That it can be off is loss_is_reported_when_the_validity_ends.
 TEST_P(ProviderTest, renewal_ends_with_max_hold) {
     if (!can_extend()) return;
     Lock lock = must_acquire("r", {.ttl = 300ms, .renew = Renewal(20ms, 200ms)});

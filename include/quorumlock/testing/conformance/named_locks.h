@@ -87,7 +87,7 @@ TEST_P(ProviderTest, execute_runs_in_this_thread_while_holding) {
     EXPECT_TRUE(nothing_left(service(), "r"));
 }
 
-TEST_P(ProviderTest, execute_tells_f_and_the_caller_of_an_expiry) {
+TEST_P(ProviderTest, execute_notifies_f_and_the_caller_of_an_expiry) {
     NamedLocks locks = NamedLocks::over(service());
     const auto execution = locks.execute(
         "r", [](std::stop_token lost) { return eventually([&] { return lost.stop_requested(); }); },
@@ -153,7 +153,7 @@ TEST_P(ProviderTest, execute_of_a_coroutine_in_a_callback_runs_nothing_either) {
     EXPECT_FALSE(ran);
 }
 
-TEST_P(ProviderTest, execute_async_calls_f_on_the_service_s_thread_and_then_tells) {
+TEST_P(ProviderTest, execute_async_calls_f_on_the_service_s_thread_and_then_calls_back) {
     NamedLocks locks = NamedLocks::over(service());
     std::promise<Result<Execution<std::thread::id>>> told;
     auto answer = told.get_future();

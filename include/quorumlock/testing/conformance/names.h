@@ -129,7 +129,7 @@ TEST_P(ProviderTest, a_wrong_token_touches_nothing) {
     EXPECT_TRUE(lock.held());
 }
 
-TEST_P(ProviderTest, inspect_tells_who_holds_a_resource) {
+TEST_P(ProviderTest, inspect_reports_who_holds_a_resource) {
     if (!can_inspect()) return;
     auto before = service().inspect("r").get();
     ASSERT_TRUE(is_ok(before));

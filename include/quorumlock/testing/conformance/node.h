@@ -125,7 +125,7 @@ TEST_P(NodeTest, inspect_finds_the_holder_and_the_rest_of_the_lease) {
     EXPECT_LE(found.value, 30'000);
 }
 
-TEST_P(NodeTest, a_refusal_tells_the_rest_of_the_lease_when_asked_to) {
+TEST_P(NodeTest, a_refusal_reports_the_rest_of_the_lease_when_asked_to) {
     if (cannot().tell_remaining) GTEST_SKIP() << "it cannot";
     ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'a', kLongTtl));
     const NodeProbe::Heard told = node().ask(
@@ -172,7 +172,7 @@ TEST_P(NodeTest, repair_puts_a_key_back_where_there_is_none) {
     EXPECT_TRUE(answers(Outcome::released, Step::release, 'a', kLongTtl));
 }
 
-TEST_P(NodeTest, what_was_given_up_stays_silent) {
+TEST_P(NodeTest, what_was_given_up_gets_no_answer) {
     node().ask_and_give_up(Step::acquire, 'a', kUndoneTtl, "given up");
     (void)node().ask(Step::acquire, 'b', kLongTtl);
     EXPECT_TRUE(node().undo('a', kUndoneTtl, "given up"));

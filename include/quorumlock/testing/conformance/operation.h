@@ -76,7 +76,7 @@ TEST_P(ProviderTest, as_future_carries_value_and_error) {
     EXPECT_TRUE(fails_with(Errc::contended, second.get()));
 }
 
-TEST_P(ProviderTest, done_tells_that_get_will_not_block) {
+TEST_P(ProviderTest, done_means_that_get_will_not_block) {
     auto asked = service().acquire("r", {.ttl = kLongTtl});
     // Nobody blocks on it: the service's own thread has to bring it home.
     ASSERT_TRUE(eventually([&] { return asked.done(); }));
