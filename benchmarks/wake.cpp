@@ -99,7 +99,7 @@ Lock must(Result<Lock> lock) {
 
 /// Measures the time from the call of release() in one service to the grant in the other's
 /// callback.
-void tell_wakes(const Plan& plan) {
+void print_wakes(const Plan& plan) {
     LockService holders = open(plan);
     LockService waiters = open(plan);
     Pinger pinger(plan.uris[0]);
@@ -138,7 +138,7 @@ std::uint64_t commands_of(LockService& service) {
 }
 
 /// Half of the waiters wait for one resource, the others for one each. Another service holds all.
-void tell_quiet(const Plan& plan) {
+void print_quiet(const Plan& plan) {
     LockService holders = open(plan);
     LockService waiters = open(plan);
     const auto name = [](int i) { return "quiet:" + std::to_string(i); };
@@ -196,11 +196,11 @@ int main(int count, char** words) {
     }
     if (plan.uris.empty()) give_up("usage: quorumlock_wake [--turns N] [--waiters N] URI...");
     if (plan.turns > 0) {
-        tell_wakes(plan);
+        print_wakes(plan);
     } else {
         std::printf("{\"turns\":0");
     }
-    if (plan.waiters > 0) tell_quiet(plan);
+    if (plan.waiters > 0) print_quiet(plan);
     std::printf("}\n");
     return 0;
 }

@@ -18,9 +18,9 @@ namespace {
 
 using nlohmann::json;
 
-void check_told(const std::string& told, bool as_json, int code) {
-    FUZZ_CHECK(told.ends_with('\n'));
-    const std::string line = told.substr(0, told.size() - 1);
+void check_error_output(const std::string& error_output, bool as_json, int code) {
+    FUZZ_CHECK(error_output.ends_with('\n'));
+    const std::string line = error_output.substr(0, error_output.size() - 1);
     FUZZ_CHECK(is_one_line(line));
     if (!as_json) {
         FUZZ_CHECK(line.starts_with("quorumlock: ") && line.size() > 12);
@@ -49,16 +49,16 @@ void check_hidden(const std::vector<std::string>& arguments) {
     }
 }
 
-void check_settings(cli::Context& context, std::string& told) {
+void check_settings(cli::Context& context, std::string& error_output) {
     context.config_file.clear();  // any file of the machine
     const auto settings = context.settings();
     if (settings) {
         FUZZ_CHECK(!settings->nodes.empty());
         return;
     }
-    told.clear();
+    error_output.clear();
     FUZZ_CHECK(context.fail("verb", settings.error()) == cli::kUsage);
-    check_told(told, context.json, cli::kUsage);
+    check_error_output(error_output, context.json, cli::kUsage);
 }
 
 }  // namespace
@@ -74,20 +74,20 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     }
     fuzz::check_hidden(arguments);
 
-    std::string told;
+    std::string error_output;
     cli::Context context;
-    context.tell = [&told](const std::string& text) { told += text; };
+    context.tell = [&error_output](const std::string& text) { error_output += text; };
     std::ostringstream out;
     cli::CommandLine line(context);
     const auto code = line.understand(arguments, out);
     if (!code) {
-        FUZZ_CHECK(context.action && told.empty() && out.str().empty());
-        fuzz::check_settings(context, told);
+        FUZZ_CHECK(context.action && error_output.empty() && out.str().empty());
+        fuzz::check_settings(context, error_output);
     } else if (*code == cli::kOk) {
-        FUZZ_CHECK(told.empty() && !out.str().empty());
+        FUZZ_CHECK(error_output.empty() && !out.str().empty());
     } else {
         FUZZ_CHECK(*code == cli::kUsage && out.str().empty());
-        fuzz::check_told(told, context.json, *code);
+        fuzz::check_error_output(error_output, context.json, *code);
     }
     return 0;
 }

@@ -56,7 +56,7 @@ class World final : nodes::CheckupEvents {
             checkups_.back()->start();
         }
         env_.run();
-        for (Nanos passed{0}; told_ < kServers && passed < kBound; passed += 10ms) {
+        for (Nanos passed{0}; reported_ < kServers && passed < kBound; passed += 10ms) {
             env_.advance(10ms);
             for (auto& server : servers_) server->settle();
             if (!input.empty()) {
@@ -64,9 +64,9 @@ class World final : nodes::CheckupEvents {
             }
             env_.run();
         }
-        FUZZ_CHECK(told_ == kServers);
+        FUZZ_CHECK(reported_ == kServers);
         env_.advance(1s);
-        FUZZ_CHECK(told_ == kServers);
+        FUZZ_CHECK(reported_ == kServers);
         judge();
     }
 
@@ -74,7 +74,7 @@ class World final : nodes::CheckupEvents {
     Server& server_of(const testing::FakeConnection& connection) {
         return *servers_[static_cast<std::size_t>(connection.to.address.back() - '0')];
     }
-    void on_checked() override { ++told_; }
+    void on_checked() override { ++reported_; }
 
     void judge() {
         std::vector<cli::DoctorNode> nodes;
@@ -107,7 +107,7 @@ class World final : nodes::CheckupEvents {
     std::vector<std::unique_ptr<Server>> servers_;
     nodes::CheckupOptions options_;
     std::vector<std::unique_ptr<nodes::RedisCheckup>> checkups_;
-    std::size_t told_ = 0;
+    std::size_t reported_ = 0;
 };
 
 }  // namespace

@@ -49,7 +49,7 @@ void Server::on_sent(testing::FakeConnection& connection) {
         if (redis.closing(link.id)) end(link);
         if (!link.connection->alive()) return;
     }
-    tell_others();
+    notify_others();
 }
 
 void Server::answer(Link& link, std::string reply) {
@@ -90,7 +90,7 @@ void Server::feed(Link& link, std::string_view bytes) {
 }
 
 /// Subscribers hear of what others have done.
-void Server::tell_others() {
+void Server::notify_others() {
     for (const sim::ClientId id : redis.take_pushed()) {
         for (const auto& link : links_) {
             if (link->id != id || !link->connection->alive()) continue;
@@ -139,7 +139,7 @@ void Server::occupy(const std::string& resource, int ms) {
                       "\r\n" + left + "\r\n",
                   wall());
     redis.disconnect(id);
-    tell_others();
+    notify_others();
 }
 
 bool Server::holds(std::string_view resource, std::string_view token_asked) const {

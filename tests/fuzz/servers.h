@@ -49,7 +49,7 @@ class Server {
 
     void answer(Link& link, std::string reply);
     void feed(Link& link, std::string_view bytes);
-    void tell_others();
+    void notify_others();
     void end(Link& link);
 
     testing::FakeEnv& env_;

@@ -75,9 +75,9 @@ class Acl : public CliDoctor {
 TEST_F(Acl, the_whole_client_needs_no_more_than_is_documented) {
     auto service = open();
     ASSERT_TRUE(service) << text_of(service);
-    const auto met = service->nodes().get();
-    ASSERT_TRUE(met) << text_of(met);
-    for (const NodeInfo& node : *met) EXPECT_EQ(node.cause, "");
+    const auto infos = service->nodes().get();
+    ASSERT_TRUE(infos) << text_of(infos);
+    for (const NodeInfo& node : *infos) EXPECT_EQ(node.cause, "");
 
     // The counters differ, so one is raised.
     ASSERT_EQ(server(0).command({"SET", "quorumlock:fence:{orders:1}", "3"}), "OK");

@@ -173,19 +173,19 @@ TEST_F(CallerLoopTest, after_close_every_call_answers_closed_without_the_loop) {
     run();
     EXPECT_TRUE(fails_with(Errc::closed, service_->acquire("x").get()));
     EXPECT_TRUE(is_ok(service_->close().get()));
-    bool told = false;
+    bool reported = false;
     service_->inspect("r").then(
-        [&](Result<Inspection> seen) { told = bool(fails_with(Errc::closed, seen)); });
-    EXPECT_TRUE(told);
+        [&](Result<Inspection> seen) { reported = bool(fails_with(Errc::closed, seen)); });
+    EXPECT_TRUE(reported);
     // The last reference to the service is destroyed in a callback of its own lock.
     service_.reset();
-    told = false;
+    reported = false;
     kept->release().then([&](Result<void> released) {
         EXPECT_FALSE(released.has_value());
         kept.reset();
-        told = true;
+        reported = true;
     });
-    EXPECT_TRUE(told);
+    EXPECT_TRUE(reported);
 }
 
 // Hazard 27.

@@ -51,7 +51,7 @@ class Operations : public ::testing::Test {
         std::printf("waited %.1f s\n", static_cast<double>(watch.elapsed().count()) / 1000);
     }
     milliseconds max_ttl() const { return contention_.max_ttl(); }
-    milliseconds guard() const { return max_ttl() + max_ttl() / 100 + 1002ms; }
+    milliseconds quarantine_length() const { return max_ttl() + max_ttl() / 100 + 1002ms; }
 
     Contention contention_;
 };
@@ -162,7 +162,7 @@ TEST_F(OperationsInBrief, a_server_is_added_and_another_removed) {
         contention_.end(4);
         contention_.start(4, uris);
         contention_.end(4);
-        std::this_thread::sleep_for(guard());  // step 3
+        std::this_thread::sleep_for(quarantine_length());  // step 3
     };
     servers.push_back(std::make_unique<RedisServer>());  // step 1
     uris = uris_of(servers);

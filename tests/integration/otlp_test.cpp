@@ -78,7 +78,7 @@ class OtlpTest : public ::testing::Test {
         return values;
     }
     /// The messages. Call this when there will be no more.
-    std::vector<std::string> told() {
+    std::vector<std::string> reported() {
         const std::lock_guard lock(mutex_);
         for (const std::string& line : lines_) EXPECT_EQ(line.find("s3cr3t"), line.npos) << line;
         return lines_;
@@ -141,7 +141,7 @@ TEST_F(OtlpTest, spans_of_a_service_arrive_with_all_they_say) {
     }
     EXPECT_EQ(ids.size(), 6U);
     EXPECT_EQ(ids.count(std::string(32, '0')) + ids.count(std::string(16, '0')), 0U);
-    EXPECT_TRUE(told().empty());
+    EXPECT_TRUE(reported().empty());
 }
 
 TEST_F(OtlpTest, metrics_go_beside_the_spans_and_grow) {
@@ -195,7 +195,7 @@ TEST_F(OtlpTest, metrics_go_at_their_interval_and_once_more_at_the_end) {
         usleep(1000);
     }
     EXPECT_GE(receiver.requests().size(), 4U);
-    EXPECT_TRUE(told().empty());
+    EXPECT_TRUE(reported().empty());
 }
 
 TEST_F(OtlpTest, metrics_that_nobody_takes_are_reported) {
@@ -211,9 +211,9 @@ TEST_F(OtlpTest, metrics_that_nobody_takes_are_reported) {
         ASSERT_FALSE(flushed);
     }
     exporter.reset();
-    ASSERT_EQ(told().size(), 1U);
-    EXPECT_EQ(told()[0].rfind("metrics were lost: connection refused (127.0.0.1:", 0), 0U)
-        << told()[0];
+    ASSERT_EQ(reported().size(), 1U);
+    EXPECT_EQ(reported()[0].rfind("metrics were lost: connection refused (127.0.0.1:", 0), 0U)
+        << reported()[0];
 }
 
 TEST_F(OtlpTest, many_spans_go_in_batches_and_none_is_lost) {
@@ -237,7 +237,7 @@ TEST_F(OtlpTest, the_destructor_sends_what_waits) {
     end_spans(*exporter, 2);
     exporter.reset();
     EXPECT_EQ(spans_of(receiver).size(), 2U);
-    EXPECT_TRUE(told().empty());
+    EXPECT_TRUE(reported().empty());
 }
 
 TEST_F(OtlpTest, a_busy_receiver_gets_the_same_spans_again_when_it_says) {
@@ -262,9 +262,9 @@ TEST_F(OtlpTest, a_dead_receiver_costs_the_spans_and_one_line) {
     EXPECT_EQ(exporter->counts().lost, 2U);
     EXPECT_EQ(exporter->counts().waiting, 0U);
     exporter.reset();
-    ASSERT_EQ(told().size(), 1U);
-    EXPECT_EQ(told()[0].rfind("2 spans were lost: connection refused (127.0.0.1:", 0), 0U)
-        << told()[0];
+    ASSERT_EQ(reported().size(), 1U);
+    EXPECT_EQ(reported()[0].rfind("2 spans were lost: connection refused (127.0.0.1:", 0), 0U)
+        << reported()[0];
 }
 
 TEST_F(OtlpTest, a_flush_ends_when_it_has_to_and_says_what_is_wrong) {
@@ -281,8 +281,8 @@ TEST_F(OtlpTest, a_flush_ends_when_it_has_to_and_says_what_is_wrong) {
         ASSERT_FALSE(flushed);
     }
     exporter.reset();
-    ASSERT_EQ(told().size(), 1U);
-    EXPECT_EQ(told()[0].rfind("2 spans were lost: 503 later (", 0), 0U) << told()[0];
+    ASSERT_EQ(reported().size(), 1U);
+    EXPECT_EQ(reported()[0].rfind("2 spans were lost: 503 later (", 0), 0U) << reported()[0];
 }
 
 TEST_F(OtlpTest, a_frozen_receiver_holds_nobody_up) {
@@ -302,8 +302,8 @@ TEST_F(OtlpTest, a_frozen_receiver_holds_nobody_up) {
     EXPECT_GE(counts.dropped, 1U);
     exporter.reset();
     // The remaining losses are reported together, later.
-    ASSERT_GE(told().size(), 1U);
-    const std::string last = told().back();
+    ASSERT_GE(reported().size(), 1U);
+    const std::string last = reported().back();
     EXPECT_NE(last.find(" spans were lost: no answer within 50 ms ("), last.npos) << last;
 
     receiver.resume();
@@ -334,7 +334,7 @@ TEST_F(OtlpTest, a_mad_receiver_is_reported) {
         EXPECT_TRUE(exporter->flush(1min));
         exporter.reset();
         EXPECT_EQ(receiver.requests().size(), 1U);
-        EXPECT_EQ(told().back().rfind(c.line, 0), 0U) << told().back();
+        EXPECT_EQ(reported().back().rfind(c.line, 0), 0U) << reported().back();
     }
 }
 

@@ -212,10 +212,10 @@ TEST_F(OutageTest, loss_is_reported_by_our_own_clock_when_all_nodes_hang) {
     LockService service = open_service(uris());
     auto lock = service.acquire("r", {.ttl = 1s, .renew = true}).get();
     ASSERT_TRUE(is_ok(lock));
-    std::atomic<bool> told{false};
-    std::stop_callback on_loss(lock->lost(), [&] { told = true; });
+    std::atomic<bool> notified{false};
+    std::stop_callback on_loss(lock->lost(), [&] { notified = true; });
     for (int i = 0; i < kNodes; ++i) server(i).freeze();
-    EXPECT_TRUE(eventually([&] { return told.load(); }));
+    EXPECT_TRUE(eventually([&] { return notified.load(); }));
     EXPECT_FALSE(lock->held());
 }
 

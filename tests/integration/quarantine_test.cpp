@@ -161,8 +161,8 @@ TEST_F(QuarantineTest,
     ASSERT_TRUE(eventually([&] { return info_of(service, address.label()).ready; }));
     // Uptimes are in whole seconds. This makes sure that the replica starts after the first
     // connection.
-    const int met = uptime(server(1));
-    ASSERT_TRUE(eventually([&] { return uptime(server(1)) >= met + 3; }, 30s));
+    const int first_seen = uptime(server(1));
+    ASSERT_TRUE(eventually([&] { return uptime(server(1)) >= first_seen + 3; }, 30s));
     const RedisServer replica({.replica_of = server(0).port()});
     ASSERT_TRUE(eventually([&] { return uptime(replica) >= 4; }, 30s)) << "longer than a guard";
     server(0).kill9();

@@ -221,16 +221,16 @@ class C final : public Interface {
 
 class Scenario {
   public:
-    Scenario(const json& told, bool in_c) : servers_(start_servers(3)) {
+    Scenario(const json& scenario_json, bool in_c) : servers_(start_servers(3)) {
         std::string uris;
         for (const auto& server : servers_) uris += (uris.empty() ? "" : ",") + server->uri();
-        const json options = told.value("options", json::object());
+        const json options = scenario_json.value("options", json::object());
         if (in_c) {
             through_ = std::make_unique<C>(uris, options);
         } else {
             through_ = std::make_unique<Cpp>(uris, options);
         }
-        for (const json& step : told["steps"]) {
+        for (const json& step : scenario_json["steps"]) {
             SCOPED_TRACE(step.dump());
             run(step);
         }
@@ -302,9 +302,9 @@ class Scenarios : public ::testing::TestWithParam<const char*> {};
 
 TEST_P(Scenarios, all) {
     const json file = json::parse(std::ifstream(QUORUMLOCK_SCENARIOS));
-    for (const json& told : file["scenarios"]) {
-        SCOPED_TRACE(told["name"].get<std::string>());
-        const Scenario scenario(told, GetParam() == std::string("c"));
+    for (const json& scenario_json : file["scenarios"]) {
+        SCOPED_TRACE(scenario_json["name"].get<std::string>());
+        const Scenario scenario(scenario_json, GetParam() == std::string("c"));
     }
 }
 

@@ -140,11 +140,11 @@ TEST_F(TlsTest, verify_none_is_reported_once) {
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
     EXPECT_TRUE(is_ok(service.try_acquire("r2").get()));
     EXPECT_TRUE(is_ok(service.close().get()));
-    int told = 0;
+    int reported = 0;
     for (const std::string& notice : notices->with()) {
-        told += notice.find("verify=none") != std::string::npos ? 1 : 0;
+        reported += notice.find("verify=none") != std::string::npos ? 1 : 0;
     }
-    EXPECT_EQ(told, 1);
+    EXPECT_EQ(reported, 1);
 }
 
 TEST_F(TlsTest, a_plain_port_is_reported) {

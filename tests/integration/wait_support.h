@@ -17,7 +17,7 @@ class WaitFixture : public FiveRedis {
   protected:
     /// With these options, a waiter that gets notifications does not ask again within 10 s (rule
     /// W1). A waiter without notifications asks less and less often, down to once a minute.
-    static ServiceOptions by_push() {
+    static ServiceOptions by_notification() {
         ServiceOptions options = patient();
         options.retry_delay = std::chrono::milliseconds(5);
         options.retry_delay_max = std::chrono::seconds(60);
@@ -78,7 +78,7 @@ class WaitFixture : public FiveRedis {
         LockService holders = open_service(uris());
         auto held = holders.acquire("r", {.ttl = kLongTtl, .fence = fence}).get();
         ASSERT_TRUE(is_ok(held));
-        LockService waiters = open_service(uris(), by_push());
+        LockService waiters = open_service(uris(), by_notification());
         auto waiter = waiters.acquire("r", waiting(fence)).as_future();
         ASSERT_TRUE(all_subscribed());
         ASSERT_EQ(waiter.wait_for(std::chrono::seconds(0)), std::future_status::timeout);

@@ -127,20 +127,20 @@ class Search {
         std::vector<Id> fill(first.begin(), first.end() - 1);
         for (const auto& [to, from] : edges_) into[fill[to]++] = from;
 
-        std::vector<bool> met(seen_.size(), false);
+        std::vector<bool> visited(seen_.size(), false);
         std::vector<Id> open = finished_;
-        for (const Id id : open) met[id] = true;
+        for (const Id id : open) visited[id] = true;
         while (!open.empty()) {
             const Id id = open.back();
             open.pop_back();
             for (Id i = first[id]; i < first[id + 1]; ++i) {
-                if (met[into[i]]) continue;
-                met[into[i]] = true;
+                if (visited[into[i]]) continue;
+                visited[into[i]] = true;
                 open.push_back(into[i]);
             }
         }
-        for (Id id = 0; id < met.size(); ++id) {
-            if (!met[id]) {
+        for (Id id = 0; id < visited.size(); ++id) {
+            if (!visited[id]) {
                 fail("from here it never ends", id);
                 return;
             }

@@ -58,7 +58,7 @@ void LeaseWorld::restart(Node& node) {
     --now_.restarts;
     node.holder = node.saved_holder;
     copy(node.saved_lease, node.lease);
-    if (rules_.guard != LeaseRules::Guard::none) start(node.guard);  // G1
+    if (rules_.quarantine != LeaseRules::Quarantine::none) start(node.quarantine);  // G1
     for (std::size_t a = 0; a < rules_.attempts; ++a) {
         Cell& cell = node.cells[a];
         const Attempt& attempt = now_.attempts[a];

@@ -14,7 +14,7 @@
 namespace quorumlock::model {
 
 struct LeaseRules {
-    enum class Guard : std::uint8_t {
+    enum class Quarantine : std::uint8_t {
         no_new_locks,
         no_vote_of_any_kind,
         no_acquire,  ///< but it gets repairs, and repaired keys count in extensions
@@ -33,7 +33,7 @@ struct LeaseRules {
     /// Likewise: saves to the disk. A node comes back with the data that it saved last.
     std::uint8_t saves = 0;
 
-    Guard guard = Guard::no_new_locks;        // G1
+    Quarantine quarantine = Quarantine::no_new_locks;        // G1
     Repair repair = Repair::after_success;    // H1
     bool extends_after_the_validity = false;  // H2 broken
 };

@@ -15,7 +15,7 @@
 namespace quorumlock::model {
 namespace {
 
-using Guard = LeaseRules::Guard;
+using Quarantine = LeaseRules::Quarantine;
 using Repair = LeaseRules::Repair;
 
 TEST(Leases, without_restarts) {
@@ -77,19 +77,19 @@ constexpr const char* kRevived = "a lock that was lost is revived";
 INSTANTIATE_TEST_SUITE_P(
     G, LeaseMistake,
     ::testing::Values(
-        Wrong{"G1_left_out", kTwoHold, 9, {.guard = Guard::none}},
+        Wrong{"G1_left_out", kTwoHold, 9, {.quarantine = Quarantine::none}},
         Wrong{"G1_repairs_that_count_at_once",
               kTwoHold,
               14,
-              {.guard = Guard::no_acquire, .repair = Repair::in_the_extension}},
+              {.quarantine = Quarantine::no_acquire, .repair = Repair::in_the_extension}},
         Wrong{"G1_repairs_that_count_in_the_next_round",
               kTwoHold,
               16,
-              {.guard = Guard::no_acquire, .repair = Repair::at_once}},
+              {.quarantine = Quarantine::no_acquire, .repair = Repair::at_once}},
         Wrong{"G1_repairs_after_a_majority_of_plain_extensions",
               kTwoHold,
               20,
-              {.guard = Guard::no_acquire}},
+              {.quarantine = Quarantine::no_acquire}},
         Wrong{"H2_an_extension_after_the_validity",
               kRevived,
               9,

@@ -9,7 +9,7 @@ std::string LeaseWorld::first_to_end() const {
         const Node& node = now_.nodes[n];
         const std::string of = " of node " + std::to_string(n + 1);
         if (node.lease == 1) return "the lease of " + name(node.holder - 1U) + of + " ends";
-        if (node.guard == 1) return "the quarantine" + of + " ends";
+        if (node.quarantine == 1) return "the quarantine" + of + " ends";
         if (node.saved_lease == 1) return "the saved lease" + of + " ends";
     }
     for (std::size_t a = 0; a < kMostAttempts; ++a) {

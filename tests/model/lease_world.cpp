@@ -39,7 +39,7 @@ template <class F>
 void LeaseWorld::for_each_timer(F f) {
     for (Node& node : now_.nodes) {
         f(node.lease);
-        f(node.guard);
+        f(node.quarantine);
         f(node.saved_lease);
     }
     for (Attempt& attempt : now_.attempts) {
@@ -61,7 +61,7 @@ void LeaseWorld::copy(const Timer& from, Timer& to) {
 }
 
 bool LeaseWorld::takes_repairs(const Node& node) const {  // G1
-    return !is_quarantined(node) || rules_.guard == LeaseRules::Guard::no_acquire;
+    return !is_quarantined(node) || rules_.quarantine == LeaseRules::Quarantine::no_acquire;
 }
 
 bool LeaseWorld::can_acquire(const Node& node, std::size_t a) const {
@@ -79,7 +79,7 @@ bool LeaseWorld::can_extend(const Node& node, std::size_t a, std::uint8_t round)
     if (attempt.phase != Phase::holding && !late) return false;
     if (round > attempt.round + 1 || (node.cells[a].extends >> round & 1U) != 0) return false;
     if (node.holder == a + 1) {  // G1
-        return !is_quarantined(node) || rules_.guard != LeaseRules::Guard::no_vote_of_any_kind;
+        return !is_quarantined(node) || rules_.quarantine != LeaseRules::Quarantine::no_vote_of_any_kind;
     }
     return node.holder == 0 && takes_repairs(node);
 }
@@ -119,7 +119,7 @@ std::vector<Move> LeaseWorld::moves() const {
 bool LeaseWorld::does_a_timer_run() const {
     return std::any_of(now_.nodes.begin(), now_.nodes.end(),
                        [](const Node& node) {
-                           return (node.lease | node.guard | node.saved_lease) != 0;
+                           return (node.lease | node.quarantine | node.saved_lease) != 0;
                        }) ||
            std::any_of(now_.attempts.begin(), now_.attempts.end(),
                        [](const Attempt& each) { return (each.validity | each.extension) != 0; });
@@ -131,7 +131,7 @@ void LeaseWorld::time_passes() {
             node.holder = 0;
             return stop(node.lease);
         }
-        if (node.guard == 1) return stop(node.guard);
+        if (node.quarantine == 1) return stop(node.quarantine);
         if (node.saved_lease == 1) {
             node.saved_holder = 0;
             return stop(node.saved_lease);

@@ -48,7 +48,7 @@ class LeaseWorld {
     struct Node {
         std::uint8_t holder;  // 0: no lock
         Timer lease;
-        Timer guard;
+        Timer quarantine;
         std::uint8_t saved_holder;  // on the disk
         Timer saved_lease;
         std::array<Cell, kMostAttempts> cells;
@@ -105,7 +105,7 @@ class LeaseWorld {
     void stop(Timer& timer);
     void copy(const Timer& from, Timer& to);
 
-    bool is_quarantined(const Node& node) const { return node.guard != 0; }
+    bool is_quarantined(const Node& node) const { return node.quarantine != 0; }
     bool takes_repairs(const Node& node) const;
     bool can_acquire(const Node& node, std::size_t a) const;
     bool can_extend(const Node& node, std::size_t a, std::uint8_t round) const;

@@ -27,7 +27,7 @@ void WaitWorld::acquire(Node& node, std::size_t a, Phase phase) {
 /// The ACQUIRE before this undo is done or lost.
 void WaitWorld::undo(Node& node, std::size_t a) {
     node.cells[a].undo = 0;
-    if (rules_.undo_stands_behind) node.cells[a].asked = 1;
+    if (rules_.undo_follows_acquire) node.cells[a].asked = 1;
     if (node.token != token_of(a)) return;
     for (std::size_t other = 0; other < rules_.attempts; ++other) {
         const bool holds = now_.attempts[other].phase == Phase::holding;
@@ -40,7 +40,7 @@ void WaitWorld::undo(Node& node, std::size_t a) {
 void WaitWorld::restart(Node& node) {
     --now_.restarts;
     free(node);
-    start(node.guard);  // G1
+    start(node.quarantine);  // G1
     for (std::size_t a = 0; a < rules_.attempts; ++a) {
         const Phase phase = now_.attempts[a].phase;
         // Only the first node has been asked so far.

@@ -52,7 +52,7 @@ const Wrong kWrong[] = {
     {"A6_an_undo_overtakes_its_acquire",
      kLeft,
      4,
-     {.one_first = false, .undo_stands_behind = false}},
+     {.one_first = false, .undo_follows_acquire = false}},
     {"W4_time_runs_from_the_grant_of_the_first", kTwoHold, 9, {.counts_from_the_first = false}},
     {"W4_the_first_is_not_undone", kLeft, 2, {.undoes_the_first = false}},
     {"G1_a_quarantined_node_grants", kTwoHold, 9, {.restarts = 1, .quarantines = false}}};

@@ -37,7 +37,7 @@ template <class F>
 void WaitWorld::for_each_timer(F f) {
     for (Node& node : now_.nodes) {
         f(node.lease);
-        f(node.guard);
+        f(node.quarantine);
     }
     for (Attempt& attempt : now_.attempts) f(attempt.validity);
 }
@@ -59,7 +59,7 @@ bool WaitWorld::may_begin(std::size_t a) const {
 bool WaitWorld::can_acquire(const Node& node, std::size_t a) const {
     const Attempt& attempt = now_.attempts[a];
     if (node.token != 0 || node.cells[a].asked != 0) return false;
-    if (node.guard != 0 && rules_.quarantines) return false;  // G1
+    if (node.quarantine != 0 && rules_.quarantines) return false;  // G1
     if (attempt.phase == Phase::at_first) return false;
     return attempt.phase != Phase::idle || may_begin(a);
 }
@@ -92,7 +92,7 @@ std::vector<Move> WaitWorld::moves() const {
 
 bool WaitWorld::does_a_timer_run() const {
     return std::any_of(now_.nodes.begin(), now_.nodes.end(),
-                       [](const Node& node) { return (node.lease | node.guard) != 0; }) ||
+                       [](const Node& node) { return (node.lease | node.quarantine) != 0; }) ||
            std::any_of(now_.attempts.begin(), now_.attempts.end(),
                        [](const Attempt& each) { return each.validity != 0; });
 }
@@ -100,7 +100,7 @@ bool WaitWorld::does_a_timer_run() const {
 void WaitWorld::time_passes() {
     for (Node& node : now_.nodes) {
         if (node.lease == 1) return free(node);
-        if (node.guard == 1) return stop(node.guard);
+        if (node.quarantine == 1) return stop(node.quarantine);
     }
     for (std::size_t a = 0; a < rules_.attempts; ++a) {
         if (now_.attempts[a].validity == 1) return end(a);

@@ -43,7 +43,7 @@ class WaitWorld {
     struct Node {
         std::uint8_t token;  // of the key; 0: no lock
         Timer lease;
-        Timer guard;
+        Timer quarantine;
         std::array<Cell, kMostWaiters> cells;
     };
     enum class Phase : std::uint8_t { idle, at_first, acquiring, holding, over };

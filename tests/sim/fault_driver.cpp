@@ -138,7 +138,7 @@ void FaultDriver::change(Running& running, bool on) {
         return;
     }
     if (fault.kind >= FaultKind::push_cut) {
-        if (on) harm_pushes(fault);
+        if (on) harm_notifications(fault);
         return;
     }
     if (fault.kind >= FaultKind::sidecar_lies) {
@@ -219,7 +219,7 @@ void FaultDriver::harm_links(const Fault& fault) {
     }
 }
 
-void FaultDriver::harm_pushes(const Fault& fault) {
+void FaultDriver::harm_notifications(const Fault& fault) {
     for (const auto& link : scene_.network.links()) {
         if (!link->subscribes || link->server() == nullptr || !link->has_client()) continue;
         if (!has(fault.processes, link->process().index()) ||

@@ -160,9 +160,9 @@ std::int64_t most_ppm(std::uint32_t drift_ppm) noexcept {
 }
 
 bool Plan::quarantined() const noexcept {
-    const auto tells = [](const NodePlan& node) { return !node.no_info; };
+    const auto answers_info = [](const NodePlan& node) { return !node.no_info; };
     return guard == RestartGuard::strict && vendors == 0 && !dapr &&
-           std::all_of(nodes.begin(), nodes.end(), tells);
+           std::all_of(nodes.begin(), nodes.end(), answers_info);
 }
 
 bool Plan::excuses(FaultKind kind) const noexcept {
@@ -217,7 +217,7 @@ Plan Plan::draw(std::uint64_t seed) {
     if (!plan.dapr && sharing.chance(1, 4)) plan.sharers = sharing.number(2, 6);
     Random faults(seed, Luck::faults);
     draw_faults(plan, faults);
-    draw_push_faults(plan, waiting);
+    draw_notification_faults(plan, waiting);
     Random operators(seed, Luck::faults, 1);
     draw_operators_faults(plan, operators);
     return plan;

@@ -103,7 +103,7 @@ void draw_waiting(Plan& plan, Random& random);
 /// May add clients that need several locks at once (plan_several.cpp).
 void draw_several(Plan& plan, Random& random);
 /// Adds faults of the second connections (plan_waiting.cpp).
-void draw_push_faults(Plan& plan, Random& random);
+void draw_notification_faults(Plan& plan, Random& random);
 
 /// Adds what administrators do to servers (plan_faults.cpp).
 void draw_operators_faults(Plan& plan, Random& random);

@@ -34,12 +34,12 @@ void draw_crowd(Plan& plan, Random& random) {
 
 void draw_waiting(Plan& plan, Random& random) {
     if (plan.dapr) return;
-    const bool none_tells = random.chance(1, 12);
-    for (NodePlan& node : plan.nodes) node.no_tracking = random.chance(1, 24) || none_tells;
+    const bool none_tracks = random.chance(1, 12);
+    for (NodePlan& node : plan.nodes) node.no_tracking = random.chance(1, 24) || none_tracks;
     if (random.chance(1, 3)) draw_crowd(plan, random);
 }
 
-void draw_push_faults(Plan& plan, Random& random) {
+void draw_notification_faults(Plan& plan, Random& random) {
     if (plan.dapr || !random.chance(1, 2)) return;
     const int count = random.number(1, 6);
     for (int i = 0; i < count; ++i) {

@@ -35,17 +35,17 @@ void KeySpace::set(Key* found, std::string_view name, std::string_view value,
     found->list_length = 0;
     found->sorted.clear();
     found->expires_ms = expires_ms;
-    tell_set(*found, moment);
+    report_set(*found, moment);
 }
 
 void KeySpace::change(Key& key, std::string_view value, Moment moment) {
     key.value.assign(value);
-    tell_set(key, moment);
+    report_set(key, moment);
 }
 
 void KeySpace::set_expiry(Key& key, std::int64_t expires_ms, Moment moment) {
     key.expires_ms = expires_ms;
-    tell_set(key, moment);
+    report_set(key, moment);
 }
 
 void KeySpace::set_list(Key* found, std::string_view name, std::int64_t length, Moment moment) {
@@ -56,7 +56,7 @@ void KeySpace::set_list(Key* found, std::string_view name, std::int64_t length, 
     found->value.clear();
     found->list_length = length;
     found->sorted.clear();
-    tell_set(*found, moment);
+    report_set(*found, moment);
 }
 
 void KeySpace::set_sorted(Key* found, std::string_view name, std::vector<Scored> members,
@@ -68,7 +68,7 @@ void KeySpace::set_sorted(Key* found, std::string_view name, std::vector<Scored>
     found->value.clear();
     found->list_length = 0;
     found->sorted = std::move(members);
-    tell_set(*found, moment);
+    report_set(*found, moment);
 }
 
 void KeySpace::erase(Key& key, Gone why, Moment moment) {
@@ -104,7 +104,7 @@ std::size_t KeySpace::count(std::int64_t ms) const {
     return live;
 }
 
-void KeySpace::tell_set(const Key& key, Moment moment) {
+void KeySpace::report_set(const Key& key, Moment moment) {
     tracking_.changed(key.name);
     if (events_ == nullptr) return;
     events_->on_key_set(key.name, key.value, gone_at(key.expires_ms), moment.by);

@@ -69,7 +69,7 @@ class KeySpace {
     }
 
   private:
-    void tell_set(const Key& key, Moment moment);
+    void report_set(const Key& key, Moment moment);
     void take_away(Key& key, Gone why, Moment moment);
 
     SimRedisEvents* events_;

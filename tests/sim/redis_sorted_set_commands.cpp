@@ -54,12 +54,12 @@ void put_back(Call& call, Key* found, std::vector<Scored> members) {
 void run_zadd(Call& call) {
     const Words& words = call.words;
     std::size_t at = 2;
-    bool greater = false, tells_changes = false, if_present = false, increases = false;
+    bool greater = false, counts_changes = false, if_present = false, increases = false;
     for (; at < words.size(); ++at) {
         if (is_word(words[at], "gt")) {
             greater = true;
         } else if (is_word(words[at], "ch")) {
-            tells_changes = true;
+            counts_changes = true;
         } else if (is_word(words[at], "xx")) {
             if_present = true;
         } else if (is_word(words[at], "incr")) {
@@ -93,7 +93,7 @@ void run_zadd(Call& call) {
         }
     }
     if (added + changed > 0) put_back(call, found, std::move(members));
-    call.reply.integer(added + (tells_changes ? changed : 0));
+    call.reply.integer(added + (counts_changes ? changed : 0));
 }
 
 void run_zrem(Call& call) {

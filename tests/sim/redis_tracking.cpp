@@ -28,14 +28,14 @@ void Tracking::changed(std::string_view key) {
         Client* const client = clients_.find_open(id);
         if (client == nullptr || !client->tracking.on) continue;
         if (client->tracking.no_loop && id == current_) continue;
-        tell(*client, change);
+        notify_client(*client, change);
     }
 }
 
 void Tracking::flushed() {
     for (const ClientId id : clients_.open()) {
         Client& client = *clients_.find(id);
-        if (client.tracking.on) tell(client, {});
+        if (client.tracking.on) notify_client(client, {});
     }
     remembered_.clear();
 }
@@ -51,7 +51,7 @@ void Tracking::clear() {
     pushed_.clear();
 }
 
-void Tracking::tell(Client& client, const Change& change) {
+void Tracking::notify_client(Client& client, const Change& change) {
     if (client.id == current_) {
         own_.push_back(change);
     } else {

@@ -40,7 +40,7 @@ class Tracking {
     /// Empty: all keys.
     using Change = std::optional<std::string>;
 
-    void tell(Client& client, const Change& change);
+    void notify_client(Client& client, const Change& change);
     void push(const Client& client, const Change& change);
 
     ClientTable& clients_;

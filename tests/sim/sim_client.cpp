@@ -249,7 +249,7 @@ void SimClient::on_acquired(Result<Lock> result) {
 /// The lock may already be lost.
 void SimClient::ask_for_loss() {
     loss_ = judge_.loss.watch(*belief_, service_.longest_lag());
-    on_loss_.emplace(lock_->lost(), [this] { judge_.loss.told(*loss_); });
+    on_loss_.emplace(lock_->lost(), [this] { judge_.loss.notified(*loss_); });
 }
 
 // ---- holding ----

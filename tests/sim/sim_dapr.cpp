@@ -120,7 +120,7 @@ bool SimDapr::abandon(std::size_t i) {
     return !exchange.fresh || exchange.arrived;
 }
 
-void SimDapr::told(std::size_t i, bool clean) {
+void SimDapr::delivered(std::size_t i, bool clean) {
     Exchange& exchange = exchanges_[i];
     exchange.call = nullptr;
     exchange.stage = Exchange::Stage::over;

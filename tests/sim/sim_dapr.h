@@ -32,7 +32,7 @@ class DaprEvents {
     /// The server now executes commands for this owner. Empty: for none.
     virtual void on_dapr_acts(std::string_view owner) = 0;
     /// The unlock of this owner was executed. `told`: the client has the reply.
-    virtual void on_dapr_undone(SimServer& server, std::string_view owner, bool told) = 0;
+    virtual void on_dapr_undone(SimServer& server, std::string_view owner, bool delivered) = 0;
     /// This process got an error, or no reply.
     virtual void on_dapr_trouble(SimServer& server, SimProcess& process, bool answered) = 0;
 
@@ -59,7 +59,7 @@ class SimDapr {
     // ---- for SimHttpCall ----
     /// The client no longer waits. Returns whether any byte of the request may have been sent.
     bool abandon(std::size_t exchange);
-    void told(std::size_t exchange, bool clean);
+    void delivered(std::size_t exchange, bool clean);
     World& world() noexcept { return world_; }
 
   private:

@@ -45,8 +45,8 @@ void SimHttpCall::deliver() {
     if (over_) return;
     over_ = true;
     process_.disarm(*this);
-    dapr_.told(exchange_, is_clean(answer_));
-    tell(answer_);
+    dapr_.delivered(exchange_, is_clean(answer_));
+    deliver_answer(answer_);
 }
 
 void SimHttpCall::fire() {
@@ -58,10 +58,10 @@ void SimHttpCall::fire() {
     answer.timed_out = true;
     answer.may_be_sent = dapr_.abandon(exchange_);
     answer.why = why_;
-    tell(answer);
+    deliver_answer(answer);
 }
 
-void SimHttpCall::tell(const env::HttpAnswer& answer) {
+void SimHttpCall::deliver_answer(const env::HttpAnswer& answer) {
     process_.world().trace().note(process_.time(), Mark::received, exchange_, answer.body, [&] {
         return process_.name() + " <- http " + std::to_string(exchange_) + ": " +
                (answer.status == 0

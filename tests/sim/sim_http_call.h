@@ -21,7 +21,7 @@ class SimHttpCall final : public env::HttpCall, public Input, private env::Timer
 
   private:
     void fire() override;
-    void tell(const env::HttpAnswer& answer);
+    void deliver_answer(const env::HttpAnswer& answer);
 
     SimDapr& dapr_;
     SimProcess& process_;

@@ -51,7 +51,7 @@ void Link::on_opening() {
         network_.world().disarm(give_up_);
         retransmit_ = 0;
         (peer_ == Peer::none ? refused_ : opened_) = true;
-        return tell_client();
+        return notify_client();
     }
     if (unresponsive_) return;
     if (server_ != nullptr && (!passes(Way::up) || server_->host_is_down())) {
@@ -141,7 +141,7 @@ void Link::on_down() {
     if (dead_ || !passes(Way::down)) return stuck(down_event_);
     while (down_.under_way() && down_.next_under_way().at <= world.now()) down_.arrive();
     if (stream_ != nullptr) {
-        tell_client();
+        notify_client();
     } else {
         down_.clear();
     }
@@ -149,12 +149,12 @@ void Link::on_down() {
 }
 
 void Link::drained() {
-    if (starved_ && stream_ != nullptr) tell_client();
+    if (starved_ && stream_ != nullptr) notify_client();
 }
 
 // ---- the client ----
 
-void Link::tell_client() { process_.input(*this); }
+void Link::notify_client() { process_.input(*this); }
 
 void Link::deliver() {
     if (std::exchange(refused_, false)) return close_client("connection refused");
@@ -217,7 +217,7 @@ void Link::on_gave_up() {
     go_dead();
     if (stream_ == nullptr) return;
     gave_up_ = "connection timed out";
-    tell_client();
+    notify_client();
 }
 
 // ---- the server ----

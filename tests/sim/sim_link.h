@@ -137,7 +137,7 @@ class Link final : public Input {
     void schedule_down();
     void stuck(Event& event);
     void push(Pipe& pipe, Way way, std::string_view bytes, std::int64_t written);
-    void tell_client();
+    void notify_client();
     void close_client(const char* why);
 
     Network& network_;

@@ -182,13 +182,13 @@ std::unique_ptr<env::HttpCall> FakeEnv::request(const env::HttpRequest& request,
     return std::make_unique<FakeHttpCall>(*this, made, events);
 }
 
-bool FakeEnv::tell_requests() {
+bool FakeEnv::report_requests() {
     if (!on_request) {
-        told_requests_ = requests.size();
+        reported_requests_ = requests.size();
         return false;
     }
-    if (told_requests_ >= requests.size()) return false;
-    const auto request = requests[told_requests_++];
+    if (reported_requests_ >= requests.size()) return false;
+    const auto request = requests[reported_requests_++];
     if (request->open()) on_request(*request);
     return true;
 }
@@ -228,13 +228,13 @@ bool FakeEnv::answer_lookups() {
     return true;
 }
 
-bool FakeEnv::tell_connects() {
+bool FakeEnv::report_connects() {
     if (!on_connect) {
-        told_ = connections.size();
+        reported_ = connections.size();
         return false;
     }
-    if (told_ >= connections.size()) return false;
-    const auto connection = connections[told_++];
+    if (reported_ >= connections.size()) return false;
+    const auto connection = connections[reported_++];
     if (connection->alive()) on_connect(*connection);
     return true;
 }
@@ -250,6 +250,6 @@ bool FakeEnv::flush() {
     return any;
 }
 
-bool FakeEnv::work() { return answer_lookups() || tell_connects() || tell_requests() || flush(); }
+bool FakeEnv::work() { return answer_lookups() || report_connects() || report_requests() || flush(); }
 
 }  // namespace quorumlock::testing

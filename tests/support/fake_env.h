@@ -125,13 +125,13 @@ class FakeEnv final : public VirtualEnv {
     friend class FakeLookup;
     bool work() override;
     bool answer_lookups();
-    bool tell_connects();
-    bool tell_requests();
+    bool report_connects();
+    bool report_requests();
     bool flush();
 
     std::vector<FakeLookup*> lookups_;
-    std::size_t told_ = 0;
-    std::size_t told_requests_ = 0;
+    std::size_t reported_ = 0;
+    std::size_t reported_requests_ = 0;
 };
 
 }  // namespace quorumlock::testing

@@ -20,7 +20,7 @@ namespace quorumlock::testing {
 using namespace std::chrono_literals;
 
 /// What a server reports in a handshake.
-struct ServerTold {
+struct ReportedIdentity {
     std::string run_id;
     Instant started{};
     bool restarted = false;
@@ -30,8 +30,8 @@ struct ServerTold {
 /// For everything else it uses the scripted node.
 class HandshakeNode final : public nodes::Node, private nodes::NodeEvents, private env::Timer {
   public:
-    HandshakeNode(ScriptedNode& script, const ServerTold& told, env::Env& env)
-        : script_(script), told_(told), env_(env) {}
+    HandshakeNode(ScriptedNode& script, const ReportedIdentity& reported, env::Env& env)
+        : script_(script), reported_(reported), env_(env) {}
     ~HandshakeNode() override { env_.disarm(*this); }
 
     void open(int index, nodes::NodeEvents& events) override {
@@ -80,7 +80,7 @@ class HandshakeNode final : public nodes::Node, private nodes::NodeEvents, priva
     void shake_hands() {
         const nodes::Admission admission = events_->on_handshake(
             index_,
-            {.run_id = told_.run_id, .started = told_.started, .restarted = told_.restarted});
+            {.run_id = reported_.run_id, .started = reported_.started, .restarted = reported_.restarted});
         refused_ = admission.refused.kind != CauseClass::none;
         quarantined_until_ = admission.quarantined_until;
         if (quarantined()) env_.arm(*this, quarantined_until_);
@@ -89,7 +89,7 @@ class HandshakeNode final : public nodes::Node, private nodes::NodeEvents, priva
     void fire() override { events_->on_node_changed(index_); }
 
     ScriptedNode& script_;
-    const ServerTold& told_;
+    const ReportedIdentity& reported_;
     env::Env& env_;
     int index_ = 0;
     nodes::NodeEvents* events_ = nullptr;
@@ -137,7 +137,7 @@ class HandshakeWorld {
 
     VirtualEnv env;
     ScriptedNodes scripted{3};
-    std::vector<ServerTold> servers;
+    std::vector<ReportedIdentity> servers;
     std::shared_ptr<detail::ServiceState> state;
     std::optional<LockService> locks;
 };

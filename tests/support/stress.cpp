@@ -145,13 +145,13 @@ void Stress::extend_and_forget(Id id) {
 void Stress::lose(Id id) {
     auto lock = service_->acquire("lost" + std::to_string(id), {.ttl = 10ms}).get();
     if (lock) {
-        std::atomic<int> told{0};
+        std::atomic<int> notified{0};
         std::stop_callback on_loss(lock->lost(), [&] {
             EXPECT_FALSE(lock->held());
-            ++told;
+            ++notified;
         });
-        EXPECT_TRUE(eventually([&] { return told != 0; }));
-        EXPECT_EQ(told, 1);
+        EXPECT_TRUE(eventually([&] { return notified != 0; }));
+        EXPECT_EQ(notified, 1);
         EXPECT_TRUE(lock->lost().stop_requested());
     } else {
         const Errc code = lock.error().code();

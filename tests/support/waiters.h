@@ -42,14 +42,14 @@ class Waiters {
         for (auto* node : world.nodes) node->log.clear();
     }
     /// Notifies the waiters of a change without a name, and runs what follows at once.
-    void tell_any() {
+    void notify_any() {
         world.nodes[0]->tell("");
         world.env.run();
     }
     /// The index of the first node that a waiter asks now. There must be a waiter that was refused.
     std::size_t find_first() {
         forget_log();
-        tell_any();
+        notify_any();
         for (std::size_t i = 0; i < world.nodes.size(); ++i) {
             if (world.nodes[i]->count("acquire") > 0) return i;
         }

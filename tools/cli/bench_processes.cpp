@@ -16,7 +16,7 @@ namespace quorumlock::cli {
 namespace {
 
 /// What a child reports. Plain numbers are enough: it is the same program on the same machine.
-struct Told {
+struct ChildSummary {
     std::uint64_t cycles = 0, errors = 0, commands = 0;
     std::size_t details = 0;  ///< The size of the record that follows.
     int nodes = 0;
@@ -50,30 +50,30 @@ bool read_all(int fd, void* to, std::size_t size) {
     BenchRecord record;
     const BenchReport report = body(record);
     const std::string details = record.to_bytes();
-    const Told told{report.cycles, report.errors,  report.commands, details.size(),
+    const ChildSummary reported{report.cycles, report.errors,  report.commands, details.size(),
                     report.nodes,  report.seconds, report.cpu_us,   report.rss_kib};
     const bool well =
-        write_all(fd, &told, sizeof(told)) && write_all(fd, details.data(), details.size());
+        write_all(fd, &reported, sizeof(reported)) && write_all(fd, details.data(), details.size());
     std::fflush(nullptr);
     _exit(well ? 0 : 1);
 }
 
 /// `cycles`: those of each child so far.
 bool add_child(int fd, BenchReport& sum, BenchRecord& record, std::vector<std::uint64_t>& cycles) {
-    Told told;
-    if (!read_all(fd, &told, sizeof(told))) return false;
-    std::string details(told.details, '\0');
+    ChildSummary reported;
+    if (!read_all(fd, &reported, sizeof(reported))) return false;
+    std::string details(reported.details, '\0');
     if (!read_all(fd, details.data(), details.size())) return false;
     BenchRecord of_child = BenchRecord::from_bytes(details);
     record.merge(of_child);
-    sum.cycles += told.cycles;
-    sum.errors += told.errors;
-    sum.commands += told.commands;
-    sum.nodes = std::max(sum.nodes, told.nodes);
-    sum.seconds = std::max(sum.seconds, told.seconds);
-    sum.cpu_us += told.cpu_us;
-    sum.rss_kib += told.rss_kib;
-    cycles.push_back(told.cycles);
+    sum.cycles += reported.cycles;
+    sum.errors += reported.errors;
+    sum.commands += reported.commands;
+    sum.nodes = std::max(sum.nodes, reported.nodes);
+    sum.seconds = std::max(sum.seconds, reported.seconds);
+    sum.cpu_us += reported.cpu_us;
+    sum.rss_kib += reported.rss_kib;
+    cycles.push_back(reported.cycles);
     return true;
 }
 

@@ -171,7 +171,7 @@ Result<std::vector<nodes::NodeUri>> parse_nodes(const std::vector<std::string>& 
 }
 
 bool DoctorNode::answered() const {
-    return redis ? redis->failed.kind == CauseClass::none : told.ready || told.cause.empty();
+    return redis ? redis->failed.kind == CauseClass::none : reported.ready || reported.cause.empty();
 }
 
 Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
@@ -223,9 +223,9 @@ Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
         all[clusters[i]].members = checkups.members(i);
     }
     for (Other& other : others) {
-        auto told = other.asked.get();
-        if (!told) return std::move(told).error();
-        all[other.index].told = std::move(told->front());
+        auto reported = other.asked.get();
+        if (!reported) return std::move(reported).error();
+        all[other.index].reported = std::move(reported->front());
     }
     return all;
 }

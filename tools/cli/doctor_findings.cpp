@@ -41,10 +41,10 @@ void judge_unreached(int index, const Cause& cause, const DoctorTerms& terms,
 }
 
 void judge_other(int index, const DoctorNode& node, std::vector<Finding>& findings) {
-    const NodeInfo& told = node.told;
-    if (!told.ready) {
+    const NodeInfo& reported = node.reported;
+    if (!reported.ready) {
         findings.push_back(
-            {index, "reach", Severity::error, "has no vote: " + told.cause,
+            {index, "reach", Severity::error, "has no vote: " + reported.cause,
              node.kind == "dapr" ? "see the sidecar's log and its lock component" : ""});
         return;
     }

@@ -126,7 +126,7 @@ class SetJudge {
     }
     std::string_view run_id(std::size_t i) const {
         return facts(i) != nullptr ? nodes::info_field(facts(i)->info, "run_id")
-                                   : std::string_view(nodes_[i].told.run_id);
+                                   : std::string_view(nodes_[i].reported.run_id);
     }
 
     void kinds() {
@@ -134,12 +134,12 @@ class SetJudge {
         bool memory = false, others = false;
         for (const DoctorNode& node : nodes_) {
             (node.kind == "memory" ? memory : others) = true;
-            if (node.told.app_id.empty()) continue;
+            if (node.reported.app_id.empty()) continue;
             if (sidecar == nullptr) sidecar = &node;
-            if (sidecar->told.app_id == node.told.app_id) continue;
+            if (sidecar->reported.app_id == node.reported.app_id) continue;
             say(-1, "kind", Severity::warning,
-                one_line("the sidecars " + sidecar->label + " (app-id " + sidecar->told.app_id +
-                         ") and " + node.label + " (app-id " + node.told.app_id +
+                one_line("the sidecars " + sidecar->label + " (app-id " + sidecar->reported.app_id +
+                         ") and " + node.label + " (app-id " + node.reported.app_id +
                          ") do not exclude each other under Dapr's default keyPrefix"),
                 "set keyPrefix to name or none in the lock component");
         }
@@ -164,7 +164,7 @@ class SetJudge {
             most = std::max(most, ahead);
             if (ahead <= kWorthAWord && ahead >= -kWorthAWord) continue;
             ++off;
-            tell_clock(i, ahead);
+            report_clock(i, ahead);
         }
         if (seen == 0 || off > 0) return;
         if (most - least > kWorthAWord) {
@@ -178,7 +178,7 @@ class SetJudge {
                 " of this machine's");
     }
 
-    void tell_clock(std::size_t i, Nanos ahead) {
+    void report_clock(std::size_t i, Nanos ahead) {
         const std::string is = "its clock is " + seconds_text(ahead) +
                                (ahead > Nanos{0} ? " ahead of" : " behind") + " this machine's";
         if (ahead <= kRefused && ahead >= -kRefused) {

@@ -17,25 +17,25 @@ namespace {
 
 using nlohmann::ordered_json;
 
-std::string told(const DoctorNode& node, std::string_view key) {
+std::string reported(const DoctorNode& node, std::string_view key) {
     return node.redis ? one_line(nodes::info_field(node.redis->info, key)) : std::string();
 }
 
 std::string version_of(const DoctorNode& node) {
-    const std::string valkey = told(node, "valkey_version");
+    const std::string valkey = reported(node, "valkey_version");
     if (!valkey.empty()) return "valkey " + valkey;
-    return node.redis ? told(node, "redis_version") : one_line(node.told.version);
+    return node.redis ? reported(node, "redis_version") : one_line(node.reported.version);
 }
 
 std::string role_of(const DoctorNode& node) {
-    if (!node.told.app_id.empty()) return "app-id " + one_line(node.told.app_id);
-    if (!node.redis) return one_line(node.told.role);
-    const std::string role = told(node, "role");
+    if (!node.reported.app_id.empty()) return "app-id " + one_line(node.reported.app_id);
+    if (!node.redis) return one_line(node.reported.role);
+    const std::string role = reported(node, "role");
     return role == "slave" ? "replica" : role;
 }
 
 Nanos round_trip_of(const DoctorNode& node) {
-    return node.redis ? node.redis->round_trip : node.told.round_trip.value_or(Nanos{0});
+    return node.redis ? node.redis->round_trip : node.reported.round_trip.value_or(Nanos{0});
 }
 
 Severity worst_of(int index, const std::vector<Finding>& findings) {

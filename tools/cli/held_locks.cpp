@@ -38,7 +38,7 @@ HeldLock summed_up(const std::string& name, const nodes::FoundLock& lock, std::s
                    Instant now, Nanos wall) {
     HeldLock sum;
     sum.name = name;
-    std::vector<std::optional<detail::Holder>> told;
+    std::vector<std::optional<detail::Holder>> reported;
     for (const nodes::LockKey& key : lock.keys) {
         const nodes::KeyValue value = nodes::split_value(key.value);
         if (value.token != token) continue;
@@ -46,12 +46,12 @@ HeldLock summed_up(const std::string& name, const nodes::FoundLock& lock, std::s
         node.present = true;
         node.token = token;
         if (key.end) node.remaining = std::max(*key.end - now, Nanos{0});
-        told.push_back(detail::read_holder_note(value.note, wall));
+        reported.push_back(detail::read_holder_note(value.note, wall));
     }
-    sum.held = told.size() >= quorum_of(lock.keys.size());
+    sum.held = reported.size() >= quorum_of(lock.keys.size());
     // If a majority has the key, the other servers count too. A minority is summed up by itself.
     if (sum.held) sum.seen.nodes.resize(lock.keys.size());
-    detail::sum_up(sum.seen, told);
+    detail::sum_up(sum.seen, reported);
     sum.last_fence = last_fence_of(lock.keys);
     sum.seen.nodes.clear();
     return sum;

@@ -16,7 +16,7 @@ struct TokenFlags {
 
 /// Reports an error. If an extend or release came too late, the exit code says "not held", not "no
 /// quorum".
-int tell(const Context& context, std::string_view verb, const Error& error) {
+int report_error(const Context& context, std::string_view verb, const Error& error) {
     const int code = context.fail(verb, error);
     return error.code() == Errc::expired ? static_cast<int>(kNotHeld) : code;
 }
@@ -36,7 +36,7 @@ int run_extend(const Context& context, const TokenFlags& flags) {
     auto service = LockService::open(settings->nodes, settings->service);
     if (!service) return context.fail("extend", service.error());
     auto extended = service->extend(flags.resource, flags.token, *ttl).get();
-    if (!extended) return tell(context, "extend", extended.error());
+    if (!extended) return report_error(context, "extend", extended.error());
 
     nlohmann::ordered_json object;
     put_bytes(object, "resource", flags.resource);
@@ -54,7 +54,7 @@ int run_release(const Context& context, const TokenFlags& flags) {
     auto service = context.open();
     if (!service) return context.fail("release", service.error());
     auto released = service->release(flags.resource, flags.token).get();
-    if (!released) return tell(context, "release", released.error());
+    if (!released) return report_error(context, "release", released.error());
 
     nlohmann::ordered_json object;
     put_bytes(object, "resource", flags.resource);

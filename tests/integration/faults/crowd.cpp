@@ -17,7 +17,7 @@ constexpr const char* kGiveBack = "for i = 0, ARGV[1] - 1 do redis.call('DEL', '
 
 Crowd::Crowd(World& world, int names) : world_(world), names_(names) {
     world_.for_all([&](int i) {
-        world_.tell(i, {"EVAL", kTakeAll, "0", std::to_string(names_)}, "(nil)");
+        world_.send_command(i, {"EVAL", kTakeAll, "0", std::to_string(names_)}, "(nil)");
     });
     ServiceOptions options = patient();
     options.max_ttl = World::kMaxTtl;
@@ -34,7 +34,7 @@ Crowd::~Crowd() = default;
 
 void Crowd::let_in() {
     world_.for_all([&](int i) {
-        world_.tell(i, {"EVAL", kGiveBack, "0", std::to_string(names_)}, "(nil)");
+        world_.send_command(i, {"EVAL", kGiveBack, "0", std::to_string(names_)}, "(nil)");
     });
     // Cancels those that still wait after this.
     World::must(eventually([this] { return had_ >= kWaiters / 10; }, 30s),

@@ -16,7 +16,7 @@ constexpr int kVotes = 4;
 constexpr int kForgets = 1;
 
 void flush(World& world) {
-    world.tell(kForgets, {"FLUSHALL"});
+    world.send_command(kForgets, {"FLUSHALL"});
     ++world.count;
 }
 

@@ -11,11 +11,11 @@ namespace {
 using namespace std::chrono_literals;
 
 void fill(World& world, int i) {
-    world.tell(i, {"CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", "4mb"});
-    world.tell(i, {"DEBUG", "POPULATE", "40000", "filler", "100"});
-    world.tell(i, {"SET", "filler:more", "x"}, "-OOM");
+    world.send_command(i, {"CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", "4mb"});
+    world.send_command(i, {"DEBUG", "POPULATE", "40000", "filler", "100"});
+    world.send_command(i, {"SET", "filler:more", "x"}, "-OOM");
 }
-void make_room(World& world, int i) { world.tell(i, {"CONFIG", "SET", "maxmemory", "0"}); }
+void make_room(World& world, int i) { world.send_command(i, {"CONFIG", "SET", "maxmemory", "0"}); }
 
 constexpr int kLoadDelayUs = 200;
 RedisOptions slow_to_load(World&, int) {
@@ -26,12 +26,12 @@ void restart_with_much(World& world, int i) {
     // The kernel adds some 60 us to each sleep, and the quarantine after the restart lasts longer
     // anyway.
     const long keys = world.span.count() * 1000 / kLoadDelayUs;
-    world.tell(i, {"DEBUG", "POPULATE", std::to_string(keys), "filler"});
+    world.send_command(i, {"DEBUG", "POPULATE", std::to_string(keys), "filler"});
     // A lock released after the snapshot would come back with it.
-    world.tell(i, {"CLIENT", "PAUSE", "60000", "WRITE"});
-    world.tell(i, {"SAVE"});
+    world.send_command(i, {"CLIENT", "PAUSE", "60000", "WRITE"});
+    world.send_command(i, {"SAVE"});
     world.server(i).restart();
-    world.tell(i, {"GET", "filler:1"}, "-LOADING");
+    world.send_command(i, {"GET", "filler:1"}, "-LOADING");
 }
 void wait_for_it(World& world, int i) {
     World::must(eventually([&] { return world.ask(i, {"PING"}) == "PONG"; }, 30s),
@@ -46,15 +46,15 @@ void run_endless_script(World& world, int i) {
     World::must(eventually([&] { return world.ask(i, {"PING"}).starts_with("-BUSY"); }),
                 "the script does not run");
 }
-void kill_script(World& world, int i) { world.tell(i, {"SCRIPT", "KILL"}); }
+void kill_script(World& world, int i) { world.send_command(i, {"SCRIPT", "KILL"}); }
 
 void make_replica(World& world, int i) {
     // The primary does not exist. So the server keeps its data, like any replica that cannot reach
     // its primary.
-    world.tell(i, {"REPLICAOF", "127.0.0.1", "1"});
-    world.tell(i, {"SET", "filler:more", "x"}, "-READONLY");
+    world.send_command(i, {"REPLICAOF", "127.0.0.1", "1"});
+    world.send_command(i, {"SET", "filler:more", "x"}, "-READONLY");
 }
-void make_primary(World& world, int i) { world.tell(i, {"REPLICAOF", "NO", "ONE"}); }
+void make_primary(World& world, int i) { world.send_command(i, {"REPLICAOF", "NO", "ONE"}); }
 
 std::string password_file(int i) { return "password" + std::to_string(i); }
 void use_password_files(World& world, int i) {
@@ -63,18 +63,18 @@ void use_password_files(World& world, int i) {
         "redis://" + world.server(i).label() + "?password_file=" + file;
 }
 void change_password(World& world, int i) {
-    world.tell(i, {"CONFIG", "SET", "requirepass", "new"});
+    world.send_command(i, {"CONFIG", "SET", "requirepass", "new"});
     world.passwords[static_cast<std::size_t>(i)] = "new";
     world.kill_clients(i);
     world.expect_out(i);
 }
-void tell_password(World& world, int i) { world.dir().write(password_file(i), "new\n"); }
+void write_new_password(World& world, int i) { world.dir().write(password_file(i), "new\n"); }
 
 void cut(World& world, int i) { world.count += world.kill_clients(i); }
 void was_cut(World& world) { World::must(world.count > 0, "no connection was cut"); }
 
 void pause(World& world, int i) {
-    world.tell(i, {"CLIENT", "PAUSE", std::to_string(world.span.count()), "ALL"});
+    world.send_command(i, {"CLIENT", "PAUSE", std::to_string(world.span.count()), "ALL"});
 }
 
 void fill_places(World& world, int i) {
@@ -83,7 +83,7 @@ void fill_places(World& world, int i) {
     (void)client->command({"CLIENT", "KILL", "TYPE", "pubsub"});
     (void)client->command({"CLIENT", "KILL", "TYPE", "normal"});
     world.connections.push_back(std::move(client));
-    world.tell(i, {"PING"}, "-ERR max number of clients");
+    world.send_command(i, {"PING"}, "-ERR max number of clients");
 }
 void give_places(World& world) {
     for (const auto& client : world.connections) {
@@ -123,7 +123,7 @@ std::vector<FaultCase> refusal_faults() {
          .options = [](World&, int) { return RedisOptions{.password = "old"}; },
          .prepare = on_all(use_password_files),
          .begin = on_victims(change_password),
-         .end = on_victims(tell_password)},
+         .end = on_victims(write_new_password)},
         {.name = "client-kill",
          .what = "all connections to two are cut by CLIENT KILL, again and again",
          .during = on_victims(cut),

@@ -37,7 +37,7 @@ std::string World::ask(int i, const std::vector<std::string>& args) {
     return client.command(args);
 }
 
-void World::tell(int i, const std::vector<std::string>& args, const std::string& wanted) {
+void World::send_command(int i, const std::vector<std::string>& args, const std::string& wanted) {
     const std::string said = ask(i, args);
     must(said.starts_with(wanted), args.front() + " is answered " + said);
 }

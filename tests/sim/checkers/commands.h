@@ -48,7 +48,7 @@ class Commands {
     void sidecar_reads_unlock(SimServer& server, SimProcess& process, const DaprAsk& ask,
                               bool lock_open);
     void sidecar_acts(std::string_view owner);
-    void sidecar_undid(SimServer& server, std::string_view owner, bool told);
+    void sidecar_undid(SimServer& server, std::string_view owner, bool delivered);
     /// All data of a server is lost, or was deleted by someone else.
     void data_lost(int node);
 

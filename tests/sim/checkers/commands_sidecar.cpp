@@ -45,11 +45,11 @@ void Commands::sidecar_acts(std::string_view owner) {
     changing_ = attempt == nullptr ? std::string_view() : attempt->token;
 }
 
-void Commands::sidecar_undid(SimServer& server, std::string_view owner, bool told) {
+void Commands::sidecar_undid(SimServer& server, std::string_view owner, bool delivered) {
     Attempt* const attempt = ledger_.find(owner);
     if (attempt == nullptr) return;
     Vote& vote = attempt->votes[static_cast<std::size_t>(server.index())];
-    Time& first = told ? vote.undo_told : vote.undone;
+    Time& first = delivered ? vote.undo_delivered : vote.undone;
     if (first == kNever) first = world_.now();
 }
 

@@ -85,8 +85,8 @@ class Judge final : public ServerEvents, public DaprEvents {
         commands.sidecar_reads_unlock(server, process, ask, lock_open);
     }
     void on_dapr_acts(std::string_view owner) override { commands.sidecar_acts(owner); }
-    void on_dapr_undone(SimServer& server, std::string_view owner, bool told) override {
-        commands.sidecar_undid(server, owner, told);
+    void on_dapr_undone(SimServer& server, std::string_view owner, bool delivered) override {
+        commands.sidecar_undid(server, owner, delivered);
     }
     void on_dapr_trouble(SimServer& server, SimProcess& process, bool answered) override {
         ways.on_sidecar_trouble(process, server.index(), answered ? kAskedAgain : kFound);

@@ -70,10 +70,10 @@ bool Ledger::tainted(int node, const Vote& vote) const noexcept {
 
 bool Ledger::unaware(const Attempt& other, int node, const Vote& lost) const noexcept {
     const auto found = first_asked_.find({other.process, other.service, node});
-    const Time met = found == first_asked_.end() ? kNever : found->second;
+    const Time first_seen = found == first_asked_.end() ? kNever : found->second;
     const auto& all = promotions_[static_cast<std::size_t>(node)];
     return lost.crashed && std::any_of(all.begin(), all.end(), [&](Time promoted) {
-               return lost.applied < promoted && promoted <= met;
+               return lost.applied < promoted && promoted <= first_seen;
            });
 }
 

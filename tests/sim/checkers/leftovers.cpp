@@ -136,8 +136,8 @@ Time Leftovers::allowed_behind_sidecar(const Attempt& attempt, int node, Time si
     if (asked == kNever) return kNever;
     const Time until = std::max(since, asked) + kUndone;
     const Vote& vote = attempt.votes[static_cast<std::size_t>(node)];
-    if (vote.set_at <= vote.undone || vote.undo_told == kNever) return until;
-    return std::max(until, repeated_by(vote, vote.undo_told, attempt.ttl));
+    if (vote.set_at <= vote.undone || vote.undo_delivered == kNever) return until;
+    return std::max(until, repeated_by(vote, vote.undo_delivered, attempt.ttl));
 }
 
 /// By when the undo has been repeated after this SET. The repetitions are timed from the handshake,

@@ -30,7 +30,7 @@ Time Loss::due(const LossWatch& watch) const noexcept {
 }
 
 void Loss::poll(SimProcess& process) {
-    std::erase_if(open_, [](const LossWatch* w) { return w->told || w->closed; });
+    std::erase_if(open_, [](const LossWatch* w) { return w->notified || w->closed; });
     for (LossWatch* const watch : open_) {
         const Belief& belief = *watch->belief;
         if (belief.process == &process && belief.over) world_.arm(*watch, due(*watch));
@@ -38,14 +38,14 @@ void Loss::poll(SimProcess& process) {
 }
 
 void Loss::look(LossWatch& watch) {
-    if (watch.told || watch.closed || watch.belief->let_go) return;
+    if (watch.notified || watch.closed || watch.belief->let_go) return;
     if (const Time at = due(watch); at > world_.now()) return world_.arm(watch, at);
     verdict_.report("loss", watch.belief->process->name() + " lost token " +
                                 watch.belief->attempt->name() + " and was not told in time");
 }
 
-void Loss::told(LossWatch& watch) {
-    watch.told = true;
+void Loss::notified(LossWatch& watch) {
+    watch.notified = true;
     const Belief& belief = *watch.belief;
     world_.trace().note(belief.process->time(), Mark::loss, 0, belief.attempt->token, [&] {
         return belief.process->name() + " is told that token " + belief.attempt->name() +

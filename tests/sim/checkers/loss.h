@@ -21,7 +21,7 @@ struct LossWatch final : public Event {
     Belief* belief = nullptr;
     Time lag = 0;
     Time asked = 0;
-    bool told = false;
+    bool notified = false;
     bool closed = false;  ///< The holder released the lock, or the service was closed.
 };
 
@@ -33,7 +33,7 @@ class Loss {
     /// Called when code has run in this process: a belief may have ended early.
     void poll(SimProcess& process);
     /// The holder's callback runs.
-    void told(LossWatch& watch);
+    void notified(LossWatch& watch);
     /// No notification is expected any more.
     void forget(LossWatch& watch);
 

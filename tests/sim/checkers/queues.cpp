@@ -42,17 +42,17 @@ void Queues::died(int process) {
 }
 
 void Queues::granted(int process, int client, const Attempt* attempt) {
-    const auto is_his = [&](const Place& place) {
+    const auto is_own = [&](const Place& place) {
         return !place.left && place.process->index() == process && place.client == client;
     };
-    const auto his = std::find_if(places_.begin(), places_.end(), is_his);
-    if (attempt == nullptr || his == places_.end()) return leaves(process, client);
+    const auto own_place = std::find_if(places_.begin(), places_.end(), is_own);
+    if (attempt == nullptr || own_place == places_.end()) return leaves(process, client);
     // If callbacks are delayed, the first waiter may be notified second.
-    const bool told_late =
+    const bool notified_late =
         ledger_.plan().processes[static_cast<std::size_t>(process)].longest_lag > 0;
     for (auto place = places_.begin(); place != places_.end(); ++place) {
-        if (place == his || !place->is_of(*attempt) || !place->waits) continue;
-        if (told_late || !his->waits || place > his || place->over()) continue;
+        if (place == own_place || !place->is_of(*attempt) || !place->waits) continue;
+        if (notified_late || !own_place->waits || place > own_place || place->over()) continue;
         verdict_.report("queues", "client " + std::to_string(client) + " was granted r" +
                                       std::to_string(attempt->resource) + " before client " +
                                       std::to_string(place->client) +

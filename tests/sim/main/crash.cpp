@@ -37,7 +37,7 @@ void on_crash(int signal) {
 
 }  // namespace
 
-void tell_seed_on_crash() {
+void print_seed_on_crash() {
     std::signal(SIGABRT, on_crash);
     std::signal(SIGSEGV, on_crash);
 }

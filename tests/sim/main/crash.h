@@ -6,7 +6,7 @@
 namespace quorumlock::sim {
 
 /// Call this once, before the first run.
-void tell_seed_on_crash();
+void print_seed_on_crash();
 /// The seed of the current run.
 void note_seed(std::uint64_t seed) noexcept;
 

@@ -22,7 +22,7 @@ void Runs::run(std::uint64_t seed) {
         ++violations_;
         print_violation(outcome);
         // For later violations, one line is enough.
-        if (violations_ == 1) tell_smallest(seed);
+        if (violations_ == 1) print_smallest(seed);
         std::fflush(stdout);
     }
     if (twice_ && run_seed(seed).hash != outcome.hash) {
@@ -63,7 +63,7 @@ int Runs::sum_up() const {
 int replay(std::uint64_t seed) {
     note_seed(seed);
     const Plan plan = Plan::draw(seed);
-    const Outcome outcome = tell(plan);
+    const Outcome outcome = print_story(plan);
     std::printf("trace: %016llx\n", static_cast<Printed>(outcome.hash));
     std::printf("1 seeds, %d violations, %d grants, %.3f simulated hours, %d faults\n",
                 outcome.violation ? 1 : 0, outcome.grants,

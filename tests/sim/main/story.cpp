@@ -33,7 +33,7 @@ void print_violation(const Outcome& outcome) {
     std::fflush(stdout);
 }
 
-Outcome tell(const Plan& plan) {
+Outcome print_story(const Plan& plan) {
     Outcome outcome = Simulation(plan, true).run();
     std::printf("%s\n", world_of(plan).c_str());
     // Processes have their own clocks, so their notes are not in the order of the world's time.
@@ -46,7 +46,7 @@ Outcome tell(const Plan& plan) {
     return outcome;
 }
 
-void tell_smallest(std::uint64_t seed) {
+void print_smallest(std::uint64_t seed) {
     const Plan plan = Plan::draw(seed);
     const Outcome outcome = Simulation(plan, false).run();
     if (!outcome.violation) {
@@ -63,7 +63,7 @@ void tell_smallest(std::uint64_t seed) {
         "\nThe smallest of %d worlds like it that break the same rule (all of seed %llu: "
         "--replay %llu):\n",
         smallest.runs, static_cast<Printed>(seed), static_cast<Printed>(seed));
-    tell(smallest.plan);
+    print_story(smallest.plan);
     std::printf("\n");
     std::fflush(stdout);
 }

@@ -10,9 +10,9 @@ namespace quorumlock::sim {
 /// One line: "seed 7: [validity] process 1 ... at 2.5 s".
 void print_violation(const Outcome& outcome);
 /// Runs a plan, and prints what each node and client does, in order of time.
-Outcome tell(const Plan& plan);
+Outcome print_story(const Plan& plan);
 /// For a seed that breaks a rule: finds the smallest world that still breaks it, and prints its
 /// run.
-void tell_smallest(std::uint64_t seed);
+void print_smallest(std::uint64_t seed);
 
 }  // namespace quorumlock::sim

@@ -15,17 +15,17 @@ class SimRedisStates : public RedisFixture {
     using Words = std::initializer_list<std::string_view>;
 
     /// The reply's error as the library reads it. Empty if there is none.
-    std::optional<ServerError> told(Words words) {
+    std::optional<ServerError> reported(Words words) {
         const std::string reply = say(words);
         if (!reply.starts_with("-")) return {};
         return nodes::classify(std::string_view(reply).substr(1)).what;
     }
     ServerError refused(Words words) {
-        const auto what = told(words);
+        const auto what = reported(words);
         EXPECT_TRUE(what);
         return what.value_or(ServerError::other);
     }
-    bool works(Words words) { return !told(words); }
+    bool works(Words words) { return !reported(words); }
 };
 
 TEST_F(SimRedisStates, each_refuses_in_words_the_library_knows) {
@@ -47,9 +47,9 @@ TEST_F(SimRedisStates, each_refuses_in_words_the_library_knows) {
     for (const Case& each : cases) {
         redis.state = {};
         each.enter(redis.state);
-        EXPECT_EQ(told({"SET", "k", "v"}), each.set);
-        EXPECT_EQ(told({"GET", "k"}), each.get);
-        EXPECT_EQ(told({"PING"}), each.ping);
+        EXPECT_EQ(reported({"SET", "k", "v"}), each.set);
+        EXPECT_EQ(reported({"GET", "k"}), each.get);
+        EXPECT_EQ(reported({"PING"}), each.ping);
     }
     redis.state = {};
     EXPECT_TRUE(works({"SET", "k", "v"}));

@@ -63,7 +63,7 @@ TEST_F(TruthState, the_history_tells_a_promotion_from_a_backup) {
     };
     std::string last[2];
     // For each side: is the replication id another one than before, and is there an earlier one?
-    const auto told = [&] {
+    const auto reported = [&] {
         const std::string now[2] = {histories(twins.configure({"INFO", "replication"})),
                                     histories(twins.info("replication"))};
         std::string text[2];
@@ -75,7 +75,7 @@ TEST_F(TruthState, the_history_tells_a_promotion_from_a_backup) {
         EXPECT_EQ(text[0], text[1]);
         return text[0];
     };
-    told();
+    reported();
     const auto back_up = [&] {
         RespClient replica(real.port());
         ASSERT_TRUE(replica.send({"SYNC"}));
@@ -86,17 +86,17 @@ TEST_F(TruthState, the_history_tells_a_promotion_from_a_backup) {
         twins.sim().serve_replica();
     };
     back_up();
-    EXPECT_EQ(told(), "other");
+    EXPECT_EQ(reported(), "other");
     back_up();
-    EXPECT_EQ(told(), "same");
+    EXPECT_EQ(reported(), "same");
     ASSERT_EQ(twins.configure({"REPLICAOF", "127.0.0.1", "1"}), "OK");
     twins.sim().state.readonly = true;
-    EXPECT_EQ(told(), "same");
+    EXPECT_EQ(reported(), "same");
     ASSERT_EQ(twins.configure({"REPLICAOF", "NO", "ONE"}), "OK");
     twins.sim().promote();
-    EXPECT_EQ(told(), "other, promoted");
+    EXPECT_EQ(reported(), "other, promoted");
     back_up();
-    EXPECT_EQ(told(), "same, promoted");
+    EXPECT_EQ(reported(), "same, promoted");
 }
 
 TEST_F(TruthState, forbidden_tracking_and_channels) {

@@ -47,13 +47,13 @@ class TruthTracking : public Truth {
             same(2, change);
         }
     }
-    bool told() const { return twins.pushed(); }
+    bool notified() const { return twins.pushed(); }
 };
 
 TEST_F(TruthTracking, every_change_is_reported_to_everybody_once) {
     listen();
     change_in_every_way("k");
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
 }
 
 TEST_F(TruthTracking, a_script_s_changes_are_reported_like_others) {
@@ -72,7 +72,7 @@ TEST_F(TruthTracking, a_script_s_changes_are_reported_like_others) {
         // Now connection 3 gets both, which shows the order of the notifications.
         same(2, {"CLIENT", "TRACKING", "ON", "REDIRECT", "<id 3>", "OPTIN"});
     }
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
 }
 
 TEST_F(TruthTracking, a_script_that_reads_anything_remembers_all_its_keys) {
@@ -92,7 +92,7 @@ TEST_F(TruthTracking, a_script_that_reads_anything_remembers_all_its_keys) {
         same(2, {"SET", "elsewhere", "1"});
         for (int who = 1; who <= 2; ++who) same(who, {"CLIENT", "TRACKING", "OFF"});
     }
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
 }
 
 TEST_F(TruthTracking, a_refused_acquire_subscribes_and_a_granted_one_does_not) {
@@ -102,10 +102,10 @@ TEST_F(TruthTracking, a_refused_acquire_subscribes_and_a_granted_one_does_not) {
     listen();
     cached(1, acquire);
     same(2, {"EVAL", std::string(nodes::kExtendScript), "1", "k", kToken, "200000"});
-    EXPECT_FALSE(told());
+    EXPECT_FALSE(notified());
     cached(1, acquire);
     same(2, {"EVAL", std::string(nodes::kExtendScript), "1", "k", kToken, "300000"});
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
     same(2, {"EVAL", std::string(nodes::kReleaseScript), "1", "k", kToken});
     cached(2, acquire);
     cached(2, acquire);
@@ -133,7 +133,7 @@ TEST_F(TruthTracking, caching_is_said_for_one_command_and_whatever_it_is_eats_it
         same(2, {"SET", "k", "v"});
         for (int who = 1; who <= 2; ++who) same(who, {"CLIENT", "TRACKING", "OFF"});
     }
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
 }
 
 TEST_F(TruthTracking, modes_decide_what_is_remembered) {
@@ -149,7 +149,7 @@ TEST_F(TruthTracking, modes_decide_what_is_remembered) {
         }
         for (int who = 1; who <= 2; ++who) same(who, {"CLIENT", "TRACKING", "OFF"});
     }
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
 }
 
 TEST_F(TruthTracking, switched_on_again_it_still_knows_what_was_remembered) {
@@ -158,7 +158,7 @@ TEST_F(TruthTracking, switched_on_again_it_still_knows_what_was_remembered) {
     same(1, {"CLIENT", "TRACKING", "OFF"});
     same(1, {"CLIENT", "TRACKING", "ON", "REDIRECT", "<id 4>", "OPTOUT"});
     same(2, {"SET", "k", "v"});
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
     cached(2, {"GET", "k"});
     same(2, {"CLIENT", "TRACKING", "OFF"});
     same(1, {"SET", "k", "v"});
@@ -171,7 +171,7 @@ TEST_F(TruthTracking, names_are_remembered_whatever_their_database) {
     cached(1, {"GET", "k"});
     same(2, {"SELECT", "3"});
     same(2, {"SET", "k", "v"});
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
 }
 
 TEST_F(TruthTracking, nobody_is_notified_through_one_that_is_gone_or_does_not_listen) {
@@ -205,7 +205,7 @@ TEST_F(TruthTracking, any_channel_makes_a_listener_and_oneself_may_be_one) {
     same(2, {"SUBSCRIBE", "another", "one more"});
     same(1, {"GET", "k"});
     same(1, {"SET", "k", "v"});
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
     same(3, {"FLUSHALL"});
     same(2, {"RESET"});
     same(2, {"CLIENT", "GETNAME"});
@@ -230,7 +230,7 @@ TEST_F(TruthTracking, an_expiry_is_reported_when_somebody_finds_it_out) {
             same(who, finder);
         }
     }
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
 }
 
 TEST_F(TruthTracking, an_expiry_is_reported_when_nobody_asks) {
@@ -247,7 +247,7 @@ TEST_F(TruthTracking, an_expiry_is_reported_when_nobody_asks) {
     }
     twins.sim().expire(wall_now() + 10'000);
     same_pushes();
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
     EXPECT_TRUE(twins.sim().waits_for_expiry());
     same({"DEL", "later"});
     EXPECT_FALSE(twins.sim().waits_for_expiry());
@@ -264,11 +264,11 @@ TEST_F(TruthTracking, a_replica_leaves_expiry_to_its_primary) {
     twins.advance();
     same(1, {"GET", "k"});
     same(2, {"EXISTS", "k"});
-    EXPECT_FALSE(told());
+    EXPECT_FALSE(notified());
     ASSERT_EQ(twins.configure({"REPLICAOF", "NO", "ONE"}), "OK");
     twins.sim().state.readonly = false;
     same(2, {"EXISTS", "k"});
-    EXPECT_TRUE(told());
+    EXPECT_TRUE(notified());
 }
 
 }  // namespace

@@ -11,13 +11,13 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-TEST(Told, a_time_is_what_was_said) {
+TEST(Clamped, a_time_is_what_was_said) {
     EXPECT_EQ(clamped<milliseconds>(1500), milliseconds(1500));
     EXPECT_EQ(clamped<seconds>(-7), seconds(-7));
     EXPECT_EQ(clamped<microseconds>(0), Nanos{0});
 }
 
-TEST(Told, no_number_is_too_large) {
+TEST(Clamped, no_number_is_too_large) {
     constexpr auto kLargest = std::numeric_limits<std::int64_t>::max();
     constexpr auto kLeast = std::numeric_limits<std::int64_t>::min();
     EXPECT_EQ(clamped<milliseconds>(kLargest), kLongestTime);

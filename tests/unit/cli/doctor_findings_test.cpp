@@ -131,7 +131,7 @@ TEST(DoctorFindings, each_primary_of_a_cluster_is_checked) {
     DoctorNode cluster;
     cluster.label = "cluster";
     cluster.kind = "cluster";
-    cluster.told.ready = true;
+    cluster.reported.ready = true;
     cluster.members = {primary("cluster", "1"), primary("cluster", "0")};
     cluster.members[1].label = "10.0.0.2:6379";
     const auto findings = judge({cluster}, {});
@@ -244,11 +244,11 @@ TEST(DoctorFindings, files_are_judged_where_the_server_is_not_reached) {
 TEST(DoctorFindings, whatever_is_not_in_order_says_what_to_do) {
     std::vector<DoctorNode> nodes{server("a"), server("a", "20"), server("c"),
                                   server("d"), server("e"),       server("f")};
-    const auto tell = [&](int i, const std::string& lines) {
+    const auto add_to_info = [&](int i, const std::string& lines) {
         nodes[static_cast<std::size_t>(i)].redis->info = lines + nodes[0].redis->info;
     };
-    tell(1, "connected_slaves:2\r\nmaxmemory:1000\r\nmaxmemory_policy:allkeys-lru\r\n");
-    tell(2, "redis_version:5.0.0\r\nrole:slave\r\nmaster_host:x\r\n");
+    add_to_info(1, "connected_slaves:2\r\nmaxmemory:1000\r\nmaxmemory_policy:allkeys-lru\r\n");
+    add_to_info(2, "redis_version:5.0.0\r\nrole:slave\r\nmaster_host:x\r\n");
     nodes[2].redis->writes_refused = {CauseClass::no_space, "OOM"};
     nodes[2].redis->last_clock->ahead = nodes[2].redis->first_clock->ahead = 30s;
     nodes[2].over_network = true;
@@ -271,15 +271,15 @@ TEST(DoctorFindings, sidecars_of_two_applications) {
         DoctorNode node;
         node.label = std::string("localhost:") + app;
         node.kind = "dapr";
-        node.told.ready = true;
-        node.told.app_id = app;
+        node.reported.ready = true;
+        node.reported.app_id = app;
         nodes.push_back(node);
     }
     const auto findings = judge(nodes, {});
     EXPECT_EQ(not_in_order(findings, 0), "note kind");
     EXPECT_EQ(not_in_order(findings, -1), "warning kind, warning kind");
-    nodes[1].told.ready = false;
-    nodes[1].told.cause = "no answer";
+    nodes[1].reported.ready = false;
+    nodes[1].reported.cause = "no answer";
     EXPECT_EQ(not_in_order(judge(nodes, {}), 1), "error reach");
     EXPECT_EQ(answered(nodes), 2U);
 }

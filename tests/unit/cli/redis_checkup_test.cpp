@@ -40,10 +40,10 @@ class Checkup : public ::testing::Test, private CheckupEvents {
 
     FakeEnv env_;
     std::optional<RedisCheckup> checkup_;
-    int told_ = 0;
+    int reported_ = 0;
 
   private:
-    void on_checked() override { ++told_; }
+    void on_checked() override { ++reported_; }
 };
 
 /// The commands AUTH, SETNAME, INFO, two of CONFIG, and 20 for permissions.
@@ -52,9 +52,9 @@ constexpr int kFirst = 25;
 TEST_F(Checkup, nobody_accepts) {
     start();
     env_.advance(99ms);
-    EXPECT_EQ(told_, 0);
+    EXPECT_EQ(reported_, 0);
     env_.advance(1ms);
-    EXPECT_EQ(told_, 1);
+    EXPECT_EQ(reported_, 1);
     EXPECT_EQ(facts().failed.kind, CauseClass::unreachable);
     EXPECT_FALSE(env_.last().alive());
 }
@@ -64,7 +64,7 @@ TEST_F(Checkup, nobody_answers) {
     env_.last().open();
     env_.run();
     env_.advance(100ms);
-    EXPECT_EQ(told_, 1);
+    EXPECT_EQ(reported_, 1);
     EXPECT_EQ(facts().failed.kind, CauseClass::unresponsive);
     EXPECT_THAT(facts().failed.text, HasSubstr("no answer within 100 ms (127.0.0.1:6379)"));
     EXPECT_EQ(env_.timers(), 0U);
@@ -78,7 +78,7 @@ TEST_F(Checkup, a_server_that_never_ends_its_first_answer) {
         answer(1, part);
         env_.advance(30ms);
     }
-    EXPECT_EQ(told_, 1);
+    EXPECT_EQ(reported_, 1);
     EXPECT_EQ(facts().failed.kind, CauseClass::unresponsive);
 }
 
@@ -89,9 +89,9 @@ TEST_F(Checkup, a_server_that_stops_half_way) {
     env_.advance(60ms);
     answer(4);
     env_.advance(60ms);
-    EXPECT_EQ(told_, 0);
+    EXPECT_EQ(reported_, 0);
     env_.advance(40ms);
-    EXPECT_EQ(told_, 1);
+    EXPECT_EQ(reported_, 1);
     EXPECT_EQ(facts().failed.kind, CauseClass::unresponsive);
 }
 
@@ -104,11 +104,11 @@ TEST_F(Checkup, looks_at_the_clock_twice_and_ends) {
     EXPECT_TRUE(facts().first_clock);
     EXPECT_FALSE(facts().last_clock);
     env_.advance(250ms);  // no effect after the time limit, because nothing is open
-    EXPECT_EQ(told_, 0);
+    EXPECT_EQ(reported_, 0);
     for (int i = 0; i < 3; ++i) answer(1, "*2\r\n$1\r\n0\r\n$1\r\n0\r\n");
-    EXPECT_EQ(told_, 0);
+    EXPECT_EQ(reported_, 0);
     answer(1);  // SUBSCRIBE
-    EXPECT_EQ(told_, 1);
+    EXPECT_EQ(reported_, 1);
     EXPECT_EQ(facts().failed.kind, CauseClass::none);
     EXPECT_TRUE(facts().last_clock);
     EXPECT_EQ(env_.timers(), 0U);
@@ -137,13 +137,13 @@ TEST_F(Checkup, what_is_not_redis) {
          {std::pair<std::string, CauseClass>("HTTP/1.1 400 Bad Request\r\n\r\n",
                                              CauseClass::broken),
           std::pair<std::string, CauseClass>("\x15\x03\x01", CauseClass::rejected)}) {
-        told_ = 0;
+        reported_ = 0;
         start();
         env_.last().open();
         env_.run();
         env_.last().feed(bytes);
         env_.run();
-        EXPECT_EQ(told_, 1);
+        EXPECT_EQ(reported_, 1);
         EXPECT_EQ(facts().failed.kind, kind);
     }
 }
@@ -154,9 +154,9 @@ TEST_F(Checkup, an_answer_to_nothing) {
     env_.run();
     answer(kFirst);
     for (int i = 0; i < 3; ++i) answer(1);
-    EXPECT_EQ(told_, 0);
+    EXPECT_EQ(reported_, 0);
     answer(1);
-    EXPECT_EQ(told_, 1);
+    EXPECT_EQ(reported_, 1);
     EXPECT_EQ(facts().failed.kind, CauseClass::broken);
 }
 
@@ -170,7 +170,7 @@ TEST_F(Checkup, logs_in_as_the_user_of_the_uri) {
 
 TEST_F(Checkup, a_password_file_that_is_not_there) {
     start("redis://127.0.0.1?password_file=/nowhere");
-    EXPECT_EQ(told_, 1);
+    EXPECT_EQ(reported_, 1);
     EXPECT_EQ(facts().failed.kind, CauseClass::rejected);
     EXPECT_TRUE(env_.connections.empty());
 }
@@ -186,7 +186,7 @@ TEST_F(Checkup, the_next_address_where_the_first_does_not_answer) {
     EXPECT_EQ(facts().address, "10.0.0.2");
     env_.last().close();
     env_.run();
-    EXPECT_EQ(told_, 1);
+    EXPECT_EQ(reported_, 1);
 }
 
 TEST_F(Checkup, a_refused_password_ends_it_without_showing_it) {
@@ -195,7 +195,7 @@ TEST_F(Checkup, a_refused_password_ends_it_without_showing_it) {
     env_.run();
     env_.last().feed("-ERR unknown command `AUTH`, with args beginning with: `hush`\r\n");
     env_.run();
-    EXPECT_EQ(told_, 1);
+    EXPECT_EQ(reported_, 1);
     EXPECT_EQ(facts().failed.kind, CauseClass::rejected);
     EXPECT_THAT(facts().failed.text, Not(HasSubstr("hush")));
 }

@@ -50,15 +50,15 @@ TEST_F(TlsFilesTest, report_when_their_certificates_end) {
     std::ifstream first(authority.file()), second(next.file());
     std::string both(std::istreambuf_iterator<char>(first), {});
     both.append(std::istreambuf_iterator<char>(second), {});
-    const auto told =
+    const auto reported =
         file_certificates({.ca = dir.write("both.pem", both), .cert = own.cert, .key = own.key});
-    ASSERT_EQ(told.own.size(), 1U);
-    EXPECT_EQ(told.own[0].subject, "/CN=me");
-    EXPECT_EQ(in_days(told.own[0].end), 12);
-    ASSERT_EQ(told.ca.size(), 2U);
-    EXPECT_EQ(in_days(told.ca[0].end), 90);
-    EXPECT_EQ(told.ca[1].subject, "/CN=next");
-    EXPECT_EQ(in_days(told.ca[1].end), 700);
+    ASSERT_EQ(reported.own.size(), 1U);
+    EXPECT_EQ(reported.own[0].subject, "/CN=me");
+    EXPECT_EQ(in_days(reported.own[0].end), 12);
+    ASSERT_EQ(reported.ca.size(), 2U);
+    EXPECT_EQ(in_days(reported.ca[0].end), 90);
+    EXPECT_EQ(reported.ca[1].subject, "/CN=next");
+    EXPECT_EQ(in_days(reported.ca[1].end), 700);
 }
 
 TEST_F(TlsFilesTest, report_nothing_where_there_is_nothing_to_read) {

@@ -239,10 +239,10 @@ TEST_F(DaprNodeTest, while_the_store_is_unresponsive_nothing_is_asked_but_undos)
     EXPECT_FALSE(node->ready());
     const std::size_t locks = times("lock");
     acquire('b', 2);
-    const auto told = take_heard();
-    ASSERT_EQ(told.size(), 1U);
-    EXPECT_EQ(told[0].outcome, Outcome::failed);
-    EXPECT_THAT(told[0].text, HasSubstr("dial tcp: refused"));
+    const auto reported = take_heard();
+    ASSERT_EQ(reported.size(), 1U);
+    EXPECT_EQ(reported[0].outcome, Outcome::failed);
+    EXPECT_THAT(reported[0].text, HasSubstr("dial tcp: refused"));
     EXPECT_EQ(times("lock"), locks);
     answer_status(1);
     EXPECT_TRUE(node->ready());

@@ -53,26 +53,26 @@ class RedisNodeServer : public ::testing::Test,
         ASSERT_TRUE(done());
     }
 
-    struct Told {
+    struct StepResult {
         Outcome outcome;
         std::int64_t value;
         CauseClass kind;
         std::string text;
     };
-    Told ask(Step step, char who, bool remaining = false) {
+    StepResult ask(Step step, char who, bool remaining = false) {
         Token token;
         token.hex.fill(who);
-        told_.clear();
+        reported_.clear();
         Ask ask{step, "r", &token, 10s, remaining};
         ask.fence = fence_;
         node_->ask(ask, *this, 1);
-        run_until([this] { return !told_.empty(); });
-        return told_.empty() ? Told{Outcome::unknown, 0, CauseClass::none, "nothing"} : told_[0];
+        run_until([this] { return !reported_.empty(); });
+        return reported_.empty() ? StepResult{Outcome::unknown, 0, CauseClass::none, "nothing"} : reported_[0];
     }
     Outcome outcome(Step step, char who) { return ask(step, who).outcome; }
 
     void on_answer(std::uint32_t, const Answer& answer) override {
-        told_.push_back({answer.outcome, answer.value,
+        reported_.push_back({answer.outcome, answer.value,
                          answer.cause != nullptr ? answer.cause->kind : CauseClass::none,
                          answer.cause != nullptr ? answer.cause->text : std::string(answer.text)});
     }
@@ -88,7 +88,7 @@ class RedisNodeServer : public ::testing::Test,
 
     std::unique_ptr<env::UvEnv> env_ = env::UvEnv::create(nullptr, *this).value();
     std::unique_ptr<RedisNode> node_;
-    std::vector<Told> told_;
+    std::vector<StepResult> reported_;
     bool fence_ = false;
     int handshakes_ = 0, promotions_ = 0;
 };
@@ -106,11 +106,11 @@ TEST_F(RedisNodeServer, every_step_does_what_it_says) {
     EXPECT_EQ(outcome(Step::inspect, 'a'), Outcome::absent);
     EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::granted);
     EXPECT_EQ(server.command({"GET", "r"}), std::string(32, 'a'));
-    const Told refused = ask(Step::acquire, 'b', true);
+    const StepResult refused = ask(Step::acquire, 'b', true);
     EXPECT_EQ(refused.outcome, Outcome::refused);
     EXPECT_GT(refused.value, 0);
     EXPECT_LE(refused.value, 10'000);
-    const Told inspected = ask(Step::inspect, 'b');
+    const StepResult inspected = ask(Step::inspect, 'b');
     EXPECT_EQ(inspected.outcome, Outcome::taken);
     EXPECT_EQ(inspected.text, std::string(32, 'a'));
     EXPECT_EQ(outcome(Step::extend, 'b'), Outcome::taken);
@@ -127,7 +127,7 @@ TEST_F(RedisNodeServer, inspect_reads_the_beginning_of_a_large_value) {
     ASSERT_EQ(server.command({"SETRANGE", "r", large, "x"}), std::to_string((2 << 20) + 1));
     ASSERT_EQ(server.command({"SETRANGE", "quorumlock:fence:{r}", large, "x"}),
               std::to_string((2 << 20) + 1));
-    const Told inspected = ask(Step::inspect, 'a');
+    const StepResult inspected = ask(Step::inspect, 'a');
     EXPECT_EQ(inspected.outcome, Outcome::taken);
     EXPECT_EQ(inspected.text, std::string(64, '\0'));
     EXPECT_EQ(inspected.value, -1);
@@ -166,9 +166,9 @@ TEST_F(RedisNodeServer, flushed_scripts_and_foreign_keys_are_handled) {
     EXPECT_EQ(outcome(Step::release, 'a'), Outcome::released);
     server.command({"RPUSH", "r", "x"});
     for (const Step step : {Step::extend, Step::release, Step::inspect}) {
-        const Told told = ask(step, 'a');
-        EXPECT_EQ(told.outcome, Outcome::failed);
-        EXPECT_EQ(told.kind, CauseClass::wrong_data) << told.text;
+        const StepResult reported = ask(step, 'a');
+        EXPECT_EQ(reported.outcome, Outcome::failed);
+        EXPECT_EQ(reported.kind, CauseClass::wrong_data) << reported.text;
     }
     EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::refused);
     EXPECT_EQ(server.command({"LLEN", "r"}), "1");
@@ -182,10 +182,10 @@ TEST_F(RedisNodeServer, a_full_server_refuses_the_lock_and_still_frees_it) {
     server.command({"CONFIG", "SET", "maxmemory", "1"});
     EXPECT_EQ(outcome(Step::extend, 'a'), Outcome::extended);
     EXPECT_EQ(outcome(Step::release, 'a'), Outcome::released);
-    const Told told = ask(Step::acquire, 'a');
-    EXPECT_EQ(told.outcome, Outcome::failed);
-    EXPECT_EQ(told.kind, CauseClass::no_space);
-    EXPECT_THAT(told.text, HasSubstr("OOM "));
+    const StepResult reported = ask(Step::acquire, 'a');
+    EXPECT_EQ(reported.outcome, Outcome::failed);
+    EXPECT_EQ(reported.kind, CauseClass::no_space);
+    EXPECT_THAT(reported.text, HasSubstr("OOM "));
 }
 
 TEST_F(RedisNodeServer, a_cut_connection_comes_back_and_undoes) {
@@ -208,9 +208,9 @@ TEST_F(RedisNodeServer, a_replica_is_refused_and_so_is_a_server_that_becomes_one
     open(other.uri());
     ASSERT_TRUE(node_->ready());
     other.command({"REPLICAOF", "127.0.0.1", std::to_string(primary.port())});
-    const Told told = ask(Step::acquire, 'a');
-    EXPECT_NE(told.outcome, Outcome::granted);
-    EXPECT_EQ(told.kind, CauseClass::not_primary);
+    const StepResult reported = ask(Step::acquire, 'a');
+    EXPECT_NE(reported.outcome, Outcome::granted);
+    EXPECT_EQ(reported.kind, CauseClass::not_primary);
     const std::string expected =
         "is a replica of 127.0.0.1:" + std::to_string(primary.port()) + "; replicas never vote";
     run_until([&] { return node_->status().cause.text.find(expected) != std::string::npos; });
@@ -228,9 +228,9 @@ TEST_F(RedisNodeServer, few_rights_are_enough) {
     EXPECT_EQ(outcome(Step::release, 'a'), Outcome::released);
     server.command({"ACL", "SETUSER", "few", "resetkeys", "~other*"});
     for (const Step step : {Step::acquire, Step::extend, Step::inspect}) {
-        const Told told = ask(step, 'a');
-        EXPECT_EQ(told.outcome, Outcome::failed) << told.text;
-        EXPECT_EQ(told.kind, CauseClass::rejected) << told.text;
+        const StepResult reported = ask(step, 'a');
+        EXPECT_EQ(reported.outcome, Outcome::failed) << reported.text;
+        EXPECT_EQ(reported.kind, CauseClass::rejected) << reported.text;
     }
 }
 
@@ -242,13 +242,13 @@ TEST_F(RedisNodeServer, a_lock_that_cannot_be_counted_is_taken_back) {
     open("redis://half:pw@" + server.label());
     ASSERT_TRUE(node_->ready()) << node_->status().cause.text;
     fence_ = true;
-    const Told taken_back = ask(Step::acquire, 'a');
+    const StepResult taken_back = ask(Step::acquire, 'a');
     EXPECT_EQ(taken_back.outcome, Outcome::failed);
     EXPECT_EQ(taken_back.kind, CauseClass::rejected);
     EXPECT_THAT(taken_back.text, HasSubstr("The user executing the script can't access"));
     EXPECT_EQ(server.dbsize(), "0");
     server.command({"ACL", "SETUSER", "half", "-del"});
-    const Told left = ask(Step::acquire, 'a');
+    const StepResult left = ask(Step::acquire, 'a');
     EXPECT_EQ(left.outcome, Outcome::unknown) << left.text;
     EXPECT_EQ(server.command({"GET", "r"}), std::string(32, 'a'));
     server.command({"ACL", "SETUSER", "half", "+del"});

@@ -9,9 +9,9 @@ namespace {
 
 using enum ReleaseDecision;
 
-ReleaseRound begun(int nodes, NodeSet told) {
+ReleaseRound begun(int nodes, NodeSet asked_nodes) {
     ReleaseRound round;
-    round.begin(nodes, told);
+    round.begin(nodes, asked_nodes);
     return round;
 }
 ReleaseRound begun(int nodes) { return begun(nodes, NodeSet::first(nodes)); }
@@ -44,13 +44,13 @@ TEST(ReleaseRound, the_order_of_the_answers_never_matters) {
     for (int nodes = 1; nodes <= 4; ++nodes) {
         const auto judge = [&](const Counts& c) { return verdict(nodes, c); };
         for (int bits = 0; bits < 1 << nodes; ++bits) {
-            NodeSet told;
+            NodeSet asked_nodes;
             for (int node = 0; node < nodes; ++node) {
-                if ((bits >> node & 1) != 0) told.add(node);
+                if ((bits >> node & 1) != 0) asked_nodes.add(node);
             }
-            each_sequence(told, [&](Sequence sequence) {
-                ReleaseRound round = begun(nodes, told);
-                Counts counts{.no = nodes - told.size(), .open = told.size()};
+            each_sequence(asked_nodes, [&](Sequence sequence) {
+                ReleaseRound round = begun(nodes, asked_nodes);
+                Counts counts{.no = nodes - asked_nodes.size(), .open = asked_nodes.size()};
                 auto decision = round.decision();
                 for (std::size_t next = 0;; ++next) {
                     const auto verdicts = reachable(counts, judge);

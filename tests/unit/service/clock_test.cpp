@@ -68,19 +68,19 @@ TEST(service_clock, after_a_suspend_the_first_held_is_right_and_loss_is_reported
     ServiceWorld world(3);
     world.open();
     auto lock = world.try_acquire("r", 10s);
-    bool held_when_told = true;
-    int told = 0;
+    bool held_when_notified = true;
+    int notified = 0;
     std::stop_callback on_loss(lock->lost(), [&] {
-        ++told;
-        held_when_told = lock->held();
+        ++notified;
+        held_when_notified = lock->held();
     });
     world.env.skip(1h);
     EXPECT_FALSE(lock->held());
     EXPECT_EQ(lock->remaining(), 0s);
-    EXPECT_EQ(told, 0);
+    EXPECT_EQ(notified, 0);
     world.env.run();
-    EXPECT_EQ(told, 1);
-    EXPECT_FALSE(held_when_told);
+    EXPECT_EQ(notified, 1);
+    EXPECT_FALSE(held_when_notified);
     EXPECT_EQ(world.after(0s, lock->extend(10s)).error().code(), Errc::lost);
 }
 

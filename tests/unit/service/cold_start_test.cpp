@@ -37,7 +37,7 @@ class Identified : public ::testing::Test {
         return options;
     }
     void start_all_now() {
-        for (ServerTold& server : world.servers) server.started = env.now();
+        for (ReportedIdentity& server : world.servers) server.started = env.now();
     }
     void none_answers() {
         for (int i = 0; i < 3; ++i) {
@@ -51,7 +51,7 @@ class Identified : public ::testing::Test {
         world.meet(node);
     }
     void start_again(int node) {
-        ServerTold& server = world.servers[static_cast<std::size_t>(node)];
+        ReportedIdentity& server = world.servers[static_cast<std::size_t>(node)];
         server = {.run_id = server.run_id + "'", .started = env.now(), .restarted = true};
         world.meet(node);
     }
@@ -165,7 +165,7 @@ TEST_F(Identified, one_old_server_beside_young_ones_shows_that_they_have_restart
 
 // A server that refuses INFO hides its age.
 TEST_F(Identified, servers_of_unknown_age_vote_at_once_and_rule_out_a_first_start) {
-    for (ServerTold& server : world.servers) server.started = Instant::max();
+    for (ReportedIdentity& server : world.servers) server.started = Instant::max();
     world.open(with(RestartGuard::automatic));
     world.meet_all();
     EXPECT_TRUE(acquire(0s).get());

@@ -29,11 +29,11 @@ struct Candidate {
                                            say("end: " + std::string(errc_name(why.code())));
                                        }}) {}
     void say(const std::string& word) {
-        told.push_back(word);
+        reported.push_back(word);
         if (word == resign_at) election->resign();
         if (word == destroy_at) election.reset();
     }
-    std::vector<std::string> told;
+    std::vector<std::string> reported;
     std::string resign_at, destroy_at;
     std::optional<Election> election;
 };
@@ -61,8 +61,8 @@ TEST(Election, one_leads_until_it_resigns_and_the_next_has_a_larger_term) {
     EXPECT_FALSE(first.election->leads());
     world.env.advance(1s);
     EXPECT_GT(second.election->term(), term);
-    EXPECT_THAT(first.told, ElementsAre("elected"));
-    EXPECT_THAT(second.told, ElementsAre("elected"));
+    EXPECT_THAT(first.reported, ElementsAre("elected"));
+    EXPECT_THAT(second.reported, ElementsAre("elected"));
 }
 
 TEST(Election, a_leader_that_loses_the_lead_is_notified_and_takes_part_again) {
@@ -71,7 +71,7 @@ TEST(Election, a_leader_that_loses_the_lead_is_notified_and_takes_part_again) {
     world.env.run();
     const std::uint64_t term = one.election->term();
     world.lose();
-    EXPECT_THAT(one.told, ElementsAre("elected", "lost", "elected"));
+    EXPECT_THAT(one.reported, ElementsAre("elected", "lost", "elected"));
     EXPECT_GT(one.election->term(), term);
 }
 
@@ -82,7 +82,7 @@ TEST(Election, a_lead_that_ended_too_early_is_not_reported) {
     Candidate one(world);
     world.env.run();
     EXPECT_TRUE(one.election->leads());
-    EXPECT_THAT(one.told, ElementsAre("elected"));
+    EXPECT_THAT(one.reported, ElementsAre("elected"));
     EXPECT_EQ(world.nodes[0]->count("acquire"), 3U) << "only the second lead was reported";
 }
 
@@ -91,10 +91,10 @@ TEST(Election, waits_while_too_few_servers_reply) {
     world.set_all(ScriptedNode::Mode::hang);
     Candidate one(world);
     world.env.advance(1h);
-    EXPECT_TRUE(one.told.empty());
+    EXPECT_TRUE(one.reported.empty());
     world.set_all(ScriptedNode::Mode::normal);
     world.env.advance(10s);
-    EXPECT_THAT(one.told, ElementsAre("elected"));
+    EXPECT_THAT(one.reported, ElementsAre("elected"));
 }
 
 TEST(Election, may_be_ended_by_each_of_its_functions) {
@@ -106,10 +106,10 @@ TEST(Election, may_be_ended_by_each_of_its_functions) {
             (destroy ? one.destroy_at : one.resign_at) = word;
             world.env.run();
             world.lose();
-            EXPECT_EQ(one.told.back(), word);
+            EXPECT_EQ(one.reported.back(), word);
             world.env.advance(10s);
             EXPECT_EQ(world.holding("jobs"), 0);
-            EXPECT_EQ(one.told.back(), word);
+            EXPECT_EQ(one.reported.back(), word);
         }
     }
 }
@@ -122,8 +122,8 @@ TEST(Election, ends_with_its_service) {
     world.env.run();
     world.locks.reset();
     world.env.advance(10s);
-    EXPECT_THAT(leader.told, ElementsAre("elected", "lost", "end: closed"));
-    EXPECT_THAT(waits.told, ElementsAre("end: closed"));
+    EXPECT_THAT(leader.reported, ElementsAre("elected", "lost", "end: closed"));
+    EXPECT_THAT(waits.reported, ElementsAre("end: closed"));
     EXPECT_FALSE(leader.election->leads());
 }
 
@@ -131,7 +131,7 @@ TEST(Election, ends_where_an_option_is_out_of_its_bounds) {
     ElectionWorld world;
     Candidate one(world, 1h);
     world.env.run();
-    EXPECT_THAT(one.told, ElementsAre("end: invalid_argument"));
+    EXPECT_THAT(one.reported, ElementsAre("end: invalid_argument"));
 }
 
 TEST(Election, ends_where_no_lock_can_ever_be_acquired) {
@@ -139,7 +139,7 @@ TEST(Election, ends_where_no_lock_can_ever_be_acquired) {
     world.env.random_fails = true;
     Candidate one(world);
     world.env.run();
-    EXPECT_THAT(one.told, ElementsAre("end: no_quorum"));
+    EXPECT_THAT(one.reported, ElementsAre("end: no_quorum"));
 }
 
 TEST(Election, a_forked_child_does_not_lead) {

@@ -12,7 +12,7 @@ namespace {
 using Mode = ScriptedNode::Mode;
 
 /// A lock of this service, and several waiters.
-class service_hand_over : public ::testing::Test {
+class service_handoff : public ::testing::Test {
   protected:
     void begin(int behind, bool fences = false) {
         waiters.emplace(3, ServiceOptions{}, fences);
@@ -26,7 +26,7 @@ class service_hand_over : public ::testing::Test {
     Result<void> release() { return waiters->world.after(Nanos{0}, lock->release()); }
     /// Releases the lock. Returns how many nodes are asked for the next waiter before any has
     /// answered. Then they answer.
-    std::size_t nodes_asked_behind_release() {
+    std::size_t nodes_asked_after_release() {
         for (auto* one : waiters->world.nodes) one->next = {Mode::normal, Mode::hang};
         waiters->forget_log();
         EXPECT_TRUE(release());
@@ -60,7 +60,7 @@ class service_hand_over : public ::testing::Test {
     std::optional<Lock> lock;
 };
 
-TEST_F(service_hand_over, is_a_release_and_an_acquire_in_one_turn_of_the_loop) {
+TEST_F(service_handoff, is_a_release_and_an_acquire_in_one_turn_of_the_loop) {
     begin(1, true);
     const std::string token(lock->token());
     const std::int64_t fence = lock->fence();
@@ -75,7 +75,7 @@ TEST_F(service_hand_over, is_a_release_and_an_acquire_in_one_turn_of_the_loop) {
     }
 }
 
-TEST_F(service_hand_over, follows_the_order_of_the_queue) {
+TEST_F(service_handoff, follows_the_order_of_the_queue) {
     begin(3);
     for (int i = 0; i < 3; ++i) {
         EXPECT_TRUE(release());
@@ -85,7 +85,7 @@ TEST_F(service_hand_over, follows_the_order_of_the_queue) {
     }
 }
 
-TEST_F(service_hand_over, goes_on_for_as_long_as_the_queue_was_and_for_16_grants_at_most) {
+TEST_F(service_handoff, goes_on_for_as_long_as_the_queue_was_and_for_16_grants_at_most) {
     for (const auto& [waiters_then, grants] : {std::pair{1, 2}, {3, 3}, {16, 16}, {30, 16}}) {
         begin(0);
         EXPECT_TRUE(release());
@@ -95,7 +95,7 @@ TEST_F(service_hand_over, goes_on_for_as_long_as_the_queue_was_and_for_16_grants
         take();
         waiters->wait_many(3);  // they joined the queue later
         int in_a_row = 1;
-        while (nodes_asked_behind_release() == 3) {
+        while (nodes_asked_after_release() == 3) {
             ++in_a_row;
             take();
         }
@@ -105,7 +105,7 @@ TEST_F(service_hand_over, goes_on_for_as_long_as_the_queue_was_and_for_16_grants
     }
 }
 
-TEST_F(service_hand_over, without_a_queue_others_come_first_after_8_grants_in_a_row) {
+TEST_F(service_handoff, without_a_queue_others_come_first_after_8_grants_in_a_row) {
     begin(0);
     for (int grant = 1; grant <= 9; ++grant) {
         EXPECT_TRUE(release());
@@ -124,7 +124,7 @@ TEST_F(service_hand_over, without_a_queue_others_come_first_after_8_grants_in_a_
     }
 }
 
-TEST_F(service_hand_over, also_follows_a_lock_whose_handle_was_dropped) {
+TEST_F(service_handoff, also_follows_a_lock_whose_handle_was_dropped) {
     begin(1);
     lock.reset();
     waiters->world.env.run();
@@ -132,7 +132,7 @@ TEST_F(service_hand_over, also_follows_a_lock_whose_handle_was_dropped) {
     EXPECT_EQ(waiters->world.holding("r"), 3);
 }
 
-TEST_F(service_hand_over, does_not_follow_a_detached_lock) {
+TEST_F(service_handoff, does_not_follow_a_detached_lock) {
     begin(1);
     lock->detach();
     lock.reset();
@@ -142,7 +142,7 @@ TEST_F(service_hand_over, does_not_follow_a_detached_lock) {
     EXPECT_EQ(waiters->done(), "0");
 }
 
-TEST_F(service_hand_over, that_misses_the_quorum_leaves_no_key_and_the_waiter_waits_on) {
+TEST_F(service_handoff, that_misses_the_quorum_leaves_no_key_and_the_waiter_waits_on) {
     begin(1);
     const std::string from(lock->token());
     node(0).next = node(1).next = {Mode::normal, Mode::fail};
@@ -155,7 +155,7 @@ TEST_F(service_hand_over, that_misses_the_quorum_leaves_no_key_and_the_waiter_wa
     EXPECT_EQ(keys_of(from), 0);
 }
 
-TEST_F(service_hand_over, does_not_change_what_the_release_returns) {
+TEST_F(service_handoff, does_not_change_what_the_release_returns) {
     begin(1);
     for (std::size_t i : {0U, 1U}) node(i).forget("r");
     const auto released = release();
@@ -165,7 +165,7 @@ TEST_F(service_hand_over, does_not_change_what_the_release_returns) {
     EXPECT_EQ(lock->votes(), 3);
 }
 
-TEST_F(service_hand_over, takes_nothing_from_another_holder) {
+TEST_F(service_handoff, takes_nothing_from_another_holder) {
     begin(1);
     waiters->hold_elsewhere();
     const auto released = release();
@@ -175,7 +175,7 @@ TEST_F(service_hand_over, takes_nothing_from_another_holder) {
     EXPECT_EQ(keys_of("foreign"), 3);
 }
 
-TEST_F(service_hand_over, to_a_waiter_that_is_cancelled_leaves_no_key) {
+TEST_F(service_handoff, to_a_waiter_that_is_cancelled_leaves_no_key) {
     for (const Mode mode : {Mode::apply_and_hang, Mode::hang}) {
         begin(0);
         std::stop_source stop;
@@ -196,7 +196,7 @@ TEST_F(service_hand_over, to_a_waiter_that_is_cancelled_leaves_no_key) {
     }
 }
 
-TEST_F(service_hand_over, to_a_waiter_that_is_cancelled_lets_the_next_one_ask) {
+TEST_F(service_handoff, to_a_waiter_that_is_cancelled_lets_the_next_one_ask) {
     begin(0);
     std::stop_source stop;
     waiters->wait(10min, stop.get_token());
@@ -211,7 +211,7 @@ TEST_F(service_hand_over, to_a_waiter_that_is_cancelled_lets_the_next_one_ask) {
     EXPECT_TRUE(waiters->all[1].get());
 }
 
-TEST_F(service_hand_over, under_way_when_the_service_closes_leaves_nothing) {
+TEST_F(service_handoff, under_way_when_the_service_closes_leaves_nothing) {
     begin(2);
     for (int i = 0; i < 3; ++i) {
         node(static_cast<std::size_t>(i)).next = {Mode::normal, Mode::apply_and_hang};
@@ -227,7 +227,7 @@ TEST_F(service_hand_over, under_way_when_the_service_closes_leaves_nothing) {
 
 // ---- with a node that is down: no undos may accumulate ----
 
-TEST_F(service_hand_over, beside_a_dead_node_undoes_nothing_there) {
+TEST_F(service_handoff, beside_a_dead_node_undoes_nothing_there) {
     begin(0);
     EXPECT_TRUE(release());
     node(2).mode = Mode::fail;

@@ -79,26 +79,26 @@ TEST(MockNamedLocks, execute_releases_after_an_exception) {
 
 TEST(MockNamedLocks, coroutine_runs_to_its_end_at_once) {
     NiceMock<MockNamedLocks> locks;
-    std::optional<int> told;
+    std::optional<int> reported;
     auto use = [&]() -> Detached {
         auto execution = co_await locks.execute_async("r", [&]() -> Task<int> {
             auto extended = co_await locks.extend("r", 1s);
             co_return extended.value() ? 7 : 0;
         });
-        told = **execution;
+        reported = **execution;
     };
     use();
-    EXPECT_EQ(told, 7);
+    EXPECT_EQ(reported, 7);
 }
 
 TEST(MockNamedLocks, then_calls_back_in_the_calling_thread) {
     NiceMock<MockNamedLocks> locks;
-    std::thread::id told;
+    std::thread::id reported;
     locks.try_acquire("r", 1s, {}).then([&](Result<bool> acquired) {
         EXPECT_TRUE(acquired.value());
-        told = std::this_thread::get_id();
+        reported = std::this_thread::get_id();
     });
-    EXPECT_EQ(told, std::this_thread::get_id());
+    EXPECT_EQ(reported, std::this_thread::get_id());
 }
 
 /// Suspends until a thread of the test resumes it.
@@ -125,17 +125,17 @@ TEST(MockNamedLocks, blocking_on_a_coroutine_that_another_thread_ends_works) {
 TEST(MockNamedLocks, callback_on_a_coroutine_that_another_thread_ends_works) {
     NiceMock<MockNamedLocks> locks;
     std::coroutine_handle<> parked;
-    std::optional<int> told;
+    std::optional<int> reported;
     locks
         .execute_async("r",
                        [&]() -> Task<int> {
                            co_await Parked{parked};
                            co_return 7;
                        })
-        .then([&](Result<Execution<int>> execution) { told = **execution; });
-    EXPECT_FALSE(told.has_value());
+        .then([&](Result<Execution<int>> execution) { reported = **execution; });
+    EXPECT_FALSE(reported.has_value());
     parked.resume();
-    EXPECT_EQ(told, 7);
+    EXPECT_EQ(reported, 7);
 }
 
 }  // namespace

@@ -236,31 +236,31 @@ TEST_F(ExecuteInTime, exception_of_a_coroutine_comes_out_of_co_await) {
         (void)co_await locks_->extend("r", 20s);
         throw std::runtime_error("f's own");
     };
-    std::string told;
+    std::string reported;
     auto await = [&]() -> Detached {
         try {
             (void)co_await locks_->execute_async("r", f, 10s);
-            told = "nothing";
+            reported = "nothing";
         } catch (const std::runtime_error& error) {
-            told = error.what();
+            reported = error.what();
         }
     };
     await();
     world_.env.run();
-    EXPECT_EQ(told, "f's own");
+    EXPECT_EQ(reported, "f's own");
     EXPECT_EQ(world_.holding("r"), 0);
 }
 
 TEST_F(ExecuteInTime, exception_is_in_the_execution_for_then) {
-    std::exception_ptr told;
+    std::exception_ptr reported;
     locks_->execute_async("r", fails).then([&](Result<Execution<int>> execution) {
         EXPECT_TRUE(execution->ran());
         EXPECT_TRUE(execution->held());
         EXPECT_THROW((void)execution->value(), std::runtime_error);
-        told = execution->exception();
+        reported = execution->exception();
     });
     world_.env.run();
-    EXPECT_THROW(std::rethrow_exception(told), std::runtime_error);
+    EXPECT_THROW(std::rethrow_exception(reported), std::runtime_error);
     EXPECT_EQ(world_.holding("r"), 0);
 }
 

@@ -293,11 +293,11 @@ TEST_F(NamedLocksInTime, assigned_over_it_releases_what_it_held) {
 }
 
 TEST_F(NamedLocksInTime, callback_comes_from_the_service_even_where_the_answer_is_known) {
-    std::optional<bool> told;
-    locks_->release("r").then([&](Result<bool> released) { told = released.value(); });
-    EXPECT_FALSE(told.has_value()) << "not inside the call";
+    std::optional<bool> reported;
+    locks_->release("r").then([&](Result<bool> released) { reported = released.value(); });
+    EXPECT_FALSE(reported.has_value()) << "not inside the call";
     world_.env.run();
-    EXPECT_EQ(told, false);
+    EXPECT_EQ(reported, false);
 }
 
 }  // namespace

@@ -84,7 +84,7 @@ class Observed : public ::testing::Test {
         options.retry_delay_max = 100ms;
         return options;
     }
-    Lines told() {
+    Lines reported() {
         world_.env.run();
         return recorder_->take();
     }
@@ -95,7 +95,7 @@ class Observed : public ::testing::Test {
 
 TEST_F(Observed, acquire_extend_and_release_with_their_node_answers) {
     auto lock = world_.try_acquire("r", 10s);
-    EXPECT_EQ(told(), (Lines{"acquire r ok in 0 ttl 10000 waited 0 tries 1"}));
+    EXPECT_EQ(reported(), (Lines{"acquire r ok in 0 ttl 10000 waited 0 tries 1"}));
     EXPECT_EQ(recorder_->provider, "scripted");
     EXPECT_EQ(recorder_->last->at, world_.env.now());
     EXPECT_EQ(recorder_->last->wall, world_.env.wall_now());
@@ -103,11 +103,11 @@ TEST_F(Observed, acquire_extend_and_release_with_their_node_answers) {
 
     world_.env.advance(2s);
     ASSERT_TRUE(world_.after(Nanos{0}, lock->extend(20s)));
-    EXPECT_EQ(told(), (Lines{"extend r ok in 0 ttl 20000"}));
+    EXPECT_EQ(reported(), (Lines{"extend r ok in 0 ttl 20000"}));
 
     world_.env.advance(3s);
     ASSERT_TRUE(world_.after(Nanos{0}, lock->release()));
-    EXPECT_EQ(told(), (Lines{"hold r ok in 5000 released", "release r ok in 0"}));
+    EXPECT_EQ(reported(), (Lines{"hold r ok in 5000 released", "release r ok in 0"}));
     EXPECT_EQ(recorder_->gauges.held, 0U);
     // The second answer decides a release, so the third one is not reported.
     EXPECT_EQ(recorder_->answers.size(), 8U);
@@ -118,19 +118,19 @@ TEST_F(Observed, acquire_extend_and_release_with_their_node_answers) {
 TEST_F(Observed, a_lock_that_is_broken_is_reported_once_with_who_broke_it) {
     auto lock = world_.try_acquire("r", 10s);
     const std::string token(lock->token());
-    (void)told();
+    (void)reported();
     ASSERT_TRUE(world_.after(Nanos{0}, world_.locks->break_lock("r", token, "joe@box")));
-    EXPECT_EQ(told(), (Lines{"break r ok in 0 by joe@box"}));
+    EXPECT_EQ(reported(), (Lines{"break r ok in 0 by joe@box"}));
     EXPECT_EQ(world_.holding("r"), 0);
     EXPECT_FALSE(world_.after(Nanos{0}, world_.locks->break_lock("r", token, "ann")));
-    EXPECT_EQ(told(), (Lines{"break r not_held in 0 by ann"}));
+    EXPECT_EQ(reported(), (Lines{"break r not_held in 0 by ann"}));
     (void)world_.after(Nanos{0}, world_.locks->release("r", token));
-    EXPECT_EQ(told(), (Lines{"release r not_held in 0"})) << "nobody's break any more";
+    EXPECT_EQ(reported(), (Lines{"release r not_held in 0"})) << "nobody's break any more";
 }
 
 TEST_F(Observed, nobody_breaks_a_lock_that_is_another_ones_or_without_a_name) {
     auto lock = world_.try_acquire("r", 10s);
-    (void)told();
+    (void)reported();
     const auto other =
         world_.after(Nanos{0}, world_.locks->break_lock("r", std::string(32, 'a'), "joe"));
     EXPECT_EQ(other.error().code(), Errc::not_held);
@@ -146,19 +146,19 @@ TEST_F(Observed, nobody_breaks_a_lock_that_is_another_ones_or_without_a_name) {
 
 TEST_F(Observed, contention_waiting_and_outage) {
     auto held = world_.try_acquire("r", 60s);
-    (void)told();
+    (void)reported();
     recorder_->answers.clear();
     (void)world_.try_acquire("r", 1s);
-    EXPECT_EQ(told(), (Lines{"acquire r contended in 0 ttl 1000 waited 0 tries 1"}));
+    EXPECT_EQ(reported(), (Lines{"acquire r contended in 0 ttl 1000 waited 0 tries 1"}));
     ASSERT_FALSE(recorder_->answers.empty());
     EXPECT_EQ(recorder_->answers.front(), "node0 acquire refused 0");
 
     auto waiting = world_.locks->acquire("r", {.ttl = 1s, .wait = 1min});
-    (void)told();
+    (void)reported();
     EXPECT_EQ(recorder_->gauges.waiting, 1U);
     world_.env.advance(5ms);
     ASSERT_TRUE(world_.after(Nanos{0}, held->release()));
-    const Lines lines = told();
+    const Lines lines = reported();
     ASSERT_FALSE(lines.empty());
     auto won = waiting.get();
     EXPECT_TRUE(won);
@@ -166,11 +166,11 @@ TEST_F(Observed, contention_waiting_and_outage) {
     EXPECT_GE(recorder_->last->duration, 5ms);
     EXPECT_NE(lines.back().find("tries 2"), std::string::npos) << lines.back();
     EXPECT_EQ(recorder_->gauges.waiting, 0U);
-    (void)told();
+    (void)reported();
 
     world_.set_all(Mode::fail);
     (void)world_.try_acquire("x", 1s);
-    const Lines outage = told();
+    const Lines outage = reported();
     ASSERT_FALSE(outage.empty());
     EXPECT_EQ(outage.back(), "acquire x no_quorum in 0 ttl 1000 waited 0 tries 1");
 }
@@ -179,10 +179,10 @@ TEST_F(Observed, a_handoff_is_reported_with_the_acquire) {
     auto first = world_.after(Nanos{0}, world_.locks->acquire("r", {.ttl = 1s, .wait = 1min}));
     ASSERT_TRUE(first);
     auto second = world_.locks->acquire("r", {.ttl = 1s, .wait = 1min});
-    (void)told();
+    (void)reported();
     world_.env.advance(3ms);
     ASSERT_TRUE(world_.after(Nanos{0}, first->release()));
-    const Lines lines = told();
+    const Lines lines = reported();
     EXPECT_NE(std::find(lines.begin(), lines.end(),
                         "acquire r ok in 3 ttl 1000 waited 3 tries 2 handed over"),
               lines.end())
@@ -194,7 +194,7 @@ TEST_F(Observed, unresponsive_node_is_reported_as_unknown_at_its_time_limit) {
     world_.nodes[2]->mode = Mode::hang;
     auto lock = world_.try_acquire("r", 10s);
     world_.env.advance(1s);
-    (void)told();
+    (void)reported();
     ASSERT_EQ(recorder_->answers.size(), 3U);
     EXPECT_EQ(recorder_->answers[2], "node2 acquire unknown 500: no reply in time");
 }
@@ -202,31 +202,31 @@ TEST_F(Observed, unresponsive_node_is_reported_as_unknown_at_its_time_limit) {
 TEST_F(Observed, loss_renewal_and_the_other_ends_of_a_hold) {
     auto lost = world_.try_acquire("lost", 1s);
     world_.env.advance(2s);
-    EXPECT_EQ(told(), (Lines{"acquire lost ok in 0 ttl 1000 waited 0 tries 1",
+    EXPECT_EQ(reported(), (Lines{"acquire lost ok in 0 ttl 1000 waited 0 tries 1",
                              "hold lost lost in 988 lost"}));
     { auto dropped = world_.try_acquire("dropped", 10s); }
-    EXPECT_EQ(told().back(), "hold dropped ok in 0 dropped");
+    EXPECT_EQ(reported().back(), "hold dropped ok in 0 dropped");
     auto detached = world_.try_acquire("detached", 10s);
     detached->detach();
-    EXPECT_EQ(told().back(), "hold detached ok in 0 detached");
+    EXPECT_EQ(reported().back(), "hold detached ok in 0 detached");
 
     auto renewed =
         world_.after(Nanos{0}, world_.locks->acquire("renewed", {.ttl = 3s, .renew = true}));
-    (void)told();
+    (void)reported();
     world_.env.advance(1s);
-    EXPECT_EQ(told(), (Lines{"renewal renewed ok in 0 ttl 3000"}));
+    EXPECT_EQ(reported(), (Lines{"renewal renewed ok in 0 ttl 3000"}));
     (void)world_.after(Nanos{0}, world_.locks->close());
-    EXPECT_EQ(told(), (Lines{"hold renewed ok in 1000 closed"}));
+    EXPECT_EQ(reported(), (Lines{"hold renewed ok in 1000 closed"}));
     EXPECT_EQ(recorder_->gauges.held, 0U);
 }
 
 TEST_F(Observed, pending_undos_are_counted_until_they_are_confirmed) {
     world_.nodes[1]->undo_hangs = true;
     { auto dropped = world_.try_acquire("r", 10s); }
-    (void)told();
+    (void)reported();
     EXPECT_EQ(recorder_->gauges.undo_pending, 0U) << "the hold's end is told before its undo";
     (void)world_.try_acquire("x", 10s);
-    (void)told();
+    (void)reported();
     EXPECT_EQ(recorder_->gauges.undo_pending, 1U);
     world_.nodes[1]->unconfirmed_undos = 0;
     world_.env.advance(1s);
@@ -237,31 +237,31 @@ TEST_F(Observed, execute_reports_runs_contention_and_outages) {
     NamedLocks locks = NamedLocks::over(*world_.locks);
     (void)world_.after(Nanos{0}, locks.execute_async(
                                      "r", [] {}, 5s));
-    EXPECT_EQ(told().back(), "execute r ok in 0 expiry 5000 ran held");
+    EXPECT_EQ(reported().back(), "execute r ok in 0 expiry 5000 ran held");
     (void)world_.after(Nanos{0}, locks.try_acquire("r", 10s));
-    (void)told();
+    (void)reported();
     (void)world_.after(Nanos{0}, locks.execute_async(
                                      "r", [] {}, 5s));
-    EXPECT_EQ(told(), (Lines{"acquire r contended in 0 ttl 5000 waited 0 tries 0",
+    EXPECT_EQ(reported(), (Lines{"acquire r contended in 0 ttl 5000 waited 0 tries 0",
                              "execute r ok in 0 expiry 5000 did not run"}));
     world_.set_all(Mode::fail);
     (void)world_.after(Nanos{0}, locks.execute_async(
                                      "x", [] {}, 5s));
-    EXPECT_EQ(told().back(), "execute x no_quorum in 0 expiry 5000 did not run");
+    EXPECT_EQ(reported().back(), "execute x no_quorum in 0 expiry 5000 did not run");
 }
 
 TEST_F(Observed, wrong_arguments_are_reported_without_an_attempt) {
     // Its operation returns to the pool, and is used again.
     ASSERT_TRUE(world_.try_acquire("x", 1s));
-    (void)told();
+    (void)reported();
     (void)world_.try_acquire("r", 1ms);
-    EXPECT_EQ(told(), (Lines{"acquire r invalid_argument in 0 ttl 1 waited 0 tries 0"}));
+    EXPECT_EQ(reported(), (Lines{"acquire r invalid_argument in 0 ttl 1 waited 0 tries 0"}));
 }
 
 TEST_F(Observed, never_reported_inside_the_call) {
     auto asking = world_.locks->acquire("r", {.ttl = 1ms});  // refused at once
     EXPECT_TRUE(recorder_->lines.empty());
-    EXPECT_EQ(told().size(), 1U);
+    EXPECT_EQ(reported().size(), 1U);
 }
 
 TEST_F(Observed, more_than_can_be_kept_is_counted) {
@@ -275,8 +275,8 @@ TEST_F(Observed, more_than_can_be_kept_is_counted) {
 
 class ThreadOf final : public Observer {
   public:
-    void on_acquire(const AcquireEvent&) override { told.set_value(std::this_thread::get_id()); }
-    std::promise<std::thread::id> told;
+    void on_acquire(const AcquireEvent&) override { reported.set_value(std::this_thread::get_id()); }
+    std::promise<std::thread::id> reported;
 };
 
 TEST(ObserverThread, is_that_of_callbacks_and_not_the_blocked_caller_s) {
@@ -285,7 +285,7 @@ TEST(ObserverThread, is_that_of_callbacks_and_not_the_blocked_caller_s) {
     options.observer = observer;
     LockService service = open_service({"memory:"}, options);
     ASSERT_TRUE(is_ok(service.try_acquire("r").get()));
-    const auto by = observer->told.get_future().get();
+    const auto by = observer->reported.get_future().get();
     EXPECT_NE(by, std::this_thread::get_id());
     std::promise<std::thread::id> callback;
     service.inspect("r").then(

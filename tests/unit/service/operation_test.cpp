@@ -132,9 +132,9 @@ TEST(Operation, gives_its_result_once) {
     EXPECT_TRUE(asked.done());
     EXPECT_TRUE(fails_with(Errc::invalid_argument, asked.get()));
     EXPECT_TRUE(fails_with(Errc::invalid_argument, asked.as_future().get()));
-    std::optional<Result<Lock>> told;
-    asked.then([&](Result<Lock> lock) { told.emplace(std::move(lock)); });
-    EXPECT_TRUE(fails_with(Errc::invalid_argument, told.value()));
+    std::optional<Result<Lock>> reported;
+    asked.then([&](Result<Lock> lock) { reported.emplace(std::move(lock)); });
+    EXPECT_TRUE(fails_with(Errc::invalid_argument, reported.value()));
 }
 
 TEST(Operation, on_a_handle_that_was_moved_from_is_an_error) {

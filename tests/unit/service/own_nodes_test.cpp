@@ -86,12 +86,12 @@ TEST(own_nodes, answers_come_from_other_threads) {
 
 TEST(own_nodes, stand_beside_those_of_the_uris) {
     LockService locks = open_service({"memory:?name=m"}, over({far(), far()}));
-    auto told = locks.nodes().get();
-    ASSERT_TRUE(is_ok(told));
-    ASSERT_EQ(told->size(), 3U);
-    EXPECT_EQ((*told)[0].kind, "memory");
-    EXPECT_EQ((*told)[2].kind, "far");
-    EXPECT_EQ((*told)[2].node, "far away");
+    auto reported = locks.nodes().get();
+    ASSERT_TRUE(is_ok(reported));
+    ASSERT_EQ(reported->size(), 3U);
+    EXPECT_EQ((*reported)[0].kind, "memory");
+    EXPECT_EQ((*reported)[2].kind, "far");
+    EXPECT_EQ((*reported)[2].node, "far away");
     EXPECT_TRUE(is_ok(locks.try_acquire("r").get()));
 }
 
@@ -185,24 +185,24 @@ TEST(own_nodes, that_are_missing_leave_a_callers_loop_clean) {
 TEST(own_nodes, live_in_a_callers_loop) {
     uv_loop_t loop;
     ASSERT_EQ(uv_loop_init(&loop), 0);
-    std::string told;
+    std::string reported;
     {
         ServiceOptions options = over({far(), far(), far()});
         options.loop = &loop;
         LockService locks = open_service({}, options);
         std::optional<Lock> held;
         locks.acquire("r").then([&](Result<Lock> lock) {
-            told = text_of(lock);
+            reported = text_of(lock);
             if (lock) held.emplace(std::move(lock).value());
         });
-        while (told.empty()) uv_run(&loop, UV_RUN_ONCE);
+        while (reported.empty()) uv_run(&loop, UV_RUN_ONCE);
         held.reset();
         bool closed = false;
         locks.close().then([&](Result<void> result) { closed = result.has_value(); });
         uv_run(&loop, UV_RUN_DEFAULT);
         EXPECT_TRUE(closed);
     }
-    EXPECT_EQ(told, "ok");
+    EXPECT_EQ(reported, "ok");
     EXPECT_EQ(uv_loop_close(&loop), 0);
 }
 

@@ -330,11 +330,11 @@ TEST(service_close, waits_for_undos_up_to_the_drain_timeout_and_says_what_may_re
 }
 
 TEST(service_close, waits_only_a_moment_for_a_minority) {
-    for (const int silent : {1, 2}) {
+    for (const int unresponsive : {1, 2}) {
         ServiceWorld world(3, {.drain_timeout = 1s});
         world.open();
         auto held = world.try_acquire("held", 60s);
-        for (int i = 0; i < silent; ++i) {
+        for (int i = 0; i < unresponsive; ++i) {
             world.nodes[static_cast<std::size_t>(i)]->undo_hangs = true;
         }
         auto closing = world.locks->close();
@@ -342,7 +342,7 @@ TEST(service_close, waits_only_a_moment_for_a_minority) {
         world.env.advance(99ms);
         EXPECT_FALSE(closing.done());
         world.env.advance(1ms);
-        EXPECT_EQ(closing.done(), silent == 1);
+        EXPECT_EQ(closing.done(), unresponsive == 1);
         world.env.advance(900ms);
         EXPECT_TRUE(closing.done());
     }

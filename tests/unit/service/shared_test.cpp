@@ -24,7 +24,7 @@ class TellingNode final : public nodes::MemoryNode {
         events_ = &events;
         MemoryNode::open(index, events);
     }
-    void tell() { events_->on_wake(0, "r"); }
+    void notify_service() { events_->on_wake(0, "r"); }
 
   private:
     nodes::NodeEvents* events_ = nullptr;
@@ -114,7 +114,7 @@ TEST_F(SharedLocks, readers_get_in_as_soon_as_the_writer_that_waited_has_left) {
     auto writer = wait_for(false);
     env.advance(10ms);
     *reader = Lock();
-    a->tell();
+    a->notify_service();
     env.advance(1s);
     ASSERT_TRUE(writer.done());
     EXPECT_TRUE(writer.get());  // and drops the lock

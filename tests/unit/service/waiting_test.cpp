@@ -46,7 +46,7 @@ TEST(service_waiting, a_free_lock_goes_to_them_in_their_order) {
     waiters.hold_elsewhere();
     waiters.wait_many(4);
     waiters.world.scripted.forget("r");
-    waiters.tell_any();
+    waiters.notify_any();
     EXPECT_EQ(waiters.done(), "0");
     std::string order = "0";
     for (int i = 1; i < 4; ++i) {
@@ -206,7 +206,7 @@ TEST(service_waiting, a_notification_of_any_wakes_every_queue) {
     waiters.world.env.run();
     waiters.world.scripted.forget("r");
     waiters.world.scripted.forget("s");
-    waiters.tell_any();
+    waiters.notify_any();
     EXPECT_EQ(waiters.done(), "0");
     ASSERT_TRUE(other.done());
     EXPECT_TRUE(other.get());
@@ -226,7 +226,7 @@ TEST(service_waiting, a_notification_of_any_wakes_many_queues_in_waves) {
         waiters.world.env.run();
     }
     waiters.forget_log();
-    waiters.tell_any();
+    waiters.notify_any();
     EXPECT_EQ(waiters.asked(), 8U) << "the first node of each";
     waiters.world.env.advance(20ms);
     EXPECT_EQ(waiters.asked(), 16U);
@@ -308,7 +308,7 @@ TEST(service_waiting, an_expired_lock_of_this_service_wakes_its_queue) {
 
 /// Starts a waiter that all nodes have refused and will notify. Returns the node that is asked
 /// first.
-std::size_t wait_behind_first(Waiters& waiters) {
+std::size_t wait_after_first(Waiters& waiters) {
     waiters.open(true);
     waiters.hold_elsewhere();
     waiters.wait();
@@ -336,11 +336,11 @@ TEST(service_waiting, different_resources_have_different_first_nodes) {
 
 TEST(service_waiting, when_the_first_node_has_granted_the_others_are_asked) {
     Waiters waiters;
-    const std::size_t first = wait_behind_first(waiters);
+    const std::size_t first = wait_after_first(waiters);
     ASSERT_LT(first, 3U);
     waiters.world.scripted.forget("r");
     waiters.world.set_all(Mode::hang);
-    waiters.tell_any();
+    waiters.notify_any();
     ASSERT_EQ(waiters.asked(), 1U);
     waiters.world.env.advance(100ms);
     waiters.world.nodes[first]->wake();  // granted after 100 ms
@@ -357,11 +357,11 @@ TEST(service_waiting, when_the_first_node_has_granted_the_others_are_asked) {
 
 TEST(service_waiting, an_unresponsive_first_node_yields_to_the_next) {
     Waiters waiters;
-    const std::size_t first = wait_behind_first(waiters);
+    const std::size_t first = wait_after_first(waiters);
     ASSERT_LT(first, 3U);
     waiters.world.scripted.forget("r");
     waiters.world.nodes[first]->mode = Mode::hang;
-    waiters.tell_any();
+    waiters.notify_any();
     EXPECT_EQ(waiters.done(), "");
     waiters.world.env.advance(500ms);  // the node timeout
     EXPECT_EQ(waiters.done(), "0");
@@ -370,7 +370,7 @@ TEST(service_waiting, an_unresponsive_first_node_yields_to_the_next) {
 
 TEST(service_waiting, an_unresponsive_first_node_yields_sooner_where_rounds_are_short) {
     Waiters waiters;
-    const std::size_t first = wait_behind_first(waiters);
+    const std::size_t first = wait_after_first(waiters);
     ASSERT_LT(first, 3U);
     waiters.world.set_all(Mode::hang);
     auto other = waiters.world.locks->acquire("s", {.ttl = 10s, .wait = 1min});
@@ -381,7 +381,7 @@ TEST(service_waiting, an_unresponsive_first_node_yields_sooner_where_rounds_are_
     waiters.world.set_all(Mode::normal);
     waiters.world.scripted.forget("r");
     waiters.world.nodes[first]->mode = Mode::hang;
-    waiters.tell_any();
+    waiters.notify_any();
     waiters.world.env.advance(120ms);
     EXPECT_EQ(waiters.done(), "") << "20 rounds, behind the pause of a woken waiter";
     waiters.world.env.advance(6ms);
@@ -390,22 +390,22 @@ TEST(service_waiting, an_unresponsive_first_node_yields_sooner_where_rounds_are_
 
 TEST(service_waiting, a_node_that_is_not_ready_is_never_first) {
     Waiters waiters;
-    const std::size_t first = wait_behind_first(waiters);
+    const std::size_t first = wait_after_first(waiters);
     ASSERT_LT(first, 3U);
     waiters.world.nodes[first]->change(false, true);
     waiters.world.nodes[first]->mode = Mode::fail;
     waiters.world.scripted.forget("r");
-    waiters.tell_any();
+    waiters.notify_any();
     EXPECT_EQ(waiters.done(), "0") << "no time has passed";
 }
 
 TEST(service_waiting, a_first_node_that_fails_yields_to_the_next_at_once) {
     Waiters waiters;
-    const std::size_t first = wait_behind_first(waiters);
+    const std::size_t first = wait_after_first(waiters);
     ASSERT_LT(first, 3U);
     waiters.world.nodes[first]->mode = Mode::fail;
     waiters.world.scripted.forget("r");
-    waiters.tell_any();
+    waiters.notify_any();
     waiters.world.env.advance(0ms);
     EXPECT_EQ(waiters.done(), "0");
     EXPECT_EQ(waiters.asked(), 4U) << "the failing one alone, the next one, and the other two";
@@ -413,11 +413,11 @@ TEST(service_waiting, a_first_node_that_fails_yields_to_the_next_at_once) {
 
 TEST(service_waiting, a_leftover_key_delays_the_first_waiter_by_100_ms_at_most) {
     Waiters waiters;
-    const std::size_t first = wait_behind_first(waiters);
+    const std::size_t first = wait_after_first(waiters);
     ASSERT_LT(first, 3U);
     waiters.world.scripted.forget("r");
     waiters.world.nodes[first]->keys["r"] = {"dead", waiters.world.env.now() + 1h};
-    waiters.tell_any();  // the dead client was faster at the first node
+    waiters.notify_any();  // the dead client was faster at the first node
     EXPECT_EQ(waiters.done(), "");
     waiters.world.env.advance(100ms);
     EXPECT_EQ(waiters.done(), "0");
@@ -425,7 +425,7 @@ TEST(service_waiting, a_leftover_key_delays_the_first_waiter_by_100_ms_at_most) 
 
 TEST(service_waiting, a_leftover_key_does_not_delay_a_waiter_that_knows_of_it) {
     Waiters waiters;
-    const std::size_t first = wait_behind_first(waiters);
+    const std::size_t first = wait_after_first(waiters);
     ASSERT_LT(first, 3U);
     for (std::size_t i = 0; i < 3; ++i) {
         if (i == first) continue;

@@ -37,7 +37,7 @@ class OtlpSenderTest : public ::testing::Test, protected OtlpSender::Source {
         return {otlp_request(taken, {}), taken.size()};
     }
     void on_batch(const OtlpSender::Outcome& outcome) override {
-        told.push_back(std::to_string(outcome.exported) + "/" + std::to_string(outcome.lost) + " " +
+        reported.push_back(std::to_string(outcome.exported) + "/" + std::to_string(outcome.lost) + " " +
                        outcome.why);
     }
 
@@ -64,7 +64,7 @@ class OtlpSenderTest : public ::testing::Test, protected OtlpSender::Source {
     testing::FakeEnv env;
     OtlpSettings settings;
     std::vector<FinishedSpan> queue;
-    std::vector<std::string> told;
+    std::vector<std::string> reported;
     bool in_a_hurry = false;
     OtlpSender sender{settings, settings.spans, env, *this};
 };
@@ -82,7 +82,7 @@ TEST_F(OtlpSenderTest, a_full_batch_goes_at_once_with_all_that_belongs_to_it) {
     EXPECT_EQ(request.time_limit, 10s);
     EXPECT_EQ(spans_of(0).size(), 3U);
     answer(200);
-    EXPECT_EQ(told, (std::vector<std::string>{"3/0 "}));
+    EXPECT_EQ(reported, (std::vector<std::string>{"3/0 "}));
 }
 
 TEST_F(OtlpSenderTest, a_few_wait_for_others_from_the_first_on) {
@@ -126,7 +126,7 @@ TEST_F(OtlpSenderTest, a_receiver_that_is_busy_gets_the_same_again_after_growing
         least *= 2, most *= 2;
     }
     answer(200);
-    EXPECT_EQ(told, (std::vector<std::string>{"3/0 "}));
+    EXPECT_EQ(reported, (std::vector<std::string>{"3/0 "}));
 }
 
 TEST_F(OtlpSenderTest, retry_after_is_waited_for_by_everything) {
@@ -139,7 +139,7 @@ TEST_F(OtlpSenderTest, retry_after_is_waited_for_by_everything) {
     // The pause is longer than the batch may be retried. So the batch is lost, and the next one
     // waits too.
     answer(503, 90s);
-    EXPECT_EQ(told, (std::vector<std::string>{"0/3 503"}));
+    EXPECT_EQ(reported, (std::vector<std::string>{"0/3 503"}));
     in_a_hurry = true;
     end_spans(1);
     env.advance(89s);
@@ -160,14 +160,14 @@ TEST_F(OtlpSenderTest, what_is_not_taken_in_time_is_lost_and_the_rest_goes_on) {
     env.on_request = [](testing::FakeHttp& http) { http.fail("connection refused", false); };
     end_spans(3);
     env.advance(40s);
-    EXPECT_TRUE(told.empty());
+    EXPECT_TRUE(reported.empty());
     EXPECT_EQ(sender.trouble(), "connection refused");
     env.advance(20s);
-    EXPECT_EQ(told, (std::vector<std::string>{"0/3 connection refused"}));
+    EXPECT_EQ(reported, (std::vector<std::string>{"0/3 connection refused"}));
     env.on_request = [](testing::FakeHttp& http) { http.answer(200, "{}"); };
     end_spans(3);
     env.advance(13s);
-    EXPECT_EQ(told.back(), "3/0 ");
+    EXPECT_EQ(reported.back(), "3/0 ");
     EXPECT_EQ(sender.trouble(), "");
 }
 
@@ -176,22 +176,22 @@ TEST_F(OtlpSenderTest, a_refusal_is_final) {
     answer(400);
     env.advance(1h);
     EXPECT_EQ(asked(), 1U);
-    EXPECT_EQ(told, (std::vector<std::string>{"0/3 400"}));
+    EXPECT_EQ(reported, (std::vector<std::string>{"0/3 400"}));
 }
 
 TEST_F(OtlpSenderTest, silence_is_final_because_it_may_have_been_taken) {
     end_spans(3);
     env.advance(1h);
     EXPECT_EQ(asked(), 1U);
-    ASSERT_EQ(told.size(), 1U);
-    EXPECT_EQ(told[0].rfind("0/3 no answer within", 0), 0U) << told[0];
+    ASSERT_EQ(reported.size(), 1U);
+    EXPECT_EQ(reported[0].rfind("0/3 no answer within", 0), 0U) << reported[0];
 }
 
 TEST_F(OtlpSenderTest, part_of_it_may_be_rejected) {
     end_spans(3);
     env.requests.back()->answer(
         200, "{\"partialSuccess\":{\"rejectedSpans\":\"2\",\"errorMessage\":\"s3cr3t is old\"}}");
-    EXPECT_EQ(told, (std::vector<std::string>{"1/2 *** is old"}));
+    EXPECT_EQ(reported, (std::vector<std::string>{"1/2 *** is old"}));
 }
 
 TEST_F(OtlpSenderTest, every_address_is_tried_and_the_name_looked_up_anew) {

@@ -134,14 +134,14 @@ TEST_F(VirtualTimeTest, a_stopped_process_finds_its_lock_gone) {
 
 TEST_F(VirtualTimeTest, callbacks_run_in_this_thread_and_may_not_block) {
     LockService locks = open();
-    std::vector<std::string> told;
+    std::vector<std::string> reported;
     locks.acquire("r").then([&](Result<Lock> lock) {
-        told.push_back(text_of(lock));
-        told.push_back(errc_name(locks.try_acquire("x").get().error().code()));
+        reported.push_back(text_of(lock));
+        reported.push_back(errc_name(locks.try_acquire("x").get().error().code()));
     });
-    EXPECT_EQ(told.size(), 0U);
+    EXPECT_EQ(reported.size(), 0U);
     time.run();
-    EXPECT_EQ(told, (std::vector<std::string>{"ok", "would_deadlock"}));
+    EXPECT_EQ(reported, (std::vector<std::string>{"ok", "would_deadlock"}));
 }
 
 TEST_F(VirtualTimeTest, locks_by_name_run_in_virtual_time) {

@@ -87,13 +87,13 @@ TEST_P(ProviderTest, extend_never_shortens) {
 TEST_P(ProviderTest, extending_a_lock_that_was_taken_away_is_lost_for_ever) {
     if (!can_extend()) return;
     Lock lock = must_acquire("r", {.ttl = kLongTtl});
-    std::atomic<bool> told{false};
-    std::stop_callback on_loss(lock.lost(), [&] { told = true; });
+    std::atomic<bool> notified{false};
+    std::stop_callback on_loss(lock.lost(), [&] { notified = true; });
     take_away(lock);
     EXPECT_TRUE(fails_with(Errc::lost, lock.extend(kLongTtl).get()));
     EXPECT_FALSE(lock.held());
     EXPECT_EQ(lock.remaining(), 0s);
-    EXPECT_TRUE(eventually([&] { return told.load(); }));
+    EXPECT_TRUE(eventually([&] { return notified.load(); }));
     EXPECT_TRUE(lock.lost().stop_requested());
     EXPECT_TRUE(fails_with(Errc::lost, lock.extend(kLongTtl).get()));
     EXPECT_EQ(nodes_holding(service(), "r"), 0);
@@ -178,12 +178,12 @@ TEST_P(ProviderTest, a_detached_lock_keeps_its_key) {
 // Hazard 17.
 TEST_P(ProviderTest, loss_is_reported_when_the_validity_ends) {
     Lock lock = must_acquire("r", {.ttl = 200ms});
-    std::atomic<bool> told{false}, held_then{true};
+    std::atomic<bool> notified{false}, held_then{true};
     std::stop_callback on_loss(lock.lost(), [&] {
         held_then = lock.held();
-        told = true;
+        notified = true;
     });
-    ASSERT_TRUE(eventually([&] { return told.load(); }));
+    ASSERT_TRUE(eventually([&] { return notified.load(); }));
     EXPECT_FALSE(held_then);
     EXPECT_TRUE(lock.lost().stop_requested());
 }

@@ -125,10 +125,10 @@ TEST_P(ProviderTest, execute_waits_for_a_coroutine) {
 
 TEST_P(ProviderTest, execute_in_a_callback_answers_would_deadlock_and_runs_nothing) {
     NamedLocks locks = NamedLocks::over(service());
-    std::promise<Result<Execution<>>> told;
-    auto answer = told.get_future();
+    std::promise<Result<Execution<>>> reported;
+    auto answer = reported.get_future();
     service().inspect("x").then([&](Result<Inspection>) {
-        told.set_value(locks.execute("r", [] { FAIL() << "it must not run"; }));
+        reported.set_value(locks.execute("r", [] { FAIL() << "it must not run"; }));
     });
     ASSERT_EQ(answer.wait_for(kLimit), std::future_status::ready);
     EXPECT_TRUE(fails_with(Errc::would_deadlock, answer.get()));
@@ -137,15 +137,15 @@ TEST_P(ProviderTest, execute_in_a_callback_answers_would_deadlock_and_runs_nothi
 
 TEST_P(ProviderTest, execute_of_a_coroutine_in_a_callback_runs_nothing_either) {
     NamedLocks locks = NamedLocks::over(service());
-    std::promise<Result<Execution<int>>> told;
-    auto answer = told.get_future();
+    std::promise<Result<Execution<int>>> reported;
+    auto answer = reported.get_future();
     std::atomic<bool> ran{false};
     service().inspect("x").then([&](Result<Inspection>) {
         const std::function<Task<int>()> f = [&ran]() -> Task<int> {
             ran = true;
             co_return 7;
         };
-        told.set_value(locks.execute("r", f));
+        reported.set_value(locks.execute("r", f));
     });
     ASSERT_EQ(answer.wait_for(kLimit), std::future_status::ready);
     EXPECT_TRUE(fails_with(Errc::would_deadlock, answer.get()));
@@ -155,11 +155,11 @@ TEST_P(ProviderTest, execute_of_a_coroutine_in_a_callback_runs_nothing_either) {
 
 TEST_P(ProviderTest, execute_async_calls_f_on_the_service_s_thread_and_then_calls_back) {
     NamedLocks locks = NamedLocks::over(service());
-    std::promise<Result<Execution<std::thread::id>>> told;
-    auto answer = told.get_future();
+    std::promise<Result<Execution<std::thread::id>>> reported;
+    auto answer = reported.get_future();
     const std::function<std::thread::id()> f = [] { return std::this_thread::get_id(); };
     locks.execute_async("r", f).then(
-        [&](Result<Execution<std::thread::id>> e) { told.set_value(std::move(e)); });
+        [&](Result<Execution<std::thread::id>> e) { reported.set_value(std::move(e)); });
     ASSERT_EQ(answer.wait_for(kLimit), std::future_status::ready);
     const auto execution = answer.get();
     ASSERT_TRUE(is_ok(execution));

@@ -128,11 +128,11 @@ TEST_P(NodeTest, inspect_finds_the_holder_and_the_rest_of_the_lease) {
 TEST_P(NodeTest, a_refusal_reports_the_rest_of_the_lease_when_asked_to) {
     if (cannot().tell_remaining) GTEST_SKIP() << "it cannot";
     ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'a', kLongTtl));
-    const NodeProbe::Heard told = node().ask(
+    const NodeProbe::Heard reported = node().ask(
         {.step = Step::acquire, .resource = "r", .ttl = kLongTtl, .want_remaining = true}, 'b');
-    EXPECT_EQ(told.outcome, Outcome::refused);
-    EXPECT_GT(told.value, 0);
-    EXPECT_LE(told.value, 30'000);
+    EXPECT_EQ(reported.outcome, Outcome::refused);
+    EXPECT_GT(reported.value, 0);
+    EXPECT_LE(reported.value, 30'000);
 }
 
 TEST_P(NodeTest, what_it_cannot_do_fails_plainly) {

@@ -17,37 +17,37 @@ namespace quorumlock::testing {
 
 namespace conformance {
 
-inline Detached cycle(LockService& service, std::promise<std::string>& told) {
+inline Detached cycle(LockService& service, std::promise<std::string>& reported) {
     auto lock = co_await service.acquire("r", {.ttl = 30s});
     if (!lock) {
-        told.set_value(text_of(lock));
+        reported.set_value(text_of(lock));
         co_return;
     }
     const bool held = lock->held();
     auto extended = co_await lock->extend(40s);
     auto released = co_await lock->release();
-    told.set_value((held ? "held " : "not held ") + text_of(extended) + " " + text_of(released));
+    reported.set_value((held ? "held " : "not held ") + text_of(extended) + " " + text_of(released));
 }
 
 }  // namespace conformance
 
 TEST_P(ProviderTest, a_coroutine_awaits_acquire_extend_and_release) {
     if (!can_extend()) return;
-    std::promise<std::string> told;
-    auto answer = told.get_future();
-    conformance::cycle(service(), told);
+    std::promise<std::string> reported;
+    auto answer = reported.get_future();
+    conformance::cycle(service(), reported);
     ASSERT_EQ(answer.wait_for(kLimit), std::future_status::ready);
     EXPECT_EQ(answer.get(), "held ok ok");
     EXPECT_TRUE(nothing_left(service(), "r"));
 }
 
 TEST_P(ProviderTest, then_calls_back_on_another_thread) {
-    std::promise<std::thread::id> told;
-    auto answer = told.get_future();
+    std::promise<std::thread::id> reported;
+    auto answer = reported.get_future();
     std::optional<Lock> kept;
     service().acquire("r", {.ttl = kLongTtl}).then([&](Result<Lock> lock) {
         if (lock) kept.emplace(std::move(lock).value());
-        told.set_value(std::this_thread::get_id());
+        reported.set_value(std::this_thread::get_id());
     });
     ASSERT_EQ(answer.wait_for(kLimit), std::future_status::ready);
     EXPECT_NE(answer.get(), std::this_thread::get_id());
@@ -59,9 +59,9 @@ TEST_P(ProviderTest, then_on_a_finished_operation_still_calls_back) {
     auto asked = service().acquire("r", {.ttl = kLongTtl});
     // Another operation of this service, waited for, drives the first one too.
     ASSERT_TRUE(eventually([&] { return is_ok(service().nodes().get()) && asked.done(); }));
-    std::promise<bool> told;
-    auto answer = told.get_future();
-    asked.then([&](Result<Lock> lock) { told.set_value(lock.has_value()); });
+    std::promise<bool> reported;
+    auto answer = reported.get_future();
+    asked.then([&](Result<Lock> lock) { reported.set_value(lock.has_value()); });
     ASSERT_EQ(answer.wait_for(kLimit), std::future_status::ready);
     EXPECT_TRUE(answer.get());
 }
@@ -84,10 +84,10 @@ TEST_P(ProviderTest, done_means_that_get_will_not_block) {
 }
 
 TEST_P(ProviderTest, get_inside_a_callback_answers_would_deadlock) {
-    std::promise<Result<Lock>> told;
-    auto answer = told.get_future();
+    std::promise<Result<Lock>> reported;
+    auto answer = reported.get_future();
     service().nodes().then([&](Result<std::vector<NodeInfo>>) {
-        told.set_value(service().acquire("r", {.ttl = kLongTtl}).get());
+        reported.set_value(service().acquire("r", {.ttl = kLongTtl}).get());
     });
     ASSERT_EQ(answer.wait_for(kLimit), std::future_status::ready);
     EXPECT_TRUE(fails_with(Errc::would_deadlock, answer.get()));
@@ -95,12 +95,12 @@ TEST_P(ProviderTest, get_inside_a_callback_answers_would_deadlock) {
 }
 
 TEST_P(ProviderTest, a_loss_callback_may_call_the_service) {
-    std::promise<std::string> told;
-    auto answer = told.get_future();
+    std::promise<std::string> reported;
+    auto answer = reported.get_future();
     Lock lock = must_acquire("r", {.ttl = 200ms});
     std::stop_callback on_loss(lock.lost(), [&] {
         lock.release().then([&](Result<void> released) {
-            told.set_value(released ? "ok" : errc_name(released.error().code()));
+            reported.set_value(released ? "ok" : errc_name(released.error().code()));
         });
     });
     ASSERT_EQ(answer.wait_for(kLimit), std::future_status::ready);
@@ -144,10 +144,10 @@ TEST_P(ProviderTest, close_completes_what_is_open_with_closed) {
     for (int i = 0; i < 3; ++i) {
         waiting.push_back(service().acquire("r", {.ttl = kLongTtl, .wait = kLongWait}));
     }
-    std::promise<Result<Lock>> told;
-    auto answer = told.get_future();
+    std::promise<Result<Lock>> reported;
+    auto answer = reported.get_future();
     service().acquire("r", {.ttl = kLongTtl, .wait = kLongWait}).then([&](Result<Lock> lock) {
-        told.set_value(std::move(lock));
+        reported.set_value(std::move(lock));
     });
     EXPECT_TRUE(is_ok(service().close().get()));
     for (auto& operation : waiting) EXPECT_TRUE(fails_with(Errc::closed, operation.get()));
@@ -221,16 +221,16 @@ TEST_P(ProviderTest, what_outlives_its_service_still_calls_back) {
         held.emplace(std::move(lock).value());
         waiting.emplace(own.acquire("r", {.ttl = kLongTtl, .wait = kLongWait}));
     }
-    std::vector<std::string> told;
-    waiting->then([&](Result<Lock> lock) { told.push_back(errc_name(lock.error().code())); });
+    std::vector<std::string> reported;
+    waiting->then([&](Result<Lock> lock) { reported.push_back(errc_name(lock.error().code())); });
     held->extend(kLongTtl).then([&](Result<void> extended) {
-        told.push_back(errc_name(extended.error().code()));
+        reported.push_back(errc_name(extended.error().code()));
         const auto nested = held->release().get();
-        told.push_back(errc_name(nested.error().code()));
+        reported.push_back(errc_name(nested.error().code()));
         held.reset();  // the last reference to the service
     });
     const std::string refusal = cannot().extend ? "unsupported" : "closed";
-    EXPECT_EQ(told, (std::vector<std::string>{"closed", refusal, "would_deadlock"}));
+    EXPECT_EQ(reported, (std::vector<std::string>{"closed", refusal, "would_deadlock"}));
 }
 
 // Pools and leases go back to where they were.

@@ -144,7 +144,7 @@ class ProviderTest : public ::testing::TestWithParam<Provider> {
 
     /// How many nodes hold the resource; where nobody can tell, all or none of a quorum.
     int nodes_holding(LockService& through, std::string_view resource) {
-        if (const auto told = world().holding(resource)) return *told;
+        if (const auto reported = world().holding(resource)) return *reported;
         if (!cannot().inspect) return testing::nodes_holding(through, resource);
         return through.try_acquire(resource).get().has_value() ? 0 : provider().quorum();
     }
