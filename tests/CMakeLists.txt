@@ -176,7 +176,7 @@ add_test(NAME conformance.broken_nodes
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/broken/broken_nodes.py
                  $<TARGET_FILE:broken_nodes>)
 set_tests_properties(conformance.broken_nodes PROPERTIES LABELS conformance TIMEOUT 300)
-# Who builds the conformance tests alone, as the sanitizer pass does, runs this one as well.
+# A build of only the conformance tests, such as the sanitizer pass, runs this one as well.
 add_dependencies(conformance_tests broken_nodes)
 
 foreach(server IN ITEMS valkey-9.1 redis-8.2 redis-6.2)

@@ -157,7 +157,7 @@ def cxx(path):
 
 
 def line_comments(text):
-    """Turns /* these */ into /// in front of a declaration, and ///< behind it."""
+    """Turns /* these */ into /// in front of a declaration, and ///< after it."""
     def lines(match):
         inner = re.sub(r"^[ \t]*\*(?: |$)", "", match.group(2), flags=re.MULTILINE).strip()
         return "".join(f"{match.group(1)}/// {line}\n" for line in inner.split("\n"))

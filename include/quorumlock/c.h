@@ -110,7 +110,7 @@ typedef struct ql_error {
  * environment variable QUORUMLOCK_NODES. Does not wait for the servers. Returns NULL on an error;
  * `error` may be NULL. */
 ql_service *ql_open(const char *uris, const ql_service_options *options, ql_error *error);
-/* Releases all locks and ends all open operations with QL_CLOSED. The result tells on which servers
+/* Releases all locks and ends all open operations with QL_CLOSED. The result says on which servers
  * locks may remain until their ttl ends. */
 ql_ticket *ql_close(ql_service *service);
 /* Closes the service and frees it. Blocks for at most drain_timeout. NULL is possible. */
@@ -245,7 +245,7 @@ int64_t ql_remaining(const ql_lock *lock);
 /* Every new holder gets a larger number than the one before. 0: there is none. */
 uint64_t ql_fence(const ql_lock *lock);
 /* Likewise the number of one of the locks of ql_acquire_all(), in the order of the names. The other
- * functions that return a number or a text tell that of the first name. */
+ * functions that return a number or a text return that of the first name. */
 uint64_t ql_fence_at(const ql_lock *lock, size_t index);
 /* With the token another process can extend or release the lock. */
 const char *ql_token(const ql_lock *lock);

@@ -13,7 +13,7 @@
 
 namespace quorumlock {
 
-/// A plain value. Treat it as a secret: whoever has it can release the lock.
+/// A plain value. Treat it as a secret: anyone who has it can release the lock.
 struct Token {
     static constexpr std::size_t kRandomBytes = 16;
     static constexpr std::size_t kLength = 32;

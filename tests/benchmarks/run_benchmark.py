@@ -2,7 +2,7 @@
 """Runs one of the benchmarks that docs/internals/performance.md names, for a moment only.
 
 Passes when it measured (exit code 0, or 1: a goal missed, which says nothing in so short a run)
-and printed each WORD. So it tells of a benchmark that does not run, never of a slow machine.
+and printed each WORD. So it reports a benchmark that does not run, never a slow machine.
 
 usage: run_benchmark.py WORD[,WORD...] PROGRAM [ARGUMENT...]
 """

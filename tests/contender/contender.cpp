@@ -1,14 +1,14 @@
 // contender LEDGER URI,URI,... MAX_TTL_MS RESOURCES [VOTES [GUARD]]: takes locks, writes to the
 // ledger while it holds, and is now and then too late, until SIGTERM. Exit code 0; 1: something is
-// wrong, and told. With VOTES it uses only locks that have so many. At the end it prints for each
+// wrong, as printed. With VOTES it uses only locks that have so many. At the end it prints for each
 // verb the longest time one took, and its limit, in microseconds.
 //
 // RESOURCES is a number of locks, of which it takes one at a time. "places:3": it takes a place of
 // a semaphore that has 3. "names:3": it takes 3 locks at once. "lead:1": it takes part in an
 // election.
 //
-// GUARD: auto or strict, for servers that fail over. Its locks are those of this guard. With auto
-// two may hold at once, which only the ledger tells.
+// GUARD: auto or strict, for servers that fail over. Its locks are those of this mode. With auto
+// two may hold at once, which only the ledger shows.
 #include <signal.h>
 
 #include <algorithm>

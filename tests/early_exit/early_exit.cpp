@@ -5,7 +5,7 @@
 //      held        main returns while a global lock is held
 //      another     another thread calls exit() while main takes locks
 //      acquiring   main returns while another thread takes locks of a static service
-// FIRST: who uses OpenSSL first, "library" or "host"
+// FIRST: which side uses OpenSSL first, "library" or "host"
 #include <cstdio>
 #include <cstdlib>
 #include <optional>

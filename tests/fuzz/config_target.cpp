@@ -1,6 +1,6 @@
 // What people write down: durations, numbers, service options as flags and in a file, options of
 // the library, the exporter's variables. What is accepted is within its bounds; what is refused is
-// told in one line that names the option.
+// reported in one line that names the option.
 #include <algorithm>
 #include <cmath>
 #include <string>

@@ -1,5 +1,5 @@
 // `quorumlock doctor` over three servers that answer its questions with lies: it ends in bounded
-// time, is told once, and what it says of them is lines for people and JSON.
+// time, reports once, and what it says of them is lines for people and JSON.
 #include <algorithm>
 #include <memory>
 #include <string>

@@ -100,7 +100,7 @@ void check_accepted(const NodeUri& uri) {
     const Written again(uri);
     if (again.text.size() > 4096) return;  // encoded it is three times as long
     const auto read = nodes::parse_node_uri(again.text);
-    // A label that is no name fits nowhere else: a path may be longer than a name.
+    // A label that is not a name fits nowhere else: a path may be longer than a name.
     if (!read) {
         FUZZ_CHECK(uri.label.size() > 128);
         return;
@@ -117,7 +117,7 @@ void check_accepted(const NodeUri& uri) {
 /// A password that no message can have by chance.
 constexpr std::string_view kSecret = "Zq9SeCrEtq9Z";
 
-/// The same text with a password behind the user's name: no label, no message may show it.
+/// The same text with a password after the user's name: no label, no message may show it.
 void check_secret(std::string_view text) {
     const auto slashes = text.find("://");
     if (slashes == text.npos) return;

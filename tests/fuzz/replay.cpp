@@ -28,7 +28,7 @@ bool replay(const path& name) {
     std::ifstream file(name, std::ios::binary);
     if (!file.is_open()) return false;
     const std::string bytes{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
-    // Copied to where nothing lies behind it, so that a sanitizer sees a step too far.
+    // Copied to where nothing lies after it, so that a sanitizer sees a step too far.
     const std::vector<std::uint8_t> exact(bytes.begin(), bytes.end());
     std::fprintf(stderr, "%s\n", name.c_str());
     return LLVMFuzzerTestOneInput(exact.data(), exact.size()) == 0;

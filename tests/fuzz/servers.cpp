@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::int64_t kDay = 86'400'000'000;
 
-/// The last word of 32 hex digits, if there is one: who asks.
+/// The last word of 32 hex digits, if there is one: the caller's token.
 std::string_view token_in(std::string_view command) {
     const auto at = command.rfind("$32\r\n");
     return at == command.npos ? std::string_view{} : command.substr(at + 5, 32);

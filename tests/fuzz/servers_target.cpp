@@ -193,13 +193,13 @@ class World {
     void release(Input& input) {
         if (verbs_.size() >= kMostOperations) return;
         const std::size_t which = input.byte();
-        // Whoever knew the token of an acquire under way could end the lock behind its handle's
+        // A caller that knew the token of an acquire under way could end the lock behind its handle's
         // back.
         if (held_.empty()) return start(locks_->release("r0", std::string(32, 'f')));
         start(held_[which % held_.size()].lock.release());
     }
     void start(Operation<void> operation) {
-        // Behind others of the same lock, of which each has its time.
+        // It may wait for other operations on the same lock, each with its own time limit.
         const Nanos bound = 1s + static_cast<int>(verbs_.size() + 2) * kNodeTimeout;
         verbs_.push_back({std::move(operation), env_.now() + bound});
     }

@@ -146,7 +146,7 @@ TEST_F(DaprTest, what_redis_says_behind_it_is_reported) {
     EXPECT_TRUE(fails_with(Errc::no_quorum, full));
     EXPECT_TRUE(says(full.error(), {"500 ERR_TRY_LOCK", "OOM", "maxmemory"}));
     ASSERT_EQ(redis_->command({"CONFIG", "SET", "maxmemory", "0"}), "OK");
-    EXPECT_TRUE(is_ok(service.try_acquire("r").get())) << "an error of Redis is no outage";
+    EXPECT_TRUE(is_ok(service.try_acquire("r").get())) << "an error of Redis is not an outage";
     // Connections stay authenticated: a password counts only for new connections.
     RespClient operator_(redis_->port());
     ASSERT_EQ(operator_.command({"CONFIG", "SET", "requirepass", "x"}), "OK");

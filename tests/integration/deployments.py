@@ -3,8 +3,8 @@
 
 BIN is the folder of the built programs. Starts real servers of each KIND (sentinel, cluster,
 endpoint), and then kills, isolates, reshards and upgrades them, while processes contend for one lock
-under each restart guard. Half of these have never met the server that is replaced. Beside them, jobs
-run in a loop and two long jobs go on. A database outside Redis tells whether two held at once.
+under each restart guard. Half of these have never seen the server that is replaced. Beside them, jobs
+run in a loop and two long jobs go on. A database outside Redis shows whether two held at once.
 
 --short: the worst events only, of all kinds at the same time."""
 import argparse
@@ -112,7 +112,7 @@ class Deployment:
 
     def isolate(self, place):
         """Nobody can connect any more, and neither replicas nor Sentinels are connected. Other clients stay.
-        A replica that is silent lets the primary go on until min-replicas-max-lag."""
+        An unresponsive replica lets the primary go on until min-replicas-max-lag."""
         replicas = self.clients(place, lambda client: client["flags"] == "S")
         silent = (place[0], *free_ports(1))
         self.start_replica(silent, place)

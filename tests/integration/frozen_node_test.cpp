@@ -136,7 +136,7 @@ TEST_F(FrozenNodeTest, every_verb_ends_when_a_majority_is_frozen) {
         }
     }
     auto closed = service.close().get();
-    EXPECT_FALSE(closed.has_value()) << "undos are owed to the frozen nodes";
+    EXPECT_FALSE(closed.has_value()) << "undos are pending on the frozen nodes";
     EXPECT_LT(watch.elapsed(), 15s);
 }
 

@@ -344,7 +344,7 @@ TEST_F(LyingWell, two_that_grant_everything_and_one_honest_grant_are_a_quorum) {
     open(2, [] { return replies("+OK\r\n"); });
     occupy(3);
     occupy(4);
-    EXPECT_TRUE(is_ok(acquire(0s, false))) << "a lock over lying servers is no lock";
+    EXPECT_TRUE(is_ok(acquire(0s, false))) << "a lock over lying servers is not a lock";
 }
 
 TEST_F(LyingWell, a_waiter_ends_under_notifications_without_end_and_is_still_woken) {
@@ -371,7 +371,7 @@ TEST_F(LyingWell, a_minority_does_not_change_who_is_said_to_hold) {
     EXPECT_EQ(found->votes, 3);
     ASSERT_TRUE(found->remaining.has_value());
     EXPECT_LE(*found->remaining, 30s);
-    EXPECT_GT(found->nodes[0].remaining, 1h) << "what it told, without an overflow";
+    EXPECT_GT(found->nodes[0].remaining, 1h) << "what it reported, without an overflow";
 }
 
 }  // namespace

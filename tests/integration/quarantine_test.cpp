@@ -41,7 +41,7 @@ void expect_duplicate(LockService& service, const std::string& one, const std::s
     refused(service.extend("r", token, 10s).get(), "extend");
     refused(service.release("r", token).get(), "release");
     refused(service.inspect("r").get(), "inspect");
-    EXPECT_TRUE(is_ok(service.nodes().get())) << "which tells which";
+    EXPECT_TRUE(is_ok(service.nodes().get())) << "which says which";
 }
 
 }  // namespace
@@ -164,7 +164,7 @@ TEST_F(QuarantineTest,
     const int first_seen = uptime(server(1));
     ASSERT_TRUE(eventually([&] { return uptime(server(1)) >= first_seen + 3; }, 30s));
     const RedisServer replica({.replica_of = server(0).port()});
-    ASSERT_TRUE(eventually([&] { return uptime(replica) >= 4; }, 30s)) << "longer than a guard";
+    ASSERT_TRUE(eventually([&] { return uptime(replica) >= 4; }, 30s)) << "longer than a quarantine";
     server(0).kill9();
     ASSERT_EQ(replica.command({"REPLICAOF", "NO", "ONE"}), "OK");
     address.forward_to(replica.port());

@@ -45,7 +45,7 @@ class UndoTest : public ::testing::Test {
             return ::testing::AssertionSuccess();
         }
         return ::testing::AssertionFailure()
-               << "ready " << info.ready << ", owed " << info.pending_undos << ", backlog "
+               << "ready " << info.ready << ", pending undos " << info.pending_undos << ", backlog "
                << info.backlog << ", " << info.cause;
     }
 

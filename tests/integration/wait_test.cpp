@@ -82,7 +82,7 @@ TEST_F(WaitTest, a_cut_notification_connection_comes_back_and_wakes) {
         for (int i = 0; i < kNodes; ++i) {
             ASSERT_EQ(server(i).command({"CLIENT", "KILL", "TYPE", "pubsub"}), "1");
         }
-        ASSERT_TRUE(all_subscribed(before)) << "the waiter is told no more";
+        ASSERT_TRUE(all_subscribed(before)) << "the waiter is no longer notified";
         EXPECT_TRUE(is_ok(held.release().get()));
     });
 }

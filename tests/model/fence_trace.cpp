@@ -26,7 +26,7 @@ std::string FenceWorld::describe(Move move) const {
         case Step::raise:
             return node + " does RAISE" + number + " of " + who + counted;
         case Step::repair:
-            return node + " is healed by " + who + counted;
+            return node + " is repaired by " + who + counted;
         case Step::lock_ends:
             return node + " ends the lock of " +
                    std::string(1, static_cast<char>('A' + now_.nodes[what.node].token - 1)) +

@@ -39,16 +39,16 @@ std::string LeaseWorld::describe(Move move) const {
             line = node + " does EXTEND of " + who + round;
             if (now_.nodes[what.node].holder == 0) line += ": absent";
             if (cell.repair != now_.nodes[what.node].cells[what.attempt].repair)
-                line += ", to be healed";
+                line += ", to be repaired";
             if (now_.nodes[what.node].holder != after.now_.nodes[what.node].holder)
-                line += ", healed";
+                line += ", repaired";
             return line;
         case Step::hear_extended:
             line = who + " hears extended of " + node;
             if (after.now_.attempts[what.attempt].succeeded) line += ": " + who + " is extended";
             break;
         case Step::repair:
-            return node + " is healed by " + who;
+            return node + " is repaired by " + who;
         case Step::restart:
             return node + (after.now_.nodes[what.node].holder == 0 ? " restarts empty"
                                                                    : " restarts with its data");

@@ -14,7 +14,7 @@ std::string WaitWorld::first_to_end() const {
         const Node& node = now_.nodes[n];
         const std::string of = " of node " + std::to_string(n + 1);
         if (node.lease == 1) return "the lease of " + name(node.token - 1U) + of + " ends";
-        if (node.quarantine == 1) return "the guard" + of + " ends";
+        if (node.quarantine == 1) return "the quarantine" + of + " ends";
     }
     for (std::size_t a = 0; a < kMostWaiters; ++a) {
         if (now_.attempts[a].validity == 1) return "the validity of " + name(a) + " ends";

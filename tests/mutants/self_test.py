@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Shows that tools/mutants tells a kill from what is none."""
+"""Shows that tools/mutants tells a kill from other failures."""
 
 import importlib.machinery
 import importlib.util

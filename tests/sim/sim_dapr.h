@@ -31,7 +31,7 @@ class DaprEvents {
                                 bool lock_open) = 0;
     /// The server now executes commands for this owner. Empty: for none.
     virtual void on_dapr_acts(std::string_view owner) = 0;
-    /// The unlock of this owner was executed. `told`: the client has the reply.
+    /// The unlock of this owner was executed. `delivered`: the client has the reply.
     virtual void on_dapr_undone(SimServer& server, std::string_view owner, bool delivered) = 0;
     /// This process got an error, or no reply.
     virtual void on_dapr_trouble(SimServer& server, SimProcess& process, bool answered) = 0;

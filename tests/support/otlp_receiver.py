@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A receiver of OTLP/HTTP for tests: tells what it got, answers as it is told.
+"""A receiver of OTLP/HTTP for tests: prints what it got, answers as it is told.
 
 usage: otlp_receiver.py [ANSWER...]                  prints its port, then one JSON object a request
        otlp_receiver.py --run PROGRAM [ARGUMENT...]  runs PROGRAM with OTEL_EXPORTER_OTLP_ENDPOINT set
@@ -28,7 +28,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         headers = {name.lower(): value for name, value in self.headers.items()}
-        self.server.tell({"path": self.path, "headers": headers, "body": json.loads(body)})
+        self.server.report({"path": self.path, "headers": headers, "body": json.loads(body)})
         self.answer(self.server.next_answer())
 
     def do_GET(self):  # a sidecar's health
@@ -76,7 +76,7 @@ class Server(http.server.ThreadingHTTPServer):
         with self.lock:
             return self.answers.pop(0) if len(self.answers) > 1 else self.answers[0]
 
-    def tell(self, request):
+    def report(self, request):
         with self.lock:
             self.got.append(request)
             if not self.quiet:

@@ -8,7 +8,7 @@
 namespace quorumlock::testing::faults {
 
 const Took& Row::worst() const {
-    if (took.empty()) throw std::logic_error("nobody has told how long calls took");
+    if (took.empty()) throw std::logic_error("nobody has reported how long calls took");
     return *std::max_element(took.begin(), took.end(),
                              [](const Took& a, const Took& b) { return a.beyond() < b.beyond(); });
 }

@@ -74,7 +74,7 @@ void World::expect(int i, const std::function<bool(const NodeInfo&)>& is_so,
 
 void World::expect_quarantined(int i) {
     expect(
-        i, [](const NodeInfo& node) { return node.quarantined > Nanos{0}; }, "guarded");
+        i, [](const NodeInfo& node) { return node.quarantined > Nanos{0}; }, "quarantined");
 }
 
 void World::expect_out(int i) {

@@ -21,7 +21,7 @@ void Answers::acquire_failed(const SimProcess& process, const Error& error, std:
     // An error without node reports was not decided by the nodes.
     if (code == Errc::closed || code == Errc::cancelled || error.nodes().empty()) return;
     if (deadline != 0 && process.reading() < deadline - kLastTry) {
-        verdict_.report("answers", process.name() + " waited, and was told " + errc_name(code) +
+        verdict_.report("answers", process.name() + " waited, and got " + errc_name(code) +
                                        " " + text_of(deadline - process.reading()) +
                                        " before its deadline");
     }
@@ -40,7 +40,7 @@ void Answers::check_cause(const SimProcess& process, const Error& error) {
                                          : failed <= spare && count(error, NodeVote::refused) > 0;
     const bool lost = count(error, NodeVote::granted) < ledger_.plan().quorum();
     if (true_cause && lost) return;
-    verdict_.report("answers", process.name() + " was told what cannot be: " + error.to_string());
+    verdict_.report("answers", process.name() + " got an impossible error: " + error.to_string());
 }
 
 void Answers::granted(SimProcess& process, const Lock& lock, Nanos min_validity) {

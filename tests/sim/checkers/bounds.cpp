@@ -70,7 +70,7 @@ void Bounds::nodes(const SimService& service, const std::vector<NodeInfo>& nodes
         const std::size_t undos = node.kind == "dapr" ? kSidecarUndos : kUndos * most;
         if (node.pending_undos > undos) {
             report(service.process(),
-                   "owes " + std::to_string(node.pending_undos) + " undos to " + node.node);
+                   "has " + std::to_string(node.pending_undos) + " pending undos for " + node.node);
         }
     }
 }

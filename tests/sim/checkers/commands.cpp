@@ -111,11 +111,11 @@ void Commands::read_repair(Link& link, std::int64_t written, Attempt& attempt,
     changing_ = attempt.token;
     promise_ = promise_of(written, milliseconds(ttl));
     if (attempt.process != link.process().index() || attempt.service != link.service) {
-        verdict_.report("commands", "token " + attempt.name() + " is healed by another service");
+        verdict_.report("commands", "token " + attempt.name() + " is repaired by another service");
     }
     const Belief* const belief = attempt.belief;
     if (belief != nullptr && belief->over && written > belief->ended) {
-        verdict_.report("commands", "token " + attempt.name() + " is healed, and its lock is " +
+        verdict_.report("commands", "token " + attempt.name() + " is repaired, and its lock is " +
                                         (belief->let_go ? "let go" : "lost"));
     }
 }

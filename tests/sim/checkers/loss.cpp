@@ -41,7 +41,7 @@ void Loss::look(LossWatch& watch) {
     if (watch.notified || watch.closed || watch.belief->let_go) return;
     if (const Time at = due(watch); at > world_.now()) return world_.arm(watch, at);
     verdict_.report("loss", watch.belief->process->name() + " lost token " +
-                                watch.belief->attempt->name() + " and was not told in time");
+                                watch.belief->attempt->name() + " and was not notified in time");
 }
 
 void Loss::notified(LossWatch& watch) {

@@ -182,7 +182,7 @@ std::string Twins::compare_pushes() {
         pushed_ = pushed_ || !real.empty();
         if (sim == real) continue;
         difference += "connection " + std::to_string(who) +
-                      " is told, unasked,\nreal: " + readable(real) + "\n sim: " + readable(sim) +
+                      " is notified, unasked,\nreal: " + readable(real) + "\n sim: " + readable(sim) +
                       "\n";
     }
     return difference;

@@ -241,7 +241,7 @@ TEST_F(RedisNodeFence, a_restarted_server_counts_where_it_still_has_the_key) {
     EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, Outcome::extended, -1},
                                              Heard{3, Outcome::failed, 0, CauseClass::busy},
                                              Heard{4, Outcome::taken, -1}))
-        << "a lost key is no sign of a lost lock, but another client's key is";
+        << "a lost key is not a sign of a lost lock, but another client's key is";
 }
 
 TEST_F(RedisNodeFence, a_server_that_ran_beside_the_former_one_has_replaced_it) {
@@ -322,7 +322,7 @@ TEST_F(RedisNodeFence, a_replica_that_is_promoted_is_recognised_by_a_service_tha
     env.advance(s(2));
     ASSERT_EQ(identities.size(), 2u);
     EXPECT_TRUE(identities[0].replaced);
-    EXPECT_FALSE(identities[1].replaced) << "that was told before";
+    EXPECT_FALSE(identities[1].replaced) << "that was reported before";
 }
 
 TEST_F(RedisNodeFence, a_promotion_before_its_time_is_dated_by_the_record_on_the_server) {

@@ -401,7 +401,7 @@ TEST(RedisCounter, a_counter_is_prolonged_where_its_number_is_old) {
     EXPECT_GE(acquire_at(now - 1100 * kSecond), now) << "old";
     EXPECT_GT(lives(), 1'900'000);
     EXPECT_EQ(acquire_at(now + 3600 * kSecond), now + 3600 * kSecond + 1);
-    EXPECT_GT(lives(), 1'900'000) << "ahead of the clock, it does not tell its age";
+    EXPECT_GT(lives(), 1'900'000) << "ahead of the clock, it does not show its age";
 }
 
 }  // namespace

@@ -73,7 +73,7 @@ class RedisNodeWake : public RedisNodeTest {
         EXPECT_THAT(env.connections, SizeIs(2));
         (void)redis.take();
         acquire_subscribed('a', true);
-        EXPECT_THAT(redis.take(), SizeIs(1)) << "not armed";
+        EXPECT_THAT(redis.take(), SizeIs(1)) << "not subscribed";
         feed(0, "*2\r\n:0\r\n:77\r\n");
         env.connections[0]->close();  // a new connection tries again, without another notice
         env.advance(s(1));
@@ -223,7 +223,7 @@ TEST_F(RedisNodeWake, a_server_that_was_busy_is_asked_to_report_changes_again) {
     acquire_subscribed('a', true);
     feed(0, "-BUSY Redis is busy running a script.\r\n*2\r\n:0\r\n:77\r\n");
     EXPECT_THAT(subscribed, ElementsAre(false));
-    EXPECT_THAT(woken, ElementsAre("")) << "who was armed before is not told any more";
+    EXPECT_THAT(woken, ElementsAre("")) << "earlier subscribers are no longer notified";
     env.advance(s(1));
     ASSERT_THAT(env.connections, SizeIs(3));
     answer_subscribe(2);
@@ -283,7 +283,7 @@ TEST_F(RedisNodeWake, a_lost_second_connection_notifies_all_waiters_and_is_opene
     env.run();
     EXPECT_THAT(woken, ElementsAre(""));
     acquire_subscribed('a', true);
-    EXPECT_THAT(redis.take(), SizeIs(1)) << "nothing can be armed";
+    EXPECT_THAT(redis.take(), SizeIs(1)) << "nothing can be subscribed";
     feed(0, "*2\r\n:0\r\n:77\r\n");
     env.advance(s(1));
     ASSERT_THAT(env.connections, SizeIs(3));

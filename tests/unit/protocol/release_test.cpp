@@ -55,7 +55,7 @@ TEST(ReleaseRound, the_order_of_the_answers_never_matters) {
                 for (std::size_t next = 0;; ++next) {
                     const auto verdicts = reachable(counts, judge);
                     ASSERT_EQ(decision, verdicts.size() == 1 ? *verdicts.begin() : open)
-                        << describe(sequence) << " told " << bits << " of " << nodes;
+                        << describe(sequence) << " asked " << bits << " of " << nodes;
                     if (next == sequence.size()) break;
                     decision = round.on_vote(sequence[next].node, sequence[next].to);
                     counts.count(sequence[next].to);

@@ -147,7 +147,7 @@ TEST_F(waiting, after_the_first_node_refused_only_its_notification_wakes) {
     push({0, 2}, 56ms);
     EXPECT_EQ(due(), 105ms);
     push({1}, 57ms);
-    EXPECT_LT(due(), 57ms + kPause) << "less than after the first push";
+    EXPECT_LT(due(), 57ms + kPause) << "less than after the first notification";
     EXPECT_GT(due(), 57ms + kPause / 2);
     EXPECT_EQ(plan.candidates(), nodes({0, 1, 2}));
 }

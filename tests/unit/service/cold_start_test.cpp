@@ -112,7 +112,7 @@ TEST_F(Identified, a_minority_that_has_just_started_is_not_a_cold_start) {
     world.meet_all();
     EXPECT_THAT(notices->texts, IsEmpty());
     EXPECT_TRUE(acquire(0s).get());
-    EXPECT_EQ(world.scripted[1].keys.count("r"), 0U) << "it is guarded";
+    EXPECT_EQ(world.scripted[1].keys.count("r"), 0U) << "it is quarantined";
 }
 
 TEST_F(Identified, the_observer_knows_how_many_servers_are_quarantined) {

@@ -224,7 +224,7 @@ TEST_F(Observed, pending_undos_are_counted_until_they_are_confirmed) {
     world_.nodes[1]->undo_hangs = true;
     { auto dropped = world_.try_acquire("r", 10s); }
     (void)reported();
-    EXPECT_EQ(recorder_->gauges.undo_pending, 0U) << "the hold's end is told before its undo";
+    EXPECT_EQ(recorder_->gauges.undo_pending, 0U) << "the hold's end is reported before its undo";
     (void)world_.try_acquire("x", 10s);
     (void)reported();
     EXPECT_EQ(recorder_->gauges.undo_pending, 1U);

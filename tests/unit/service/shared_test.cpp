@@ -16,7 +16,7 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
 
-/// Can also tell the service that the lock has changed, as Redis does.
+/// Can also notify the service that the lock has changed, as Redis does.
 class TellingNode final : public nodes::MemoryNode {
   public:
     using MemoryNode::MemoryNode;

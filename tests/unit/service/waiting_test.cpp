@@ -88,7 +88,7 @@ TEST(service_waiting, a_waiter_that_times_out_in_the_queue_leaves_and_says_so) {
     EXPECT_EQ(waiters.done(), "0 2");
     auto late = waiters.all[2].get();
     ASSERT_FALSE(late);
-    EXPECT_EQ(late.error().code(), Errc::contended) << "what the head was told";
+    EXPECT_EQ(late.error().code(), Errc::contended) << "what the first waiter got";
 }
 
 TEST(service_waiting, before_anybody_was_answered_a_time_that_is_over_is_timed_out) {
@@ -129,7 +129,7 @@ TEST(service_waiting, a_head_that_is_cancelled_between_its_rounds_leaves_what_it
     waiters.wait();
     stop.request_stop();
     waiters.world.env.run();
-    EXPECT_EQ(waiters.asked(), 3U) << "the next one need not ask: it is armed";
+    EXPECT_EQ(waiters.asked(), 3U) << "the next one need not ask: it is subscribed";
     waiters.world.env.advance(5001ms);
     EXPECT_EQ(waiters.done(), "0 1");
 }
@@ -383,7 +383,7 @@ TEST(service_waiting, an_unresponsive_first_node_yields_sooner_where_rounds_are_
     waiters.world.nodes[first]->mode = Mode::hang;
     waiters.notify_any();
     waiters.world.env.advance(120ms);
-    EXPECT_EQ(waiters.done(), "") << "20 rounds, behind the pause of a woken waiter";
+    EXPECT_EQ(waiters.done(), "") << "20 rounds, after the pause of a woken waiter";
     waiters.world.env.advance(6ms);
     EXPECT_EQ(waiters.done(), "0");
 }

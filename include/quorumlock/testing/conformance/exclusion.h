@@ -1,4 +1,4 @@
-// The contract: at most one holder, told plainly.
+// The contract: at most one holder, and a clear result.
 #pragma once
 
 #include <atomic>
@@ -19,7 +19,7 @@ TEST_P(ProviderTest, acquire_grants_the_lock) {
     EXPECT_EQ(static_cast<int>(lock->nodes().size()), lock->votes());
 }
 
-// Hazards 9 and 20: one dead node fails nothing, and contention is told from an outage.
+// Hazards 9 and 20: one dead node fails nothing, and contention is not taken for an outage.
 TEST_P(ProviderTest, a_held_lock_excludes_others_and_says_contended) {
     Lock held = must_acquire("r", {.ttl = kLongTtl});
     auto second = rival().try_acquire("r", {.ttl = kLongTtl}).get();

@@ -1,5 +1,5 @@
 // The contract of locks by name: the same program over every kind of node. Coroutines get their f
-// as a std::function: of a lambda's type gcc warns in a header that is no system header.
+// as a std::function: of a lambda's type gcc warns in a header that is not a system header.
 #pragma once
 
 #include <atomic>

@@ -18,7 +18,7 @@ class NodeTest : public ::testing::TestWithParam<Provider> {
     using Outcome = nodes::Outcome;
     using Step = nodes::Step;
     static constexpr auto kLongTtl = std::chrono::seconds(30);
-    /// Longer than becomes_free() waits, and yet short: some kinds owe an undo until it has passed.
+    /// Longer than becomes_free() waits, and yet short: some kinds keep an undo pending that long.
     static constexpr auto kUndoneTtl = std::chrono::seconds(12);
 
     void SetUp() override {
@@ -182,7 +182,7 @@ TEST_P(NodeTest, what_was_given_up_gets_no_answer) {
 
 TEST_P(NodeTest, an_undo_reaches_an_acquire_that_was_given_up) {
     node().ask_and_give_up(Step::acquire, 'a', kUndoneTtl);
-    ASSERT_TRUE(node().undo('a', kUndoneTtl)) << "it is still owed";
+    ASSERT_TRUE(node().undo('a', kUndoneTtl)) << "it is still pending";
     EXPECT_TRUE(becomes_free('b'));
 }
 

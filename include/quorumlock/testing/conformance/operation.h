@@ -210,7 +210,7 @@ TEST_P(ProviderTest, an_operation_may_outlive_its_service) {
     EXPECT_TRUE(fails_with(Errc::closed, waiting->get()));
 }
 
-// Nobody is left then who could call back but the thread that asks.
+// Only the thread that asks is left to call back.
 TEST_P(ProviderTest, what_outlives_its_service_still_calls_back) {
     std::optional<Lock> held;
     std::optional<Operation<Lock>> waiting;
