@@ -114,18 +114,18 @@ class Deployment:
         """Nobody can connect any more, and neither replicas nor Sentinels are connected. Other clients stay.
         An unresponsive replica lets the primary go on until min-replicas-max-lag."""
         replicas = self.clients(place, lambda client: client["flags"] == "S")
-        silent = (place[0], *free_ports(1))
-        self.start_replica(silent, place)
-        self.processes[silent].send_signal(signal.SIGSTOP)
+        frozen = (place[0], *free_ports(1))
+        self.start_replica(frozen, place)
+        self.processes[frozen].send_signal(signal.SIGSTOP)
         hidden = ("127.0.0.9", place[1])
         self.cli(place, "CONFIG", "SET", "bind", hidden[0])
         for client in replicas + self.clients(hidden, lambda client: client["name"].startswith("sentinel-")):
             self.cli(hidden, "CLIENT", "KILL", "ID", client)
 
-        def heal():
-            self.kill(silent)
+        def restore():
+            self.kill(frozen)
             self.cli(hidden, "CONFIG", "SET", "bind", place[0])
-        return heal
+        return restore
 
 
 class Sentinels(Deployment):
@@ -167,10 +167,10 @@ class Sentinels(Deployment):
         connect = self.isolate(old)
         self.until_moved_from(old)
 
-        def heal():
+        def restore():
             connect()
             until(lambda: not self.is_primary(old))
-        return heal
+        return restore
 
     def upgrade(self):
         program, old = newer(), self.primary()
@@ -225,10 +225,10 @@ class Endpoint(Deployment):
         connect = self.isolate(old)
         self.promote(old)
 
-        def heal():
+        def restore():
             connect()
             self.cli(old, "REPLICAOF", *map(str, self.now_at))
-        return heal
+        return restore
 
     def upgrade(self):
         program, old = newer(), self.now_at
@@ -433,15 +433,15 @@ class Trial:
             start = now()
             time.sleep(2)
             struck = now()
-            heal = getattr(deployment, act[event])()
+            restore = getattr(deployment, act[event])()
             for each in contenders.values():
                 each.start(self.count // 2)
-            if heal:
+            if restore:
                 time.sleep(8)  # By now it refuses to write.
             over = now()
             until(lambda: all(each.grants(over) > 20 for each in contenders.values()))
-            if heal:
-                heal()
+            if restore:
+                restore()
             time.sleep(2)
             end = now()
         finally:

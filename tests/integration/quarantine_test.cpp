@@ -137,7 +137,7 @@ TEST_F(QuarantineTest, the_only_server_goes_on_at_once_after_a_restart_unless_st
 
 // All servers restart at once, as after a power failure, with the data kept by `appendfsync
 // always`.
-TEST(GuardWithData, a_lock_outlives_the_restart_of_all_servers) {
+TEST(QuarantineWithData, a_lock_outlives_the_restart_of_all_servers) {
     const auto servers = start_servers(3, {.config = {"appendonly yes", "appendfsync always"}});
     LockService service = open_service(uris_of(servers), quarantined_by(RestartGuard::automatic));
     LockService other = open_service(uris_of(servers), quarantined_by(RestartGuard::strict));

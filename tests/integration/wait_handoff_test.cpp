@@ -9,9 +9,9 @@ namespace quorumlock::testing {
 
 using namespace std::chrono_literals;
 
-using WaitHandOverTest = WaitFixture;
+using WaitHandoffTest = WaitFixture;
 
-TEST_F(WaitHandOverTest, threads_of_a_process_need_two_scripts_a_node_and_turn) {
+TEST_F(WaitHandoffTest, threads_of_a_process_need_two_scripts_a_node_and_turn) {
     constexpr int kThreads = 8;
     constexpr int kTurns = 25;
     LockService service = open_service(uris());
@@ -48,7 +48,7 @@ TEST_F(WaitHandOverTest, threads_of_a_process_need_two_scripts_a_node_and_turn) 
 }
 
 // mkdir fails if another process holds the lock too.
-TEST_F(WaitHandOverTest, eight_processes_are_never_two_inside_and_none_starves) {
+TEST_F(WaitHandoffTest, eight_processes_are_never_two_inside_and_none_starves) {
     const TempDir dir;
     const std::string script =
         "for turn in 1 2 3; do \"$0\" run r --wait 100s --ttl 20s --nodes \"$1\" -- "
@@ -68,7 +68,7 @@ TEST_F(WaitHandOverTest, eight_processes_are_never_two_inside_and_none_starves) 
     EXPECT_TRUE(clean("r"));
 }
 
-TEST_F(WaitHandOverTest, eight_processes_that_never_rest_all_get_some) {
+TEST_F(WaitHandoffTest, eight_processes_that_never_rest_all_get_some) {
     const CliEnd end =
         cli({"bench", "--contended", "--processes", "8", "--workers", "4", "--seconds", "3",
              "--warmup", "5", "--wait", "60s", "--json", "--nodes", joined(uris())});

@@ -26,7 +26,7 @@ class WaitFixture : public FiveRedis {
         return options;
     }
     /// Far below these 10 s, and far more than a busy machine needs.
-    static constexpr auto kByPush = std::chrono::seconds(7);
+    static constexpr auto kByNotification = std::chrono::seconds(7);
 
     static AcquireOptions waiting(bool fence = true) {
         return {.ttl = kLongTtl, .wait = std::chrono::seconds(100), .fence = fence};
@@ -86,7 +86,7 @@ class WaitFixture : public FiveRedis {
         expect_granted(waiter);
     }
     void expect_granted(std::future<Result<Lock>>& waiter,
-                        std::chrono::milliseconds within = kByPush) {
+                        std::chrono::milliseconds within = kByNotification) {
         ASSERT_EQ(waiter.wait_for(within), std::future_status::ready) << "it was not woken";
         auto lock = waiter.get();
         ASSERT_TRUE(is_ok(lock));

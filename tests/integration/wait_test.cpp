@@ -65,7 +65,7 @@ TEST_F(WaitTest, what_a_killed_process_held_wakes_when_it_has_expired) {
     ASSERT_EQ(waiter.wait_for(0s), std::future_status::timeout);
     holder.signal_group(SIGKILL);
     // The lease ends at most kTtl after the last renewal.
-    expect_granted(waiter, kTtl + kByPush);
+    expect_granted(waiter, kTtl + kByNotification);
 }
 
 TEST_F(WaitTest, a_waiter_that_waited_on_lost_scripts_is_woken_all_the_same) {

@@ -69,7 +69,7 @@ const Wrong kWrong[] = {
       .starts_jump = false,
       .raise_starts_counter = true}},
     {"F3_starts_at_one", 9, {.loses_data = true, .start = Start::at_one}},
-    {"F3_starts_at_one_behind_larger_ones",
+    {"F3_starts_at_one_after_larger_ones",
      10,
      {.counters = {3, 3, 3}, .loses_data = true, .start = Start::at_one},
      kNotLarger},

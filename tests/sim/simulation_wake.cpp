@@ -113,9 +113,9 @@ void Simulation::disturb(SimClient& waiter, std::uint64_t way) {
 void Simulation::cut_pushes(SimClient& waiter) {
     SimProcess& process = waiter.service().process();
     for (const auto& link : network_->links()) {
-        const bool his = link->server() != nullptr && &link->process() == &process;
+        const bool own_link = link->server() != nullptr && &link->process() == &process;
         const bool up = link->has_client() && link->peer() != Link::Peer::gone;
-        if (his && link->subscribes && up) link->break_now();
+        if (own_link && link->subscribes && up) link->break_now();
     }
 }
 
@@ -143,8 +143,8 @@ void Simulation::wake_last() {
     // to reply that it cannot vote.
     const bool all_vote =
         right_clocks(waiter->service().process()) == static_cast<int>(servers_.size());
-    const SimService& his = waiter->service();
-    const Time longest_pause = his.round_limit(his.options().max_ttl).count();
+    const SimService& own_service = waiter->service();
+    const Time longest_pause = own_service.round_limit(own_service.options().max_ttl).count();
     const Time due = world_.now() + round_trips(all_vote ? 3 : 4) + longest_pause - lost();
     holder->release_last();
     if (way == racing) {  // The refusal and the notification leave at the same moment.

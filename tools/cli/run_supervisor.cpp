@@ -33,9 +33,9 @@ Supervisor::Supervisor(const std::vector<Lock>& locks, SignalSource& signals,
 
 Ending Supervisor::run() {
     if (options_.max_hold > Nanos{0}) hold_end_ = boot_now() + options_.max_hold;
-    const auto tell = [this] { signals_.wake().set(); };
-    std::list<std::stop_callback<decltype(tell)>> on_loss;
-    for (const Lock& lock : locks_) on_loss.emplace_back(lock.lost(), tell);
+    const auto wake_up = [this] { signals_.wake().set(); };
+    std::list<std::stop_callback<decltype(wake_up)>> on_loss;
+    for (const Lock& lock : locks_) on_loss.emplace_back(lock.lost(), wake_up);
     lease_end_ = held() ? validity_end() : boot_now();
     const int error = command_.start({.lease_end = lease_end_,
                                       .environment = options_.environment,

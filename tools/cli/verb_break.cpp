@@ -211,7 +211,7 @@ Result<std::uint64_t> raise_fence(LockService& service, const std::string& resou
     return fence;
 }
 
-int tell(const Context& context, const BreakFlags& flags, const Target& target,
+int report_result(const Context& context, const BreakFlags& flags, const Target& target,
          const Broken& broken, const std::optional<std::uint64_t>& fence) {
     if (context.json) {
         ordered_json object;
@@ -271,10 +271,10 @@ int run_break(const Context& context, BreakFlags flags) {
     }
     auto broken = delete_token(*service, flags.resource, flags.by, *target);
     if (!broken) return context.fail("break", broken.error());
-    if (!context.fence) return tell(context, flags, *target, *broken, std::nullopt);
+    if (!context.fence) return report_result(context, flags, *target, *broken, std::nullopt);
     const auto fence = raise_fence(*service, flags.resource, settings->service);
-    if (fence) return tell(context, flags, *target, *broken, *fence);
-    (void)tell(context, flags, *target, *broken, std::nullopt);
+    if (fence) return report_result(context, flags, *target, *broken, *fence);
+    (void)report_result(context, flags, *target, *broken, std::nullopt);
     return context.fail("break",
                         Error(fence.error().code(),
                               "the lock is broken, but no fencing number could be taken: " +

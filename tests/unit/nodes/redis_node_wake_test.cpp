@@ -252,7 +252,7 @@ TEST_F(RedisNodeWake, nothing_is_subscribed_where_arming_was_refused) {
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
-TEST_F(RedisNodeWake, reports_the_keys_in_a_message_but_not_of_counters) {
+TEST_F(RedisNodeWake, reports_the_keys_in_a_message_but_not_counters) {
     watch();
     feed(1, message(keys({"r", "quorumlock:fence:{r}", "other"})));
     EXPECT_THAT(woken, ElementsAre("r", "other"));

@@ -94,7 +94,7 @@ TEST(OnceRecord, that_has_ended_counts_as_none_and_hides_no_other) {
     EXPECT_TRUE(fails_with(Errc::no_quorum, last_run()));
 }
 
-TEST_F(OnceTest, does_not_run_while_less_than_a_majority_can_report) {
+TEST_F(OnceTest, does_not_run_while_less_than_a_majority_can_answer) {
     nodes[1].next = nodes[2].next = {Mode::normal, Mode::fail};
     const auto result = once();
     ASSERT_TRUE(fails_with(Errc::no_quorum, result));

@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 using ::testing::HasSubstr;
 
 /// Can also notify the service that the lock has changed, as Redis does.
-class TellingNode final : public nodes::MemoryNode {
+class NotifyingNode final : public nodes::MemoryNode {
   public:
     using MemoryNode::MemoryNode;
     void open(int index, nodes::NodeEvents& events) override {
@@ -37,10 +37,10 @@ class SharedLocks : public ::testing::Test {
         options.label = "test";
         detail::ServiceState::Nodes nodes;
         for (const char* uri : {"memory:?name=a", "memory:?name=b", "memory:?name=c"}) {
-            nodes.push_back(std::make_unique<TellingNode>(nodes::parse_node_uri(uri).value(),
+            nodes.push_back(std::make_unique<NotifyingNode>(nodes::parse_node_uri(uri).value(),
                                                           nodes::NodeOptions{}, env));
         }
-        a = static_cast<TellingNode*>(nodes.front().get());
+        a = static_cast<NotifyingNode*>(nodes.front().get());
         locks.emplace(detail::make_service(std::make_shared<detail::ServiceState>(
             std::make_unique<SerialRunner>(env), env, nullptr,
             detail::check_options(options).value(), std::move(nodes))));
@@ -63,7 +63,7 @@ class SharedLocks : public ::testing::Test {
     }
 
     VirtualEnv env;
-    TellingNode* a = nullptr;
+    NotifyingNode* a = nullptr;
     std::optional<LockService> locks;
 };
 
