@@ -193,8 +193,8 @@ class World {
     void release(Input& input) {
         if (verbs_.size() >= kMostOperations) return;
         const std::size_t which = input.byte();
-        // A caller that knew the token of an acquire under way could end the lock behind its handle's
-        // back.
+        // A caller that knew the token of an acquire under way could end the lock behind its
+        // handle's back.
         if (held_.empty()) return start(locks_->release("r0", std::string(32, 'f')));
         start(held_[which % held_.size()].lock.release());
     }

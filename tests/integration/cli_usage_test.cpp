@@ -134,8 +134,7 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{"mistyped_option",
               {"run", "x", "--wiat", "5s", "--nodes", "memory:", "--", "a"},
               "--wiat: there is no such option; did you mean --wait?"},
-        Wrong{
-            "run_with_nothing_after_dashes", {"run", "x", "--nodes", "memory:", "--"}, "COMMAND"},
+        Wrong{"run_with_nothing_after_dashes", {"run", "x", "--nodes", "memory:", "--"}, "COMMAND"},
         Wrong{"kill_after",
               {"run", "x", "--ttl", "10s", "--kill-after", "6s", "--nodes", "memory:", "--", "a"},
               "0 to 5s"},

@@ -164,7 +164,8 @@ TEST_F(QuarantineTest,
     const int first_seen = uptime(server(1));
     ASSERT_TRUE(eventually([&] { return uptime(server(1)) >= first_seen + 3; }, 30s));
     const RedisServer replica({.replica_of = server(0).port()});
-    ASSERT_TRUE(eventually([&] { return uptime(replica) >= 4; }, 30s)) << "longer than a quarantine";
+    ASSERT_TRUE(eventually([&] { return uptime(replica) >= 4; }, 30s))
+        << "longer than a quarantine";
     server(0).kill9();
     ASSERT_EQ(replica.command({"REPLICAOF", "NO", "ONE"}), "OK");
     address.forward_to(replica.port());

@@ -33,9 +33,9 @@ struct LeaseRules {
     /// Likewise: saves to the disk. A node comes back with the data that it saved last.
     std::uint8_t saves = 0;
 
-    Quarantine quarantine = Quarantine::no_new_locks;        // G1
-    Repair repair = Repair::after_success;    // H1
-    bool extends_after_the_validity = false;  // H2 broken
+    Quarantine quarantine = Quarantine::no_new_locks;  // G1
+    Repair repair = Repair::after_success;             // H1
+    bool extends_after_the_validity = false;           // H2 broken
 };
 
 }  // namespace quorumlock::model

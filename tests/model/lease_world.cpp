@@ -79,7 +79,8 @@ bool LeaseWorld::can_extend(const Node& node, std::size_t a, std::uint8_t round)
     if (attempt.phase != Phase::holding && !late) return false;
     if (round > attempt.round + 1 || (node.cells[a].extends >> round & 1U) != 0) return false;
     if (node.holder == a + 1) {  // G1
-        return !is_quarantined(node) || rules_.quarantine != LeaseRules::Quarantine::no_vote_of_any_kind;
+        return !is_quarantined(node) ||
+               rules_.quarantine != LeaseRules::Quarantine::no_vote_of_any_kind;
     }
     return node.holder == 0 && takes_repairs(node);
 }

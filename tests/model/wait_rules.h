@@ -24,7 +24,7 @@ struct WaitRules {
     bool forgets = true;
 
     bool undoes = true;                 // A6
-    bool undo_follows_acquire = true;     // A6; if false, it may overtake its ACQUIRE
+    bool undo_follows_acquire = true;   // A6; if false, it may overtake its ACQUIRE
     bool counts_from_the_first = true;  // W4
     bool undoes_the_first = true;       // W4
     bool quarantines = true;            // G1

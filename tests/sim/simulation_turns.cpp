@@ -96,9 +96,9 @@ void Simulation::take_turns() {
         const auto& service = services_[i];
         const std::size_t pending_undos = service->pending_undos_on(last);
         if (pending_undos <= before[i] + kPendingUndos || judge_->verdict.broken()) continue;
-        judge_->verdict.report("turns", service->process().name() + " owes " +
+        judge_->verdict.report("turns", service->process().name() + " has " +
                                             std::to_string(pending_undos) +
-                                            " undos to a server that was down");
+                                            " pending undos for a server that was down");
     }
     down->start_again(true);
 }

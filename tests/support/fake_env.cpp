@@ -250,6 +250,8 @@ bool FakeEnv::flush() {
     return any;
 }
 
-bool FakeEnv::work() { return answer_lookups() || report_connects() || report_requests() || flush(); }
+bool FakeEnv::work() {
+    return answer_lookups() || report_connects() || report_requests() || flush();
+}
 
 }  // namespace quorumlock::testing

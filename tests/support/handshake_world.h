@@ -78,9 +78,10 @@ class HandshakeNode final : public nodes::Node, private nodes::NodeEvents, priva
         events_->on_node_changed(index_);
     }
     void shake_hands() {
-        const nodes::Admission admission = events_->on_handshake(
-            index_,
-            {.run_id = reported_.run_id, .started = reported_.started, .restarted = reported_.restarted});
+        const nodes::Admission admission =
+            events_->on_handshake(index_, {.run_id = reported_.run_id,
+                                           .started = reported_.started,
+                                           .restarted = reported_.restarted});
         refused_ = admission.refused.kind != CauseClass::none;
         quarantined_until_ = admission.quarantined_until;
         if (quarantined()) env_.arm(*this, quarantined_until_);

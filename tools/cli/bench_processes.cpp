@@ -51,7 +51,7 @@ bool read_all(int fd, void* to, std::size_t size) {
     const BenchReport report = body(record);
     const std::string details = record.to_bytes();
     const ChildSummary reported{report.cycles, report.errors,  report.commands, details.size(),
-                    report.nodes,  report.seconds, report.cpu_us,   report.rss_kib};
+                                report.nodes,  report.seconds, report.cpu_us,   report.rss_kib};
     const bool well =
         write_all(fd, &reported, sizeof(reported)) && write_all(fd, details.data(), details.size());
     std::fflush(nullptr);

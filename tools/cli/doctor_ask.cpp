@@ -171,7 +171,8 @@ Result<std::vector<nodes::NodeUri>> parse_nodes(const std::vector<std::string>& 
 }
 
 bool DoctorNode::answered() const {
-    return redis ? redis->failed.kind == CauseClass::none : reported.ready || reported.cause.empty();
+    return redis ? redis->failed.kind == CauseClass::none
+                 : reported.ready || reported.cause.empty();
 }
 
 Result<std::vector<DoctorNode>> ask_all(const Settings& settings,

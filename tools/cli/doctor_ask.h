@@ -47,7 +47,7 @@ struct DoctorNode {
     std::chrono::seconds wall{0};            ///< When they were checked, since 1970.
     std::optional<nodes::RedisFacts> redis;  ///< redis, sentinel: those of the primary.
     std::vector<DoctorNode> members;         ///< cluster: its primaries.
-    NodeInfo reported;                           ///< All other kinds: what the service reports.
+    NodeInfo reported;                       ///< All other kinds: what the service reports.
 
     bool answered() const;
 };

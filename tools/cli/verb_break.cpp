@@ -212,7 +212,7 @@ Result<std::uint64_t> raise_fence(LockService& service, const std::string& resou
 }
 
 int report_result(const Context& context, const BreakFlags& flags, const Target& target,
-         const Broken& broken, const std::optional<std::uint64_t>& fence) {
+                  const Broken& broken, const std::optional<std::uint64_t>& fence) {
     if (context.json) {
         ordered_json object;
         put_bytes(object, "resource", flags.resource);

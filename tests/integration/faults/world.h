@@ -43,7 +43,8 @@ class World {
     /// Sends a command to server i over a new connection. Returns text like RespClient::command.
     std::string ask(int i, const std::vector<std::string>& args);
     /// Likewise. The reply must begin with `wanted`.
-    void send_command(int i, const std::vector<std::string>& args, const std::string& wanted = "OK");
+    void send_command(int i, const std::vector<std::string>& args,
+                      const std::string& wanted = "OK");
     /// Closes all client connections to a server, and returns their number.
     int kill_clients(int i);
     static void must(bool ok, const std::string& what) {

@@ -21,8 +21,8 @@ void Answers::acquire_failed(const SimProcess& process, const Error& error, std:
     // An error without node reports was not decided by the nodes.
     if (code == Errc::closed || code == Errc::cancelled || error.nodes().empty()) return;
     if (deadline != 0 && process.reading() < deadline - kLastTry) {
-        verdict_.report("answers", process.name() + " waited, and got " + errc_name(code) +
-                                       " " + text_of(deadline - process.reading()) +
+        verdict_.report("answers", process.name() + " waited, and got " + errc_name(code) + " " +
+                                       text_of(deadline - process.reading()) +
                                        " before its deadline");
     }
     check_cause(process, error);

@@ -39,7 +39,7 @@ struct Vote {
     bool returned = false;           ///< It was released, and came back with older data.
     bool cut_short = false;          ///< It ends earlier than it should, but not because of us.
     Time undone = kNever;            ///< When a sidecar first undid it.
-    Time undo_delivered = kNever;         ///< When the client was first notified of that.
+    Time undo_delivered = kNever;    ///< When the client was first notified of that.
     Time honest_end = 0;             ///< When it should end, in the world's time.
     Time applied = 0;                ///< When it was last set or extended.
     WallMicros expires = 0;          ///< By the server's clock. Never goes down.

@@ -48,11 +48,11 @@ void Loss::notified(LossWatch& watch) {
     watch.notified = true;
     const Belief& belief = *watch.belief;
     world_.trace().note(belief.process->time(), Mark::loss, 0, belief.attempt->token, [&] {
-        return belief.process->name() + " is told that token " + belief.attempt->name() +
+        return belief.process->name() + " is notified that token " + belief.attempt->name() +
                " is lost";
     });
     if (!belief.over && belief.lock->held()) {
-        verdict_.report("loss", belief.process->name() + " was told of a loss of token " +
+        verdict_.report("loss", belief.process->name() + " was notified of a loss of token " +
                                     belief.attempt->name() + " that it still holds");
     }
 }

@@ -42,11 +42,12 @@ int main(int argc, char** argv) {
     bool fresh = false, twice = false;
     app.add_option("--seeds", count, "how many")->capture_default_str();
     auto* const from = app.add_option("--first", first, "the first one")->capture_default_str();
-    auto* const again = app.add_option("--replay", seed_to_replay, "tell what happens in this one");
+    auto* const again =
+        app.add_option("--replay", seed_to_replay, "print what happens in this one");
     app.add_option("--minutes", minutes, "for so long, whatever --seeds says")
         ->check(CLI::Range(0.01, 24.0 * 60));
     app.add_option("--file", file, "the seeds of this file, one a line")->check(CLI::ExistingFile);
-    app.add_flag("--fresh", fresh, "begin with a seed of the time of day; it is told")
+    app.add_flag("--fresh", fresh, "begin with a seed of the time of day; it is printed")
         ->excludes(from);
     app.add_flag("--twice", twice, "run every seed twice and compare the traces");
     CLI11_PARSE(app, argc, argv);

@@ -63,7 +63,7 @@ TEST(Shrink, EndsWhenItsRunsAreUsedUp) {
     EXPECT_EQ(shrunk.runs, 3);
 }
 
-TEST(Timeline, TellsCommandsInTheirOwnWords) {
+TEST(Timeline, PrintsCommandsInTheirOwnWords) {
     EXPECT_EQ(in_words("*3\r\n$3\r\nGET\r\n$1\r\na\r\n$2\r\nbc\r\n*1\r\n$4\r\nPING\r\n"),
               "GET a bc | PING");
     EXPECT_EQ(in_words("+OK\r\n:5\r\n$-1\r\n"), "+OK :5 $-1");

@@ -182,8 +182,8 @@ std::string Twins::compare_pushes() {
         pushed_ = pushed_ || !real.empty();
         if (sim == real) continue;
         difference += "connection " + std::to_string(who) +
-                      " is notified, unasked,\nreal: " + readable(real) + "\n sim: " + readable(sim) +
-                      "\n";
+                      " is notified, unasked,\nreal: " + readable(real) +
+                      "\n sim: " + readable(sim) + "\n";
     }
     return difference;
 }

@@ -67,14 +67,16 @@ class RedisNodeServer : public ::testing::Test,
         ask.fence = fence_;
         node_->ask(ask, *this, 1);
         run_until([this] { return !reported_.empty(); });
-        return reported_.empty() ? StepResult{Outcome::unknown, 0, CauseClass::none, "nothing"} : reported_[0];
+        return reported_.empty() ? StepResult{Outcome::unknown, 0, CauseClass::none, "nothing"}
+                                 : reported_[0];
     }
     Outcome outcome(Step step, char who) { return ask(step, who).outcome; }
 
     void on_answer(std::uint32_t, const Answer& answer) override {
-        reported_.push_back({answer.outcome, answer.value,
-                         answer.cause != nullptr ? answer.cause->kind : CauseClass::none,
-                         answer.cause != nullptr ? answer.cause->text : std::string(answer.text)});
+        reported_.push_back(
+            {answer.outcome, answer.value,
+             answer.cause != nullptr ? answer.cause->kind : CauseClass::none,
+             answer.cause != nullptr ? answer.cause->text : std::string(answer.text)});
     }
     void on_node_changed(int) override {}
     Admission on_handshake(int, const ServerIdentity& identity) override {

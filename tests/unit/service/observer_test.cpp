@@ -203,7 +203,7 @@ TEST_F(Observed, loss_renewal_and_the_other_ends_of_a_hold) {
     auto lost = world_.try_acquire("lost", 1s);
     world_.env.advance(2s);
     EXPECT_EQ(reported(), (Lines{"acquire lost ok in 0 ttl 1000 waited 0 tries 1",
-                             "hold lost lost in 988 lost"}));
+                                 "hold lost lost in 988 lost"}));
     { auto dropped = world_.try_acquire("dropped", 10s); }
     EXPECT_EQ(reported().back(), "hold dropped ok in 0 dropped");
     auto detached = world_.try_acquire("detached", 10s);
@@ -243,7 +243,7 @@ TEST_F(Observed, execute_reports_runs_contention_and_outages) {
     (void)world_.after(Nanos{0}, locks.execute_async(
                                      "r", [] {}, 5s));
     EXPECT_EQ(reported(), (Lines{"acquire r contended in 0 ttl 5000 waited 0 tries 0",
-                             "execute r ok in 0 expiry 5000 did not run"}));
+                                 "execute r ok in 0 expiry 5000 did not run"}));
     world_.set_all(Mode::fail);
     (void)world_.after(Nanos{0}, locks.execute_async(
                                      "x", [] {}, 5s));
@@ -275,7 +275,9 @@ TEST_F(Observed, more_than_can_be_kept_is_counted) {
 
 class ThreadOf final : public Observer {
   public:
-    void on_acquire(const AcquireEvent&) override { reported.set_value(std::this_thread::get_id()); }
+    void on_acquire(const AcquireEvent&) override {
+        reported.set_value(std::this_thread::get_id());
+    }
     std::promise<std::thread::id> reported;
 };
 

@@ -38,7 +38,7 @@ class SharedLocks : public ::testing::Test {
         detail::ServiceState::Nodes nodes;
         for (const char* uri : {"memory:?name=a", "memory:?name=b", "memory:?name=c"}) {
             nodes.push_back(std::make_unique<NotifyingNode>(nodes::parse_node_uri(uri).value(),
-                                                          nodes::NodeOptions{}, env));
+                                                            nodes::NodeOptions{}, env));
         }
         a = static_cast<NotifyingNode*>(nodes.front().get());
         locks.emplace(detail::make_service(std::make_shared<detail::ServiceState>(

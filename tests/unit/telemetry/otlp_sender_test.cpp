@@ -37,8 +37,8 @@ class OtlpSenderTest : public ::testing::Test, protected OtlpSender::Source {
         return {otlp_request(taken, {}), taken.size()};
     }
     void on_batch(const OtlpSender::Outcome& outcome) override {
-        reported.push_back(std::to_string(outcome.exported) + "/" + std::to_string(outcome.lost) + " " +
-                       outcome.why);
+        reported.push_back(std::to_string(outcome.exported) + "/" + std::to_string(outcome.lost) +
+                           " " + outcome.why);
     }
 
     void end_spans(int count) {

@@ -26,7 +26,8 @@ inline Detached cycle(LockService& service, std::promise<std::string>& reported)
     const bool held = lock->held();
     auto extended = co_await lock->extend(40s);
     auto released = co_await lock->release();
-    reported.set_value((held ? "held " : "not held ") + text_of(extended) + " " + text_of(released));
+    reported.set_value((held ? "held " : "not held ") + text_of(extended) + " " +
+                       text_of(released));
 }
 
 }  // namespace conformance
