@@ -134,8 +134,7 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{"mistyped_option",
               {"run", "x", "--wiat", "5s", "--nodes", "memory:", "--", "a"},
               "--wiat: there is no such option; did you mean --wait?"},
-        Wrong{
-            "run_with_nothing_behind_dashes", {"run", "x", "--nodes", "memory:", "--"}, "COMMAND"},
+        Wrong{"run_with_nothing_after_dashes", {"run", "x", "--nodes", "memory:", "--"}, "COMMAND"},
         Wrong{"kill_after",
               {"run", "x", "--ttl", "10s", "--kill-after", "6s", "--nodes", "memory:", "--", "a"},
               "0 to 5s"},
@@ -201,7 +200,7 @@ TEST(Cli, warns_in_json_too) {
     EXPECT_THAT(nlohmann::json::parse(line)["notice"].get<std::string>(), StartsWith("warning: "));
 }
 
-TEST(Cli, takes_global_flags_before_and_behind_the_verb_and_a_verb_as_resource) {
+TEST(Cli, takes_global_flags_before_and_after_the_verb_and_a_verb_as_resource) {
     EXPECT_EQ(cli({"--nodes", "memory:", "acquire", "run"}).json()["resource"], "run");
     EXPECT_EQ(cli({"acquire", "acquire", "--nodes", "memory:"}).json()["resource"], "acquire");
     EXPECT_EQ(cli({"acquire", "--nodes=memory:", "--", "--x"}).json()["resource"], "--x");
@@ -211,7 +210,7 @@ TEST(Cli, takes_global_flags_before_and_behind_the_verb_and_a_verb_as_resource) 
               "exit code 0");
 }
 
-TEST(Cli, tells_a_name_that_is_not_utf8_as_base64) {
+TEST(Cli, reports_a_name_that_is_not_utf8_as_base64) {
     const auto object = cli({"acquire", "a\xff\xfe", "--nodes", "memory:"}).json();
     EXPECT_EQ(object["resource_base64"], "Yf/+");
     EXPECT_FALSE(object.contains("resource"));

@@ -138,7 +138,7 @@ TEST_F(DaprTest, a_missing_or_wrong_token_is_rejected_and_the_right_one_is_not_s
     ::unsetenv("QL_TEST_TOKEN");
 }
 
-TEST_F(DaprTest, what_redis_says_behind_it_is_told) {
+TEST_F(DaprTest, what_redis_says_behind_it_is_reported) {
     start();
     LockService service = open_service({sidecar_->uri()});
     ASSERT_EQ(redis_->command({"CONFIG", "SET", "maxmemory", "1"}), "OK");
@@ -146,7 +146,7 @@ TEST_F(DaprTest, what_redis_says_behind_it_is_told) {
     EXPECT_TRUE(fails_with(Errc::no_quorum, full));
     EXPECT_TRUE(says(full.error(), {"500 ERR_TRY_LOCK", "OOM", "maxmemory"}));
     ASSERT_EQ(redis_->command({"CONFIG", "SET", "maxmemory", "0"}), "OK");
-    EXPECT_TRUE(is_ok(service.try_acquire("r").get())) << "an error of Redis is no outage";
+    EXPECT_TRUE(is_ok(service.try_acquire("r").get())) << "an error of Redis is not an outage";
     // Connections stay authenticated: a password counts only for new connections.
     RespClient operator_(redis_->port());
     ASSERT_EQ(operator_.command({"CONFIG", "SET", "requirepass", "x"}), "OK");

@@ -3,8 +3,8 @@
 
 BIN is the folder of the built programs. Starts real servers of each KIND (sentinel, cluster,
 endpoint), and then kills, isolates, reshards and upgrades them, while processes contend for one lock
-under each restart guard. Half of these have never met the server that is replaced. Beside them, jobs
-run in a loop and two long jobs go on. A database outside Redis tells whether two held at once.
+under each restart guard. Half of these have never seen the server that is replaced. Beside them, jobs
+run in a loop and two long jobs go on. A database outside Redis shows whether two held at once.
 
 --short: the worst events only, of all kinds at the same time."""
 import argparse
@@ -112,20 +112,20 @@ class Deployment:
 
     def isolate(self, place):
         """Nobody can connect any more, and neither replicas nor Sentinels are connected. Other clients stay.
-        A replica that is silent lets the primary go on until min-replicas-max-lag."""
+        An unresponsive replica lets the primary go on until min-replicas-max-lag."""
         replicas = self.clients(place, lambda client: client["flags"] == "S")
-        silent = (place[0], *free_ports(1))
-        self.start_replica(silent, place)
-        self.processes[silent].send_signal(signal.SIGSTOP)
+        frozen = (place[0], *free_ports(1))
+        self.start_replica(frozen, place)
+        self.processes[frozen].send_signal(signal.SIGSTOP)
         hidden = ("127.0.0.9", place[1])
         self.cli(place, "CONFIG", "SET", "bind", hidden[0])
         for client in replicas + self.clients(hidden, lambda client: client["name"].startswith("sentinel-")):
             self.cli(hidden, "CLIENT", "KILL", "ID", client)
 
-        def heal():
-            self.kill(silent)
+        def restore():
+            self.kill(frozen)
             self.cli(hidden, "CONFIG", "SET", "bind", place[0])
-        return heal
+        return restore
 
 
 class Sentinels(Deployment):
@@ -167,10 +167,10 @@ class Sentinels(Deployment):
         connect = self.isolate(old)
         self.until_moved_from(old)
 
-        def heal():
+        def restore():
             connect()
             until(lambda: not self.is_primary(old))
-        return heal
+        return restore
 
     def upgrade(self):
         program, old = newer(), self.primary()
@@ -225,10 +225,10 @@ class Endpoint(Deployment):
         connect = self.isolate(old)
         self.promote(old)
 
-        def heal():
+        def restore():
             connect()
             self.cli(old, "REPLICAOF", *map(str, self.now_at))
-        return heal
+        return restore
 
     def upgrade(self):
         program, old = newer(), self.now_at
@@ -433,15 +433,15 @@ class Trial:
             start = now()
             time.sleep(2)
             struck = now()
-            heal = getattr(deployment, act[event])()
+            restore = getattr(deployment, act[event])()
             for each in contenders.values():
                 each.start(self.count // 2)
-            if heal:
+            if restore:
                 time.sleep(8)  # By now it refuses to write.
             over = now()
             until(lambda: all(each.grants(over) > 20 for each in contenders.values()))
-            if heal:
-                heal()
+            if restore:
+                restore()
             time.sleep(2)
             end = now()
         finally:

@@ -41,7 +41,7 @@ void expect_duplicate(LockService& service, const std::string& one, const std::s
     refused(service.extend("r", token, 10s).get(), "extend");
     refused(service.release("r", token).get(), "release");
     refused(service.inspect("r").get(), "inspect");
-    EXPECT_TRUE(is_ok(service.nodes().get())) << "which tells which";
+    EXPECT_TRUE(is_ok(service.nodes().get())) << "which says which";
 }
 
 }  // namespace
@@ -88,7 +88,7 @@ TEST_F(QuarantineTest, the_first_start_of_all_works_at_once_unless_strict) {
     EXPECT_EQ(info_of(strict, server(0).label()).quarantined, 0s);
 }
 
-TEST_F(QuarantineTest, the_first_start_is_told_once) {
+TEST_F(QuarantineTest, the_first_start_is_reported_once) {
     struct Notices final : Observer {
         void on_notice(const NoticeEvent& event) override { lines.emplace_back(event.resource); }
         std::vector<std::string> lines;
@@ -137,7 +137,7 @@ TEST_F(QuarantineTest, the_only_server_goes_on_at_once_after_a_restart_unless_st
 
 // All servers restart at once, as after a power failure, with the data kept by `appendfsync
 // always`.
-TEST(GuardWithData, a_lock_outlives_the_restart_of_all_servers) {
+TEST(QuarantineWithData, a_lock_outlives_the_restart_of_all_servers) {
     const auto servers = start_servers(3, {.config = {"appendonly yes", "appendfsync always"}});
     LockService service = open_service(uris_of(servers), quarantined_by(RestartGuard::automatic));
     LockService other = open_service(uris_of(servers), quarantined_by(RestartGuard::strict));
@@ -161,10 +161,11 @@ TEST_F(QuarantineTest,
     ASSERT_TRUE(eventually([&] { return info_of(service, address.label()).ready; }));
     // Uptimes are in whole seconds. This makes sure that the replica starts after the first
     // connection.
-    const int met = uptime(server(1));
-    ASSERT_TRUE(eventually([&] { return uptime(server(1)) >= met + 3; }, 30s));
+    const int first_seen = uptime(server(1));
+    ASSERT_TRUE(eventually([&] { return uptime(server(1)) >= first_seen + 3; }, 30s));
     const RedisServer replica({.replica_of = server(0).port()});
-    ASSERT_TRUE(eventually([&] { return uptime(replica) >= 4; }, 30s)) << "longer than a guard";
+    ASSERT_TRUE(eventually([&] { return uptime(replica) >= 4; }, 30s))
+        << "longer than a quarantine";
     server(0).kill9();
     ASSERT_EQ(replica.command({"REPLICAOF", "NO", "ONE"}), "OK");
     address.forward_to(replica.port());

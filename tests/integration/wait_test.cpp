@@ -30,7 +30,7 @@ TEST_F(WaitTest, the_first_waiter_of_a_service_that_pauses_for_minutes_is_woken)
     expect_granted(waiter);
 }
 
-TEST_F(WaitTest, a_release_wakes_one_who_asks_for_no_fencing_number) {
+TEST_F(WaitTest, a_release_wakes_a_waiter_that_asks_for_no_fencing_number) {
     expect_woken_by([](Lock& held) { EXPECT_TRUE(is_ok(held.release().get())); }, false);
     EXPECT_TRUE(clean("r"));
 }
@@ -39,7 +39,7 @@ TEST_F(WaitTest, a_key_of_a_plain_client_wakes_when_it_is_deleted) {
     for (int i = 0; i < kNodes; ++i) {
         ASSERT_EQ(server(i).command({"SET", "r", "x", "PX", "100000"}), "OK");
     }
-    LockService waiters = open_service(uris(), by_push());
+    LockService waiters = open_service(uris(), by_notification());
     auto waiter = waiters.acquire("r", waiting()).as_future();
     ASSERT_TRUE(all_subscribed());
     for (int i = 0; i < kNodes; ++i) ASSERT_EQ(server(i).command({"DEL", "r"}), "1");
@@ -58,17 +58,17 @@ TEST_F(WaitTest, what_a_killed_process_held_wakes_when_it_has_expired) {
                              "echo held; exec sleep 60"}),
                    {.environment = {{"QUORUMLOCK_NODES", ""}}, .own_group = true});
     ASSERT_TRUE(holder.wait_for_out("held"));
-    LockService waiters = open_service(uris(), by_push());
+    LockService waiters = open_service(uris(), by_notification());
     auto waiter = waiters.acquire("r", waiting()).as_future();
     ASSERT_TRUE(all_subscribed());
     std::this_thread::sleep_for(kTtl / 2);  // The lock has been renewed meanwhile.
     ASSERT_EQ(waiter.wait_for(0s), std::future_status::timeout);
     holder.signal_group(SIGKILL);
     // The lease ends at most kTtl after the last renewal.
-    expect_granted(waiter, kTtl + kByPush);
+    expect_granted(waiter, kTtl + kByNotification);
 }
 
-TEST_F(WaitTest, one_who_waited_on_lost_scripts_is_woken_all_the_same) {
+TEST_F(WaitTest, a_waiter_that_waited_on_lost_scripts_is_woken_all_the_same) {
     expect_woken_by([this](Lock& held) {
         for (int i = 0; i < kNodes; ++i) ASSERT_EQ(server(i).command({"SCRIPT", "FLUSH"}), "OK");
         EXPECT_TRUE(is_ok(held.release().get()));
@@ -76,13 +76,13 @@ TEST_F(WaitTest, one_who_waited_on_lost_scripts_is_woken_all_the_same) {
     EXPECT_TRUE(clean("r"));
 }
 
-TEST_F(WaitTest, a_cut_push_connection_comes_back_and_wakes) {
+TEST_F(WaitTest, a_cut_notification_connection_comes_back_and_wakes) {
     expect_woken_by([this](Lock& held) {
         const std::vector<long> before = of_each([this](int i) { return armings(i); });
         for (int i = 0; i < kNodes; ++i) {
             ASSERT_EQ(server(i).command({"CLIENT", "KILL", "TYPE", "pubsub"}), "1");
         }
-        ASSERT_TRUE(all_subscribed(before)) << "the waiter is told no more";
+        ASSERT_TRUE(all_subscribed(before)) << "the waiter is no longer notified";
         EXPECT_TRUE(is_ok(held.release().get()));
     });
 }
@@ -97,7 +97,7 @@ TEST_F(WaitTest, two_nodes_that_fail_while_it_waits_do_not_keep_it) {
 }
 
 TEST_F(WaitTest, a_first_node_that_is_frozen_while_it_waits_does_not_keep_it) {
-    ServiceOptions options = by_push();
+    ServiceOptions options = by_notification();
     options.node_timeout = 500ms;
     LockService holders = open_service(uris(), options);
     auto held = holders.acquire("r", {.ttl = kLongTtl}).get();

@@ -9,7 +9,7 @@ std::string LeaseWorld::first_to_end() const {
         const Node& node = now_.nodes[n];
         const std::string of = " of node " + std::to_string(n + 1);
         if (node.lease == 1) return "the lease of " + name(node.holder - 1U) + of + " ends";
-        if (node.guard == 1) return "the quarantine" + of + " ends";
+        if (node.quarantine == 1) return "the quarantine" + of + " ends";
         if (node.saved_lease == 1) return "the saved lease" + of + " ends";
     }
     for (std::size_t a = 0; a < kMostAttempts; ++a) {
@@ -39,16 +39,16 @@ std::string LeaseWorld::describe(Move move) const {
             line = node + " does EXTEND of " + who + round;
             if (now_.nodes[what.node].holder == 0) line += ": absent";
             if (cell.repair != now_.nodes[what.node].cells[what.attempt].repair)
-                line += ", to be healed";
+                line += ", to be repaired";
             if (now_.nodes[what.node].holder != after.now_.nodes[what.node].holder)
-                line += ", healed";
+                line += ", repaired";
             return line;
         case Step::hear_extended:
             line = who + " hears extended of " + node;
             if (after.now_.attempts[what.attempt].succeeded) line += ": " + who + " is extended";
             break;
         case Step::repair:
-            return node + " is healed by " + who;
+            return node + " is repaired by " + who;
         case Step::restart:
             return node + (after.now_.nodes[what.node].holder == 0 ? " restarts empty"
                                                                    : " restarts with its data");

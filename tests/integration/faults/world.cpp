@@ -37,7 +37,7 @@ std::string World::ask(int i, const std::vector<std::string>& args) {
     return client.command(args);
 }
 
-void World::tell(int i, const std::vector<std::string>& args, const std::string& wanted) {
+void World::send_command(int i, const std::vector<std::string>& args, const std::string& wanted) {
     const std::string said = ask(i, args);
     must(said.starts_with(wanted), args.front() + " is answered " + said);
 }
@@ -74,7 +74,7 @@ void World::expect(int i, const std::function<bool(const NodeInfo&)>& is_so,
 
 void World::expect_quarantined(int i) {
     expect(
-        i, [](const NodeInfo& node) { return node.quarantined > Nanos{0}; }, "guarded");
+        i, [](const NodeInfo& node) { return node.quarantined > Nanos{0}; }, "quarantined");
 }
 
 void World::expect_out(int i) {

@@ -9,9 +9,9 @@ namespace {
 
 using enum ReleaseDecision;
 
-ReleaseRound begun(int nodes, NodeSet told) {
+ReleaseRound begun(int nodes, NodeSet asked_nodes) {
     ReleaseRound round;
-    round.begin(nodes, told);
+    round.begin(nodes, asked_nodes);
     return round;
 }
 ReleaseRound begun(int nodes) { return begun(nodes, NodeSet::first(nodes)); }
@@ -44,18 +44,18 @@ TEST(ReleaseRound, the_order_of_the_answers_never_matters) {
     for (int nodes = 1; nodes <= 4; ++nodes) {
         const auto judge = [&](const Counts& c) { return verdict(nodes, c); };
         for (int bits = 0; bits < 1 << nodes; ++bits) {
-            NodeSet told;
+            NodeSet asked_nodes;
             for (int node = 0; node < nodes; ++node) {
-                if ((bits >> node & 1) != 0) told.add(node);
+                if ((bits >> node & 1) != 0) asked_nodes.add(node);
             }
-            each_sequence(told, [&](Sequence sequence) {
-                ReleaseRound round = begun(nodes, told);
-                Counts counts{.no = nodes - told.size(), .open = told.size()};
+            each_sequence(asked_nodes, [&](Sequence sequence) {
+                ReleaseRound round = begun(nodes, asked_nodes);
+                Counts counts{.no = nodes - asked_nodes.size(), .open = asked_nodes.size()};
                 auto decision = round.decision();
                 for (std::size_t next = 0;; ++next) {
                     const auto verdicts = reachable(counts, judge);
                     ASSERT_EQ(decision, verdicts.size() == 1 ? *verdicts.begin() : open)
-                        << describe(sequence) << " told " << bits << " of " << nodes;
+                        << describe(sequence) << " asked " << bits << " of " << nodes;
                     if (next == sequence.size()) break;
                     decision = round.on_vote(sequence[next].node, sequence[next].to);
                     counts.count(sequence[next].to);
@@ -83,7 +83,7 @@ TEST(ReleaseRound, settles_with_many_nodes_in_either_order) {
     }
 }
 
-TEST(ReleaseRound, nodes_that_refused_the_acquire_are_not_told_and_cost_nothing) {
+TEST(ReleaseRound, nodes_that_refused_the_acquire_get_no_release_and_cost_nothing) {
     ReleaseRound round = begun(5, NodeSet::first(3));
     EXPECT_EQ(round.decision(), open);
     EXPECT_EQ(round.votes().open, NodeSet::first(3));
@@ -104,7 +104,7 @@ TEST(ReleaseRound, one_absence_beyond_the_spare_nodes_is_not_held) {
     EXPECT_EQ(tied.on_vote(1, NodeVote::refused), not_held) << "three of four is out of reach";
 }
 
-TEST(ReleaseRound, with_nobody_to_tell_it_is_decided_at_once) {
+TEST(ReleaseRound, with_no_node_to_ask_it_is_decided_at_once) {
     for (int nodes : {1, 2, 3, 4, 5, 32}) {
         EXPECT_EQ(begun(nodes, NodeSet{}).decision(), not_held);
     }

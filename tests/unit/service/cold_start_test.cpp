@@ -37,7 +37,7 @@ class Identified : public ::testing::Test {
         return options;
     }
     void start_all_now() {
-        for (ServerTold& server : world.servers) server.started = env.now();
+        for (ReportedIdentity& server : world.servers) server.started = env.now();
     }
     void none_answers() {
         for (int i = 0; i < 3; ++i) {
@@ -51,7 +51,7 @@ class Identified : public ::testing::Test {
         world.meet(node);
     }
     void start_again(int node) {
-        ServerTold& server = world.servers[static_cast<std::size_t>(node)];
+        ReportedIdentity& server = world.servers[static_cast<std::size_t>(node)];
         server = {.run_id = server.run_id + "'", .started = env.now(), .restarted = true};
         world.meet(node);
     }
@@ -85,7 +85,7 @@ TEST_P(ColdStart, a_node_that_hangs_costs_a_second_if_it_may_be_older) {
     EXPECT_EQ(operation.get().has_value(), GetParam() != RestartGuard::strict);
 }
 
-TEST_P(ColdStart, the_observer_is_told_once_that_nobody_is_guarded) {
+TEST_P(ColdStart, the_observer_is_notified_once_that_nobody_is_quarantined) {
     start_all_now();
     world.open(with(GetParam()));
     world.meet_all();
@@ -106,13 +106,13 @@ INSTANTIATE_TEST_SUITE_P(, ColdStart,
                                                                           : "off";
                          });
 
-TEST_F(Identified, a_minority_that_has_just_started_is_no_cold_start) {
+TEST_F(Identified, a_minority_that_has_just_started_is_not_a_cold_start) {
     world.servers[1].started = env.now();
     world.open(with(RestartGuard::automatic));
     world.meet_all();
     EXPECT_THAT(notices->texts, IsEmpty());
     EXPECT_TRUE(acquire(0s).get());
-    EXPECT_EQ(world.scripted[1].keys.count("r"), 0U) << "it is guarded";
+    EXPECT_EQ(world.scripted[1].keys.count("r"), 0U) << "it is quarantined";
 }
 
 TEST_F(Identified, the_observer_knows_how_many_servers_are_quarantined) {
@@ -165,7 +165,7 @@ TEST_F(Identified, one_old_server_beside_young_ones_shows_that_they_have_restart
 
 // A server that refuses INFO hides its age.
 TEST_F(Identified, servers_of_unknown_age_vote_at_once_and_rule_out_a_first_start) {
-    for (ServerTold& server : world.servers) server.started = Instant::max();
+    for (ReportedIdentity& server : world.servers) server.started = Instant::max();
     world.open(with(RestartGuard::automatic));
     world.meet_all();
     EXPECT_TRUE(acquire(0s).get());
@@ -185,7 +185,7 @@ TEST_F(Identified, servers_of_unknown_age_vote_at_once_and_rule_out_a_first_star
 
 // ---- waiting for the end of a quarantine ----
 
-TEST_F(Identified, an_acquire_waits_out_the_guard_of_all_servers) {
+TEST_F(Identified, an_acquire_waits_out_the_quarantine_of_all_servers) {
     start_all_now();
     world.open(with(RestartGuard::strict));
     world.meet_all();
@@ -200,7 +200,7 @@ TEST_F(Identified, an_acquire_waits_out_the_guard_of_all_servers) {
     EXPECT_EQ(world.scripted.holding("r"), 3);
 }
 
-TEST_F(Identified, an_acquire_waits_out_the_guard_of_a_majority_that_restarts) {
+TEST_F(Identified, an_acquire_waits_out_the_quarantine_of_a_majority_that_restarts) {
     world.open(with(RestartGuard::automatic));
     world.meet_all();
     start_again(0);
@@ -214,7 +214,7 @@ TEST_F(Identified, an_acquire_waits_out_the_guard_of_a_majority_that_restarts) {
     EXPECT_THAT(notices->texts, IsEmpty()) << "nothing is started for the first time";
 }
 
-TEST_F(Identified, who_does_not_wait_so_long_is_told_of_the_guard) {
+TEST_F(Identified, a_shorter_wait_reports_the_quarantine) {
     world.open(with(RestartGuard::automatic));
     world.meet_all();
     start_again(0);

@@ -117,7 +117,7 @@ TEST_F(ExecuteInTime, any_awaitable_will_do) {
     EXPECT_EQ(world_.holding("other"), 3);
 }
 
-TEST_F(ExecuteInTime, expiry_under_a_slow_coroutine_is_told_to_it_and_to_the_caller) {
+TEST_F(ExecuteInTime, expiry_under_a_slow_coroutine_is_reported_to_it_and_to_the_caller) {
     bool lost_seen = false;
     auto slow = [&](std::stop_token lost) -> Task<> {
         world_.set_all(Mode::hang);
@@ -135,7 +135,7 @@ TEST_F(ExecuteInTime, expiry_under_a_slow_coroutine_is_told_to_it_and_to_the_cal
     EXPECT_TRUE(lost_seen);
 }
 
-TEST_F(ExecuteInTime, released_by_its_name_meanwhile_is_told) {
+TEST_F(ExecuteInTime, released_by_its_name_meanwhile_is_reported) {
     auto execution = world_.after(Nanos{0}, locks_->execute_async("r", [&]() -> Task<bool> {
         auto released = co_await locks_->release("r");
         co_return released.value();
@@ -166,7 +166,7 @@ TEST_F(ExecuteInTime, lost_on_the_nodes_is_seen_at_the_end) {
     EXPECT_FALSE(execution->held());
 }
 
-TEST_F(ExecuteInTime, what_f_captured_is_gone_when_the_end_is_told) {
+TEST_F(ExecuteInTime, what_f_captured_is_gone_when_the_end_is_reported) {
     auto captured = std::make_shared<int>(7);
     auto execution =
         world_.after(Nanos{0}, locks_->execute_async("r", [captured] { return *captured; }));
@@ -236,31 +236,31 @@ TEST_F(ExecuteInTime, exception_of_a_coroutine_comes_out_of_co_await) {
         (void)co_await locks_->extend("r", 20s);
         throw std::runtime_error("f's own");
     };
-    std::string told;
+    std::string reported;
     auto await = [&]() -> Detached {
         try {
             (void)co_await locks_->execute_async("r", f, 10s);
-            told = "nothing";
+            reported = "nothing";
         } catch (const std::runtime_error& error) {
-            told = error.what();
+            reported = error.what();
         }
     };
     await();
     world_.env.run();
-    EXPECT_EQ(told, "f's own");
+    EXPECT_EQ(reported, "f's own");
     EXPECT_EQ(world_.holding("r"), 0);
 }
 
 TEST_F(ExecuteInTime, exception_is_in_the_execution_for_then) {
-    std::exception_ptr told;
+    std::exception_ptr reported;
     locks_->execute_async("r", fails).then([&](Result<Execution<int>> execution) {
         EXPECT_TRUE(execution->ran());
         EXPECT_TRUE(execution->held());
         EXPECT_THROW((void)execution->value(), std::runtime_error);
-        told = execution->exception();
+        reported = execution->exception();
     });
     world_.env.run();
-    EXPECT_THROW(std::rethrow_exception(told), std::runtime_error);
+    EXPECT_THROW(std::rethrow_exception(reported), std::runtime_error);
     EXPECT_EQ(world_.holding("r"), 0);
 }
 

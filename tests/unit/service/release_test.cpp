@@ -30,7 +30,7 @@ TEST(service_release, held_is_false_before_the_first_byte_leaves) {
     EXPECT_FALSE(operation.done());
 }
 
-TEST(service_release, node_that_never_held_it_is_not_told) {
+TEST(service_release, node_that_never_held_it_gets_no_release) {
     ServiceWorld world(3);
     world.open();
     world.nodes[2]->mode = Mode::fail;
@@ -46,7 +46,7 @@ TEST(service_release, node_that_never_held_it_is_not_told) {
     EXPECT_EQ(world.nodes[2]->count("release"), 0U);
 }
 
-TEST(service_release, node_that_hung_in_the_acquire_is_told) {
+TEST(service_release, node_that_hung_in_the_acquire_gets_the_release) {
     ServiceWorld world(3);
     world.open();
     world.nodes[2]->mode = Mode::apply_and_hang;
@@ -115,7 +115,7 @@ TEST(service_release, during_a_renewal_ends_the_renewal) {
     EXPECT_EQ(world.holding("r"), 0);
 }
 
-TEST(service_release, extension_under_way_is_told_not_held) {
+TEST(service_release, extension_under_way_gets_not_held) {
     ServiceWorld world(3);
     world.open();
     auto lock = world.try_acquire("r", 3s);
@@ -330,11 +330,11 @@ TEST(service_close, waits_for_undos_up_to_the_drain_timeout_and_says_what_may_re
 }
 
 TEST(service_close, waits_only_a_moment_for_a_minority) {
-    for (const int silent : {1, 2}) {
+    for (const int unresponsive : {1, 2}) {
         ServiceWorld world(3, {.drain_timeout = 1s});
         world.open();
         auto held = world.try_acquire("held", 60s);
-        for (int i = 0; i < silent; ++i) {
+        for (int i = 0; i < unresponsive; ++i) {
             world.nodes[static_cast<std::size_t>(i)]->undo_hangs = true;
         }
         auto closing = world.locks->close();
@@ -342,7 +342,7 @@ TEST(service_close, waits_only_a_moment_for_a_minority) {
         world.env.advance(99ms);
         EXPECT_FALSE(closing.done());
         world.env.advance(1ms);
-        EXPECT_EQ(closing.done(), silent == 1);
+        EXPECT_EQ(closing.done(), unresponsive == 1);
         world.env.advance(900ms);
         EXPECT_TRUE(closing.done());
     }

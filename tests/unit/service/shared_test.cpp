@@ -16,15 +16,15 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
 
-/// Can also tell the service that the lock has changed, as Redis does.
-class TellingNode final : public nodes::MemoryNode {
+/// Can also notify the service that the lock has changed, as Redis does.
+class NotifyingNode final : public nodes::MemoryNode {
   public:
     using MemoryNode::MemoryNode;
     void open(int index, nodes::NodeEvents& events) override {
         events_ = &events;
         MemoryNode::open(index, events);
     }
-    void tell() { events_->on_wake(0, "r"); }
+    void notify_service() { events_->on_wake(0, "r"); }
 
   private:
     nodes::NodeEvents* events_ = nullptr;
@@ -37,10 +37,10 @@ class SharedLocks : public ::testing::Test {
         options.label = "test";
         detail::ServiceState::Nodes nodes;
         for (const char* uri : {"memory:?name=a", "memory:?name=b", "memory:?name=c"}) {
-            nodes.push_back(std::make_unique<TellingNode>(nodes::parse_node_uri(uri).value(),
-                                                          nodes::NodeOptions{}, env));
+            nodes.push_back(std::make_unique<NotifyingNode>(nodes::parse_node_uri(uri).value(),
+                                                            nodes::NodeOptions{}, env));
         }
-        a = static_cast<TellingNode*>(nodes.front().get());
+        a = static_cast<NotifyingNode*>(nodes.front().get());
         locks.emplace(detail::make_service(std::make_shared<detail::ServiceState>(
             std::make_unique<SerialRunner>(env), env, nullptr,
             detail::check_options(options).value(), std::move(nodes))));
@@ -63,7 +63,7 @@ class SharedLocks : public ::testing::Test {
     }
 
     VirtualEnv env;
-    TellingNode* a = nullptr;
+    NotifyingNode* a = nullptr;
     std::optional<LockService> locks;
 };
 
@@ -114,7 +114,7 @@ TEST_F(SharedLocks, readers_get_in_as_soon_as_the_writer_that_waited_has_left) {
     auto writer = wait_for(false);
     env.advance(10ms);
     *reader = Lock();
-    a->tell();
+    a->notify_service();
     env.advance(1s);
     ASSERT_TRUE(writer.done());
     EXPECT_TRUE(writer.get());  // and drops the lock
@@ -140,7 +140,7 @@ TEST_F(SharedLocks, a_reader_cannot_become_the_writer) {
     EXPECT_THAT(writer.error().message(), HasSubstr("this program has the lock already"));
 }
 
-TEST_F(SharedLocks, whoever_breaks_the_lock_takes_it_from_all_readers) {
+TEST_F(SharedLocks, breaking_the_lock_takes_it_from_all_readers) {
     const auto one = try_for(true), two = try_for(true);
     auto seen = locks->inspect("r");
     env.run();

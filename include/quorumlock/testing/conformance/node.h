@@ -18,7 +18,7 @@ class NodeTest : public ::testing::TestWithParam<Provider> {
     using Outcome = nodes::Outcome;
     using Step = nodes::Step;
     static constexpr auto kLongTtl = std::chrono::seconds(30);
-    /// Longer than becomes_free() waits, and yet short: some kinds owe an undo until it has passed.
+    /// Longer than becomes_free() waits, and yet short: some kinds keep an undo pending that long.
     static constexpr auto kUndoneTtl = std::chrono::seconds(12);
 
     void SetUp() override {
@@ -125,14 +125,14 @@ TEST_P(NodeTest, inspect_finds_the_holder_and_the_rest_of_the_lease) {
     EXPECT_LE(found.value, 30'000);
 }
 
-TEST_P(NodeTest, a_refusal_tells_the_rest_of_the_lease_when_asked_to) {
+TEST_P(NodeTest, a_refusal_reports_the_rest_of_the_lease_when_asked_to) {
     if (cannot().tell_remaining) GTEST_SKIP() << "it cannot";
     ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'a', kLongTtl));
-    const NodeProbe::Heard told = node().ask(
+    const NodeProbe::Heard reported = node().ask(
         {.step = Step::acquire, .resource = "r", .ttl = kLongTtl, .want_remaining = true}, 'b');
-    EXPECT_EQ(told.outcome, Outcome::refused);
-    EXPECT_GT(told.value, 0);
-    EXPECT_LE(told.value, 30'000);
+    EXPECT_EQ(reported.outcome, Outcome::refused);
+    EXPECT_GT(reported.value, 0);
+    EXPECT_LE(reported.value, 30'000);
 }
 
 TEST_P(NodeTest, what_it_cannot_do_fails_plainly) {
@@ -172,7 +172,7 @@ TEST_P(NodeTest, repair_puts_a_key_back_where_there_is_none) {
     EXPECT_TRUE(answers(Outcome::released, Step::release, 'a', kLongTtl));
 }
 
-TEST_P(NodeTest, what_was_given_up_stays_silent) {
+TEST_P(NodeTest, what_was_given_up_gets_no_answer) {
     node().ask_and_give_up(Step::acquire, 'a', kUndoneTtl, "given up");
     (void)node().ask(Step::acquire, 'b', kLongTtl);
     EXPECT_TRUE(node().undo('a', kUndoneTtl, "given up"));
@@ -182,7 +182,7 @@ TEST_P(NodeTest, what_was_given_up_stays_silent) {
 
 TEST_P(NodeTest, an_undo_reaches_an_acquire_that_was_given_up) {
     node().ask_and_give_up(Step::acquire, 'a', kUndoneTtl);
-    ASSERT_TRUE(node().undo('a', kUndoneTtl)) << "it is still owed";
+    ASSERT_TRUE(node().undo('a', kUndoneTtl)) << "it is still pending";
     EXPECT_TRUE(becomes_free('b'));
 }
 
