@@ -36,23 +36,23 @@ class ShelfNode : public quorumlock::nodes::SimpleNode {
         const bool live = until > now;
         const bool ours = live && ask.token != nullptr && token == ask.token->view();
         const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - now).count();
-        const Answer no{.outcome = live ? Outcome::taken : Outcome::absent};
+        const Answer no{.vote = live ? NodeVote::refused : NodeVote::absent};
         if (ask.step == Step::acquire && live) {
-            reply({.outcome = Outcome::refused, .value = left});
+            reply({.vote = NodeVote::refused, .value = left});
         } else if (ask.step == Step::acquire) {
             token = ask.token->view();
             until = now + ask.ttl;
-            reply({.outcome = Outcome::granted});
+            reply({.vote = NodeVote::granted});
         } else if (ask.step == Step::extend) {
             if (ours) until = std::max(until, now + ask.ttl);
-            reply(ours ? Answer{.outcome = Outcome::extended} : no);
+            reply(ours ? Answer{.vote = NodeVote::granted} : no);
         } else if (ask.step == Step::release) {
             if (ours) until = {};
-            reply(ours ? Answer{.outcome = Outcome::released} : no);
+            reply(ours ? Answer{.vote = NodeVote::granted} : no);
         } else if (ask.step == Step::inspect) {
-            reply({.outcome = no.outcome, .value = left, .text = token});
+            reply({.vote = no.vote, .value = left, .text = token});
         } else {
-            reply(Outcome::failed, {quorumlock::CauseClass::unsupported, "unknown step"});
+            reply(NodeVote::failed, {quorumlock::CauseClass::unsupported, "unknown step"});
         }
     }
 

@@ -51,6 +51,7 @@ std::ostream& operator<<(std::ostream& out, Errc code);
 enum class NodeVote : std::uint8_t {
     granted,  ///< Yes. If the call failed all the same, this vote has been or is being undone.
     refused,  ///< No: another token holds the lock, or ours no longer does.
+    absent,   ///< No: there is no such key. Only nodes say this. Reports and events say `refused`.
     failed,   ///< The command was certainly not executed.
     unknown,  ///< The command may have been executed, or may be executed later.
 };

@@ -33,23 +33,17 @@ struct Mark {
     std::string text{};  ///< Who ran it, and when. At most 300 bytes.
 };
 
-enum class Outcome : std::uint8_t {
-    granted,   ///< acquire: the key now has our token
-    refused,   ///< acquire: the key has another token
-    raised,    ///< raise: the counter has the value that was asked for, and the key our token
-    extended,  ///< extend: the key lives for at least `ttl` from now
-    repaired,  ///< repair: the key was missing and now has our token again
-    released,  ///< release: the key had our token and is deleted
-    absent,    ///< extend, release, inspect: no such key. raise: not our key, or nothing to raise
-    taken,     ///< extend, repair, release: another token. inspect: the key has Answer::text
-    failed,    ///< certainly not executed
-    unknown,   ///< perhaps executed, perhaps executed later
-};
-
+/// A node's answer to one step. What the votes mean:
+///
+///  - `granted`: the step is done.
+///  - `refused`: the key has another token. inspect, read_mark: Answer::text is what was found.
+///  - `absent`: there is no such key. raise: it is not our key, or there is nothing to raise.
+///  - `failed`: certainly not executed.
+///  - `unknown`: perhaps executed, perhaps executed later.
 struct Answer {
-    Outcome outcome = Outcome::unknown;
-    /// `refused`, and `taken` in reply to an inspect: the remaining ms of the holder's key, or -1
-    /// if it has no expiry or was not asked for.
+    NodeVote vote = NodeVote::unknown;
+    /// `refused`, of an acquire or an inspect: the remaining ms of the holder's key, or -1 if
+    /// it has no expiry or was not asked for.
     std::int64_t value = 0;
     /// inspect: the token that was found (any bytes). read_mark: Mark::text. Valid during the call
     /// only.
@@ -65,7 +59,7 @@ struct Answer {
     /// `refused` if Ask::wake was set: NodeEvents::on_wake() will report the next change of the
     /// key.
     bool subscribed = false;
-    Instant until{};  ///< read_mark, taken: Mark::until.
+    Instant until{};  ///< read_mark, `refused`: Mark::until.
 };
 
 class AnswerEvents {
@@ -101,7 +95,7 @@ struct Ask {
     /// give it to those that it refuses.
     std::string_view note{};
     /// write_mark: to be kept, unless the node has one that ends later. The answer is `granted`.
-    /// read_mark needs none. The answer is `taken` or `absent`.
+    /// read_mark needs none. The answer is `refused` if there is one, or else `absent`.
     const Mark* mark = nullptr;
     /// Questions of a service that have the same number are equal, so its nodes may share the work
     /// of encoding them. 0: it has no number.

@@ -3,7 +3,7 @@
 //   class MyNode final : public SimpleNode {
 //     public:
 //       explicit MyNode(std::shared_ptr<Loop> loop) : SimpleNode(std::move(loop), "mine", "db1") {}
-//       void perform(const Ask& ask, Reply reply) override { ...; reply({Outcome::granted}); }
+//       void perform(const Ask& ask, Reply reply) override { ...; reply({NodeVote::granted}); }
 //   };
 //   LockService::open({}, {.nodes = {[](auto loop) { return std::make_unique<MyNode>(loop); }}});
 #pragma once
@@ -35,8 +35,8 @@ class Reply {
 
     /// Copies what `answer` points to. A second call has no effect.
     void operator()(const Answer& answer);
-    /// For the outcomes `failed` (certainly not executed) and `unknown`.
-    void operator()(Outcome outcome, Cause cause);
+    /// For the votes `failed` (certainly not executed) and `unknown`.
+    void operator()(NodeVote vote, Cause cause);
 
   private:
     friend class SimpleNode;

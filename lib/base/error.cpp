@@ -70,7 +70,7 @@ const char* errc_name(Errc code) noexcept {
 }
 
 const char* node_vote_name(NodeVote vote) noexcept {
-    return enum_name(vote, {"granted", "refused", "failed", "unknown"});
+    return enum_name(vote, {"granted", "refused", "absent", "failed", "unknown"});
 }
 
 const char* node_step_name(NodeStep step) noexcept {

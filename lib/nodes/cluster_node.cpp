@@ -235,7 +235,7 @@ void ClusterNode::send_waiting() {
             const Cause cause =
                 mapped_ ? Cause{CauseClass::unreachable, "no server of the cluster has this slot"}
                         : cause_;
-            on_answer(place, {.outcome = Outcome::failed, .cause = &cause});
+            on_answer(place, {.vote = NodeVote::failed, .cause = &cause});
         }
     }
 }
@@ -263,7 +263,7 @@ void ClusterNode::undo(std::string_view resource, const Token& token, Nanos ttl)
 
 void ClusterNode::on_answer(std::uint32_t place, const Answer& answer) {
     // A primary that refuses to write may be cut off, and another server may have its slots by now.
-    if (answer.outcome == Outcome::failed && answer.cause != nullptr) {
+    if (answer.vote == NodeVote::failed && answer.cause != nullptr) {
         if (!closed_ && moved(place, answer.cause->text)) return;
         const ServerError what = classify(answer.cause->text).what;
         if (what == ServerError::cluster || what == ServerError::no_replicas) {
@@ -351,7 +351,7 @@ void ClusterNode::close() {
     for (const Member& member : members_) member.node->close();
     static const Cause kClosed{CauseClass::closed, "the service is closed"};
     for (const std::uint32_t place : std::exchange(waiting_, {})) {
-        on_answer(place, {.outcome = Outcome::failed, .cause = &kClosed});
+        on_answer(place, {.vote = NodeVote::failed, .cause = &kClosed});
     }
 }
 

@@ -72,9 +72,9 @@ std::optional<std::string_view> redis_error_in(std::string_view message) {
 
 Reply without_answer(const env::HttpAnswer& answer, const Context& context) {
     const std::string text = std::string(answer.why) + " (" + context.where + ")";
-    if (!answer.may_be_sent) return {Outcome::failed, {CauseClass::unreachable, text}, false};
+    if (!answer.may_be_sent) return {NodeVote::failed, {CauseClass::unreachable, text}, false};
     const CauseClass kind = answer.timed_out ? CauseClass::unresponsive : CauseClass::broken;
-    return {Outcome::unknown, {kind, text}, false};
+    return {NodeVote::unknown, {kind, text}, false};
 }
 
 Reply not_understood(const env::HttpAnswer& answer, const Context& context) {
@@ -110,7 +110,7 @@ Reply error_of(const env::HttpAnswer& answer, const Context& context) {
     if (asked_in_vain || said.code == "ERR_LOCK_STORE_NOT_CONFIGURED") {
         // Rule D3: raised before the store is asked
         const char* const advice = advice_for_rejected(answer.status, said.code);
-        return {Outcome::failed, {CauseClass::rejected, text + " (" + advice + ")"}};
+        return {NodeVote::failed, {CauseClass::rejected, text + " (" + advice + ")"}};
     }
     if (answer.status < 500) return not_understood(answer, context);
     // Rule D3: the sidecar's Redis client repeats commands, so an error may follow a lock that
@@ -171,7 +171,7 @@ Reply read_lock_answer(const env::HttpAnswer& answer, const Context& context) {
     if (answer.cut || success == body.end() || !success->is_boolean()) {
         return not_understood(answer, context);
     }
-    return {.outcome = success->get<bool>() ? Outcome::granted : Outcome::refused,
+    return {.vote = success->get<bool>() ? NodeVote::granted : NodeVote::refused,
             .store_spoke = true};
 }
 
@@ -183,9 +183,9 @@ Reply read_unlock_answer(const env::HttpAnswer& answer, const Context& context) 
     if (answer.cut || status == body.end() || !status->is_number_integer()) {
         return not_understood(answer, context);
     }
-    if (*status == 0) return {.outcome = Outcome::released, .store_spoke = true};
-    if (*status == 1) return {.outcome = Outcome::absent, .store_spoke = true};
-    if (*status == 2) return {.outcome = Outcome::taken, .store_spoke = true};
+    if (*status == 0) return {.vote = NodeVote::granted, .store_spoke = true};
+    if (*status == 1) return {.vote = NodeVote::absent, .store_spoke = true};
+    if (*status == 2) return {.vote = NodeVote::refused, .store_spoke = true};
     return not_understood(answer, context);
 }
 

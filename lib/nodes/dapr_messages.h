@@ -24,7 +24,7 @@ std::string unlock_body(std::string_view resource, const Token& token);
 
 /// What an answer means.
 struct Reply {
-    Outcome outcome = Outcome::unknown;
+    NodeVote vote = NodeVote::unknown;
     Cause cause{};         ///< Of failed and unknown.
     bool answered = true;  ///< False: no connection, a broken one, or no answer in time.
     /// The lock store has replied, if only with an error.

@@ -211,7 +211,7 @@ void DaprNode::store_answers() {
 void DaprNode::judge(const dapr::Reply& reply) {
     if (reply.store_spoke) {
         store_answers();
-    } else if (reply.outcome == Outcome::unknown &&
+    } else if (reply.vote == NodeVote::unknown &&
                (reply.answered || reply.cause.kind != CauseClass::broken)) {
         // An answer that cannot be understood says as little about the store as no answer. Without
         // this, each further acquire would leave an undo that is repeated for ever.
@@ -239,12 +239,12 @@ void DaprNode::close() {
     const auto undos = std::exchange(undos_, {});
     for (const auto& one : acquires) {
         const bool sent = std::exchange(one->call, nullptr) != nullptr;
-        one->asker.answer(sent ? Outcome::unknown : Outcome::failed, why);
-        one->releaser.answer(sent ? Outcome::unknown : Outcome::failed, why);
+        one->asker.answer(sent ? NodeVote::unknown : NodeVote::failed, why);
+        one->releaser.answer(sent ? NodeVote::unknown : NodeVote::failed, why);
     }
     for (const auto& one : undos) {
         one->call.reset();
-        one->asker.answer(one->tried ? Outcome::unknown : Outcome::failed, why);
+        one->asker.answer(one->tried ? NodeVote::unknown : NodeVote::failed, why);
     }
     answer_local(local_.size());
 }
@@ -301,7 +301,7 @@ void DaprNode::release(const Ask& ask, const Asker& asker) {
         const Asker earlier = std::exchange(acquire->releaser, asker);
         if (earlier.to != nullptr) {
             answer_later(earlier, {CauseClass::busy, "was released again in the meantime"},
-                         Outcome::unknown);
+                         NodeVote::unknown);
         }
         acquire->undo_wanted = true;
         return;
@@ -354,7 +354,7 @@ void DaprNode::send_waiting() {
             ++i;
         } else if (acquire.undo_wanted || acquire.asker.to == nullptr) {
             const auto done = take(acquires_, acquire);  // never sent
-            settle(*done, Outcome::failed);
+            settle(*done, NodeVote::failed);
             if (done->asker.to == nullptr) continue;
             answer_later(done->asker, {CauseClass::busy, "was undone before the request was sent"});
         } else if (!ready()) {
@@ -370,36 +370,36 @@ void DaprNode::on_lock(Acquire& acquire, const env::HttpAnswer& answer) {
     const auto done = take(acquires_, acquire);
     const dapr::Reply reply = dapr::read_lock_answer(answer, context(&acquire.token));
     judge(reply);
-    settle(acquire, reply.outcome);
+    settle(acquire, reply.vote);
     send_undos();
     send_waiting();
-    acquire.asker.answer(reply.outcome, reply.cause);
+    acquire.asker.answer(reply.vote, reply.cause);
 }
 
-/// The outcome of an acquire is known: plans the undo, if one is needed now.
-void DaprNode::settle(const Acquire& acquire, Outcome outcome) {
+/// The result of an acquire is known: plans the undo, if one is needed now.
+void DaprNode::settle(const Acquire& acquire, NodeVote vote) {
     const bool wanted = acquire.undo_wanted;
     const Asker& releaser = acquire.releaser;
     Undo* undo = nullptr;
     const auto add_it = [&](Origin origin) {
         undo = &add_undo(acquire.resource.view(), acquire.token, acquire.ttl, origin);
     };
-    if (outcome == Outcome::refused) {
+    if (vote == NodeVote::refused) {
         // Rule D4: the refusal may be wrong. Bounded, because a caller may poll for a lock that is
         // held.
         if (wanted || undos_.size() < 10 * options_.max_backlog) add_it(Origin::refused);
-    } else if (outcome == Outcome::unknown && wanted) {
+    } else if (vote == NodeVote::unknown && wanted) {
         add_it(Origin::unknown);
-    } else if (outcome == Outcome::unknown) {
+    } else if (vote == NodeVote::unknown) {
         if (unknown_.size() >= kMostUnknown) unknown_.erase(unknown_.begin());
         unknown_.push_back(acquire.token);
-    } else if (outcome == Outcome::granted && wanted) {
+    } else if (vote == NodeVote::granted && wanted) {
         add_it(Origin::granted);
     }
     if (undo != nullptr) {
         undo->asker = releaser;
     } else if (releaser.to != nullptr) {
-        answer_later(releaser, {}, Outcome::absent);  // the key was certainly never set
+        answer_later(releaser, {}, NodeVote::absent);  // the key was certainly never set
     }
 }
 
@@ -421,7 +421,7 @@ void DaprNode::give_up(Ticket ticket, bool unresponsive) {
     if (!unresponsive || acquire.call == nullptr) return;
     // No answer is expected any more, so the undo need not wait for it.
     const auto done = take(acquires_, acquire);
-    settle(*done, Outcome::unknown);
+    settle(*done, NodeVote::unknown);
     const Cause why{CauseClass::unresponsive, "no answer within the time limit (" + where() + ")"};
     store_fell_unresponsive(why);
     lose(why);
@@ -434,8 +434,8 @@ Cause DaprNode::why_not_ready() const {
     return {store_cause_.kind, store_cause_.text + "; it is retried from time to time"};
 }
 
-void DaprNode::answer_later(const Asker& asker, Cause cause, Outcome outcome) {
-    local_.push_back({asker, std::move(cause), outcome});
+void DaprNode::answer_later(const Asker& asker, Cause cause, NodeVote vote) {
+    local_.push_back({asker, std::move(cause), vote});
     env_.post(later_);
 }
 
@@ -452,7 +452,7 @@ void DaprNode::answer_local(std::size_t count) {
     for (std::size_t i = 0; i < count && !local_.empty(); ++i) {
         const LocalAnswer answer = std::move(local_.front());
         local_.erase(local_.begin());
-        answer.asker.answer(answer.outcome, answer.cause);
+        answer.asker.answer(answer.vote, answer.cause);
     }
 }
 
@@ -461,7 +461,7 @@ void DaprNode::answer_local(std::size_t count) {
 void DaprNode::undo(std::string_view resource, const Token& token, Nanos ttl) {
     for (const auto& acquire : acquires_) {
         if (acquire->token != token) continue;
-        acquire->undo_wanted = true;  // settle() plans it when the outcome is known.
+        acquire->undo_wanted = true;  // settle() plans it when the result is known.
         return;
     }
     add_undo(resource, token, ttl, origin_of(token));
@@ -509,13 +509,12 @@ void DaprNode::on_unlock(Undo& undo, const env::HttpAnswer& answer) {
     if (!plan_next(undo, reply)) take(undos_, undo);
     send_waiting();
     send_undos();
-    asker.answer(reply.outcome, reply.cause);
+    asker.answer(reply.vote, reply.cause);
 }
 
 bool DaprNode::plan_next(Undo& undo, const dapr::Reply& reply) {
     const Instant now = env_.event_now();
-    const bool answered = reply.outcome == Outcome::released || reply.outcome == Outcome::absent ||
-                          reply.outcome == Outcome::taken || reply.pointless;
+    const bool answered = reply.vote < NodeVote::failed || reply.pointless;
     if (answered) {
         if (!undo.plan.unsure) return false;
         if (undo.plan.times == 0) undo.plan.answers_since = now;

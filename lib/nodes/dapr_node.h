@@ -48,11 +48,11 @@ class DaprNode final : public Node, private env::LookupEvents, private env::Http
         std::uint32_t tag = 0;
 
         /// The listener may close the node.
-        void answer(Outcome outcome, const Cause& cause) const {
+        void answer(NodeVote vote, const Cause& cause) const {
             if (to == nullptr) return;
-            to->on_answer(tag, {.outcome = outcome,
-                                .value = outcome == Outcome::refused ? -1 : 0,
-                                .cause = outcome >= Outcome::failed ? &cause : nullptr});
+            to->on_answer(tag, {.vote = vote,
+                                .value = vote == NodeVote::refused ? -1 : 0,
+                                .cause = vote >= NodeVote::failed ? &cause : nullptr});
         }
     };
     struct Acquire final : env::HttpEvents {
@@ -64,10 +64,10 @@ class DaprNode final : public Node, private env::LookupEvents, private env::Http
         SmallBytes resource;
         Token token{};
         Nanos ttl{0};
-        bool undo_wanted = false;             ///< As soon as its outcome is known.
+        bool undo_wanted = false;             ///< As soon as its result is known.
         std::unique_ptr<env::HttpCall> call;  ///< Null: waits for an undo of the same resource.
     };
-    /// The outcome of the acquire that has to be undone.
+    /// The result of the acquire that has to be undone.
     enum class Origin : std::uint8_t {
         granted,  ///< The key is ours: one answered unlock is enough.
         unknown,  ///< It may be applied later, so the undo is repeated.
@@ -91,7 +91,7 @@ class DaprNode final : public Node, private env::LookupEvents, private env::Http
     struct LocalAnswer {
         Asker asker;
         Cause cause;
-        Outcome outcome = Outcome::failed;
+        NodeVote vote = NodeVote::failed;
     };
 
     // The sidecar's state.
@@ -119,8 +119,8 @@ class DaprNode final : public Node, private env::LookupEvents, private env::Http
     void send_waiting();
     bool waits_for_undo(const Acquire& acquire) const noexcept;
     void on_lock(Acquire& acquire, const env::HttpAnswer& answer);
-    void settle(const Acquire& acquire, Outcome outcome);
-    void answer_later(const Asker& asker, Cause cause, Outcome outcome = Outcome::failed);
+    void settle(const Acquire& acquire, NodeVote vote);
+    void answer_later(const Asker& asker, Cause cause, NodeVote vote = NodeVote::failed);
     void run_later();
     void answer_local(std::size_t count);
 

@@ -37,7 +37,7 @@ void MemoryNode::perform(const Ask& ask, Pending& result) {
         at = resources_.insert(std::move(spare_.back())).position;
         spare_.pop_back();
     }
-    result.answer.outcome = step(ask, at->second, result);
+    result.answer.vote = step(ask, at->second, result);
     sweep(at);
     // Each step adds at most one resource and checks three, so expired ones cannot pile up.
     for (int i = 0; i < 3 && !resources_.empty(); ++i) {
@@ -47,7 +47,7 @@ void MemoryNode::perform(const Ask& ask, Pending& result) {
 }
 
 /// "One node, one atomic step" of docs/internals/protocol.md.
-Outcome MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
+NodeVote MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
     using std::chrono::milliseconds;
     const Instant now = env_.event_now();
     const bool shared = ask.token != nullptr && ask.token->shared();
@@ -55,15 +55,15 @@ Outcome MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
     const bool ours =
         shared ? by_readers : held && ask.token != nullptr && its.holder == *ask.token;
     const bool counts = its.counter_end > now;
-    const auto blocked = [&](Outcome outcome, Instant until) {
+    const auto blocked = [&](Instant until) {
         const auto left = std::chrono::ceil<milliseconds>(until - now).count();
         if (ask.step == Step::acquire) result.answer.value = ask.want_remaining ? left : -1;
         if (ask.step == Step::inspect) result.answer.value = left;
         result.answer.note = shared && ask.step == Step::acquire && (ours || !held) ? "writer"
                              : by_readers                                           ? "readers"
                                                                                     : "";
-        result.holder = its.holder;
-        return outcome;
+        if (ask.step != Step::acquire) result.holder = its.holder;
+        return NodeVote::refused;
     };
     const auto count = [&](std::int64_t counter) {
         its.counter_end = now + retention_;
@@ -71,19 +71,19 @@ Outcome MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
     };
     switch (ask.step) {
         case Step::acquire:
-            if (held && !(shared && ours)) return blocked(Outcome::refused, its.end);
-            if (shared && its.writer_end > now) return blocked(Outcome::refused, its.writer_end);
+            if (held && !(shared && ours)) return blocked(its.end);
+            if (shared && its.writer_end > now) return blocked(its.writer_end);
             if (ask.fence) {  // Rules F1, F3: a new counter starts at the time in microseconds.
                 const std::int64_t least = counts ? 0 : env_.wall_now().count() / 1000;
                 result.answer.counter = count(std::max(least, its.counter + 1));
             }
             return set_lease(ask, its);
         case Step::raise:  // Rules F2 and C4
-            if (!ours || !counts || (!shared && its.counter > ask.counter)) return Outcome::absent;
+            if (!ours || !counts || (!shared && its.counter > ask.counter)) return NodeVote::absent;
             count(std::max(its.counter, ask.counter));
-            return Outcome::raised;
+            return NodeVote::granted;
         case Step::repair:  // Rule H1: the counter is left alone.
-            if (held && !(shared && ours)) return blocked(Outcome::taken, its.end);
+            if (held && !(shared && ours)) return blocked(its.end);
             return set_lease(ask, its);
         case Step::extend:
         case Step::release:
@@ -93,24 +93,24 @@ Outcome MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
             result.answer.counter = counts ? its.counter : 0;
             break;
         case Step::read_mark:
-            if (!its.mark || its.mark->until <= now) return Outcome::absent;
+            if (!its.mark || its.mark->until <= now) return NodeVote::absent;
             result.mark = its.mark->text;
             result.answer.until = its.mark->until;
-            return Outcome::taken;
+            return NodeVote::refused;
         case Step::write_mark:
             if (!its.mark || its.mark->until < ask.mark->until) its.mark.reset(new Mark(*ask.mark));
-            return Outcome::granted;
+            return NodeVote::granted;
         case Step::announce:  // When a writer gives up, others get time to announce themselves.
             if (ask.ttl > Nanos{0} && by_readers) its.writer_end = now + ask.ttl;
             if (ask.ttl == Nanos{0} && its.writer_end > now)
                 its.writer_end = now + milliseconds(100);
-            return Outcome::granted;
+            return NodeVote::granted;
     }
-    return held ? blocked(Outcome::taken, its.end) : Outcome::absent;
+    return held ? blocked(its.end) : NodeVote::absent;
 }
 
 /// Begins, extends or ends the lease of the token. A shared lock ends with its last lease.
-Outcome MemoryNode::set_lease(const Ask& ask, Resource& its) {
+NodeVote MemoryNode::set_lease(const Ask& ask, Resource& its) {
     const Instant now = env_.event_now();
     const bool begins = ask.step == Step::acquire || ask.step == Step::repair;
     const auto set = [&](Instant& end) {  // Rule E2: an extension never shortens.
@@ -123,15 +123,14 @@ Outcome MemoryNode::set_lease(const Ask& ask, Resource& its) {
         set(its.end);
     } else {
         auto lease = std::ranges::find(its.readers, *ask.token, &std::pair<Token, Instant>::first);
-        if (lease == its.readers.end() && !begins) return Outcome::absent;
+        if (lease == its.readers.end() && !begins) return NodeVote::absent;
         if (lease == its.readers.end()) lease = its.readers.emplace(lease, *ask.token, now);
         set(lease->second);
         std::erase_if(its.readers, [now](const auto& each) { return each.second <= now; });
         its.end = {};
         for (const auto& each : its.readers) its.end = std::max(its.end, each.second);
     }
-    if (begins) return ask.step == Step::acquire ? Outcome::granted : Outcome::repaired;
-    return ask.step == Step::extend ? Outcome::extended : Outcome::released;
+    return NodeVote::granted;
 }
 
 /// Removes the resource if all of its parts have ended.
@@ -155,9 +154,9 @@ void MemoryNode::deliver() {
     const auto count = pending_.size();
     for (std::size_t i = 0; i < count; ++i) {
         auto [to, tag, answer, holder, mark] = std::move(pending_[i]);
-        if (answer.outcome == Outcome::taken)
+        if (answer.vote == NodeVote::refused)
             answer.text = holder == Token{} ? mark : holder.view();
-        if (answer.outcome == Outcome::failed) answer.cause = &cause_;
+        if (answer.vote == NodeVote::failed) answer.cause = &cause_;
         if (to != nullptr) to->on_answer(tag, answer);
     }
     first_ticket_ += count;

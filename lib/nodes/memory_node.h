@@ -52,14 +52,14 @@ class MemoryNode : public Node {
     struct Pending {
         AnswerEvents* to = nullptr;  ///< Null: given up.
         std::uint32_t tag = 0;
-        Answer answer{.outcome = Outcome::failed};
+        Answer answer{.vote = NodeVote::failed};
         Token holder{};  ///< This or the next is the answer's text.
         std::string mark{};
     };
 
     void perform(const Ask& ask, Pending& result);
-    Outcome step(const Ask& ask, Resource& its, Pending& result);
-    Outcome set_lease(const Ask& ask, Resource& its);
+    NodeVote step(const Ask& ask, Resource& its, Pending& result);
+    NodeVote set_lease(const Ask& ask, Resource& its);
     void sweep(Resources::iterator at);
     void deliver();
 

@@ -696,8 +696,8 @@ void RedisNode::give_up(Ticket ticket, bool unresponsive) {
 void RedisNode::on_reply(const resp::Value& reply) {
     if (phase_ != Phase::ready || pipeline_.empty() || demoted_) return on_any_reply(reply);
     // A shortcut for the two most frequent replies, if nothing else is to be done about them.
-    static constexpr Answer kGranted{.outcome = Outcome::granted};
-    static constexpr Answer kReleased{.outcome = Outcome::released, .value = -1};
+    static constexpr Answer kGranted{.vote = NodeVote::granted};
+    static constexpr Answer kReleased{.vote = NodeVote::granted, .value = -1};
     const Outstanding& entry = pipeline_.front();
     if (entry.command == Command::acquire) {
         if (reply.type == Type::status && !entry.is.fence && entry.subscription == 0)
@@ -733,38 +733,37 @@ void RedisNode::on_any_reply(const resp::Value& reply) {
 
 /// Returns nullopt if the command cannot have such a reply.
 std::optional<Answer> RedisNode::vote_in(const resp::Value& reply, const Outstanding& entry) const {
-    const auto vote = [](Outcome outcome) { return Answer{.outcome = outcome, .value = -1}; };
+    const auto vote = [](NodeVote its) { return Answer{.vote = its, .value = -1}; };
     const bool done = reply.type == Type::status, is_nil = reply.type == Type::nil;
     const bool is_number = reply.type == Type::integer;
     if (entry.command == Command::acquire) {
-        if (done && !entry.is.fence) return Answer{.outcome = Outcome::granted};
-        if (is_nil && !entry.is.reports_more) return vote(Outcome::refused);
+        if (done && !entry.is.fence) return Answer{.vote = NodeVote::granted};
+        if (is_nil && !entry.is.reports_more) return vote(NodeVote::refused);
         // Rule F1. Other commands reply 1 at most, and a counter is always larger.
         if (is_number && entry.is.fence && reply.integer > 1 && reply.integer <= kMaxFence) {
-            return Answer{.outcome = Outcome::granted, .counter = reply.integer};
+            return Answer{.vote = NodeVote::granted, .counter = reply.integer};
         }
         const bool has_note = reply.is_array_of({Type::integer, Type::integer, Type::string});
         if (!has_note && !reply.is_array_of({Type::integer, Type::integer})) return std::nullopt;
         if (!entry.is.reports_more || reply.elements[0].integer != 0) return std::nullopt;
         // The notification comes only if the subscription has not changed since.
-        return Answer{.outcome = Outcome::refused,
+        return Answer{.vote = NodeVote::refused,
                       .value = std::max<std::int64_t>(reply.elements[1].integer, -1),
                       .note = has_note ? reply.elements[2].text : std::string_view{},
                       .subscribed = tracking_ && entry.subscription == subscriptions_};
     }
     if (entry.command == Command::repair ? !done && !is_nil : !is_number) return std::nullopt;
-    if (entry.command == Command::repair) return vote(done ? Outcome::repaired : Outcome::taken);
+    if (entry.command == Command::repair) return vote(done ? NodeVote::granted : NodeVote::refused);
     if (entry.command == Command::raise)
-        return Answer{.outcome = reply.integer == 1 ? Outcome::raised : Outcome::absent};
-    const bool extends = entry.command == Command::extend;
-    if (extends && reply.integer == 0 && quarantined_) {
+        return Answer{.vote = reply.integer == 1 ? NodeVote::granted : NodeVote::absent};
+    if (entry.command == Command::extend && reply.integer == 0 && quarantined_) {
         // Rule G1: the restart has lost the key, but the lock may still be valid. Another client's
         // key proves that it is lost.
         static const Cause kLost{CauseClass::busy, "restarted, and has lost this lock"};
-        return Answer{.outcome = Outcome::failed, .cause = &kLost};
+        return Answer{.vote = NodeVote::failed, .cause = &kLost};
     }
-    if (reply.integer == 1) return vote(extends ? Outcome::extended : Outcome::released);
-    return vote(reply.integer == 0 ? Outcome::absent : Outcome::taken);
+    if (reply.integer == 1) return vote(NodeVote::granted);
+    return vote(reply.integer == 0 ? NodeVote::absent : NodeVote::refused);
 }
 
 /// The same for commands without a token.
@@ -776,16 +775,16 @@ std::optional<Answer> RedisNode::data_in(const resp::Value& reply, const Outstan
     if (entry.command == Command::inspect && reply.type == Type::array && reply.size == 3 &&
         is_text(parts[0]) && parts[1].type == Type::integer && is_text(parts[2])) {
         const auto counter = parse_number<std::int64_t>(parts[2].text).value_or(0);
-        if (parts[0].type == Type::nil)
-            return Answer{.outcome = Outcome::absent, .counter = counter};
+        if (parts[0].type == Type::nil) return Answer{.vote = NodeVote::absent, .counter = counter};
         const KeyValue found = split_value(parts[0].text);
-        return Answer{Outcome::taken, parts[1].integer, found.token, found.note, nullptr, counter};
+        return Answer{NodeVote::refused, parts[1].integer, found.token,
+                      found.note,        nullptr,          counter};
     }
     if (entry.command == Command::read_mark && reply.type == Type::nil) {
         static const Cause kLost{CauseClass::busy,
                                  "restarted, and may have lost the record of a run"};
-        if (quarantined_) return Answer{.outcome = Outcome::failed, .cause = &kLost};  // Rule G1
-        return Answer{.outcome = Outcome::absent};
+        if (quarantined_) return Answer{.vote = NodeVote::failed, .cause = &kLost};  // Rule G1
+        return Answer{.vote = NodeVote::absent};
     }
     if (entry.command == Command::read_mark && reply.type == Type::string) {
         const Cut mark = cut(reply.text, ' ');
@@ -793,10 +792,10 @@ std::optional<Answer> RedisNode::data_in(const resp::Value& reply, const Outstan
             clamped<milliseconds>(parse_number<std::int64_t>(mark.before).value_or(0));
         text_ = one_line(mark.after);
         return Answer{
-            .outcome = Outcome::taken, .text = text_, .until = Instant(end - server_clock_)};
+            .vote = NodeVote::refused, .text = text_, .until = Instant(end - server_clock_)};
     }
     const bool writes = entry.command == Command::write_mark || entry.command == Command::announce;
-    if (writes && reply.type == Type::integer) return Answer{.outcome = Outcome::granted};
+    if (writes && reply.type == Type::integer) return Answer{.vote = NodeVote::granted};
     if (entry.command == Command::ping && reply.type == Type::status) return Answer{};
     return std::nullopt;
 }
@@ -840,7 +839,7 @@ void RedisNode::on_error_reply(std::string_view text) {
         }
     }
     const std::uint64_t connection = session_.number();
-    finish({.outcome = failed ? Outcome::failed : Outcome::unknown, .cause = &cause});
+    finish({.vote = failed ? NodeVote::failed : NodeVote::unknown, .cause = &cause});
     if (connection != session_.number()) return;
     // The password or the role has changed, so a new handshake is needed. A primary without its
     // replicas may be cut off, and its name or the Sentinels may lead to a new primary by now.
@@ -1078,7 +1077,7 @@ void RedisNode::answer_all(const Cause& cause) {
         }
         const bool withdrawn = entry.end > lost_sent_;
         if (withdrawn && entry.command == Command::acquire) spare_undo(entry.token);
-        finish({.outcome = withdrawn ? Outcome::failed : Outcome::unknown, .cause = &cause});
+        finish({.vote = withdrawn ? NodeVote::failed : NodeVote::unknown, .cause = &cause});
     }
 }
 

@@ -187,7 +187,7 @@ class UnsentQuestions {
             const auto why = static_cast<std::size_t>(question.why);
             if (!std::exchange(described_[why], true)) describe(question.why, causes_[why]);
             question.to->on_answer(question.tag,
-                                   {.outcome = Outcome::failed, .cause = &causes_[why]});
+                                   {.vote = NodeVote::failed, .cause = &causes_[why]});
         }
         if (end <= first_) return;
         questions_.erase(questions_.begin(),

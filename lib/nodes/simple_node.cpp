@@ -17,9 +17,7 @@ constexpr std::size_t kMostUndos = 10 * SimpleNode::kMaxBacklog;
 /// A lease lasts for its ttl by the store's clock, which may be slow.
 constexpr Nanos lease_end(Nanos ttl) { return ttl + ttl / 10 + std::chrono::seconds(1); }
 
-bool has_an_answer(Outcome outcome) {
-    return outcome != Outcome::failed && outcome != Outcome::unknown;
-}
+bool has_an_answer(NodeVote vote) { return vote != NodeVote::failed && vote != NodeVote::unknown; }
 
 }  // namespace
 
@@ -59,7 +57,7 @@ Reply& Reply::operator=(Reply&& other) noexcept {
 }
 
 Reply::~Reply() {
-    (*this)(Outcome::unknown,
+    (*this)(NodeVote::unknown,
             {CauseClass::broken, "the node dropped the request without an answer"});
 }
 
@@ -72,13 +70,13 @@ void Reply::operator()(const Answer& answer) {
         Answer copy = answer;
         copy.text = text;
         copy.note = note;
-        copy.cause = has_an_answer(answer.outcome) ? nullptr : &cause;
+        copy.cause = has_an_answer(answer.vote) ? nullptr : &cause;
         node->replied(ticket, copy);
     });
 }
 
-void Reply::operator()(Outcome outcome, Cause cause) {
-    (*this)(Answer{.outcome = outcome, .cause = &cause});
+void Reply::operator()(NodeVote vote, Cause cause) {
+    (*this)(Answer{.vote = vote, .cause = &cause});
 }
 
 // ---- SimpleNode ----
@@ -135,7 +133,7 @@ Ticket SimpleNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
     }
     if (cause.kind != CauseClass::none) {
         // Rule N3: a step that was never performed was certainly not applied.
-        Reply(loop_, *this, last_ticket_)(Outcome::failed, std::move(cause));
+        Reply(loop_, *this, last_ticket_)(NodeVote::failed, std::move(cause));
     } else {
         start_or_hold(open_.back());
     }
@@ -186,12 +184,12 @@ void SimpleNode::replied(Ticket ticket, const Answer& answer) {
     open_.erase(at);
     if (open.to != nullptr) open.to->on_answer(open.tag, answer);
     if (open.undo != nullptr) {
-        if (has_an_answer(answer.outcome)) {
+        if (has_an_answer(answer.vote)) {
             std::erase(undos_, open.undo);
         } else {
             repeat_undo(open.undo);
         }
-    } else if (open.ask.step == Step::acquire && answer.outcome == Outcome::failed) {
+    } else if (open.ask.step == Step::acquire && answer.vote == NodeVote::failed) {
         spare_undo(open);
     }
     resume();
@@ -267,7 +265,8 @@ void SimpleNode::close() {
     cause_ = {CauseClass::closed, "the service is closing"};
     for (const Open& one : open_) {
         if (one.to == nullptr) continue;
-        Reply(loop_, *this, one.ticket)(one.held_back ? Outcome::failed : Outcome::unknown, cause_);
+        Reply(loop_, *this, one.ticket)(one.held_back ? NodeVote::failed : NodeVote::unknown,
+                                        cause_);
     }
 }
 

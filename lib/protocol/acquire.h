@@ -35,7 +35,7 @@ class FenceCount {
         nodes_[static_cast<std::size_t>(node)].asked = counter;
     }
 
-    /// The node answered the RAISE with `raised`.
+    /// The node has granted the RAISE.
     void on_raised(int node) {
         Reach& reach = nodes_[static_cast<std::size_t>(node)];
         reach.raised = reach.asked;

@@ -8,7 +8,7 @@ namespace quorumlock::protocol {
 
 enum class ExtendDecision : std::uint8_t {
     open,
-    extended,   ///< Q nodes answered `extended` before the current validity ended
+    extended,   ///< Q nodes granted it before the current validity ended
     too_late,   ///< the validity ended before Q nodes had answered: lost (rules E1, E4)
     lost,       ///< Q nodes no longer hold it: the lock is lost (rule L2)
     no_quorum,  ///< neither: the lock stays valid until its own expiry (rule E3)

@@ -377,7 +377,7 @@ void Core::on_not_acquired(Attempt& attempt) {
 
 void Core::on_first_failed(Lease& lease, int node, const nodes::Answer& answer) {
     OperationState& operation = *lease.operation;
-    protocol::Waiting::Outcome outcome{.refused = answer.outcome == nodes::Outcome::refused};
+    protocol::Waiting::Outcome outcome{.refused = answer.vote == NodeVote::refused};
     if (answer.subscribed) outcome.subscribed.add(node);
     abandon(lease, operation);
     queues_.on_failed(operation, outcome, is_readers_note(answer.note));

@@ -39,8 +39,6 @@ std::string text_of(const Holder& holder) {
 
 namespace {
 
-using nodes::Outcome;
-
 /// "29.7 s", "12.5 ms".
 std::string time_text(Nanos time) {
     const auto us = std::chrono::duration_cast<std::chrono::microseconds>(time).count();
@@ -59,29 +57,23 @@ std::string cause_of(const NodeReply& reply, const RoundReport& report) {
                    ? reply.cause.text
                    : "no answer within " + time_text(report.time_limit);
     }
-    switch (reply.outcome) {
-        case Outcome::granted:
-            return "granted, and undone";
-        case Outcome::raised:
+    switch (reply.vote) {
+        case NodeVote::granted:
+            if (reply.step == NodeStep::acquire) return "granted, and undone";
+            if (reply.step == NodeStep::extend) return "extended";
+            if (reply.step == NodeStep::release) return "released";
             return "its fencing counter was raised, and the grant undone";
-        case Outcome::extended:
-            return "extended";
-        case Outcome::repaired:
-            return "repaired";
-        case Outcome::released:
-            return "released";
-        case Outcome::absent:
+        case NodeVote::absent:
             return reply.asked ? "this token does not hold the lock here"
                                : "was not asked, because it never granted this lock";
-        case Outcome::taken:
-            return "held by another token";
-        case Outcome::refused:
+        case NodeVote::refused:
+            if (reply.step != NodeStep::acquire) return "held by another token";
             if (reply.note == kWriterWaits) return "a writer waits for the lock, and goes first";
             return reply.value > 0 ? "another holder; its lease ends in " +
                                          time_text(clamped<std::chrono::milliseconds>(reply.value))
                                    : "another holder";
-        case Outcome::failed:
-        case Outcome::unknown:
+        case NodeVote::failed:
+        case NodeVote::unknown:
             break;
     }
     return reply.cause.text.empty() ? "no reason given" : reply.cause.text;
@@ -134,7 +126,7 @@ bool rejected_by_too_many(const RoundReport& report) {
     const int total = static_cast<int>(report.replies.size());
     const auto rejecting =
         std::count_if(report.replies.begin(), report.replies.end(), [](const NodeReply& reply) {
-            return reply.answered && reply.outcome == Outcome::failed &&
+            return reply.answered && reply.vote == NodeVote::failed &&
                    needs_a_person(reply.cause.kind);
         });
     return total - static_cast<int>(rejecting) < protocol::quorum(total);

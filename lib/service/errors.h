@@ -43,7 +43,7 @@ std::string text_of(const Holder& holder);
 struct NodeReply {
     nodes::Ticket ticket = 0;
     nodes::Step step = nodes::Step::acquire;
-    nodes::Outcome outcome = nodes::Outcome::unknown;
+    NodeVote vote = NodeVote::unknown;
     bool answered = false;
     bool asked = true;  ///< False: release() left it out, because it never had the token.
     // The rest is not set if the node has voted yes.
@@ -52,7 +52,7 @@ struct NodeReply {
     std::string note;  ///< If it refused: the holder's note, if there is one.
     Cause cause;       ///< Why it has failed or not answered, if that is known.
 
-    bool refused() const noexcept { return answered && outcome == nodes::Outcome::refused; }
+    bool refused() const noexcept { return answered && vote == NodeVote::refused; }
 };
 
 /// What an error report needs to know about a round.

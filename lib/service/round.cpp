@@ -8,7 +8,6 @@
 
 namespace quorumlock::detail {
 
-using nodes::Outcome;
 using nodes::Step;
 using protocol::AcquireDecision;
 using protocol::ExtendDecision;
@@ -20,12 +19,9 @@ namespace {
 /// Added to the tag of a REPAIR.
 constexpr std::uint32_t kRepairTag = limits::kMaxNodes;
 
-/// Relies on the order of the values of Outcome.
-constexpr NodeVote vote_of(Outcome outcome) {
-    if (outcome <= Outcome::released && outcome != Outcome::refused) [[likely]]
-        return NodeVote::granted;
-    if (outcome <= Outcome::taken) return NodeVote::refused;
-    return outcome == Outcome::failed ? NodeVote::failed : NodeVote::unknown;
+/// Only repairs and messages need to know why a node said no.
+constexpr NodeVote counted(NodeVote vote) {
+    return vote == NodeVote::absent ? NodeVote::refused : vote;
 }
 
 }  // namespace
@@ -110,11 +106,11 @@ QL_INLINE void Round::ask(nodes::Ask question, NodeSet to, Nanos time_limit) {
 QL_INLINE NodeVote Round::record(int node, const nodes::Answer& answer, Instant now) {
     NodeReply& its = reply(node);
     its.answered = true;
-    its.outcome = answer.outcome;
+    its.vote = answer.vote;
     open_.remove(node);
     if (rounds_.observations_ != nullptr) observe(node, its.step, answer, now);
     if (open_.empty()) env_.disarm(timer_);
-    const NodeVote vote = vote_of(answer.outcome);
+    const NodeVote vote = counted(answer.vote);
     if (vote != NodeVote::granted) keep_details(node, answer);
     return vote;
 }
@@ -161,7 +157,7 @@ QL_RARE void Round::observe(int node, Step step, const nodes::Answer& answer, In
     event.duration = now - started_;
     event.node = rounds_.labels_[static_cast<std::size_t>(node)];
     event.step = step;
-    event.vote = vote_of(answer.outcome);
+    event.vote = counted(answer.vote);
     if (event.vote >= NodeVote::failed && answer.cause != nullptr) event.cause = answer.cause->text;
     rounds_.observations_->add(lease_->resource(), std::move(event));
 }
@@ -204,7 +200,7 @@ QL_FLAT void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) 
     const Instant now = env_.event_now();
     const auto vote = record(node, answer, now);
     if (reply(node).step == Step::raise) {
-        apply(machine_.on_raise(node, answer.outcome == Outcome::raised, now));
+        apply(machine_.on_raise(node, answer.vote == NodeVote::granted, now));
         return Rounds::end_if_over(lease);
     }
     if (vote == NodeVote::refused || vote == NodeVote::failed) lease.may_hold.remove(node);
@@ -337,7 +333,7 @@ void Extension::repair(NodeSet nodes) {
     const bool held = decision() == ExtendDecision::extended && lease_->hold() == Hold::held;
     if (!held || env_.event_now() >= lease_->validity_end()) return;
     (nodes & rounds_.settings_.repairers).minus(repairing_).each([&](int node) {
-        if (reply(node).outcome != Outcome::absent) return;
+        if (reply(node).vote != NodeVote::absent) return;
         lease_->may_hold.add(node);  // rule A6: it is undone like an acquire
         const nodes::Ask question{.step = Step::repair,
                                   .resource = lease_->resource(),
@@ -352,7 +348,7 @@ void Extension::repair(NodeSet nodes) {
 
 void Extension::on_repair_answer(int node, const nodes::Answer& answer) {
     repairing_.remove(node);
-    if (answer.outcome == Outcome::repaired) lease_->add_holder(node);
+    if (answer.vote == NodeVote::granted) lease_->add_holder(node);
     if (rounds_.observations_ != nullptr) observe(node, Step::repair, answer, env_.event_now());
 }
 
@@ -378,7 +374,7 @@ void Release::start(Nanos time_limit) {
         reply(node).answered = true;
         reply(node).asked = false;
         reply(node).cause.kind = CauseClass::none;
-        reply(node).outcome = Outcome::absent;
+        reply(node).vote = NodeVote::absent;
     });
     machine_.begin(rounds_.count(), lease.may_hold);
     ask({.step = Step::release,

@@ -91,8 +91,8 @@ class Inspector final : public Survey {
     bool hear(int index, const nodes::Answer& answer) override {
         NodeInspection& node = found_.nodes[static_cast<std::size_t>(index)];
         node.fence = static_cast<std::uint64_t>(std::max<std::int64_t>(answer.counter, 0));
-        node.present = answer.outcome == nodes::Outcome::taken;
-        node.answered = node.present || answer.outcome == nodes::Outcome::absent;
+        node.present = answer.vote == NodeVote::refused;
+        node.answered = node.present || answer.vote == NodeVote::absent;
         node.cause = node.answered ? "" : answer.cause ? answer.cause->text : "no reason given";
         if (!node.present) return false;
         node.token = std::string(answer.text);
@@ -132,19 +132,18 @@ class RunMarks final : public Survey {
     /// none: a server whose clock was set back keeps it for too long.
     bool hear(int node, const nodes::Answer& answer) override {
         NodeReport& report = reports_[static_cast<std::size_t>(node)];
-        const bool has_mark = !writes_ && answer.outcome == nodes::Outcome::taken;
+        const bool has_mark = !writes_ && answer.vote == NodeVote::refused;
         if (has_mark && answer.until > core_.env().event_now()) {
             *operation_.mark = {answer.until, std::string(answer.text)};
             return found_ = true;
         }
-        if (has_mark ||
-            answer.outcome == (writes_ ? nodes::Outcome::granted : nodes::Outcome::absent)) {
+        if (has_mark || answer.vote == (writes_ ? NodeVote::granted : NodeVote::absent)) {
             report.vote = NodeVote::granted;
             report.cause.clear();
             agreed_ = ++agree_ >= protocol::quorum(core_.node_count());
             return writes_ && agreed_;
         }
-        if (answer.outcome == nodes::Outcome::failed) report.vote = NodeVote::failed;
+        if (answer.vote == NodeVote::failed) report.vote = NodeVote::failed;
         report.cause = answer.cause != nullptr ? answer.cause->text : "no reason given";
         return false;
     }

@@ -53,7 +53,7 @@ struct NodeProbe::World final : nodes::AnswerEvents, nodes::NodeEvents {
         ++answers;
         if (asking) ++early;
         heard[asked] = {.answered = true,
-                        .outcome = answer.outcome,
+                        .vote = answer.vote,
                         .value = answer.value,
                         .counter = answer.counter,
                         .text = std::string(answer.text),

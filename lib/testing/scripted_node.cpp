@@ -9,7 +9,6 @@
 namespace quorumlock::testing {
 
 using nodes::Answer;
-using nodes::Outcome;
 using nodes::Step;
 
 ScriptedNode::ScriptedNode(std::string label) : label_(std::move(label)) {}
@@ -72,7 +71,7 @@ nodes::Ticket ScriptedNode::ask(const nodes::Ask& ask, nodes::AnswerEvents& to, 
                       .counter = ask.counter,
                       .mark = ask.mark == nullptr ? nodes::Mark{} : *ask.mark};
     if (closed_) {
-        answer_later(asked, {.outcome = Outcome::failed, .cause = &closed_cause_});
+        answer_later(asked, {.vote = NodeVote::failed, .cause = &closed_cause_});
         return asked.ticket;
     }
     switch (take_mode()) {
@@ -86,10 +85,10 @@ nodes::Ticket ScriptedNode::ask(const nodes::Ask& ask, nodes::AnswerEvents& to, 
             answer_later(asked, refusal(asked));
             break;
         case Mode::fail:
-            answer_later(asked, {.outcome = Outcome::failed, .cause = &cause});
+            answer_later(asked, {.vote = NodeVote::failed, .cause = &cause});
             break;
         case Mode::unknown:
-            answer_later(asked, {.outcome = Outcome::unknown, .cause = &cause});
+            answer_later(asked, {.vote = NodeVote::unknown, .cause = &cause});
             break;
         case Mode::apply_and_hang:
             (void)apply(asked);
@@ -125,7 +124,7 @@ void ScriptedNode::close() {
     closed_ = true;
     for (Asked& one : std::exchange(hanging_, {})) {
         if (one.to == nullptr) continue;
-        answer_later(one, {.outcome = Outcome::unknown, .cause = &closed_cause_});
+        answer_later(one, {.vote = NodeVote::unknown, .cause = &closed_cause_});
     }
 }
 
@@ -163,23 +162,21 @@ bool ScriptedNode::remove(const std::string& resource, std::string_view token) {
 }
 
 Answer ScriptedNode::refusal(const Asked& asked) const {
-    if (asked.step == Step::raise) return {.outcome = Outcome::absent};
+    if (asked.step == Step::raise) return {.vote = NodeVote::absent};
     const bool acquires = asked.step == Step::acquire;
-    return {.outcome = acquires ? Outcome::refused : Outcome::taken,
-            .value = -1,
-            .subscribed = acquires && asked.wake && tells};
+    return {.vote = NodeVote::refused, .value = -1, .subscribed = acquires && asked.wake && tells};
 }
 
 Answer ScriptedNode::grant(const Asked& asked) {
     keys[asked.resource] = {asked.token, loop_->now() + asked.ttl};
-    return {.outcome = Outcome::granted, .counter = asked.fence ? ++counters[asked.resource] : 0};
+    return {.vote = NodeVote::granted, .counter = asked.fence ? ++counters[asked.resource] : 0};
 }
 
 Answer ScriptedNode::apply(const Asked& asked) {
     const Instant now = loop_->now();
     const bool present = holds(asked.resource);
     const bool ours = present && keys[asked.resource].token == asked.token;
-    const Outcome other = present ? Outcome::taken : Outcome::absent;
+    const NodeVote other = present ? NodeVote::refused : NodeVote::absent;
     switch (asked.step) {
         case Step::acquire: {
             if (!present) return grant(asked);
@@ -191,37 +188,37 @@ Answer ScriptedNode::apply(const Asked& asked) {
         }
         case Step::raise:
             if (!ours || counters[asked.resource] > asked.counter) {
-                return {.outcome = Outcome::absent};
+                return {.vote = NodeVote::absent};
             }
             counters[asked.resource] = asked.counter;
-            return {.outcome = Outcome::raised};
+            return {.vote = NodeVote::granted};
         case Step::extend:
-            if (!ours) return {.outcome = other};
+            if (!ours) return {.vote = other};
             keys[asked.resource].until = std::max(keys[asked.resource].until, now + asked.ttl);
-            return {.outcome = Outcome::extended};
+            return {.vote = NodeVote::granted};
         case Step::repair:
-            if (present) return {.outcome = Outcome::taken};
+            if (present) return {.vote = NodeVote::refused};
             keys[asked.resource] = {asked.token, now + asked.ttl};
-            return {.outcome = Outcome::repaired};
+            return {.vote = NodeVote::granted};
         case Step::release:
-            if (!ours) return {.outcome = other};
+            if (!ours) return {.vote = other};
             (void)remove(asked.resource, asked.token);
-            return {.outcome = Outcome::released};
+            return {.vote = NodeVote::granted};
         case Step::read_mark: {
             const auto mark = marks.find(asked.resource);
             if (mark == marks.end() || mark->second.until <= now) {
-                return {.outcome = Outcome::absent};
+                return {.vote = NodeVote::absent};
             }
             return {
-                .outcome = Outcome::taken, .text = mark->second.text, .until = mark->second.until};
+                .vote = NodeVote::refused, .text = mark->second.text, .until = mark->second.until};
         }
         case Step::write_mark:
             if (marks[asked.resource].until < asked.mark.until) {
                 marks[asked.resource] = asked.mark;
             }
-            return {.outcome = Outcome::granted};
+            return {.vote = NodeVote::granted};
         case Step::announce:
-            return {.outcome = Outcome::granted};
+            return {.vote = NodeVote::granted};
         case Step::inspect:
             break;
     }
@@ -229,13 +226,13 @@ Answer ScriptedNode::apply(const Asked& asked) {
 }
 
 Answer ScriptedNode::inspect(const Asked& asked) const {
-    Answer seen{.outcome = Outcome::absent};
+    Answer seen{.vote = NodeVote::absent};
     if (const auto counter = counters.find(asked.resource); counter != counters.end()) {
         seen.counter = counter->second;
     }
     if (!holds(asked.resource)) return seen;
     const Key& key = keys.at(asked.resource);
-    seen.outcome = Outcome::taken;
+    seen.vote = NodeVote::refused;
     seen.text = key.token;
     seen.value =
         std::chrono::duration_cast<std::chrono::milliseconds>(key.until - loop_->now()).count();

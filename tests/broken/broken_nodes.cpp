@@ -13,7 +13,6 @@ namespace quorumlock::testing {
 namespace {
 
 using nodes::Ask;
-using nodes::Outcome;
 using nodes::Reply;
 using nodes::Step;
 
@@ -25,19 +24,19 @@ class Broken final : public ShelfNode {
     void perform(const Ask& said, Reply reply) override {
         Ask ask = said;
         if (flaw_ == "grants_twice" && ask.step == Step::acquire) {
-            return reply({.outcome = Outcome::granted});
+            return reply({.vote = NodeVote::granted});
         }
         if (flaw_ == "inspects_nothing" && ask.step == Step::inspect) {
-            return reply({.outcome = Outcome::absent});
+            return reply({.vote = NodeVote::absent});
         }
         if (flaw_ == "releases_for_anybody" && ask.step == Step::release) {
             forget(ask);
-            return reply({.outcome = Outcome::released});
+            return reply({.vote = NodeVote::granted});
         }
         if (flaw_ == "shortens" && ask.step == Step::extend) {
             const std::lock_guard lock(shelf_->mutex);
             shelf_->entries[std::string(ask.resource)].until = loop()->now() + ask.ttl;
-            return reply({.outcome = Outcome::extended});
+            return reply({.vote = NodeVote::granted});
         }
         if (flaw_ == "expires_early") ask.ttl /= 2;
         if (flaw_ == "cuts_names") ask.resource = ask.resource.substr(0, 64);
@@ -45,11 +44,11 @@ class Broken final : public ShelfNode {
     }
     nodes::Ticket ask(const Ask& its, nodes::AnswerEvents& to, std::uint32_t tag) override {
         if (flaw_ == "answers_at_once") {
-            to.on_answer(tag, {.outcome = Outcome::granted});
+            to.on_answer(tag, {.vote = NodeVote::granted});
             return 0;
         }
         if (flaw_ == "answers_twice") {
-            loop()->post([&to, tag] { to.on_answer(tag, {.outcome = Outcome::absent}); });
+            loop()->post([&to, tag] { to.on_answer(tag, {.vote = NodeVote::absent}); });
         }
         return ShelfNode::ask(its, to, tag);
     }

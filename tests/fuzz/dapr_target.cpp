@@ -12,7 +12,6 @@ namespace quorumlock::fuzz {
 namespace {
 
 using namespace std::chrono_literals;
-using nodes::Outcome;
 using nodes::Step;
 
 constexpr std::string_view kSecret = "Zq9-api-token-9Zq";
@@ -64,17 +63,17 @@ void messages(Input& input) {
 
     const auto lock = nodes::dapr::read_lock_answer(answer, context);
     check_cause(lock.cause);
-    const bool voted = lock.outcome == Outcome::granted || lock.outcome == Outcome::refused;
+    const bool voted = lock.vote == NodeVote::granted || lock.vote == NodeVote::refused;
     FUZZ_CHECK(!voted || (understood && body.find("success") != body.npos) ||
                body.find("\\u") != body.npos);
-    FUZZ_CHECK(lock.outcome != Outcome::granted || body.find("true") != body.npos);
-    FUZZ_CHECK(voted || lock.outcome == Outcome::failed || lock.outcome == Outcome::unknown);
+    FUZZ_CHECK(lock.vote != NodeVote::granted || body.find("true") != body.npos);
+    FUZZ_CHECK(voted || lock.vote == NodeVote::failed || lock.vote == NodeVote::unknown);
     FUZZ_CHECK(voted || lock.cause.kind != CauseClass::none);
 
     const auto unlock = nodes::dapr::read_unlock_answer(answer, context);
     check_cause(unlock.cause);
-    const bool done = unlock.outcome == Outcome::released || unlock.outcome == Outcome::absent ||
-                      unlock.outcome == Outcome::taken;
+    const bool done = unlock.vote == NodeVote::granted || unlock.vote == NodeVote::absent ||
+                      unlock.vote == NodeVote::refused;
     FUZZ_CHECK(!done || understood);
     check_cause(nodes::dapr::read_health(answer, context));
     const auto metadata = nodes::dapr::read_metadata(answer, "st", context);
@@ -212,7 +211,7 @@ class World final : nodes::AnswerEvents, nodes::NodeEvents {
         Asked& asked = asked_[tag];
         FUZZ_CHECK(!asked.given_up && asked.answers == 0);
         ++asked.answers;
-        FUZZ_CHECK(answer.outcome != Outcome::granted || said_yes_);
+        FUZZ_CHECK(answer.vote != NodeVote::granted || said_yes_);
         if (answer.cause != nullptr) check_cause(*answer.cause);
     }
     void on_node_changed(int) override {}

@@ -62,14 +62,14 @@ class ServerWatch::TimedNode final : public nodes::Node {
         void on_answer(std::uint32_t tag, const nodes::Answer& answer) override {
             next_free = std::exchange(node.free_, this);
             Batch& batch = node.batch_;
-            const bool joins = answer.outcome < nodes::Outcome::failed && asked == batch.asked &&
+            const bool joins = answer.vote < NodeVote::failed && asked == batch.asked &&
                                node.env_.is_event_of(Instant(Nanos(batch.answered)));
             if (!joins) return on_first_answer(tag, answer);
             ++batch.count;
             to->on_answer(tag, answer);
         }
         [[gnu::noinline]] void on_first_answer(std::uint32_t tag, const nodes::Answer& answer) {
-            node.begin_batch(asked, answer.outcome);
+            node.begin_batch(asked, answer.vote);
             to->on_answer(tag, answer);
         }
 
@@ -91,15 +91,15 @@ class ServerWatch::TimedNode final : public nodes::Node {
     /// The time so far counts.
     [[gnu::noinline]] void end_unanswered(Question& question) {
         node_->give_up(question.ticket, true);
-        question.on_answer(0, {.outcome = nodes::Outcome::unknown});
+        question.on_answer(0, {.vote = NodeVote::unknown});
     }
 
-    void begin_batch(std::int64_t asked, nodes::Outcome outcome) {
+    void begin_batch(std::int64_t asked, NodeVote vote) {
         end_batch();
         const std::int64_t from = watch_.from_.load(std::memory_order_relaxed);
         if (asked < from || asked >= watch_.until_.load(std::memory_order_relaxed)) return;
-        if (outcome >= nodes::Outcome::failed) ++record_.unanswered;
-        if (outcome != nodes::Outcome::failed) batch_ = {asked, now(), 1};
+        if (vote >= NodeVote::failed) ++record_.unanswered;
+        if (vote != NodeVote::failed) batch_ = {asked, now(), 1};
     }
 
     void end_batch() {

@@ -2,7 +2,7 @@
 // quorumlock::testing.
 //
 //   NodeProbe probe([](auto loop) { return std::make_unique<MyNode>(loop); });
-//   EXPECT_EQ(probe.ask(nodes::Step::acquire, 'a', 10s).outcome, nodes::Outcome::granted);
+//   EXPECT_EQ(probe.ask(nodes::Step::acquire, 'a', 10s).vote, NodeVote::granted);
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ class NodeProbe {
     /// A copy of a node's answer.
     struct Heard {
         bool answered = false;  ///< False if none came in 20 s.
-        nodes::Outcome outcome = nodes::Outcome::unknown;
+        NodeVote vote = NodeVote::unknown;
         std::int64_t value = 0;
         std::int64_t counter = 0;
         std::string text;

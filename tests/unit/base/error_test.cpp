@@ -48,6 +48,7 @@ TEST(Error, a_value_outside_the_enum_is_named_by_its_number) {
 TEST(Error, votes_have_names) {
     EXPECT_STREQ(node_vote_name(NodeVote::granted), "granted");
     EXPECT_STREQ(node_vote_name(NodeVote::refused), "refused");
+    EXPECT_STREQ(node_vote_name(NodeVote::absent), "absent");
     EXPECT_STREQ(node_vote_name(NodeVote::failed), "failed");
     EXPECT_STREQ(node_vote_name(NodeVote::unknown), "unknown");
 }

@@ -29,7 +29,7 @@ struct Row {
     const char* name;
     int status;
     const char* body;
-    Outcome outcome;
+    NodeVote vote;
     CauseClass kind = CauseClass::none;
     const char* text = "";
     bool store_spoke = false;
@@ -38,7 +38,7 @@ struct Row {
 void PrintTo(const Row& row, std::ostream* out) { *out << row.name; }
 
 void expect(const Reply& reply, const Row& row) {
-    EXPECT_EQ(reply.outcome, row.outcome);
+    EXPECT_EQ(reply.vote, row.vote);
     EXPECT_EQ(reply.cause.kind, row.kind) << reply.cause.text;
     EXPECT_EQ(reply.cause.text, row.text);
     EXPECT_EQ(reply.store_spoke, row.store_spoke);
@@ -65,65 +65,65 @@ const std::string kTimeoutText =
 INSTANTIATE_TEST_SUITE_P(
     Rows, LockAnswer,
     ::testing::Values(
-        Row{"acquired", 200, R"({"success":true})", Outcome::granted, CauseClass::none, "", true},
-        Row{"held", 200, R"({"success":false})", Outcome::refused, CauseClass::none, "", true},
+        Row{"acquired", 200, R"({"success":true})", NodeVote::granted, CauseClass::none, "", true},
+        Row{"held", 200, R"({"success":false})", NodeVote::refused, CauseClass::none, "", true},
         Row{"unknown_store", 400,
             R"({"errorCode":"ERR_LOCK_STORE_NOT_FOUND","message":"lock store x not found"})",
-            Outcome::failed, CauseClass::rejected,
+            NodeVote::failed, CauseClass::rejected,
             "400 ERR_LOCK_STORE_NOT_FOUND: lock store x not found (name one of the sidecar's lock "
             "components in the node URI)"},
         Row{"no_store", 500,
             R"({"errorCode":"ERR_LOCK_STORE_NOT_CONFIGURED","message":"lock store is not configured"})",
-            Outcome::failed, CauseClass::rejected,
+            NodeVote::failed, CauseClass::rejected,
             "500 ERR_LOCK_STORE_NOT_CONFIGURED: lock store is not configured (give the sidecar a "
             "component of type lock.*)"},
         Row{"malformed", 400,
             R"({"errorCode":"ERR_MALFORMED_REQUEST","message":"ExpiryInSeconds is not positive"})",
-            Outcome::failed, CauseClass::rejected,
+            NodeVote::failed, CauseClass::rejected,
             "400 ERR_MALFORMED_REQUEST: ExpiryInSeconds is not positive (the sidecar rejects the "
             "requests of this version of quorumlock)"},
         Row{"body_over_4_mib", 400, R"({"errorCode":"ERR_BODY_READ","message":"too large"})",
-            Outcome::failed, CauseClass::rejected,
+            NodeVote::failed, CauseClass::rejected,
             "400 ERR_BODY_READ: too large (the sidecar rejects the requests of this version of "
             "quorumlock)"},
         Row{"redis_refuses_connections", 500,
             R"({"errorCode":"ERR_TRY_LOCK","message":"failed to try acquiring lock: dial tcp 127.0.0.1:1: connect: connection refused"})",
-            Outcome::unknown, CauseClass::unreachable, kRefusedText.c_str()},
+            NodeVote::unknown, CauseClass::unreachable, kRefusedText.c_str()},
         Row{"redis_hangs", 500,
             R"({"errorCode":"ERR_TRY_LOCK","message":"failed to try acquiring lock: i/o timeout"})",
-            Outcome::unknown, CauseClass::unreachable, kTimeoutText.c_str()},
+            NodeVote::unknown, CauseClass::unreachable, kTimeoutText.c_str()},
         Row{"noauth", 500,
             R"({"errorCode":"ERR_TRY_LOCK","message":"failed to try acquiring lock: NOAUTH Authentication required."})",
-            Outcome::unknown, CauseClass::rejected,
+            NodeVote::unknown, CauseClass::rejected,
             "500 ERR_TRY_LOCK: failed to try acquiring lock: NOAUTH Authentication required. "
             "(correct the sidecar's lock component: redisHost, redisUsername, redisPassword)",
             true},
         Row{"oom", 500,
             R"({"errorCode":"ERR_TRY_LOCK","message":"failed to try acquiring lock: OOM command not allowed"})",
-            Outcome::unknown, CauseClass::no_space,
+            NodeVote::unknown, CauseClass::no_space,
             "500 ERR_TRY_LOCK: failed to try acquiring lock: OOM command not allowed (raise "
             "maxmemory or free memory of the server)",
             true},
-        Row{"wrong_token", 401, "invalid api token", Outcome::failed, CauseClass::rejected,
+        Row{"wrong_token", 401, "invalid api token", NodeVote::failed, CauseClass::rejected,
             "401 invalid api token (give this node the sidecar's API token: ?token_env=, "
             "?token_file= or DAPR_API_TOKEN)"},
-        Row{"no_lock_api", 404, "404 page not found", Outcome::failed, CauseClass::rejected,
+        Row{"no_lock_api", 404, "404 page not found", NodeVote::failed, CauseClass::rejected,
             "404 404 page not found (is this a Dapr sidecar's HTTP port, with the lock API on?)"},
-        Row{"garbage", 200, "<html>", Outcome::unknown, CauseClass::broken,
+        Row{"garbage", 200, "<html>", NodeVote::unknown, CauseClass::broken,
             "unexpected answer 200: <html> (is this a Dapr sidecar's HTTP port? h:3500)"},
-        Row{"truncated", 200, "{\"success\":tr", Outcome::unknown, CauseClass::broken,
+        Row{"truncated", 200, "{\"success\":tr", NodeVote::unknown, CauseClass::broken,
             "unexpected answer 200: {\"success\":tr (is this a Dapr sidecar's HTTP port? "
             "h:3500)"},
-        Row{"empty", 200, "", Outcome::unknown, CauseClass::broken,
+        Row{"empty", 200, "", NodeVote::unknown, CauseClass::broken,
             "unexpected answer 200:  (is this a Dapr sidecar's HTTP port? h:3500)"},
-        Row{"wrong_type", 200, R"({"success":"true"})", Outcome::unknown, CauseClass::broken,
+        Row{"wrong_type", 200, R"({"success":"true"})", NodeVote::unknown, CauseClass::broken,
             "unexpected answer 200: {\"success\":\"true\"} (is this a Dapr sidecar's HTTP "
             "port? h:3500)"},
-        Row{"an_array", 200, "[true]", Outcome::unknown, CauseClass::broken,
+        Row{"an_array", 200, "[true]", NodeVote::unknown, CauseClass::broken,
             "unexpected answer 200: [true] (is this a Dapr sidecar's HTTP port? h:3500)"},
-        Row{"another_success", 204, "", Outcome::unknown, CauseClass::broken,
+        Row{"another_success", 204, "", NodeVote::unknown, CauseClass::broken,
             "unexpected answer 204:  (is this a Dapr sidecar's HTTP port? h:3500)"},
-        Row{"redirect", 307, "", Outcome::unknown, CauseClass::broken,
+        Row{"redirect", 307, "", NodeVote::unknown, CauseClass::broken,
             "unexpected answer 307:  (is this a Dapr sidecar's HTTP port? h:3500)"}),
     [](const auto& row) { return std::string(row.param.name); });
 
@@ -135,22 +135,22 @@ TEST_P(UnlockAnswer, is_a_vote) {
 INSTANTIATE_TEST_SUITE_P(
     Rows, UnlockAnswer,
     ::testing::Values(
-        Row{"done", 200, R"({"status":0})", Outcome::released, CauseClass::none, "", true},
-        Row{"missing", 200, R"({"status":1})", Outcome::absent, CauseClass::none, "", true},
-        Row{"anothers", 200, R"({"status":2})", Outcome::taken, CauseClass::none, "", true},
-        Row{"internal", 200, R"({"status":3})", Outcome::unknown, CauseClass::broken,
+        Row{"done", 200, R"({"status":0})", NodeVote::granted, CauseClass::none, "", true},
+        Row{"missing", 200, R"({"status":1})", NodeVote::absent, CauseClass::none, "", true},
+        Row{"anothers", 200, R"({"status":2})", NodeVote::refused, CauseClass::none, "", true},
+        Row{"internal", 200, R"({"status":3})", NodeVote::unknown, CauseClass::broken,
             "unexpected answer 200: {\"status\":3} (is this a Dapr sidecar's HTTP port? "
             "h:3500)"},
-        Row{"fraction", 200, R"({"status":0.0})", Outcome::unknown, CauseClass::broken,
+        Row{"fraction", 200, R"({"status":0.0})", NodeVote::unknown, CauseClass::broken,
             "unexpected answer 200: {\"status\":0.0} (is this a Dapr sidecar's HTTP port? "
             "h:3500)"},
         Row{"wrong_type_at_the_key", 500,
             R"({"errorCode":"ERR_UNLOCK","message":"failed to release lock: WRONGTYPE Operation against a key holding the wrong kind of value"})",
-            Outcome::unknown, CauseClass::wrong_data,
+            NodeVote::unknown, CauseClass::wrong_data,
             "500 ERR_UNLOCK: failed to release lock: WRONGTYPE Operation against a key holding the "
             "wrong kind of value (the key is not a lock; use another resource name)",
             true, true},
-        Row{"wrong_token", 401, "invalid api token", Outcome::failed, CauseClass::rejected,
+        Row{"wrong_token", 401, "invalid api token", NodeVote::failed, CauseClass::rejected,
             "401 invalid api token (give this node the sidecar's API token: ?token_env=, "
             "?token_file= or DAPR_API_TOKEN)"}),
     [](const auto& row) { return std::string(row.param.name); });
@@ -159,7 +159,7 @@ TEST(DaprMessages, no_answer_is_failed_or_unknown_by_what_may_have_left) {
     env::HttpAnswer refused;
     refused.why = "connection refused";
     Reply reply = read_lock_answer(refused, kContext);
-    EXPECT_EQ(reply.outcome, Outcome::failed);
+    EXPECT_EQ(reply.vote, NodeVote::failed);
     EXPECT_EQ(reply.cause.kind, CauseClass::unreachable);
     EXPECT_EQ(reply.cause.text, "connection refused (h:3500)");
     EXPECT_FALSE(reply.answered);
@@ -168,13 +168,13 @@ TEST(DaprMessages, no_answer_is_failed_or_unknown_by_what_may_have_left) {
     broken.why = "connection reset by the server";
     broken.may_be_sent = true;
     reply = read_lock_answer(broken, kContext);
-    EXPECT_EQ(reply.outcome, Outcome::unknown);
+    EXPECT_EQ(reply.vote, NodeVote::unknown);
     EXPECT_EQ(reply.cause.kind, CauseClass::broken);
     EXPECT_FALSE(reply.answered);
 
     broken.timed_out = true;
     reply = read_unlock_answer(broken, kContext);
-    EXPECT_EQ(reply.outcome, Outcome::unknown);
+    EXPECT_EQ(reply.vote, NodeVote::unknown);
     EXPECT_EQ(reply.cause.kind, CauseClass::unresponsive);
     EXPECT_FALSE(reply.answered);
 }
@@ -183,7 +183,7 @@ TEST(DaprMessages, a_body_that_was_cut_is_not_understood) {
     env::HttpAnswer answer = said(200, R"({"success":true})");
     answer.cut = true;
     const Reply reply = read_lock_answer(answer, kContext);
-    EXPECT_EQ(reply.outcome, Outcome::unknown);
+    EXPECT_EQ(reply.vote, NodeVote::unknown);
     EXPECT_THAT(reply.cause.text, HasSubstr("is too long"));
 }
 

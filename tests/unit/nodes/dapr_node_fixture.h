@@ -127,7 +127,7 @@ class DaprNodeTest : public ::testing::Test, public AnswerEvents, public NodeEve
     }
 
     void on_answer(std::uint32_t tag, const Answer& answer) override {
-        heard.push_back({tag, answer.outcome, answer.value,
+        heard.push_back({tag, answer.vote, answer.value,
                          answer.cause != nullptr ? answer.cause->kind : CauseClass::none,
                          answer.cause != nullptr ? answer.cause->text : std::string()});
     }

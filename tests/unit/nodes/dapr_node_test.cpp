@@ -38,14 +38,14 @@ TEST_F(DaprNodeTest, an_acquire_asks_for_whole_seconds_and_takes_each_answer) {
     acquire('a', 1, ms(1500));
     EXPECT_THAT(take_seen(), ElementsAre(lock('a', 2)));
     answer("lock", 200, kGranted);
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, Outcome::granted}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::granted}));
     acquire('b', 2);
     answer("lock", 200, kRefused);
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, Outcome::refused, -1}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, NodeVote::refused, -1}));
     acquire('c', 3);
     answer("lock", 500, kDialError);
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{3, Outcome::unknown, 0, CauseClass::unreachable}));
+                ElementsAre(Heard{3, NodeVote::unknown, 0, CauseClass::unreachable}));
 }
 
 TEST_F(DaprNodeTest, what_the_sidecar_rejects_is_failed_with_its_own_text_and_needs_no_undo) {
@@ -54,7 +54,7 @@ TEST_F(DaprNodeTest, what_the_sidecar_rejects_is_failed_with_its_own_text_and_ne
     answer("lock", 400, R"({"errorCode":"ERR_LOCK_STORE_NOT_FOUND","message":"no st"})");
     const auto all = take_heard();
     ASSERT_EQ(all.size(), 1U);
-    EXPECT_EQ(all[0].outcome, Outcome::failed);
+    EXPECT_EQ(all[0].vote, NodeVote::failed);
     EXPECT_EQ(all[0].cause, CauseClass::rejected);
     EXPECT_THAT(all[0].text, HasSubstr("400 ERR_LOCK_STORE_NOT_FOUND: no st"));
     EXPECT_EQ(node->pending_undos(), 0U);
@@ -64,15 +64,15 @@ TEST_F(DaprNodeTest, what_the_sidecar_rejects_is_failed_with_its_own_text_and_ne
 
 TEST_F(DaprNodeTest, a_release_reports_what_the_sidecar_says) {
     open();
-    const std::pair<int, Outcome> rows[] = {
-        {0, Outcome::released}, {1, Outcome::absent}, {2, Outcome::taken}};
-    for (const auto& [status, outcome] : rows) {
+    const std::pair<int, NodeVote> rows[] = {
+        {0, NodeVote::granted}, {1, NodeVote::absent}, {2, NodeVote::refused}};
+    for (const auto& [status, vote] : rows) {
         take_seen();
         ask(Step::release, 'a', 7);
         EXPECT_THAT(take_seen(), ElementsAre(unlock('a')));
         EXPECT_EQ(node->pending_undos(), 1U);
         answer_status(status);
-        EXPECT_THAT(take_heard(), ElementsAre(Heard{7, outcome}));
+        EXPECT_THAT(take_heard(), ElementsAre(Heard{7, vote}));
         EXPECT_EQ(node->pending_undos(), 0U);
     }
 }
@@ -83,8 +83,8 @@ TEST_F(DaprNodeTest, extend_and_inspect_are_unsupported_and_not_asked) {
     ask(Step::extend, 'a', 1);
     ask(Step::inspect, 'a', 2);
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::unsupported},
-                            Heard{2, Outcome::failed, 0, CauseClass::unsupported}));
+                ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::unsupported},
+                            Heard{2, NodeVote::failed, 0, CauseClass::unsupported}));
     EXPECT_THAT(take_seen(), IsEmpty());
     EXPECT_FALSE(node->abilities().extend);
     EXPECT_FALSE(node->abilities().inspect);
@@ -99,7 +99,7 @@ TEST_F(DaprNodeTest, a_sidecar_that_is_not_there_is_looked_for_again_with_a_back
     EXPECT_TRUE(node->settled());
     EXPECT_EQ(node->status().cause.text, "connection refused (10.0.0.1:3500)");
     acquire('a', 1);
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::unreachable,
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::unreachable,
                                                 "connection refused (10.0.0.1:3500)"}));
     env.advance(s(60));
     EXPECT_GE(env.requests.size(), 12U);
@@ -220,10 +220,10 @@ TEST_F(DaprNodeTest, a_connection_that_fails_makes_the_node_look_for_its_sidecar
     sidecar_is_gone = true;
     asked("lock").fail("connection reset by the server", true);
     env.run();
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::broken}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken}));
     EXPECT_FALSE(node->ready());
     acquire('b', 2);
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, Outcome::failed, 0, CauseClass::broken}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, NodeVote::failed, 0, CauseClass::broken}));
     sidecar_is_gone = false;
     env.advance(s(1));
     EXPECT_TRUE(node->ready());
@@ -241,7 +241,7 @@ TEST_F(DaprNodeTest, while_the_store_is_unresponsive_nothing_is_asked_but_undos)
     acquire('b', 2);
     const auto reported = take_heard();
     ASSERT_EQ(reported.size(), 1U);
-    EXPECT_EQ(reported[0].outcome, Outcome::failed);
+    EXPECT_EQ(reported[0].vote, NodeVote::failed);
     EXPECT_THAT(reported[0].text, HasSubstr("dial tcp: refused"));
     EXPECT_EQ(times("lock"), locks);
     answer_status(1);
@@ -263,7 +263,7 @@ TEST_F(DaprNodeTest, a_node_that_answers_garbage_is_asked_as_little_as_an_unresp
     open();
     acquire('a', 1);
     answer("lock", 200, "<html>");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::broken}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken}));
     undo('a');
     EXPECT_FALSE(node->ready());
     const std::size_t locks = times("lock");
@@ -288,7 +288,7 @@ TEST_F(DaprNodeTest, the_backlog_is_bounded) {
     acquire('f', 9);
     EXPECT_EQ(open_requests("lock"), 4U);
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{9, Outcome::failed, 0, CauseClass::unresponsive}));
+                ElementsAre(Heard{9, NodeVote::failed, 0, CauseClass::unresponsive}));
 }
 
 TEST_F(DaprNodeTest, close_answers_what_is_open) {
@@ -296,11 +296,11 @@ TEST_F(DaprNodeTest, close_answers_what_is_open) {
     acquire('a', 1);
     ask(Step::release, 'b', 2);
     node->close();
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::closed},
-                                             Heard{2, Outcome::unknown, 0, CauseClass::closed}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::closed},
+                                             Heard{2, NodeVote::unknown, 0, CauseClass::closed}));
     EXPECT_EQ(open_requests("lock") + open_requests("unlock"), 0U);
     acquire('c', 3);
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{3, Outcome::failed, 0, CauseClass::closed}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{3, NodeVote::failed, 0, CauseClass::closed}));
     env.advance(s(60));
     EXPECT_THAT(take_heard(), IsEmpty());
 }
@@ -315,7 +315,7 @@ TEST_F(DaprNodeTest, a_node_may_end_with_everything_open) {
     acquire('f', 6);
     node.reset();
     env.advance(s(60));
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{6, Outcome::failed, 0, CauseClass::unresponsive,
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{6, NodeVote::failed, 0, CauseClass::unresponsive,
                                                 "too far behind: 4 locks are asked for "
                                                 "(max_backlog is 4)"}));
 }

@@ -30,7 +30,7 @@ TEST_F(DaprNodeTest, a_refusal_is_undone_like_an_unknown_but_only_until_it_is_an
     acquire('a', 1, s(10));
     take_seen();
     answer("lock", 200, kRefused);
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::refused, -1}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::refused, -1}));
     EXPECT_THAT(take_seen(), ElementsAre(unlock('a')));
     EXPECT_EQ(node->pending_undos(), 1U);
     answer_status(2);
@@ -129,7 +129,8 @@ TEST_F(DaprNodeTest, an_acquire_waits_for_the_undo_of_the_same_resource) {
     answer_status(0);
     EXPECT_THAT(take_seen(), ElementsAre(lock('b', 10)));
     answer("lock", 200, kGranted);
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, Outcome::granted}, Heard{1, Outcome::granted}));
+    EXPECT_THAT(take_heard(),
+                ElementsAre(Heard{2, NodeVote::granted}, Heard{1, NodeVote::granted}));
 }
 
 // If a quorum has granted the lock, it may be released before the slowest node has replied.
@@ -141,11 +142,11 @@ TEST_F(DaprNodeTest, a_release_goes_out_after_its_own_acquire) {
     EXPECT_EQ(node->pending_undos(), 1U);
     answer("lock", 200, kGranted);
     answer_status(0);
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, Outcome::released}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, NodeVote::granted}));
     give_up(acquire('b', 3), false);
     ask(Step::release, 'b', 4);
     answer("lock", 400, R"({"errorCode":"ERR_LOCK_STORE_NOT_FOUND","message":"no"})");
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{4, Outcome::absent}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{4, NodeVote::absent}));
     EXPECT_EQ(node->pending_undos(), 0U);
 }
 
@@ -154,11 +155,11 @@ TEST_F(DaprNodeTest, of_two_releases_after_an_acquire_both_are_answered) {
     acquire('a', 1);
     ask(Step::release, 'a', 2);
     ask(Step::release, 'a', 3);
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, Outcome::unknown, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, NodeVote::unknown, 0, CauseClass::busy}));
     answer("lock", 200, R"({"success":true})");
     answer_status(0);
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::granted}, Heard{3, Outcome::released}));
+                ElementsAre(Heard{1, NodeVote::granted}, Heard{3, NodeVote::granted}));
 }
 
 TEST_F(DaprNodeTest, an_acquire_waits_for_one_under_way_that_will_be_undone) {
@@ -195,7 +196,7 @@ TEST_F(DaprNodeTest, an_acquire_undone_while_it_waits_for_an_undo_is_answered) {
     undo('b');
     answer("lock", 200, kGranted);
     answer_status(0);
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, Outcome::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, NodeVote::failed, 0, CauseClass::busy}));
     EXPECT_EQ(times("lock"), 1U);
 }
 
@@ -241,7 +242,7 @@ TEST_F(DaprNodeTest, a_release_while_the_sidecar_is_away_fails_and_is_done_later
     take_heard();
     ask(Step::release, 'a', 3);
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{3, Outcome::failed, 0, CauseClass::unreachable}));
+                ElementsAre(Heard{3, NodeVote::failed, 0, CauseClass::unreachable}));
     EXPECT_EQ(node->pending_undos(), 1U);
     sidecar_is_gone = false;
     env.advance(s(5));
@@ -259,7 +260,7 @@ TEST_F(DaprNodeTest, a_release_that_fails_is_answered_and_still_pending) {
     ask(Step::release, 'a', 2);
     answer("unlock", 500, kTimeout);
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{2, Outcome::unknown, 0, CauseClass::unreachable}));
+                ElementsAre(Heard{2, NodeVote::unknown, 0, CauseClass::unreachable}));
     EXPECT_EQ(node->pending_undos(), 1U);
     env.advance(s(1));
     answer_status(0);

@@ -21,7 +21,7 @@ using namespace std::chrono_literals;
 
 struct Reply {
     std::uint32_t tag;
-    Outcome outcome;
+    NodeVote vote;
     std::int64_t value;
     std::string text;
     CauseClass cause;
@@ -29,8 +29,8 @@ struct Reply {
 };
 
 void PrintTo(const Reply& heard, std::ostream* out) {
-    *out << "#" << heard.tag << " outcome " << static_cast<int>(heard.outcome) << " value "
-         << heard.value << " text '" << heard.text << "' cause " << static_cast<int>(heard.cause);
+    *out << "#" << heard.tag << " vote " << static_cast<int>(heard.vote) << " value " << heard.value
+         << " text '" << heard.text << "' cause " << static_cast<int>(heard.cause);
 }
 
 class MemoryNodeTest : public ::testing::Test, public AnswerEvents, public NodeEvents {
@@ -43,7 +43,7 @@ class MemoryNodeTest : public ::testing::Test, public AnswerEvents, public NodeE
     }
 
     void on_answer(std::uint32_t tag, const Answer& answer) override {
-        heard_.push_back({tag, answer.outcome, answer.value, std::string(answer.text),
+        heard_.push_back({tag, answer.vote, answer.value, std::string(answer.text),
                           answer.cause != nullptr ? answer.cause->kind : CauseClass::none});
         if (then_) then_();
     }
@@ -85,10 +85,10 @@ class MemoryNodeTest : public ::testing::Test, public AnswerEvents, public NodeE
         env_.run();
     }
 
-    static Reply is(Outcome outcome, std::int64_t value = 0, std::string text = {}) {
-        return {0, outcome, value, std::move(text), CauseClass::none};
+    static Reply is(NodeVote vote, std::int64_t value = 0, std::string text = {}) {
+        return {0, vote, value, std::move(text), CauseClass::none};
     }
-    static Reply taken_by(char who) { return is(Outcome::taken, 0, std::string(32, who)); }
+    static Reply taken_by(char who) { return is(NodeVote::refused, 0, std::string(32, who)); }
 
     testing::FakeEnv env_;
     std::unique_ptr<MemoryNode> node_;
@@ -119,69 +119,69 @@ TEST_F(MemoryNodeTest, is_ready_at_once_and_settles_in_a_later_event) {
 
 TEST_F(MemoryNodeTest, one_token_holds_a_resource_until_it_is_released) {
     open();
-    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s), is(Outcome::granted));
-    EXPECT_EQ(answer_to(Step::acquire, 'b', 10s), is(Outcome::refused, -1));
-    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s), is(Outcome::refused, -1));
-    EXPECT_EQ(answer_to(Step::acquire, 'b', 10s, "other"), is(Outcome::granted));
+    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s), is(NodeVote::granted));
+    EXPECT_EQ(answer_to(Step::acquire, 'b', 10s), is(NodeVote::refused, -1));
+    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s), is(NodeVote::refused, -1));
+    EXPECT_EQ(answer_to(Step::acquire, 'b', 10s, "other"), is(NodeVote::granted));
     EXPECT_EQ(answer_to(Step::release, 'b'), taken_by('a'));
-    EXPECT_EQ(answer_to(Step::release, 'a'), is(Outcome::released));
-    EXPECT_EQ(answer_to(Step::release, 'a'), is(Outcome::absent));
-    EXPECT_EQ(answer_to(Step::acquire, 'b', 10s), is(Outcome::granted));
+    EXPECT_EQ(answer_to(Step::release, 'a'), is(NodeVote::granted));
+    EXPECT_EQ(answer_to(Step::release, 'a'), is(NodeVote::absent));
+    EXPECT_EQ(answer_to(Step::acquire, 'b', 10s), is(NodeVote::granted));
 }
 
 TEST_F(MemoryNodeTest, a_lease_ends_at_its_ttl_and_not_before) {
     open();
-    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s), is(Outcome::granted));
+    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s), is(NodeVote::granted));
     env_.advance(10s - 1ns);
-    EXPECT_EQ(answer_to(Step::acquire, 'b', 10s), is(Outcome::refused, -1));
+    EXPECT_EQ(answer_to(Step::acquire, 'b', 10s), is(NodeVote::refused, -1));
     env_.advance(1ns);
-    EXPECT_EQ(answer_to(Step::release, 'a'), is(Outcome::absent));
-    EXPECT_EQ(answer_to(Step::acquire, 'b', 10s), is(Outcome::granted));
+    EXPECT_EQ(answer_to(Step::release, 'a'), is(NodeVote::absent));
+    EXPECT_EQ(answer_to(Step::acquire, 'b', 10s), is(NodeVote::granted));
 }
 
 TEST_F(MemoryNodeTest, a_refusal_reports_the_remaining_time_rounded_up_when_asked_to) {
     open();
     want_remaining_ = true;
-    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s), is(Outcome::granted));
-    EXPECT_EQ(answer_to(Step::acquire, 'b', 1s), is(Outcome::refused, 10'000));
+    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s), is(NodeVote::granted));
+    EXPECT_EQ(answer_to(Step::acquire, 'b', 1s), is(NodeVote::refused, 10'000));
     env_.advance(1ns);
-    EXPECT_EQ(answer_to(Step::acquire, 'b', 1s), is(Outcome::refused, 10'000));
+    EXPECT_EQ(answer_to(Step::acquire, 'b', 1s), is(NodeVote::refused, 10'000));
     env_.advance(1ms);
-    EXPECT_EQ(answer_to(Step::acquire, 'b', 1s), is(Outcome::refused, 9'999));
+    EXPECT_EQ(answer_to(Step::acquire, 'b', 1s), is(NodeVote::refused, 9'999));
     env_.advance(9998ms);
-    EXPECT_EQ(answer_to(Step::acquire, 'b', 1s), is(Outcome::refused, 1));
+    EXPECT_EQ(answer_to(Step::acquire, 'b', 1s), is(NodeVote::refused, 1));
 }
 
 TEST_F(MemoryNodeTest, an_extension_lengthens_and_never_shortens) {
     open();
-    EXPECT_EQ(answer_to(Step::extend, 'a', 10s), is(Outcome::absent));
+    EXPECT_EQ(answer_to(Step::extend, 'a', 10s), is(NodeVote::absent));
     answer_to(Step::acquire, 'a', 10s);
     EXPECT_EQ(answer_to(Step::extend, 'b', 60s), taken_by('a'));
-    EXPECT_EQ(answer_to(Step::extend, 'a', 1s), is(Outcome::extended));
-    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(Outcome::taken, 10'000, std::string(32, 'a')));
-    EXPECT_EQ(answer_to(Step::extend, 'a', 20s), is(Outcome::extended));
-    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(Outcome::taken, 20'000, std::string(32, 'a')));
+    EXPECT_EQ(answer_to(Step::extend, 'a', 1s), is(NodeVote::granted));
+    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(NodeVote::refused, 10'000, std::string(32, 'a')));
+    EXPECT_EQ(answer_to(Step::extend, 'a', 20s), is(NodeVote::granted));
+    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(NodeVote::refused, 20'000, std::string(32, 'a')));
     env_.advance(20s);
-    EXPECT_EQ(answer_to(Step::extend, 'a', 20s), is(Outcome::absent));
+    EXPECT_EQ(answer_to(Step::extend, 'a', 20s), is(NodeVote::absent));
 }
 
 TEST_F(MemoryNodeTest, inspect_finds_the_holder_and_changes_nothing) {
     open();
-    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(Outcome::absent));
+    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(NodeVote::absent));
     answer_to(Step::acquire, 'a', 1500us);
-    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(Outcome::taken, 2, std::string(32, 'a')));
+    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(NodeVote::refused, 2, std::string(32, 'a')));
     env_.advance(1500us);
-    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(Outcome::absent));
+    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(NodeVote::absent));
 }
 
 TEST_F(MemoryNodeTest, undo_removes_our_token_and_nobody_elses) {
     open();
     answer_to(Step::acquire, 'a', 10s);
     node_->undo("r", token('b'), 10s);
-    EXPECT_EQ(answer_to(Step::acquire, 'c', 10s), is(Outcome::refused, -1));
+    EXPECT_EQ(answer_to(Step::acquire, 'c', 10s), is(NodeVote::refused, -1));
     node_->undo("r", token('a'), 10s);
     EXPECT_EQ(node_->pending_undos(), 0U);
-    EXPECT_EQ(answer_to(Step::acquire, 'c', 10s), is(Outcome::granted));
+    EXPECT_EQ(answer_to(Step::acquire, 'c', 10s), is(NodeVote::granted));
 }
 
 TEST_F(MemoryNodeTest, undo_reaches_an_acquire_that_was_given_up) {
@@ -191,7 +191,7 @@ TEST_F(MemoryNodeTest, undo_reaches_an_acquire_that_was_given_up) {
     node_->undo("r", token('a'), 10s);
     env_.run();
     EXPECT_TRUE(heard_.empty());
-    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(Outcome::absent));
+    EXPECT_EQ(answer_to(Step::inspect, 'x'), is(NodeVote::absent));
 }
 
 TEST_F(MemoryNodeTest, only_the_ticket_given_up_gets_no_answer) {
@@ -229,26 +229,26 @@ TEST_F(MemoryNodeTest, an_answer_may_ask_and_give_up) {
     second = ask(Step::acquire, 'b', 10s);
     env_.run();
     ASSERT_EQ(heard_.size(), 2U);
-    EXPECT_EQ(heard_[0].outcome, Outcome::granted);
+    EXPECT_EQ(heard_[0].vote, NodeVote::granted);
     EXPECT_EQ(heard_[1],
-              (Reply{3, Outcome::taken, 10'000, std::string(32, 'a'), CauseClass::none}));
+              (Reply{3, NodeVote::refused, 10'000, std::string(32, 'a'), CauseClass::none}));
 }
 
 TEST_F(MemoryNodeTest, nothing_is_applied_before_open_or_after_close) {
     auto heard = answer_to(Step::acquire, 'a', 10s);
-    EXPECT_EQ(heard.outcome, Outcome::failed);
+    EXPECT_EQ(heard.vote, NodeVote::failed);
     EXPECT_EQ(heard.cause, CauseClass::unreachable);
     open();
-    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, "kept"), is(Outcome::granted));
+    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, "kept"), is(NodeVote::granted));
     ask(Step::acquire, 'a', 10s, "under way");
     heard_.clear();
     node_->close();
     env_.run();
     ASSERT_EQ(heard_.size(), 1U);
-    EXPECT_EQ(heard_[0].outcome, Outcome::granted);
+    EXPECT_EQ(heard_[0].vote, NodeVote::granted);
     EXPECT_FALSE(node_->ready());
     heard = answer_to(Step::acquire, 'b', 10s);
-    EXPECT_EQ(heard.outcome, Outcome::failed);
+    EXPECT_EQ(heard.vote, NodeVote::failed);
     EXPECT_EQ(heard.cause, CauseClass::closed);
     EXPECT_EQ(node_->keys(), 2U);
     node_->undo("kept", token('a'), 10s);
@@ -292,17 +292,17 @@ TEST_F(MemoryNodeTest, answers_as_a_plain_map_with_expiries_would) {
         std::erase_if(model, [&](const auto& each) { return each.second.expiry <= env_.now(); });
         const auto at = model.find(resource);
         const bool there = at != model.end();
-        auto expected = is(Outcome::absent);
+        auto expected = is(NodeVote::absent);
         if (step == Step::acquire) {
-            expected = there ? is(Outcome::refused, -1) : is(Outcome::granted);
+            expected = there ? is(NodeVote::refused, -1) : is(NodeVote::granted);
             if (!there) model[resource] = {who, env_.now() + ttl};
         } else if (there && at->second.who != who) {
             expected = taken_by(at->second.who);
         } else if (there && step == Step::extend) {
-            expected = is(Outcome::extended);
+            expected = is(NodeVote::granted);
             at->second.expiry = std::max(at->second.expiry, env_.now() + ttl);
         } else if (there) {
-            expected = is(Outcome::released);
+            expected = is(NodeVote::granted);
             model.erase(at);
         }
         ASSERT_EQ(answer_to(step, who, ttl, resource), expected) << "step " << i;
@@ -312,12 +312,12 @@ TEST_F(MemoryNodeTest, answers_as_a_plain_map_with_expiries_would) {
 TEST_F(MemoryNodeTest, resources_are_bytes) {
     open();
     const std::string_view zero("a\0b", 3);
-    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, zero), is(Outcome::granted));
-    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, "a"), is(Outcome::granted));
-    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, zero), is(Outcome::refused, -1));
+    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, zero), is(NodeVote::granted));
+    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, "a"), is(NodeVote::granted));
+    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, zero), is(NodeVote::refused, -1));
     const std::string longest(4096, 'x');
-    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, longest), is(Outcome::granted));
-    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, longest + "y"), is(Outcome::granted));
+    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, longest), is(NodeVote::granted));
+    EXPECT_EQ(answer_to(Step::acquire, 'a', 10s, longest + "y"), is(NodeVote::granted));
 }
 
 }  // namespace

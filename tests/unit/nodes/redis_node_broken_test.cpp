@@ -33,7 +33,7 @@ TEST_F(RedisNodeBroken, what_had_not_wholly_left_is_failed_and_what_had_is_unkno
         ASSERT_EQ(env.last().received().size(), before + 2 * kSetBytes - missing);
         env.last().close("connection reset by peer");
         const auto was = [&](bool withdrawn) {
-            return withdrawn ? Outcome::failed : Outcome::unknown;
+            return withdrawn ? NodeVote::failed : NodeVote::unknown;
         };
         const std::string text = "connection reset by peer";
         EXPECT_THAT(take_heard(),
@@ -58,10 +58,10 @@ TEST_F(RedisNodeBroken, nothing_is_written_twice_on_the_next_connection) {
     EXPECT_TRUE(node->ready());
     EXPECT_THAT(ready_changes, ElementsAre(false, true));
     EXPECT_THAT(redis.take(), ElementsAre("2: CLIENT KILL ID 7"));
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::broken},
-                                             Heard{2, Outcome::unknown, 0, CauseClass::broken},
-                                             Heard{3, Outcome::unknown, 0, CauseClass::broken},
-                                             Heard{4, Outcome::failed, 0, CauseClass::broken}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken},
+                                             Heard{2, NodeVote::unknown, 0, CauseClass::broken},
+                                             Heard{3, NodeVote::unknown, 0, CauseClass::broken},
+                                             Heard{4, NodeVote::failed, 0, CauseClass::broken}));
 }
 
 TEST_F(RedisNodeBroken, while_not_connected_asks_fail_in_a_later_event_and_can_be_given_up) {
@@ -75,8 +75,8 @@ TEST_F(RedisNodeBroken, while_not_connected_asks_fail_in_a_later_event_and_can_b
     EXPECT_THAT(heard, IsEmpty());
     env.run();
     const std::string text = "closed by the server";
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::broken, text},
-                                          Heard{3, Outcome::failed, 0, CauseClass::broken, text}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::broken, text},
+                                          Heard{3, NodeVote::failed, 0, CauseClass::broken, text}));
 }
 
 TEST_F(RedisNodeBroken, a_listener_may_do_anything_from_within_the_answer_of_a_break) {
@@ -93,10 +93,10 @@ TEST_F(RedisNodeBroken, a_listener_may_do_anything_from_within_the_answer_of_a_b
         acquire('z', 9);
     };
     env.last().close();
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::broken},
-                                             Heard{3, Outcome::unknown, 0, CauseClass::broken}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken},
+                                             Heard{3, NodeVote::unknown, 0, CauseClass::broken}));
     env.run();
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{9, Outcome::failed, 0, CauseClass::broken}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{9, NodeVote::failed, 0, CauseClass::broken}));
     EXPECT_EQ(node->pending_undos(), 1u);
     env.advance(s(1));
     EXPECT_THAT(redis.take(), ElementsAre("2: CLIENT KILL ID 7", release(2, 'a')));
@@ -118,8 +118,9 @@ TEST_F(RedisNodeBroken, an_answer_of_another_type_leaves_everything_unknown) {
         acquire('b', 2);
         env.run();
         redis.reply(one.reply);
-        EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::broken},
-                                                 Heard{2, Outcome::unknown, 0, CauseClass::broken}))
+        EXPECT_THAT(take_outcomes(),
+                    ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken},
+                                Heard{2, NodeVote::unknown, 0, CauseClass::broken}))
             << static_cast<int>(one.step) << " " << one.reply;
         EXPECT_FALSE(node->ready());
         EXPECT_TRUE(env.last().dropped_by_client());
@@ -132,7 +133,7 @@ TEST_F(RedisNodeBroken, a_reply_beyond_the_bounds_ends_the_connection) {
     ask(Step::inspect, 'a', 1);
     env.run();
     redis.reply("$1073741824\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::broken}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken}));
     EXPECT_THAT(cause(), HasSubstr("not understood: "));
     EXPECT_EQ(cause_kind(), CauseClass::broken);
     env.advance(ms(36));
@@ -160,15 +161,15 @@ TEST_F(RedisNodeBroken, close_answers_what_is_open_and_does_not_connect_again) {
     undo('d');
     node->close();
     const std::string text = "the service is closed";
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::closed, text},
-                                          Heard{2, Outcome::unknown, 0, CauseClass::closed, text},
-                                          Heard{3, Outcome::failed, 0, CauseClass::closed, text}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::closed, text},
+                                          Heard{2, NodeVote::unknown, 0, CauseClass::closed, text},
+                                          Heard{3, NodeVote::failed, 0, CauseClass::closed, text}));
     EXPECT_EQ(node->pending_undos(), 2u);
     EXPECT_TRUE(env.last().dropped_by_client());
     acquire('e', 5);
     undo('e');
     env.run();
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{5, Outcome::failed, 0, CauseClass::closed}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{5, NodeVote::failed, 0, CauseClass::closed}));
     EXPECT_EQ(node->pending_undos(), 2u) << "what was never sent needs no undo";
     node->close();
     env.advance(s(60));
@@ -185,27 +186,27 @@ TEST_F(RedisNodeBroken, close_may_come_from_within_an_answer_wherever_that_is_gi
     acquire('b', 2);
     env.run();
     redis.reply("+OK\r\n+OK\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::granted, 0},
-                                             Heard{2, Outcome::unknown, 0, CauseClass::closed}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::granted, 0},
+                                             Heard{2, NodeVote::unknown, 0, CauseClass::closed}));
     open();
     acquire('a', 1);
     acquire('b', 2);
     env.run();
     env.last().close();  // closes the node inside on_answer, after a break
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::broken},
-                                             Heard{2, Outcome::unknown, 0, CauseClass::closed}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken},
+                                             Heard{2, NodeVote::unknown, 0, CauseClass::closed}));
     redis.accepts = false;
     open();
     acquire('a', 1);
     acquire('b', 2);
     env.run();  // closes the node inside on_answer, while it is not connected
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::unreachable},
-                                             Heard{2, Outcome::failed, 0, CauseClass::closed}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::unreachable},
+                                             Heard{2, NodeVote::failed, 0, CauseClass::closed}));
     open();
     ask(Step::acquire, 'a', 1, s(1), true);
     env.run();
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::unreachable}));
+                ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::unreachable}));
 }
 
 TEST_F(RedisNodeBroken, close_before_the_first_connection_and_in_the_handshake_is_quiet) {

@@ -22,21 +22,21 @@ TEST_F(RedisNodeErrors, only_errors_raised_before_execution_are_failed) {
     // Rule N4
     const struct {
         const char* reply;
-        Outcome outcome;
+        NodeVote vote;
         CauseClass kind;
     } kCases[] = {
-        {"-NOPERM no\r\n", Outcome::failed, CauseClass::rejected},
-        {"-LOADING x\r\n", Outcome::failed, CauseClass::busy},
-        {"-BUSY x\r\n", Outcome::failed, CauseClass::busy},
-        {"-MASTERDOWN x\r\n", Outcome::failed, CauseClass::busy},
-        {"-OOM x\r\n", Outcome::failed, CauseClass::no_space},
-        {"-MISCONF x\r\n", Outcome::failed, CauseClass::no_space},
-        {"-NOREPLICAS x\r\n", Outcome::failed, CauseClass::no_space},
-        {"-MOVED 1 a:1\r\n", Outcome::failed, CauseClass::not_primary},
-        {"-CLUSTERDOWN x\r\n", Outcome::failed, CauseClass::busy},
-        {"-ERR unknown command 'SET'\r\n", Outcome::failed, CauseClass::rejected},
-        {"-ERR syntax error\r\n", Outcome::unknown, CauseClass::broken},
-        {"-SOMETHING new\r\n", Outcome::unknown, CauseClass::broken},
+        {"-NOPERM no\r\n", NodeVote::failed, CauseClass::rejected},
+        {"-LOADING x\r\n", NodeVote::failed, CauseClass::busy},
+        {"-BUSY x\r\n", NodeVote::failed, CauseClass::busy},
+        {"-MASTERDOWN x\r\n", NodeVote::failed, CauseClass::busy},
+        {"-OOM x\r\n", NodeVote::failed, CauseClass::no_space},
+        {"-MISCONF x\r\n", NodeVote::failed, CauseClass::no_space},
+        {"-NOREPLICAS x\r\n", NodeVote::failed, CauseClass::no_space},
+        {"-MOVED 1 a:1\r\n", NodeVote::failed, CauseClass::not_primary},
+        {"-CLUSTERDOWN x\r\n", NodeVote::failed, CauseClass::busy},
+        {"-ERR unknown command 'SET'\r\n", NodeVote::failed, CauseClass::rejected},
+        {"-ERR syntax error\r\n", NodeVote::unknown, CauseClass::broken},
+        {"-SOMETHING new\r\n", NodeVote::unknown, CauseClass::broken},
     };
     for (const auto& one : kCases) {
         acquire('a', 1);
@@ -44,7 +44,7 @@ TEST_F(RedisNodeErrors, only_errors_raised_before_execution_are_failed) {
         env.run();
         redis.reply(std::string(one.reply) + "+OK\r\n");
         EXPECT_THAT(take_outcomes(),
-                    ElementsAre(Heard{1, one.outcome, 0, one.kind}, Heard{2, Outcome::granted, 0}))
+                    ElementsAre(Heard{1, one.vote, 0, one.kind}, Heard{2, NodeVote::granted, 0}))
             << one.reply;
         EXPECT_TRUE(node->ready()) << "the connection is kept";
     }
@@ -66,8 +66,9 @@ TEST_F(RedisNodeErrors, a_wrong_type_fails_release_and_extend) {
     ask(Step::extend, 'a', 2);
     env.run();
     redis.reply("-WRONGTYPE Operation against a key\r\n-WRONGTYPE Operation against a key\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::wrong_data},
-                                             Heard{2, Outcome::failed, 0, CauseClass::wrong_data}));
+    EXPECT_THAT(take_outcomes(),
+                ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::wrong_data},
+                            Heard{2, NodeVote::failed, 0, CauseClass::wrong_data}));
     EXPECT_EQ(node->pending_undos(), 0u);
 }
 
@@ -76,7 +77,7 @@ TEST_F(RedisNodeErrors, a_release_that_was_not_executed_is_failed_and_done_later
     env.run();
     redis.take();
     redis.reply("-BUSY x\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy}));
     EXPECT_EQ(node->pending_undos(), 1u);
     env.advance(ms(250));
     EXPECT_THAT(redis.take(), ElementsAre(release(1, 'a')));
@@ -93,8 +94,8 @@ TEST_F(RedisNodeErrors, noauth_says_the_password_again) {
     acquire('b', 2);
     env.run();
     redis.reply("-NOAUTH Authentication required.\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::rejected},
-                                             Heard{2, Outcome::unknown, 0, CauseClass::rejected}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::rejected},
+                                             Heard{2, NodeVote::unknown, 0, CauseClass::rejected}));
     EXPECT_FALSE(node->ready());
     EXPECT_THAT(cause(), HasSubstr("NOAUTH Authentication required."));
     redis.handshakes.clear();
@@ -109,7 +110,7 @@ TEST_F(RedisNodeErrors, readonly_asks_for_the_role_again) {
     redis.replication = "role:slave\r\nmaster_host:h\r\nmaster_port:1\r\n";
     redis.reply("-READONLY You can't write against a read only replica.\r\n");
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::not_primary}));
+                ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::not_primary}));
     EXPECT_EQ(cause_kind(), CauseClass::not_primary);
     env.advance(ms(1251));
     EXPECT_EQ(cause(), "is a replica of h:1; replicas never vote (name the primary)");
@@ -127,7 +128,7 @@ TEST_F(RedisNodeErrors, a_release_without_its_script_is_said_again_in_full) {
     EXPECT_THAT(redis.take(),
                 ElementsAre("1: RELEASE_TEXT r " + word('a'), "1: RELEASE_TEXT r " + word('b')));
     redis.reply(":1\r\n:0\r\n");
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, Outcome::released, -1}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::granted, -1}));
     EXPECT_EQ(node->pending_undos(), 0u);
 }
 
@@ -136,13 +137,13 @@ TEST_F(RedisNodeErrors, a_release_given_up_after_its_repetition_is_not_answered)
     const Ticket other = ask(Step::release, 'b', 2);
     env.run();
     redis.reply(std::string(kNoScript) + ":1\r\n");
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, Outcome::released, -1}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, NodeVote::granted, -1}));
     acquire('c', 3);  // giving up the releases must not affect it
     node->give_up(ticket, false);
     node->give_up(other, false);
     env.run();
     redis.reply(":1\r\n+OK\r\n");
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{3, Outcome::granted, 0}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{3, NodeVote::granted, 0}));
 }
 
 TEST_F(RedisNodeErrors, an_open_extension_without_its_script_is_said_again_in_full) {
@@ -155,7 +156,7 @@ TEST_F(RedisNodeErrors, an_open_extension_without_its_script_is_said_again_in_fu
     EXPECT_THAT(redis.take(), ElementsAre("1: EXTEND_TEXT r " + word('a') + " 2000"));
     redis.reply("+OK\r\n:1\r\n");
     EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{2, Outcome::granted, 0}, Heard{1, Outcome::extended, -1}));
+                ElementsAre(Heard{2, NodeVote::granted, 0}, Heard{1, NodeVote::granted, -1}));
 }
 
 TEST_F(RedisNodeErrors, an_extension_is_not_said_again_once_given_up) {
@@ -176,7 +177,7 @@ TEST_F(RedisNodeErrors, an_extension_is_not_said_again_after_a_later_command_of_
     env.run();
     redis.take();
     redis.reply(kNoScript);
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy}));
     redis.reply(kNoScript);
     EXPECT_THAT(redis.take(), ElementsAre("1: RELEASE_TEXT r " + word('a')));
 }
@@ -188,7 +189,7 @@ TEST_F(RedisNodeErrors, noscript_to_the_full_text_ends_there) {
     redis.reply(std::string(kNoScript) + std::string(kNoScript));
     redis.take();
     redis.reply(std::string(kNoScript) + std::string(kNoScript));
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy}));
     EXPECT_THAT(redis.take(), IsEmpty());
     EXPECT_EQ(node->pending_undos(), 1u);
     env.advance(ms(250));
@@ -201,7 +202,7 @@ TEST_F(RedisNodeErrors, a_repeated_release_whose_connection_breaks_is_still_pend
     redis.reply(kNoScript);
     redis.take();
     env.last().close();
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::broken}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken}));
     EXPECT_EQ(node->pending_undos(), 1u);
     env.advance(s(1));
     EXPECT_THAT(redis.take(), ElementsAre("2: CLIENT KILL ID 7", release(2, 'a')));

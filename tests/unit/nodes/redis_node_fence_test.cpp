@@ -42,9 +42,9 @@ TEST_F(RedisNodeFence, an_acquire_asks_for_the_counter_and_reports_it) {
               "1: ACQUIRE r quorumlock:fence:{r} " + word('a') + " 10000 14400000 " + wall());
     redis.reply(":41\r\n*2\r\n:0\r\n:77\r\n*2\r\n:0\r\n:-1\r\n-OOM x\r\n");
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::granted, 0, CauseClass::none, "", 41},
-                            Heard{2, Outcome::refused, 77}, Heard{3, Outcome::refused, -1},
-                            Heard{4, Outcome::failed, 0, CauseClass::no_space}));
+                ElementsAre(Heard{1, NodeVote::granted, 0, CauseClass::none, "", 41},
+                            Heard{2, NodeVote::refused, 77}, Heard{3, NodeVote::refused, -1},
+                            Heard{4, NodeVote::failed, 0, CauseClass::no_space}));
 }
 
 TEST_F(RedisNodeFence, what_is_not_an_answer_to_an_acquire_ends_the_connection) {
@@ -55,7 +55,8 @@ TEST_F(RedisNodeFence, what_is_not_an_answer_to_an_acquire_ends_the_connection) 
         acquire_fenced('a', 1);
         env.run();
         redis.reply(reply);
-        EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::broken}))
+        EXPECT_THAT(take_outcomes(),
+                    ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken}))
             << reply;
         node->close();
     }
@@ -67,8 +68,9 @@ TEST_F(RedisNodeFence, a_raise_names_token_and_counter) {
     env.run();
     EXPECT_EQ(redis.take()[0], "1: RAISE r quorumlock:fence:{r} " + word('a') + " 42 14400000");
     redis.reply(":1\r\n:0\r\n-LOADING x\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::raised}, Heard{2, Outcome::absent},
-                                             Heard{3, Outcome::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(),
+                ElementsAre(Heard{1, NodeVote::granted}, Heard{2, NodeVote::absent},
+                            Heard{3, NodeVote::failed, 0, CauseClass::busy}));
 }
 
 TEST_F(RedisNodeFence, after_noscript_the_text_goes_out_only_before_its_undo) {
@@ -82,13 +84,13 @@ TEST_F(RedisNodeFence, after_noscript_the_text_goes_out_only_before_its_undo) {
     env.run();
     redis.take();
     redis.reply(std::string(kNoScript) + std::string(kNoScript));
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, Outcome::failed, 0, CauseClass::busy}))
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, NodeVote::failed, 0, CauseClass::busy}))
         << "the undo of b is on its way already";
     EXPECT_THAT(redis.take(), ElementsAre(HasSubstr("ACQUIRE_TEXT r quorumlock:fence:{r} " +
                                                     word('a') + " 10000 14400000 " + wall())));
     redis.reply(":0\r\n:8\r\n");
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::granted, 0, CauseClass::none, "", 8}));
+                ElementsAre(Heard{1, NodeVote::granted, 0, CauseClass::none, "", 8}));
 }
 
 TEST_F(RedisNodeFence, a_clock_that_is_off_starts_no_counter_unless_others_agree) {
@@ -104,7 +106,7 @@ TEST_F(RedisNodeFence, a_clock_that_is_off_starts_no_counter_unless_others_agree
     redis.reply("-QLCLOCK its clock is 90 s off\r\n");
     const auto all = take_heard();
     ASSERT_EQ(all.size(), 1u);
-    EXPECT_EQ(all[0].outcome, Outcome::failed);
+    EXPECT_EQ(all[0].vote, NodeVote::failed);
     EXPECT_EQ(all[0].cause, CauseClass::rejected);
     EXPECT_THAT(all[0].text, HasSubstr("correct the clock"));
     env.wall_offset += s(3600);  // this machine's clock and the server's were both set
@@ -149,8 +151,8 @@ TEST_F(RedisNodeFence, a_repair_is_a_set_that_counts_nothing) {
                 ElementsAre(set(1, 'a', 10000), set(1, 'a', 10000), set(1, 'a', 10000)));
     redis.reply("+OK\r\n$-1\r\n-READONLY x\r\n");
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::repaired, -1}, Heard{2, Outcome::taken, -1},
-                            Heard{3, Outcome::failed, 0, CauseClass::not_primary}));
+                ElementsAre(Heard{1, NodeVote::granted, -1}, Heard{2, NodeVote::refused, -1},
+                            Heard{3, NodeVote::failed, 0, CauseClass::not_primary}));
 }
 
 TEST_F(RedisNodeFence, an_unanswered_repair_makes_its_undo_unsure_where_nothing_can_be_killed) {
@@ -188,7 +190,7 @@ TEST_F(RedisNodeFence, a_quarantined_server_lets_no_reader_in) {
     ASSERT_EQ(node->status().backlog, 0U);
     env.run();
     EXPECT_THAT(redis.take(), IsEmpty());
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy}));
 }
 
 TEST_F(RedisNodeFence, a_quarantined_server_has_no_vote_of_any_kind_until_its_time_is_over) {
@@ -208,10 +210,10 @@ TEST_F(RedisNodeFence, a_quarantined_server_has_no_vote_of_any_kind_until_its_ti
     raise('d', 4, 5);
     env.run();
     EXPECT_THAT(redis.take(), IsEmpty());
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::busy},
-                                             Heard{2, Outcome::failed, 0, CauseClass::busy},
-                                             Heard{3, Outcome::failed, 0, CauseClass::busy},
-                                             Heard{4, Outcome::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy},
+                                             Heard{2, NodeVote::failed, 0, CauseClass::busy},
+                                             Heard{3, NodeVote::failed, 0, CauseClass::busy},
+                                             Heard{4, NodeVote::failed, 0, CauseClass::busy}));
     undo('e');
     ask(Step::release, 'f', 5);
     env.run();
@@ -236,11 +238,11 @@ TEST_F(RedisNodeFence, a_restarted_server_counts_where_it_still_has_the_key) {
     ask(Step::extend, 'c', 3);
     ask(Step::extend, 'd', 4);
     env.run();
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy}));
     redis.reply(":1\r\n:0\r\n:-1\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, Outcome::extended, -1},
-                                             Heard{3, Outcome::failed, 0, CauseClass::busy},
-                                             Heard{4, Outcome::taken, -1}))
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, NodeVote::granted, -1},
+                                             Heard{3, NodeVote::failed, 0, CauseClass::busy},
+                                             Heard{4, NodeVote::refused, -1}))
         << "a lost key is not a sign of a lost lock, but another client's key is";
 }
 
@@ -402,7 +404,7 @@ TEST_F(RedisNodeFence, a_primary_without_its_replicas_is_looked_for_anew) {
     acquire('a', 1);
     env.run();
     redis.reply("-NOREPLICAS Not enough good replicas to write.\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::no_space}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::no_space}));
     env.advance(s(1));
     EXPECT_EQ(identities.size(), 2u);
 }
@@ -421,8 +423,8 @@ TEST_F(RedisNodeFence, a_promotion_is_noticed_though_the_connection_stays_open) 
     env.connections[0]->feed("+OK\r\n");
     env.advance(s(1));
     EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{1, Outcome::granted},
-                            Heard{2, Outcome::unknown, 0, CauseClass::busy,
+                ElementsAre(Heard{1, NodeVote::granted},
+                            Heard{2, NodeVote::unknown, 0, CauseClass::busy,
                                   "was a replica meanwhile, and may have lost its locks"}));
     ASSERT_EQ(identities.size(), 2u);
     EXPECT_TRUE(identities[1].replaced);
@@ -439,7 +441,7 @@ TEST_F(RedisNodeFence, a_replica_that_is_promoted_before_it_reads_the_acquire_gi
     redis.replication = history("promoted", "of-the-primary");
     env.connections[0]->feed("+OK\r\n");
     env.advance(s(2));
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::busy}));
     ASSERT_EQ(identities.size(), 2u);
     EXPECT_TRUE(identities[1].replaced);
 }
@@ -464,7 +466,7 @@ TEST_F(RedisNodeFence, a_backup_costs_an_open_connection_nothing) {
     acquire('a', 1);
     env.run();
     redis.reply("+OK\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::granted}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::granted}));
     EXPECT_EQ(identities.size(), 1u);
 }
 

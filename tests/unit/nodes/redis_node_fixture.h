@@ -19,7 +19,7 @@ namespace quorumlock::nodes {
 
 struct Heard {
     std::uint32_t tag = 0;
-    Outcome outcome = Outcome::unknown;
+    NodeVote vote = NodeVote::unknown;
     std::int64_t value = 0;
     CauseClass cause = CauseClass::none;
     std::string text{};
@@ -28,9 +28,9 @@ struct Heard {
 };
 
 inline void PrintTo(const Heard& heard, std::ostream* out) {
-    *out << "#" << heard.tag << " outcome " << static_cast<int>(heard.outcome) << " value "
-         << heard.value << " cause " << static_cast<int>(heard.cause) << " text '" << heard.text
-         << "' counter " << heard.counter;
+    *out << "#" << heard.tag << " vote " << static_cast<int>(heard.vote) << " value " << heard.value
+         << " cause " << static_cast<int>(heard.cause) << " text '" << heard.text << "' counter "
+         << heard.counter;
 }
 
 class RedisNodeTest : public ::testing::Test, public AnswerEvents, public NodeEvents {
@@ -84,7 +84,7 @@ class RedisNodeTest : public ::testing::Test, public AnswerEvents, public NodeEv
     void undo(char who, Nanos ttl = s(10)) { node->undo("r", token(who), ttl); }
 
     void on_answer(std::uint32_t tag, const Answer& answer) override {
-        heard.push_back({tag, answer.outcome, answer.value,
+        heard.push_back({tag, answer.vote, answer.value,
                          answer.cause != nullptr ? answer.cause->kind : CauseClass::none,
                          answer.cause != nullptr ? answer.cause->text : std::string(answer.text),
                          answer.counter});

@@ -37,7 +37,7 @@ TEST_F(RedisNodeHandshake, everything_is_asked_in_one_write_and_nothing_else_bef
     env.run();
     EXPECT_THAT(redis.seen, IsEmpty());
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::unreachable}));
+                ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::unreachable}));
     EXPECT_FALSE(node->ready());
     EXPECT_FALSE(node->settled());
     EXPECT_THAT(ready_changes, IsEmpty());
@@ -97,7 +97,7 @@ TEST_P(RedisNodeRefused, is_named_and_tried_again_after_a_pause) {
     EXPECT_TRUE(env.last().dropped_by_client());
     acquire('a', 1);
     env.run();
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, GetParam().kind}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, GetParam().kind}));
     redis.instead.clear();
     env.advance(GetParam().slow ? ms(749) : ms(37));
     EXPECT_EQ(env.connections.size(), 1u);
@@ -179,7 +179,7 @@ TEST_F(RedisNodeHandshake, a_refused_name_or_id_or_info_is_not_a_hindrance) {
     acquire('a', 1);
     env.run();
     redis.reply("+OK\r\n");
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, Outcome::granted, 0}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::granted, 0}));
 }
 
 TEST_F(RedisNodeHandshake, an_unresponsive_handshake_ends_at_its_own_limit) {

@@ -54,7 +54,7 @@ class RedisNodeServer : public ::testing::Test,
     }
 
     struct StepResult {
-        Outcome outcome;
+        NodeVote vote;
         std::int64_t value;
         CauseClass kind;
         std::string text;
@@ -67,14 +67,14 @@ class RedisNodeServer : public ::testing::Test,
         ask.fence = fence_;
         node_->ask(ask, *this, 1);
         run_until([this] { return !reported_.empty(); });
-        return reported_.empty() ? StepResult{Outcome::unknown, 0, CauseClass::none, "nothing"}
+        return reported_.empty() ? StepResult{NodeVote::unknown, 0, CauseClass::none, "nothing"}
                                  : reported_[0];
     }
-    Outcome outcome(Step step, char who) { return ask(step, who).outcome; }
+    NodeVote outcome(Step step, char who) { return ask(step, who).vote; }
 
     void on_answer(std::uint32_t, const Answer& answer) override {
         reported_.push_back(
-            {answer.outcome, answer.value,
+            {answer.vote, answer.value,
              answer.cause != nullptr ? answer.cause->kind : CauseClass::none,
              answer.cause != nullptr ? answer.cause->text : std::string(answer.text)});
     }
@@ -103,21 +103,21 @@ TEST_F(RedisNodeServer, every_step_does_what_it_says) {
     EXPECT_EQ(node_->status().run_id.size(), 40u);
     EXPECT_GT(node_->status().round_trip, 0ns);
 
-    EXPECT_EQ(outcome(Step::extend, 'a'), Outcome::absent);
-    EXPECT_EQ(outcome(Step::release, 'a'), Outcome::absent);
-    EXPECT_EQ(outcome(Step::inspect, 'a'), Outcome::absent);
-    EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::granted);
+    EXPECT_EQ(outcome(Step::extend, 'a'), NodeVote::absent);
+    EXPECT_EQ(outcome(Step::release, 'a'), NodeVote::absent);
+    EXPECT_EQ(outcome(Step::inspect, 'a'), NodeVote::absent);
+    EXPECT_EQ(outcome(Step::acquire, 'a'), NodeVote::granted);
     EXPECT_EQ(server.command({"GET", "r"}), std::string(32, 'a'));
     const StepResult refused = ask(Step::acquire, 'b', true);
-    EXPECT_EQ(refused.outcome, Outcome::refused);
+    EXPECT_EQ(refused.vote, NodeVote::refused);
     EXPECT_GT(refused.value, 0);
     EXPECT_LE(refused.value, 10'000);
     const StepResult inspected = ask(Step::inspect, 'b');
-    EXPECT_EQ(inspected.outcome, Outcome::taken);
+    EXPECT_EQ(inspected.vote, NodeVote::refused);
     EXPECT_EQ(inspected.text, std::string(32, 'a'));
-    EXPECT_EQ(outcome(Step::extend, 'b'), Outcome::taken);
-    EXPECT_EQ(outcome(Step::release, 'b'), Outcome::taken);
-    EXPECT_EQ(outcome(Step::release, 'a'), Outcome::released);
+    EXPECT_EQ(outcome(Step::extend, 'b'), NodeVote::refused);
+    EXPECT_EQ(outcome(Step::release, 'b'), NodeVote::refused);
+    EXPECT_EQ(outcome(Step::release, 'a'), NodeVote::granted);
     EXPECT_EQ(server.dbsize(), "0");
 }
 
@@ -130,7 +130,7 @@ TEST_F(RedisNodeServer, inspect_reads_the_beginning_of_a_large_value) {
     ASSERT_EQ(server.command({"SETRANGE", "quorumlock:fence:{r}", large, "x"}),
               std::to_string((2 << 20) + 1));
     const StepResult inspected = ask(Step::inspect, 'a');
-    EXPECT_EQ(inspected.outcome, Outcome::taken);
+    EXPECT_EQ(inspected.vote, NodeVote::refused);
     EXPECT_EQ(inspected.text, std::string(64, '\0'));
     EXPECT_EQ(inspected.value, -1);
     EXPECT_TRUE(node_->ready());
@@ -140,7 +140,7 @@ TEST_F(RedisNodeServer, reads_the_beginning_of_a_large_value_in_place_of_a_run) 
     RedisServer server;
     open(server.uri());
     server.command({"SETRANGE", "quorumlock:done:{r}", std::to_string(2 << 20), "x"});
-    EXPECT_EQ(outcome(Step::read_mark, 'a'), Outcome::taken);
+    EXPECT_EQ(outcome(Step::read_mark, 'a'), NodeVote::refused);
     EXPECT_TRUE(node_->ready());
 }
 
@@ -148,31 +148,31 @@ TEST_F(RedisNodeServer, an_extension_never_shortens) {
     RedisServer server;
     open(server.uri());
     server.command({"SET", "r", std::string(32, 'a'), "PX", "100000"});
-    EXPECT_EQ(outcome(Step::extend, 'a'), Outcome::extended);
+    EXPECT_EQ(outcome(Step::extend, 'a'), NodeVote::granted);
     EXPECT_GT(std::stoll(server.command({"PTTL", "r"})), 50'000);
     server.command({"PEXPIRE", "r", "5000"});
-    EXPECT_EQ(outcome(Step::extend, 'a'), Outcome::extended);
+    EXPECT_EQ(outcome(Step::extend, 'a'), NodeVote::granted);
     EXPECT_GT(std::stoll(server.command({"PTTL", "r"})), 6'000);
     server.command({"PERSIST", "r"});
-    EXPECT_EQ(outcome(Step::extend, 'a'), Outcome::extended);
+    EXPECT_EQ(outcome(Step::extend, 'a'), NodeVote::granted);
     EXPECT_EQ(server.command({"PTTL", "r"}), "-1");
 }
 
 TEST_F(RedisNodeServer, flushed_scripts_and_foreign_keys_are_handled) {
     RedisServer server;
     open(server.uri());
-    EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::granted);
+    EXPECT_EQ(outcome(Step::acquire, 'a'), NodeVote::granted);
     server.command({"SCRIPT", "FLUSH"});
-    EXPECT_EQ(outcome(Step::extend, 'a'), Outcome::extended);
+    EXPECT_EQ(outcome(Step::extend, 'a'), NodeVote::granted);
     server.command({"SCRIPT", "FLUSH"});
-    EXPECT_EQ(outcome(Step::release, 'a'), Outcome::released);
+    EXPECT_EQ(outcome(Step::release, 'a'), NodeVote::granted);
     server.command({"RPUSH", "r", "x"});
     for (const Step step : {Step::extend, Step::release, Step::inspect}) {
         const StepResult reported = ask(step, 'a');
-        EXPECT_EQ(reported.outcome, Outcome::failed);
+        EXPECT_EQ(reported.vote, NodeVote::failed);
         EXPECT_EQ(reported.kind, CauseClass::wrong_data) << reported.text;
     }
-    EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::refused);
+    EXPECT_EQ(outcome(Step::acquire, 'a'), NodeVote::refused);
     EXPECT_EQ(server.command({"LLEN", "r"}), "1");
     EXPECT_TRUE(node_->ready());
 }
@@ -180,12 +180,12 @@ TEST_F(RedisNodeServer, flushed_scripts_and_foreign_keys_are_handled) {
 TEST_F(RedisNodeServer, a_full_server_refuses_the_lock_and_still_frees_it) {
     RedisServer server;
     open(server.uri());
-    EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::granted);
+    EXPECT_EQ(outcome(Step::acquire, 'a'), NodeVote::granted);
     server.command({"CONFIG", "SET", "maxmemory", "1"});
-    EXPECT_EQ(outcome(Step::extend, 'a'), Outcome::extended);
-    EXPECT_EQ(outcome(Step::release, 'a'), Outcome::released);
+    EXPECT_EQ(outcome(Step::extend, 'a'), NodeVote::granted);
+    EXPECT_EQ(outcome(Step::release, 'a'), NodeVote::granted);
     const StepResult reported = ask(Step::acquire, 'a');
-    EXPECT_EQ(reported.outcome, Outcome::failed);
+    EXPECT_EQ(reported.vote, NodeVote::failed);
     EXPECT_EQ(reported.kind, CauseClass::no_space);
     EXPECT_THAT(reported.text, HasSubstr("OOM "));
 }
@@ -193,7 +193,7 @@ TEST_F(RedisNodeServer, a_full_server_refuses_the_lock_and_still_frees_it) {
 TEST_F(RedisNodeServer, a_cut_connection_comes_back_and_undoes) {
     RedisServer server;
     open(server.uri());
-    EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::granted);
+    EXPECT_EQ(outcome(Step::acquire, 'a'), NodeVote::granted);
     server.command({"CLIENT", "KILL", "TYPE", "normal"});
     run_until([this] { return !node_->status().cause.text.empty(); });
     Token token;
@@ -211,7 +211,7 @@ TEST_F(RedisNodeServer, a_replica_is_refused_and_so_is_a_server_that_becomes_one
     ASSERT_TRUE(node_->ready());
     other.command({"REPLICAOF", "127.0.0.1", std::to_string(primary.port())});
     const StepResult reported = ask(Step::acquire, 'a');
-    EXPECT_NE(reported.outcome, Outcome::granted);
+    EXPECT_NE(reported.vote, NodeVote::granted);
     EXPECT_EQ(reported.kind, CauseClass::not_primary);
     const std::string expected =
         "is a replica of 127.0.0.1:" + std::to_string(primary.port()) + "; replicas never vote";
@@ -225,13 +225,13 @@ TEST_F(RedisNodeServer, few_rights_are_enough) {
     open("redis://few:pw@" + server.label());
     ASSERT_TRUE(node_->ready()) << node_->status().cause.text;
     EXPECT_THAT(node_->status().cause.text, HasSubstr("INFO is refused"));
-    EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::granted);
-    EXPECT_EQ(outcome(Step::extend, 'a'), Outcome::extended);
-    EXPECT_EQ(outcome(Step::release, 'a'), Outcome::released);
+    EXPECT_EQ(outcome(Step::acquire, 'a'), NodeVote::granted);
+    EXPECT_EQ(outcome(Step::extend, 'a'), NodeVote::granted);
+    EXPECT_EQ(outcome(Step::release, 'a'), NodeVote::granted);
     server.command({"ACL", "SETUSER", "few", "resetkeys", "~other*"});
     for (const Step step : {Step::acquire, Step::extend, Step::inspect}) {
         const StepResult reported = ask(step, 'a');
-        EXPECT_EQ(reported.outcome, Outcome::failed) << reported.text;
+        EXPECT_EQ(reported.vote, NodeVote::failed) << reported.text;
         EXPECT_EQ(reported.kind, CauseClass::rejected) << reported.text;
     }
 }
@@ -245,16 +245,16 @@ TEST_F(RedisNodeServer, a_lock_that_cannot_be_counted_is_taken_back) {
     ASSERT_TRUE(node_->ready()) << node_->status().cause.text;
     fence_ = true;
     const StepResult taken_back = ask(Step::acquire, 'a');
-    EXPECT_EQ(taken_back.outcome, Outcome::failed);
+    EXPECT_EQ(taken_back.vote, NodeVote::failed);
     EXPECT_EQ(taken_back.kind, CauseClass::rejected);
     EXPECT_THAT(taken_back.text, HasSubstr("The user executing the script can't access"));
     EXPECT_EQ(server.dbsize(), "0");
     server.command({"ACL", "SETUSER", "half", "-del"});
     const StepResult left = ask(Step::acquire, 'a');
-    EXPECT_EQ(left.outcome, Outcome::unknown) << left.text;
+    EXPECT_EQ(left.vote, NodeVote::unknown) << left.text;
     EXPECT_EQ(server.command({"GET", "r"}), std::string(32, 'a'));
     server.command({"ACL", "SETUSER", "half", "+del"});
-    EXPECT_EQ(outcome(Step::release, 'a'), Outcome::released);
+    EXPECT_EQ(outcome(Step::release, 'a'), NodeVote::granted);
 }
 
 TEST_F(RedisNodeServer, a_server_that_was_a_replica_for_a_moment_is_identified_anew) {
@@ -262,7 +262,7 @@ TEST_F(RedisNodeServer, a_server_that_was_a_replica_for_a_moment_is_identified_a
     RedisServer primary;
     RedisServer server;
     open(server.uri());
-    EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::granted);
+    EXPECT_EQ(outcome(Step::acquire, 'a'), NodeVote::granted);
     server.command({"REPLICAOF", "127.0.0.1", std::to_string(primary.port())});
     run_until([&] {
         return server.command({"INFO", "replication"}).find("link_status:up") != std::string::npos;
@@ -270,7 +270,7 @@ TEST_F(RedisNodeServer, a_server_that_was_a_replica_for_a_moment_is_identified_a
     server.command({"REPLICAOF", "NO", "ONE"});
     EXPECT_EQ(server.dbsize(), "0") << "it has the data of its primary";
     EXPECT_EQ(promotions_, 0);
-    EXPECT_EQ(outcome(Step::acquire, 'b'), Outcome::unknown);
+    EXPECT_EQ(outcome(Step::acquire, 'b'), NodeVote::unknown);
     run_until([this] { return promotions_ == 1; });
 }
 
@@ -286,7 +286,7 @@ TEST_F(RedisNodeServer, a_backup_is_not_a_promotion) {
     RedisServer replica(
         RedisOptions{.config = {"replicaof 127.0.0.1 " + std::to_string(server.port())}});
     run_until([&] { return history() != before; });
-    EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::granted);
+    EXPECT_EQ(outcome(Step::acquire, 'a'), NodeVote::granted);
     server.command({"CLIENT", "KILL", "TYPE", "normal"});
     run_until([this] { return handshakes_ == 2; });
     EXPECT_EQ(promotions_, 0);
@@ -305,7 +305,7 @@ TEST_F(RedisNodeServer, a_wrong_password_and_a_database_out_of_range_are_named) 
     node_->close();
     open("redis://:right@" + server.label() + "/3");
     EXPECT_TRUE(node_->ready());
-    EXPECT_EQ(outcome(Step::acquire, 'a'), Outcome::granted);
+    EXPECT_EQ(outcome(Step::acquire, 'a'), NodeVote::granted);
     EXPECT_EQ(server.dbsize(), "0") << "it went to database 3";
 }
 

@@ -40,9 +40,9 @@ TEST_F(RedisNodeSilence, a_node_that_let_a_time_limit_pass_gets_no_new_commands)
     EXPECT_THAT(redis.take(), IsEmpty());
     const std::string text = "no answer for 0.5 s; 1 command waits";
     EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{2, Outcome::failed, 0, CauseClass::unresponsive, text},
-                            Heard{3, Outcome::failed, 0, CauseClass::unresponsive, text},
-                            Heard{4, Outcome::failed, 0, CauseClass::unresponsive, text}));
+                ElementsAre(Heard{2, NodeVote::failed, 0, CauseClass::unresponsive, text},
+                            Heard{3, NodeVote::failed, 0, CauseClass::unresponsive, text},
+                            Heard{4, NodeVote::failed, 0, CauseClass::unresponsive, text}));
 }
 
 TEST_F(RedisNodeSilence, releases_and_undos_still_go_out_after_their_acquires) {
@@ -52,7 +52,7 @@ TEST_F(RedisNodeSilence, releases_and_undos_still_go_out_after_their_acquires) {
     env.run();
     EXPECT_THAT(redis.take(), ElementsAre(release(1, 'a'), release(1, 'b')));
     redis.reply("+OK\r\n:1\r\n:1\r\n");
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, Outcome::released, -1}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, NodeVote::granted, -1}));
     EXPECT_EQ(node->pending_undos(), 0u);
 }
 
@@ -65,7 +65,7 @@ TEST_F(RedisNodeSilence, any_byte_ends_it) {
     acquire('b', 2);
     env.run();
     redis.reply("OK\r\n+OK\r\n");
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, Outcome::granted, 0}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, NodeVote::granted, 0}));
 }
 
 TEST_F(RedisNodeSilence, a_slow_node_that_still_answers_others_is_not_unresponsive) {
@@ -168,7 +168,7 @@ TEST_F(RedisNodeSilence, what_waits_for_a_new_connection_is_not_sent_to_another_
     redis.run_id = "run-2";
     env.run();
     EXPECT_THAT(redis.take(), IsEmpty());
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy}));
     EXPECT_TRUE(node->ready());
 }
 
@@ -186,7 +186,7 @@ TEST_F(RedisNodeSilence, an_idle_connection_that_ends_is_made_again_at_once) {
                 ElementsAre(set(2, 'a', 10'000), set(2, 'b', 10'000), release(2, 'b')));
     redis.reply("+OK\r\n$-1\r\n:0\r\n");
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::granted}, Heard{2, Outcome::refused, -1}));
+                ElementsAre(Heard{1, NodeVote::granted}, Heard{2, NodeVote::refused, -1}));
     // From now on, the connection is pinged earlier.
     env.advance(ms(2999));
     EXPECT_THAT(redis.take(), IsEmpty());
@@ -203,8 +203,8 @@ TEST_F(RedisNodeSilence, what_waits_for_a_connection_hears_that_there_is_none) {
     ask(Step::release, 'b', 2);
     env.run();
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::unreachable},
-                            Heard{2, Outcome::failed, 0, CauseClass::unreachable}));
+                ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::unreachable},
+                            Heard{2, NodeVote::failed, 0, CauseClass::unreachable}));
     EXPECT_FALSE(node->ready());
     redis.accepts = true;
     env.advance(ms(100));
@@ -219,8 +219,8 @@ TEST_F(RedisNodeSilence, a_server_that_comes_back_quarantined_is_not_asked_what_
     acquire('a', 1);
     ask(Step::release, 'b', 2);
     env.run();
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::busy},
-                                             Heard{2, Outcome::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy},
+                                             Heard{2, NodeVote::failed, 0, CauseClass::busy}));
     EXPECT_THAT(redis.take(), ElementsAre(release(2, 'b')));
 }
 
@@ -242,7 +242,7 @@ TEST_F(RedisNodeSilence, a_ping_on_a_connection_that_ends_costs_nothing) {
     acquire('a', 1);
     env.run();
     redis.reply("+OK\r\n");
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, Outcome::granted, 0}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::granted, 0}));
 }
 
 TEST_F(RedisNodeSilence, a_ping_measures_the_round_trip) {
@@ -264,7 +264,7 @@ TEST_F(RedisNodeSilence,
     acquire('a', 1);
     env.run();
     EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, Outcome::failed, 0, CauseClass::unresponsive}));
+                ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::unresponsive}));
     env.advance(s(30));
     EXPECT_TRUE(env.connections[0]->dropped_by_client());
     EXPECT_THAT(redis.take(), ElementsAre("1: PING")) << "the probe is said once";
@@ -283,9 +283,9 @@ TEST_F(RedisNodeSilence, a_full_backlog_refuses_new_commands_but_never_an_undo) 
     EXPECT_EQ(node->status().backlog, 9u);
     const std::string text = "too far behind: 9 commands wait for it (max_backlog is 4)";
     EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{5, Outcome::failed, 0, CauseClass::unresponsive, text},
-                            Heard{6, Outcome::failed, 0, CauseClass::unresponsive, text},
-                            Heard{7, Outcome::failed, 0, CauseClass::unresponsive, text}));
+                ElementsAre(Heard{5, NodeVote::failed, 0, CauseClass::unresponsive, text},
+                            Heard{6, NodeVote::failed, 0, CauseClass::unresponsive, text},
+                            Heard{7, NodeVote::failed, 0, CauseClass::unresponsive, text}));
     EXPECT_TRUE(node->ready());
     redis.reply("+OK\r\n$-1\r\n$-1\r\n$-1\r\n:1\r\n:0\r\n");
     take_heard();

@@ -25,7 +25,7 @@ TEST_F(RedisNodeSteps, acquire_is_a_plain_set_nx_px_and_says_granted_or_refused)
     EXPECT_EQ(node->status().backlog, 2u);
     redis.reply("+OK\r\n$-1\r\n");
     EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{1, Outcome::granted, 0}, Heard{2, Outcome::refused, -1}));
+                ElementsAre(Heard{1, NodeVote::granted, 0}, Heard{2, NodeVote::refused, -1}));
     EXPECT_EQ(node->status().backlog, 0u);
 }
 
@@ -36,8 +36,8 @@ TEST_F(RedisNodeSteps, a_refusal_reports_the_holders_remaining_time_where_asked)
     EXPECT_THAT(redis.take(), ElementsAre(line, line, line));
     redis.reply("*2\r\n:0\r\n:4321\r\n*2\r\n:0\r\n:-1\r\n+OK\r\n");
     EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{1, Outcome::refused, 4321}, Heard{2, Outcome::refused, -1},
-                            Heard{3, Outcome::granted, 0}));
+                ElementsAre(Heard{1, NodeVote::refused, 4321}, Heard{2, NodeVote::refused, -1},
+                            Heard{3, NodeVote::granted, 0}));
 }
 
 TEST_F(RedisNodeSteps, extend_says_extended_absent_or_taken) {
@@ -47,8 +47,8 @@ TEST_F(RedisNodeSteps, extend_says_extended_absent_or_taken) {
     EXPECT_THAT(redis.take(), ElementsAre(line, line, line));
     redis.reply(":1\r\n:0\r\n:-1\r\n");
     EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{1, Outcome::extended, -1}, Heard{2, Outcome::absent, -1},
-                            Heard{3, Outcome::taken, -1}));
+                ElementsAre(Heard{1, NodeVote::granted, -1}, Heard{2, NodeVote::absent, -1},
+                            Heard{3, NodeVote::refused, -1}));
 }
 
 TEST_F(RedisNodeSteps, release_says_released_absent_or_taken_and_is_pending_until_then) {
@@ -58,8 +58,8 @@ TEST_F(RedisNodeSteps, release_says_released_absent_or_taken_and_is_pending_unti
     EXPECT_THAT(redis.take(), ElementsAre(release(1, 'a'), release(1, 'a'), release(1, 'a')));
     redis.reply(":1\r\n:0\r\n:-1\r\n");
     EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{1, Outcome::released, -1}, Heard{2, Outcome::absent, -1},
-                            Heard{3, Outcome::taken, -1}));
+                ElementsAre(Heard{1, NodeVote::granted, -1}, Heard{2, NodeVote::absent, -1},
+                            Heard{3, NodeVote::refused, -1}));
     EXPECT_EQ(node->pending_undos(), 0u);
 }
 
@@ -69,11 +69,11 @@ TEST_F(RedisNodeSteps, inspect_reports_any_token_and_its_remaining_time) {
     const std::string sent = "1: INSPECT_TEXT r quorumlock:fence:{r}";
     EXPECT_THAT(redis.take(), ElementsAre(sent, sent, sent));
     redis.reply(std::string_view("*3\r\n$5\r\na\0\r\nb\r\n:77\r\n$2\r\n41\r\n", 28));
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, Outcome::taken, 77, CauseClass::none,
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::refused, 77, CauseClass::none,
                                                 std::string("a\0\r\nb", 5), 41}));
     redis.reply("*3\r\n$-1\r\n:-2\r\n$1\r\n7\r\n*3\r\n$1\r\nx\r\n:-1\r\n$-1\r\n");
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, Outcome::absent, 0, CauseClass::none, "", 7},
-                                          Heard{3, Outcome::taken, -1, CauseClass::none, "x"}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, NodeVote::absent, 0, CauseClass::none, "", 7},
+                                          Heard{3, NodeVote::refused, -1, CauseClass::none, "x"}));
 }
 
 TEST_F(RedisNodeSteps, names_of_any_bytes_and_length_are_sent_as_they_are) {
@@ -101,7 +101,7 @@ TEST_F(RedisNodeSteps, all_commands_of_one_turn_stand_in_one_order_and_are_answe
     ASSERT_EQ(heard.size(), kMany);
     for (std::uint32_t tag = 0; tag < kMany; ++tag) {
         EXPECT_EQ(heard[tag].tag, tag);
-        EXPECT_EQ(heard[tag].outcome, tag % 3 == 0 ? Outcome::granted : Outcome::refused);
+        EXPECT_EQ(heard[tag].vote, tag % 3 == 0 ? NodeVote::granted : NodeVote::refused);
     }
 }
 
@@ -112,7 +112,7 @@ TEST_F(RedisNodeSteps, what_was_given_up_is_not_answered_and_keeps_its_place) {
     node->give_up(first, false);
     EXPECT_EQ(node->status().backlog, 2u);
     redis.reply("+OK\r\n$-1\r\n");
-    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, Outcome::refused, -1}));
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{2, NodeVote::refused, -1}));
     node->give_up(first, true);  // was answered long ago
     EXPECT_TRUE(node->ready());
 }
@@ -127,7 +127,7 @@ TEST_F(RedisNodeSteps, an_undo_is_sent_after_its_acquire_and_before_the_next_one
     EXPECT_THAT(redis.take(), ElementsAre(set(1, 'a', 10000), release(1, 'a'), set(1, 'b', 10000)));
     redis.reply("+OK\r\n:1\r\n+OK\r\n");
     EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{1, Outcome::granted, 0}, Heard{2, Outcome::granted, 0}));
+                ElementsAre(Heard{1, NodeVote::granted, 0}, Heard{2, NodeVote::granted, 0}));
     EXPECT_EQ(node->pending_undos(), 0u);
 }
 
@@ -144,7 +144,7 @@ TEST_F(RedisNodeSteps, a_listener_may_ask_give_up_and_undo_from_within_an_answer
     redis.take();
     redis.reply("+OK\r\n+OK\r\n:1\r\n:0\r\n");
     EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{1, Outcome::granted, 0}, Heard{10, Outcome::absent, -1}));
+                ElementsAre(Heard{1, NodeVote::granted, 0}, Heard{10, NodeVote::absent, -1}));
     EXPECT_EQ(redis.take().size(), 191u);
 }
 

@@ -105,12 +105,12 @@ TEST_F(RedisNodeUndo, an_unanswered_release_is_reported_unknown_and_becomes_an_u
     redis.take();
     ask(Step::release, 'b', 2);  // never sent
     env.last().close();
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::unknown, 0, CauseClass::broken},
-                                             Heard{2, Outcome::failed, 0, CauseClass::broken}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken},
+                                             Heard{2, NodeVote::failed, 0, CauseClass::broken}));
     ask(Step::release, 'c', 3);  // not connected
     EXPECT_EQ(node->pending_undos(), 3u);
     env.advance(s(1));
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{3, Outcome::failed, 0, CauseClass::broken}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{3, NodeVote::failed, 0, CauseClass::broken}));
     EXPECT_THAT(redis.take(),
                 ::testing::UnorderedElementsAre("2: CLIENT KILL ID 7", release(2, 'a'),
                                                 release(2, 'b'), release(2, 'c')));

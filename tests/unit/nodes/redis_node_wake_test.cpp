@@ -153,7 +153,7 @@ TEST_F(RedisNodeWake, a_fenced_acquire_subscribes_in_the_same_write) {
     EXPECT_EQ(seen[0], "1: CLIENT CACHING YES");
     EXPECT_THAT(seen[1], HasSubstr("1: ACQUIRE r "));
     feed(0, "+OK\r\n*2\r\n:0\r\n:77\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::refused, 77}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::refused, 77}));
     EXPECT_THAT(subscribed, ElementsAre(true));
 }
 
@@ -166,7 +166,7 @@ TEST_F(RedisNodeWake, an_acquire_without_fence_is_subscribed_by_the_script) {
     EXPECT_EQ(seen[0], "1: CLIENT CACHING YES");
     EXPECT_THAT(seen[1], HasSubstr("1: ACQUIRE r "));
     feed(0, "+OK\r\n*2\r\n:0\r\n:77\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::refused, 77}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::refused, 77}));
     EXPECT_THAT(subscribed, ElementsAre(true));
 }
 
@@ -248,7 +248,7 @@ TEST_F(RedisNodeWake, nothing_is_subscribed_where_arming_was_refused) {
     watch();
     acquire_subscribed('a', false);
     feed(0, "-ERR no\r\n*2\r\n:0\r\n:77\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, Outcome::refused, 77}));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::refused, 77}));
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 

@@ -11,8 +11,6 @@
 
 namespace quorumlock::testing {
 namespace {
-
-using nodes::Outcome;
 using nodes::Step;
 using namespace std::chrono_literals;
 
@@ -38,10 +36,10 @@ TEST(SharedServer, answers_as_a_memory_node_does) {
         log += " " + std::to_string(static_cast<int>(step)) + who;
         if (log.size() > 200) log.erase(0, 100);
         const auto expected = memory.ask(ask, who), answer = real.ask(ask, who);
-        ASSERT_EQ(answer.outcome, expected.outcome) << i << ":" << log;
+        ASSERT_EQ(answer.vote, expected.vote) << i << ":" << log;
         // The lock ends within 100 ms. Each side uses its own clock.
         if (ask.ttl == 0s) std::this_thread::sleep_for(110ms);
-        if (step != Step::inspect || answer.outcome == Outcome::absent) continue;
+        if (step != Step::inspect || answer.vote == NodeVote::absent) continue;
         // If there is only one reader, the server returns its token.
         ASSERT_EQ(answer.text[0] > 'f', expected.text[0] > 'f') << i << ":" << log;
     }

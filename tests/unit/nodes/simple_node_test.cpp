@@ -32,7 +32,7 @@ class Store final : public SimpleNode {
     Abilities abilities() const noexcept override { return can; }
     using SimpleNode::set_ready;
 
-    void reply(std::size_t i, Outcome outcome) { replies.at(i)(Answer{.outcome = outcome}); }
+    void reply(std::size_t i, NodeVote vote) { replies.at(i)(Answer{.vote = vote}); }
 
     std::vector<std::string> asked;
     std::vector<Reply> replies;
@@ -49,7 +49,7 @@ class SimpleNodeTest : public ::testing::Test, public AnswerEvents, public NodeE
 
     void on_answer(std::uint32_t its_tag, const Answer& answer) override {
         heard.push_back(
-            std::to_string(its_tag) + " " + std::to_string(static_cast<int>(answer.outcome)) +
+            std::to_string(its_tag) + " " + std::to_string(static_cast<int>(answer.vote)) +
             (answer.cause != nullptr ? " " + answer.cause->text : "") + std::string(answer.note));
     }
     void on_node_changed(int) override { ++changes; }
@@ -65,8 +65,8 @@ class SimpleNodeTest : public ::testing::Test, public AnswerEvents, public NodeE
             node.ask({.step = step, .resource = resource, .token = &its, .ttl = 10s}, *this, ++tag);
         return ticket;
     }
-    static std::string is(int tag, Outcome outcome, const std::string& why = "") {
-        return std::to_string(tag) + " " + std::to_string(static_cast<int>(outcome)) +
+    static std::string is(int tag, NodeVote vote, const std::string& why = "") {
+        return std::to_string(tag) + " " + std::to_string(static_cast<int>(vote)) +
                (why.empty() ? "" : " " + why);
     }
     using Words = std::vector<std::string>;
@@ -82,11 +82,11 @@ class SimpleNodeTest : public ::testing::Test, public AnswerEvents, public NodeE
 
 TEST_F(SimpleNodeTest, a_reply_is_heard_in_a_later_event_and_once) {
     ask(Step::acquire, 'a');
-    node.reply(0, Outcome::granted);
-    node.reply(0, Outcome::refused);
+    node.reply(0, NodeVote::granted);
+    node.reply(0, NodeVote::refused);
     EXPECT_EQ(heard, Words{});
     env.run();
-    EXPECT_EQ(heard, Words{is(1, Outcome::granted)});
+    EXPECT_EQ(heard, Words{is(1, NodeVote::granted)});
     EXPECT_EQ(node.pending_undos(), 0U);
     EXPECT_EQ(node.status().backlog, 0U);
 }
@@ -96,7 +96,7 @@ TEST_F(SimpleNodeTest, a_reply_that_is_dropped_says_unknown) {
     node.replies.clear();
     env.run();
     EXPECT_EQ(heard,
-              Words{is(1, Outcome::unknown, "the node dropped the request without an answer")});
+              Words{is(1, NodeVote::unknown, "the node dropped the request without an answer")});
 }
 
 TEST_F(SimpleNodeTest, notes_need_to_be_valid_only_during_the_call) {
@@ -105,23 +105,23 @@ TEST_F(SimpleNodeTest, notes_need_to_be_valid_only_during_the_call) {
     std::string note = " mine";
     node.ask({.resource = "r", .token = &its, .ttl = 10s, .note = note}, *this, 1);
     note = " ours";
-    node.reply(0, Outcome::released);
+    node.reply(0, NodeVote::granted);
     env.run();
     EXPECT_EQ(node.asked.back(), "acquire r b mine");
-    node.replies.back()(Answer{.outcome = Outcome::refused, .note = note});
+    node.replies.back()(Answer{.vote = NodeVote::refused, .note = note});
     note = " gone";
     env.run();
-    EXPECT_EQ(heard, Words{is(1, Outcome::refused, "ours")});
+    EXPECT_EQ(heard, Words{is(1, NodeVote::refused, "ours")});
 }
 
 TEST_F(SimpleNodeTest, what_is_given_up_gets_no_answer) {
     const Ticket first = ask(Step::acquire, 'a');
     ask(Step::inspect, 'a');
     node.give_up(first, true);
-    node.reply(0, Outcome::granted);
-    node.reply(1, Outcome::absent);
+    node.reply(0, NodeVote::granted);
+    node.reply(1, NodeVote::absent);
     env.run();
-    EXPECT_EQ(heard, Words{is(2, Outcome::absent)});
+    EXPECT_EQ(heard, Words{is(2, NodeVote::absent)});
 }
 
 TEST_F(SimpleNodeTest, an_undo_waits_for_the_reply_to_its_acquire_and_then_releases) {
@@ -130,11 +130,11 @@ TEST_F(SimpleNodeTest, an_undo_waits_for_the_reply_to_its_acquire_and_then_relea
     env.advance(30s);
     EXPECT_EQ(node.asked, (Words{"acquire r a"}));
     EXPECT_EQ(node.pending_undos(), 1U);
-    node.reply(0, Outcome::unknown);
+    node.reply(0, NodeVote::unknown);
     env.run();
     EXPECT_EQ(node.asked, (Words{"acquire r a", "release r a"}));
     EXPECT_EQ(node.pending_undos(), 1U);
-    node.reply(1, Outcome::absent);
+    node.reply(1, NodeVote::absent);
     env.run();
     EXPECT_EQ(node.pending_undos(), 0U);
 }
@@ -142,7 +142,7 @@ TEST_F(SimpleNodeTest, an_undo_waits_for_the_reply_to_its_acquire_and_then_relea
 TEST_F(SimpleNodeTest, an_undo_of_what_was_certainly_not_applied_asks_nothing) {
     node.give_up(ask(Step::acquire, 'a'), true);
     node.undo("r", token('a'), 10s);
-    node.reply(0, Outcome::failed);
+    node.reply(0, NodeVote::failed);
     env.run();
     EXPECT_EQ(node.asked.size(), 1U);
     EXPECT_EQ(node.pending_undos(), 0U);
@@ -150,15 +150,15 @@ TEST_F(SimpleNodeTest, an_undo_of_what_was_certainly_not_applied_asks_nothing) {
 
 TEST_F(SimpleNodeTest, an_undo_is_performed_again_until_it_is_answered) {
     node.undo("r", token('a'), 10s);
-    node.reply(0, Outcome::unknown);
+    node.reply(0, NodeVote::unknown);
     env.advance(99ms);
     EXPECT_EQ(node.asked.size(), 1U);
     env.advance(1ms);
     EXPECT_EQ(node.asked.size(), 2U);
-    node.reply(1, Outcome::failed);
+    node.reply(1, NodeVote::failed);
     env.advance(200ms);
     EXPECT_EQ(node.asked.size(), 3U);
-    node.reply(2, Outcome::released);
+    node.reply(2, NodeVote::granted);
     env.run();
     EXPECT_EQ(node.pending_undos(), 0U);
 }
@@ -168,16 +168,16 @@ TEST_F(SimpleNodeTest, a_release_during_an_outage_is_performed_again_until_it_is
     node.set_ready(false, {CauseClass::busy, "loading"});
     ask(Step::release, 'a');
     env.run();
-    EXPECT_EQ(heard, Words{is(1, Outcome::failed, "loading")});
+    EXPECT_EQ(heard, Words{is(1, NodeVote::failed, "loading")});
     EXPECT_EQ(node.asked, Words{});
     EXPECT_EQ(node.pending_undos(), 1U);
     node.set_ready(true);
     env.advance(100ms);
     EXPECT_EQ(node.asked, Words{"release r a"});
-    node.reply(0, Outcome::unknown);
+    node.reply(0, NodeVote::unknown);
     env.advance(200ms);
     EXPECT_EQ(node.asked, (Words{"release r a", "release r a"}));
-    node.reply(1, Outcome::released);
+    node.reply(1, NodeVote::granted);
     env.advance(30s);
     EXPECT_EQ(node.asked.size(), 2U);
     EXPECT_EQ(node.pending_undos(), 0U);
@@ -190,7 +190,7 @@ TEST_F(SimpleNodeTest, an_acquire_and_its_release_do_not_wait_for_each_other) {
     ask(Step::release, 'b');
     for (std::size_t i = 0; i < 3; ++i) {
         ASSERT_EQ(node.asked.size(), i + 1);
-        node.reply(i, i == 1 ? Outcome::granted : Outcome::released);
+        node.reply(i, NodeVote::granted);
         env.run();
     }
     EXPECT_EQ(node.asked, (Words{"release r a", "acquire r b", "release r b"}));
@@ -202,7 +202,7 @@ TEST_F(SimpleNodeTest, an_undo_ends_with_the_lease) {
     for (std::size_t i = 0; node.pending_undos() != 0; ++i) {
         ASSERT_LT(i, 100U);
         ASSERT_EQ(node.asked.size(), i + 1);
-        node.reply(i, Outcome::unknown);
+        node.reply(i, NodeVote::unknown);
         env.advance(2s);
     }
     EXPECT_GE(env.now(), Instant(1000s) + 10s);
@@ -215,7 +215,7 @@ TEST_F(SimpleNodeTest, an_acquire_is_sent_after_the_undo_of_its_resource) {
     ask(Step::acquire, 'b');
     ask(Step::acquire, 'b', "other");
     EXPECT_EQ(node.asked, (Words{"release r a", "acquire other b"}));
-    node.reply(0, Outcome::released);
+    node.reply(0, NodeVote::granted);
     env.run();
     EXPECT_EQ(node.asked.back(), "acquire r b");
 }
@@ -226,7 +226,7 @@ TEST_F(SimpleNodeTest, a_release_is_sent_after_its_acquire) {
     ask(Step::release, 'b');
     EXPECT_EQ(node.asked, (Words{"acquire r a", "release r b"}));
     node.give_up(release, false);  // giving up does not cancel the release
-    node.reply(0, Outcome::granted);
+    node.reply(0, NodeVote::granted);
     env.run();
     EXPECT_EQ(node.asked.back(), "release r a");
 }
@@ -235,7 +235,7 @@ TEST_F(SimpleNodeTest, an_acquire_undone_while_it_waits_is_never_performed) {
     node.undo("r", token('a'), 10s);
     node.give_up(ask(Step::acquire, 'b'), false);
     node.undo("r", token('b'), 10s);
-    node.reply(0, Outcome::released);
+    node.reply(0, NodeVote::granted);
     env.advance(30s);
     EXPECT_EQ(node.asked, (Words{"release r a"}));
     EXPECT_EQ(node.pending_undos(), 0U);
@@ -246,8 +246,8 @@ TEST_F(SimpleNodeTest, what_it_cannot_do_is_not_asked_of_the_store) {
     ask(Step::extend, 'a');
     ask(Step::inspect, 'a');
     env.run();
-    EXPECT_EQ(heard, (Words{is(1, Outcome::failed, "a store node cannot do this"),
-                            is(2, Outcome::failed, "a store node cannot do this")}));
+    EXPECT_EQ(heard, (Words{is(1, NodeVote::failed, "a store node cannot do this"),
+                            is(2, NodeVote::failed, "a store node cannot do this")}));
     EXPECT_EQ(node.asked, Words{});
 }
 
@@ -258,7 +258,7 @@ TEST_F(SimpleNodeTest, a_store_that_cannot_be_asked_fails_with_the_cause) {
     EXPECT_FALSE(node.ready());
     ask(Step::acquire, 'a');
     env.run();
-    EXPECT_EQ(heard, Words{is(1, Outcome::failed, "loading")});
+    EXPECT_EQ(heard, Words{is(1, NodeVote::failed, "loading")});
     EXPECT_EQ(node.status().cause.text, "loading");
     EXPECT_EQ(changes, 2);
     node.set_ready(true);
@@ -282,10 +282,10 @@ TEST_F(SimpleNodeTest, close_answers_what_is_open) {
     node.close();
     ask(Step::acquire, 'c');
     env.run();
-    EXPECT_EQ(heard, (Words{is(1, Outcome::unknown, "the service is closing"),
-                            is(2, Outcome::failed, "the service is closing"),
-                            is(3, Outcome::failed, "the service is closing")}));
-    node.reply(0, Outcome::granted);
+    EXPECT_EQ(heard, (Words{is(1, NodeVote::unknown, "the service is closing"),
+                            is(2, NodeVote::failed, "the service is closing"),
+                            is(3, NodeVote::failed, "the service is closing")}));
+    node.reply(0, NodeVote::granted);
     env.run();
     EXPECT_EQ(heard.size(), 3U);
 }

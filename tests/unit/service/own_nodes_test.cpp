@@ -22,7 +22,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using nodes::Ask;
-using nodes::Outcome;
 using nodes::Reply;
 
 /// A remote server. It replies from its own threads, in any order, and sometimes too late.
@@ -41,16 +40,16 @@ class FarNode final : public nodes::SimpleNode {
             const bool ours = holder == token;
             if (step == nodes::Step::acquire) {
                 if (free) holder = token;
-                reply({.outcome = free ? Outcome::granted : Outcome::refused});
+                reply({.vote = free ? NodeVote::granted : NodeVote::refused});
             } else if (step == nodes::Step::release) {
                 if (ours) holder.clear();
-                reply({.outcome = ours   ? Outcome::released
-                                  : free ? Outcome::absent
-                                         : Outcome::taken});
+                reply({.vote = ours   ? NodeVote::granted
+                               : free ? NodeVote::absent
+                                      : NodeVote::refused});
             } else {
-                reply({.outcome = ours   ? Outcome::extended
-                                  : free ? Outcome::absent
-                                         : Outcome::taken,
+                reply({.vote = ours   ? NodeVote::granted
+                               : free ? NodeVote::absent
+                                      : NodeVote::refused,
                        .text = holder});
             }
         }).detach();

@@ -71,11 +71,8 @@ class GrantingNode final : public nodes::SimpleNode {
     GrantingNode(std::shared_ptr<nodes::Loop> loop, std::atomic<int>& released)
         : SimpleNode(std::move(loop), "granting", "node"), released_(released) {}
     void perform(const nodes::Ask& ask, nodes::Reply reply) override {
-        using nodes::Outcome, nodes::Step;
-        if (ask.step == Step::release) ++released_;
-        reply({.outcome = ask.step == Step::acquire  ? Outcome::granted
-                          : ask.step == Step::extend ? Outcome::extended
-                                                     : Outcome::released});
+        if (ask.step == NodeStep::release) ++released_;
+        reply({.vote = NodeVote::granted});
     }
 
   private:

@@ -15,7 +15,6 @@ namespace quorumlock::testing {
 /// The first live node of a provider, alone.
 class NodeTest : public ::testing::TestWithParam<Provider> {
   protected:
-    using Outcome = nodes::Outcome;
     using Step = nodes::Step;
     static constexpr auto kLongTtl = std::chrono::seconds(30);
     /// Longer than becomes_free() waits, and yet short: some kinds keep an undo pending that long.
@@ -41,19 +40,18 @@ class NodeTest : public ::testing::TestWithParam<Provider> {
 
     const Cannot& cannot() const { return GetParam().cannot; }
     NodeProbe& node() { return *node_; }
-    ::testing::AssertionResult answers(Outcome outcome, Step step, char who, Nanos ttl = Nanos{0},
+    ::testing::AssertionResult answers(NodeVote vote, Step step, char who, Nanos ttl = Nanos{0},
                                        std::string_view resource = "r") {
         const NodeProbe::Heard heard = node().ask(step, who, ttl, resource);
-        if (heard.answered && heard.outcome == outcome) return ::testing::AssertionSuccess();
+        if (heard.answered && heard.vote == vote) return ::testing::AssertionSuccess();
         if (!heard.answered) return ::testing::AssertionFailure() << "no answer";
-        return ::testing::AssertionFailure() << "outcome " << static_cast<int>(heard.outcome)
-                                             << ", cause " << static_cast<int>(heard.cause);
+        return ::testing::AssertionFailure()
+               << node_vote_name(heard.vote) << ", cause " << static_cast<int>(heard.cause);
     }
     /// A free key may be seen late, where an undo is repeated or a lease is rounded up.
     ::testing::AssertionResult becomes_free(char who, std::string_view resource = "r") {
         if (eventually([&] {
-                return node().ask(Step::acquire, who, kLongTtl, resource).outcome ==
-                       Outcome::granted;
+                return node().ask(Step::acquire, who, kLongTtl, resource).vote == NodeVote::granted;
             })) {
             return ::testing::AssertionSuccess();
         }
@@ -78,13 +76,13 @@ TEST_P(NodeTest, it_says_who_it_is_and_what_it_can_do) {
 }
 
 TEST_P(NodeTest, one_token_holds_a_resource_until_it_is_released) {
-    EXPECT_TRUE(answers(Outcome::granted, Step::acquire, 'a', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'b', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::granted, Step::acquire, 'b', kLongTtl, "other"));
-    EXPECT_TRUE(answers(Outcome::taken, Step::release, 'b', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'a', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::absent, Step::release, 'a', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::granted, Step::acquire, 'b', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::acquire, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'b', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::acquire, 'b', kLongTtl, "other"));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::release, 'b', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::absent, Step::release, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::acquire, 'b', kLongTtl));
 }
 
 TEST_P(NodeTest, every_ask_has_one_answer) {
@@ -98,28 +96,28 @@ TEST_P(NodeTest, every_ask_has_one_answer) {
 
 TEST_P(NodeTest, a_lease_ends_and_not_before_its_ttl) {
     const Instant before = node().now();
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'a', 300ms));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'a', 300ms));
     ASSERT_TRUE(becomes_free('b'));
     EXPECT_GE(node().now() - before, 300ms);
 }
 
 TEST_P(NodeTest, an_extension_lengthens_and_never_shortens) {
     if (cannot().extend) GTEST_SKIP() << "see what_it_cannot_do_fails_plainly";
-    EXPECT_TRUE(answers(Outcome::absent, Step::extend, 'a', kLongTtl));
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'a', 300ms));
-    EXPECT_TRUE(answers(Outcome::taken, Step::extend, 'b', kLongTtl));
-    ASSERT_TRUE(answers(Outcome::extended, Step::extend, 'a', kLongTtl));
-    ASSERT_TRUE(answers(Outcome::extended, Step::extend, 'a', 10ms));
+    EXPECT_TRUE(answers(NodeVote::absent, Step::extend, 'a', kLongTtl));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'a', 300ms));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::extend, 'b', kLongTtl));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::extend, 'a', kLongTtl));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::extend, 'a', 10ms));
     std::this_thread::sleep_for(350ms);  // both of the short leases
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'b', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'b', kLongTtl));
 }
 
 TEST_P(NodeTest, inspect_finds_the_holder_and_the_rest_of_the_lease) {
     if (cannot().inspect) GTEST_SKIP() << "see what_it_cannot_do_fails_plainly";
-    EXPECT_TRUE(answers(Outcome::absent, Step::inspect, 'x'));
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::absent, Step::inspect, 'x'));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'a', kLongTtl));
     const NodeProbe::Heard found = node().ask(Step::inspect, 'x');
-    EXPECT_EQ(found.outcome, Outcome::taken);
+    EXPECT_EQ(found.vote, NodeVote::refused);
     EXPECT_EQ(found.text, std::string(32, 'a'));
     EXPECT_GT(found.value, 0);
     EXPECT_LE(found.value, 30'000);
@@ -127,10 +125,10 @@ TEST_P(NodeTest, inspect_finds_the_holder_and_the_rest_of_the_lease) {
 
 TEST_P(NodeTest, a_refusal_reports_the_rest_of_the_lease_when_asked_to) {
     if (cannot().tell_remaining) GTEST_SKIP() << "it cannot";
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'a', kLongTtl));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'a', kLongTtl));
     const NodeProbe::Heard reported = node().ask(
         {.step = Step::acquire, .resource = "r", .ttl = kLongTtl, .want_remaining = true}, 'b');
-    EXPECT_EQ(reported.outcome, Outcome::refused);
+    EXPECT_EQ(reported.vote, NodeVote::refused);
     EXPECT_GT(reported.value, 0);
     EXPECT_LE(reported.value, 30'000);
 }
@@ -139,7 +137,7 @@ TEST_P(NodeTest, what_it_cannot_do_fails_plainly) {
     const auto fails = [&](bool unable, Step step) {
         if (!unable) return;
         const NodeProbe::Heard heard = node().ask(step, 'a', kLongTtl);
-        EXPECT_EQ(heard.outcome, Outcome::failed);
+        EXPECT_EQ(heard.vote, NodeVote::failed);
         EXPECT_EQ(heard.cause, CauseClass::unsupported);
     };
     fails(cannot().extend, Step::extend);
@@ -155,21 +153,21 @@ TEST_P(NodeTest, counters_count_and_are_raised_for_the_holder_and_never_lowered)
     const std::int64_t first = node().ask(acquire, 'a').counter;
     ASSERT_GT(first, 0);
     const auto raise = [&](std::int64_t counter, char who) {
-        return node().ask({.step = Step::raise, .resource = "r", .counter = counter}, who).outcome;
+        return node().ask({.step = Step::raise, .resource = "r", .counter = counter}, who).vote;
     };
-    EXPECT_EQ(raise(first + 10, 'a'), Outcome::raised);
-    EXPECT_EQ(raise(first + 20, 'b'), Outcome::absent) << "it does not hold the key";
-    EXPECT_EQ(raise(first, 'a'), Outcome::absent) << "never lowered";
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'a', kLongTtl));
+    EXPECT_EQ(raise(first + 10, 'a'), NodeVote::granted);
+    EXPECT_EQ(raise(first + 20, 'b'), NodeVote::absent) << "it does not hold the key";
+    EXPECT_EQ(raise(first, 'a'), NodeVote::absent) << "never lowered";
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'a', kLongTtl));
     EXPECT_EQ(node().ask(acquire, 'b').counter, first + 11);
 }
 
 TEST_P(NodeTest, repair_puts_a_key_back_where_there_is_none) {
     if (cannot().repair) GTEST_SKIP() << "see what_it_cannot_do_fails_plainly";
-    EXPECT_TRUE(answers(Outcome::repaired, Step::repair, 'a', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'b', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::taken, Step::repair, 'b', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::repair, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'b', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::repair, 'b', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'a', kLongTtl));
 }
 
 TEST_P(NodeTest, what_was_given_up_gets_no_answer) {
@@ -187,9 +185,9 @@ TEST_P(NodeTest, an_undo_reaches_an_acquire_that_was_given_up) {
 }
 
 TEST_P(NodeTest, an_undo_takes_what_was_granted_and_nobody_elses) {
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'a', kLongTtl));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'a', kLongTtl));
     ASSERT_TRUE(node().undo('b', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'c', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'c', kLongTtl));
     ASSERT_TRUE(node().undo('a', kLongTtl));
     EXPECT_TRUE(becomes_free('c'));
 }
@@ -199,7 +197,7 @@ TEST_P(NodeTest, after_close_it_fails_with_a_cause) {
     EXPECT_FALSE(node().status().ready);
     const NodeProbe::Heard heard = node().ask(Step::acquire, 'a', kLongTtl);
     EXPECT_TRUE(heard.answered);
-    EXPECT_EQ(heard.outcome, Outcome::failed);
+    EXPECT_EQ(heard.vote, NodeVote::failed);
     EXPECT_EQ(heard.cause, CauseClass::closed);
 }
 

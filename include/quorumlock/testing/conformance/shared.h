@@ -23,64 +23,64 @@ class SharedNodeTest : public NodeTest {
 GTEST_ALLOW_UNINSTANTIATED_PARAMETERIZED_TEST(SharedNodeTest);
 
 TEST_P(SharedNodeTest, readers_exclude_a_writer_until_the_last_one_has_left) {
-    EXPECT_TRUE(answers(Outcome::granted, Step::acquire, 'g', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'a', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::granted, Step::acquire, 'h', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::granted, Step::acquire, 'i', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'g', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::absent, Step::release, 'g', kLongTtl)) << "twice counts once";
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'i', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'a', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::extended, Step::extend, 'h', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'h', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::granted, Step::acquire, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::acquire, 'g', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::acquire, 'h', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::acquire, 'i', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'g', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::absent, Step::release, 'g', kLongTtl)) << "twice counts once";
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'i', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::extend, 'h', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'h', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::acquire, 'a', kLongTtl));
 }
 
 TEST_P(SharedNodeTest, a_writer_excludes_readers) {
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'a', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'g', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::taken, Step::repair, 'g', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::taken, Step::extend, 'g', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::taken, Step::release, 'g', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'a', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::granted, Step::acquire, 'g', kLongTtl));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'g', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::repair, 'g', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::extend, 'g', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::release, 'g', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::acquire, 'g', kLongTtl));
 }
 
 TEST_P(SharedNodeTest, the_lock_lasts_as_long_as_the_last_readers_lease) {
     for (const char last : {'g', 'i'}) {  // The first one, or the newest one.
         SCOPED_TRACE(last);
         for (const char who : {'g', 'h', 'i'}) {
-            ASSERT_TRUE(answers(Outcome::granted, Step::acquire, who, who == last ? 500ms : 50ms));
+            ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, who, who == last ? 500ms : 50ms));
         }
         std::this_thread::sleep_for(100ms);
-        EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'a', kLongTtl));
+        EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'a', kLongTtl));
         ASSERT_TRUE(becomes_free('a'));
-        EXPECT_TRUE(answers(Outcome::released, Step::release, 'a', kLongTtl));
+        EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'a', kLongTtl));
     }
 }
 
 TEST_P(SharedNodeTest, an_extension_keeps_the_lock_for_readers) {
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'g', 300ms));
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'h', 300ms));
-    ASSERT_TRUE(answers(Outcome::extended, Step::extend, 'g', kLongTtl));
-    ASSERT_TRUE(answers(Outcome::extended, Step::extend, 'g', 10ms));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'g', 300ms));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'h', 300ms));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::extend, 'g', kLongTtl));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::extend, 'g', 10ms));
     std::this_thread::sleep_for(350ms);
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'a', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'g', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'g', kLongTtl));
     EXPECT_TRUE(becomes_free('a')) << "the other reader has died";
 }
 
 TEST_P(SharedNodeTest, new_readers_wait_for_a_writer_that_has_announced_itself) {
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'g', kLongTtl));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'g', kLongTtl));
     announce(kLongTtl);
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'h', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::extended, Step::extend, 'g', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'g', kLongTtl));
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'h', kLongTtl)) << "nobody has it yet";
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'h', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::extend, 'g', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'g', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'h', kLongTtl)) << "nobody has it yet";
     announce(Nanos{0});
     ASSERT_TRUE(becomes_free('h'));
     announce(300ms);
-    EXPECT_TRUE(answers(Outcome::refused, Step::acquire, 'i', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::refused, Step::acquire, 'i', kLongTtl));
     EXPECT_TRUE(becomes_free('i')) << "the writer has died";
 }
 
@@ -89,30 +89,30 @@ TEST_P(SharedNodeTest, readers_and_writers_get_growing_numbers) {
     const nodes::Ask acquire{
         .step = Step::acquire, .resource = "r", .ttl = kLongTtl, .fence = true};
     std::int64_t last = node().ask(acquire, 'a').counter;
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'a', kLongTtl));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'a', kLongTtl));
     for (const char who : {'g', 'h', 'i'}) {
         const std::int64_t counter = node().ask(acquire, who).counter;
         EXPECT_GT(counter, last);
         const nodes::Ask raise{.step = Step::raise, .resource = "r", .counter = counter + 10};
-        EXPECT_EQ(node().ask(raise, who).outcome, Outcome::raised);
+        EXPECT_EQ(node().ask(raise, who).vote, NodeVote::granted);
         last = counter + 10;
     }
     const nodes::Ask late{.step = Step::raise, .resource = "r", .counter = last - 1};
-    EXPECT_EQ(node().ask(late, 'g').outcome, Outcome::raised) << "another reader was faster";
+    EXPECT_EQ(node().ask(late, 'g').vote, NodeVote::granted) << "another reader was faster";
     for (const char who : {'g', 'h', 'i'}) (void)node().ask(Step::release, who);
     EXPECT_EQ(node().ask(acquire, 'a').counter, last + 1);
 }
 
 TEST_P(SharedNodeTest, names_that_are_alike_have_readers_of_their_own) {
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'g', kLongTtl, "a"));
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'h', kLongTtl, "a"));
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'i', kLongTtl, "{a}"));
-    ASSERT_TRUE(answers(Outcome::granted, Step::acquire, 'j', kLongTtl, "{a}"));
-    EXPECT_TRUE(answers(Outcome::absent, Step::release, 'g', kLongTtl, "{a}"));
-    EXPECT_TRUE(answers(Outcome::extended, Step::extend, 'g', kLongTtl, "a"));
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'i', kLongTtl, "{a}"));
-    EXPECT_TRUE(answers(Outcome::released, Step::release, 'j', kLongTtl, "{a}"));
-    EXPECT_TRUE(answers(Outcome::granted, Step::acquire, 'b', kLongTtl, "{a}"));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'g', kLongTtl, "a"));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'h', kLongTtl, "a"));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'i', kLongTtl, "{a}"));
+    ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'j', kLongTtl, "{a}"));
+    EXPECT_TRUE(answers(NodeVote::absent, Step::release, 'g', kLongTtl, "{a}"));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::extend, 'g', kLongTtl, "a"));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'i', kLongTtl, "{a}"));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'j', kLongTtl, "{a}"));
+    EXPECT_TRUE(answers(NodeVote::granted, Step::acquire, 'b', kLongTtl, "{a}"));
 }
 
 // ---- through a service ----
