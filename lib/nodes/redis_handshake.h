@@ -41,7 +41,7 @@ std::string wrong_mode(std::string_view info, std::string_view place);
 /// be read.
 bool new_enough(std::string_view version);
 
-/// The server's identity, read during the handshake.
+/// What the handshake has read. FormerServer::compare() makes a ServerIdentity of it.
 struct ServerInfo {
     std::string version;         ///< Empty: INFO is refused.
     std::string role;            ///< Likewise.

@@ -371,7 +371,7 @@ void RedisNode::lose(Cause cause) {
 /// Forgets pings and the like if nothing else is open: the server was closing an idle connection.
 void RedisNode::drop_housekeeping() {
     for (std::size_t i = 0; i < pipeline_.size(); ++i) {
-        if (pipeline_.at(i).command < Command::ping) return;
+        if (pipeline_.at(i).chore == Chore::none) return;
     }
     while (!pipeline_.empty()) pipeline_.pop();
 }
@@ -494,7 +494,7 @@ Ticket RedisNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
     Outstanding* entry = nullptr;
     if (ask.step == Step::release && takes_commands()) {
         // Rule N7: its acquire has reserved the place. Rule N8: an unresponsive node gets it too.
-        entry = &write_undo(Command::release, ask.resource, *ask.token, ask.ttl, ask.number);
+        entry = &write_undo(ask.resource, *ask.token, ask.ttl, ask.number);
     } else if (why_not(ask)) [[unlikely]] {
         return answer_later(ask, to, tag);
     } else if (ask.step == Step::acquire) {  // The most frequent step gets code of its own.
@@ -514,7 +514,7 @@ QL_INLINE Outstanding& RedisNode::ask_for_vote(const Ask& ask, Step step) {
     const bool subscribes = ask.wake && tracking_;
     if (subscribes) write_caching();               // In the same write, so it costs no round trip.
     if (subscribes && shared) wakeups_->expect();  // A reader's acquire has two more keys.
-    Outstanding& entry = push(static_cast<Command>(step));
+    Outstanding& entry = push(step);
     entry.ttl = ask.ttl;
     entry.token = *ask.token;
     entry.counter = ask.counter;
@@ -534,7 +534,7 @@ QL_INLINE Outstanding& RedisNode::ask_for_vote(const Ask& ask, Step step) {
 }
 
 QL_RARE Outstanding& RedisNode::ask_without_vote(const Ask& ask) {
-    Outstanding& entry = push(static_cast<Command>(ask.step));
+    Outstanding& entry = push(ask.step);
     if (ask.step == Step::inspect) {
         write(entry, {"EVAL", kInspectScript, "1", ask.resource, counter_key(ask.resource)});
     } else if (ask.step == Step::read_mark) {
@@ -553,7 +553,7 @@ QL_RARE Outstanding& RedisNode::ask_without_vote(const Ask& ask) {
 Ticket RedisNode::ask_importing(const Ask& ask_, AnswerEvents& to, std::uint32_t tag) {
     if (phase_ == Phase::ready) {
         ask_history();  // Now, so that INFO does not come between ASKING and the command.
-        write(push(Command::ping), "*1\r\n$6\r\nASKING\r\n");
+        write(push(Chore::ping), "*1\r\n$6\r\nASKING\r\n");
     }
     Ask alone = ask_;
     alone.wake = false;
@@ -570,14 +570,21 @@ QL_INLINE std::optional<Unasked> RedisNode::why_not(const Ask& ask) const noexce
     return std::nullopt;
 }
 
-QL_INLINE Outstanding& RedisNode::push(Command command) {
+QL_INLINE Outstanding& RedisNode::push(Step step) {
     if (pipeline_.empty()) [[unlikely]] {
         quiet_since_ = env_.event_now();
         if (alarm_.when() > quiet_since_ + limit_) env_.arm(alarm_, quiet_since_ + limit_);
     }
-    if (command <= Command::ping) ++commands_sent_;
-    Outstanding& entry = pipeline_.push(command);
+    ++commands_sent_;
+    Outstanding& entry = pipeline_.push(step);
     entry.heard = session_.heard();
+    return entry;
+}
+
+Outstanding& RedisNode::push(Chore chore) {
+    Outstanding& entry = push(Step::inspect);
+    entry.chore = chore;
+    if (chore != Chore::ping) --commands_sent_;  // See NodeStatus::commands.
     return entry;
 }
 
@@ -605,9 +612,7 @@ QL_INLINE void RedisNode::write_vote(Outstanding& entry, std::string_view resour
         by_script ? static_cast<std::uint64_t>(entry.counter) * 4 + 2 + entry.is.judging : 0};
     if (commands_->has(key)) [[likely]]
         return write(entry, commands_->last());
-    const Step step =
-        entry.command == Command::undo ? Step::release : static_cast<Step>(entry.command);
-    write(entry, commands_->compose({.step = step,
+    write(entry, commands_->compose({.step = entry.step,
                                      .by_text = by_text,
                                      .fence = entry.is.fence,
                                      .reports_more = entry.is.reports_more,
@@ -620,9 +625,9 @@ QL_INLINE void RedisNode::write_vote(Outstanding& entry, std::string_view resour
                                     key));
 }
 
-QL_INLINE Outstanding& RedisNode::write_undo(Command command, std::string_view resource,
-                                             const Token& token, Nanos ttl, std::uint64_t number) {
-    Outstanding& entry = push(command);
+QL_INLINE Outstanding& RedisNode::write_undo(std::string_view resource, const Token& token,
+                                             Nanos ttl, std::uint64_t number) {
+    Outstanding& entry = push(Step::release);
     entry.token = token;
     entry.ttl = ttl;
     entry.counter = 0;
@@ -664,7 +669,7 @@ void RedisNode::read_wall_clock() {
 void RedisNode::ping() {
     ask_history();  // as good as a ping
     if (!pipeline_.empty()) return;
-    Outstanding& entry = push(Command::ping);
+    Outstanding& entry = push(Chore::ping);
     asked_at_ = quiet_since_;
     write(entry, "*1\r\n$4\r\nPING\r\n");
 }
@@ -676,7 +681,7 @@ QL_RARE void RedisNode::ask_history() {
     const Instant now = env_.event_now();
     if (now - asked_at_ <= kHistoryLasts || server_.replication_id.empty()) return;
     asked_at_ = now;
-    write(push(Command::history), "*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n");
+    write(push(Chore::history), "*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n");
 }
 
 void RedisNode::give_up(Ticket ticket, bool unresponsive) {
@@ -699,7 +704,7 @@ void RedisNode::on_reply(const resp::Value& reply) {
     static constexpr Answer kGranted{.vote = NodeVote::granted};
     static constexpr Answer kReleased{.vote = NodeVote::granted, .value = -1};
     const Outstanding& entry = pipeline_.front();
-    if (entry.command == Command::acquire) {
+    if (entry.step == Step::acquire) {
         if (reply.type == Type::status && !entry.is.fence && entry.subscription == 0)
             return deliver(kGranted);
     } else if (entry.must_be_done() && !entry.plan.unsure) {
@@ -718,15 +723,19 @@ void RedisNode::on_any_reply(const resp::Value& reply) {
         return refused ? lose(cause_of(reply.text)) : on_bad_reply();
     }
     const Outstanding& entry = pipeline_.front();
-    if (entry.command >= Command::caching) return on_subscription_reply(reply);
+    if (entry.chore >= Chore::caching) return on_subscription_reply(reply);
     if (refused) return on_error_reply(reply.text);
-    if (entry.command == Command::history && reply.type == Type::string) {
+    if (entry.chore == Chore::history && reply.type == Type::string) {
         return on_history(reply.text);
     }
     if (demoted_) return lose(kWasReplica);
+    if (entry.chore != Chore::none) {
+        if (entry.chore != Chore::ping || reply.type != Type::status) return on_bad_reply();
+        round_trip_ = quiet_since_ - asked_at_;
+        return finish({});
+    }
     const auto answer = entry.has_token() ? vote_in(reply, entry) : data_in(reply, entry);
     if (!answer) return on_bad_reply();
-    if (entry.command == Command::ping) round_trip_ = quiet_since_ - asked_at_;
     if (entry.must_be_done()) undo_answered(entry);
     finish(*answer);
 }
@@ -736,7 +745,7 @@ std::optional<Answer> RedisNode::vote_in(const resp::Value& reply, const Outstan
     const auto vote = [](NodeVote its) { return Answer{.vote = its, .value = -1}; };
     const bool done = reply.type == Type::status, is_nil = reply.type == Type::nil;
     const bool is_number = reply.type == Type::integer;
-    if (entry.command == Command::acquire) {
+    if (entry.step == Step::acquire) {
         if (done && !entry.is.fence) return Answer{.vote = NodeVote::granted};
         if (is_nil && !entry.is.reports_more) return vote(NodeVote::refused);
         // Rule F1. Other commands reply 1 at most, and a counter is always larger.
@@ -752,11 +761,11 @@ std::optional<Answer> RedisNode::vote_in(const resp::Value& reply, const Outstan
                       .note = has_note ? reply.elements[2].text : std::string_view{},
                       .subscribed = tracking_ && entry.subscription == subscriptions_};
     }
-    if (entry.command == Command::repair ? !done && !is_nil : !is_number) return std::nullopt;
-    if (entry.command == Command::repair) return vote(done ? NodeVote::granted : NodeVote::refused);
-    if (entry.command == Command::raise)
+    if (entry.step == Step::repair ? !done && !is_nil : !is_number) return std::nullopt;
+    if (entry.step == Step::repair) return vote(done ? NodeVote::granted : NodeVote::refused);
+    if (entry.step == Step::raise)
         return Answer{.vote = reply.integer == 1 ? NodeVote::granted : NodeVote::absent};
-    if (entry.command == Command::extend && reply.integer == 0 && quarantined_) {
+    if (entry.step == Step::extend && reply.integer == 0 && quarantined_) {
         // Rule G1: the restart has lost the key, but the lock may still be valid. Another client's
         // key proves that it is lost.
         static const Cause kLost{CauseClass::busy, "restarted, and has lost this lock"};
@@ -772,7 +781,7 @@ std::optional<Answer> RedisNode::data_in(const resp::Value& reply, const Outstan
         return value.type == Type::string || value.type == Type::nil;
     };
     const resp::Value* const parts = reply.elements;
-    if (entry.command == Command::inspect && reply.type == Type::array && reply.size == 3 &&
+    if (entry.step == Step::inspect && reply.type == Type::array && reply.size == 3 &&
         is_text(parts[0]) && parts[1].type == Type::integer && is_text(parts[2])) {
         const auto counter = parse_number<std::int64_t>(parts[2].text).value_or(0);
         if (parts[0].type == Type::nil) return Answer{.vote = NodeVote::absent, .counter = counter};
@@ -780,13 +789,13 @@ std::optional<Answer> RedisNode::data_in(const resp::Value& reply, const Outstan
         return Answer{NodeVote::refused, parts[1].integer, found.token,
                       found.note,        nullptr,          counter};
     }
-    if (entry.command == Command::read_mark && reply.type == Type::nil) {
+    if (entry.step == Step::read_mark && reply.type == Type::nil) {
         static const Cause kLost{CauseClass::busy,
                                  "restarted, and may have lost the record of a run"};
         if (quarantined_) return Answer{.vote = NodeVote::failed, .cause = &kLost};  // Rule G1
         return Answer{.vote = NodeVote::absent};
     }
-    if (entry.command == Command::read_mark && reply.type == Type::string) {
+    if (entry.step == Step::read_mark && reply.type == Type::string) {
         const Cut mark = cut(reply.text, ' ');
         const Nanos end =
             clamped<milliseconds>(parse_number<std::int64_t>(mark.before).value_or(0));
@@ -794,9 +803,8 @@ std::optional<Answer> RedisNode::data_in(const resp::Value& reply, const Outstan
         return Answer{
             .vote = NodeVote::refused, .text = text_, .until = Instant(end - server_clock_)};
     }
-    const bool writes = entry.command == Command::write_mark || entry.command == Command::announce;
+    const bool writes = entry.step == Step::write_mark || entry.step == Step::announce;
     if (writes && reply.type == Type::integer) return Answer{.vote = NodeVote::granted};
-    if (entry.command == Command::ping && reply.type == Type::status) return Answer{};
     return std::nullopt;
 }
 
@@ -820,15 +828,15 @@ void RedisNode::on_error_reply(std::string_view text) {
     const Outstanding& entry = pipeline_.front();
     Cause cause = cause_of(text);
     excuse_failover(cause);
-    if (entry.command == Command::history && meaning.what == ServerError::noperm) {
+    if (entry.chore == Chore::history && meaning.what == ServerError::noperm) {
         server_.replication_id.clear();
     }
     // The server's clock or this machine's has been set. Read it again for the next acquire.
     if (meaning.what == ServerError::clock) read_wall_clock();
     // Rule N4. A read changes nothing, whatever the error.
-    const bool reads = entry.command == Command::inspect || entry.command == Command::read_mark;
+    const bool reads = entry.step == Step::inspect || entry.step == Step::read_mark;
     const bool failed = meaning.not_applied || reads;
-    if (entry.command == Command::acquire && failed) spare_undo(entry.token);
+    if (entry.step == Step::acquire && failed) spare_undo(entry.token);
     if (entry.must_be_done()) {
         const bool elsewhere = uri_.in_cluster && meaning.what == ServerError::moved;
         if (meaning.what == ServerError::wrongtype || (elsewhere && entry.to != nullptr)) {
@@ -894,7 +902,7 @@ void RedisNode::on_bad_reply() {
 
 void RedisNode::finish(const Answer& answer) {
     const Outstanding& entry = pipeline_.front();
-    if (entry.to == nullptr && entry.subscription != 0 && entry.command == Command::acquire &&
+    if (entry.to == nullptr && entry.subscription != 0 && entry.step == Step::acquire &&
         !answer.subscribed && phase_ == Phase::ready) {
         // Rule W1: nobody gets this answer, so a waiter may expect a notification that will not
         // come.
@@ -917,7 +925,7 @@ QL_INLINE void RedisNode::deliver(const Answer& answer) {
 void RedisNode::undo(std::string_view resource, const Token& token, Nanos ttl) {
     if (unsent_.has_acquire(token)) return;  // Rule A6: neither granted nor unknown
     if (takes_commands()) {
-        write_undo(Command::undo, resource, token, ttl);  // Rule N5
+        write_undo(resource, token, ttl);  // Rule N5
     } else {
         undos_.add(resource, token, ttl);  // Rule N6
     }
@@ -949,7 +957,7 @@ void RedisNode::send_undos() {
     undos_.drop_ended(now);
     if (phase_ == Phase::ready) {
         undos_.take_due(now, [this](const UndoList::Undo& undo) {
-            write_undo(Command::undo, undo.resource.view(), undo.token, undo.ttl).plan = undo.plan;
+            write_undo(undo.resource.view(), undo.token, undo.ttl).plan = undo.plan;
         });
     }
     arm_undos();
@@ -990,7 +998,7 @@ void RedisNode::stop_wakeups() {
 
 void RedisNode::on_subscribed(std::int64_t client_id) {
     if (phase_ != Phase::ready) return;
-    Outstanding& entry = push(Command::tracking);
+    Outstanding& entry = push(Chore::tracking);
     entry.subscription = ++subscriptions_;
     write(entry,
           {"CLIENT", "TRACKING", "ON", "REDIRECT", resp::Decimal(client_id).view(), "OPTIN"});
@@ -1002,14 +1010,14 @@ void RedisNode::on_unsubscribed() {
 }
 
 void RedisNode::write_caching() {
-    Outstanding& entry = push(Command::caching);
+    Outstanding& entry = push(Chore::caching);
     entry.subscription = subscriptions_;
     write(entry, "*3\r\n$6\r\nCLIENT\r\n$7\r\nCACHING\r\n$3\r\nYES\r\n");
     wakeups_->expect();
 }
 
 void RedisNode::on_subscription_reply(const resp::Value& reply) {
-    const bool is_tracking = pipeline_.front().command == Command::tracking;
+    const bool is_tracking = pipeline_.front().chore == Chore::tracking;
     const bool is_current = pipeline_.front().subscription == subscriptions_;
     if (reply.type == Type::error) {
         const Cause why = cause_of(reply.text);
@@ -1076,7 +1084,7 @@ void RedisNode::answer_all(const Cause& cause) {
             undos_.add(entry.resource.view(), entry.token, entry.ttl, entry.plan);
         }
         const bool withdrawn = entry.end > lost_sent_;
-        if (withdrawn && entry.command == Command::acquire) spare_undo(entry.token);
+        if (withdrawn && entry.step == Step::acquire) spare_undo(entry.token);
         finish({.vote = withdrawn ? NodeVote::failed : NodeVote::unknown, .cause = &cause});
     }
 }

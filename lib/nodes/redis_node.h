@@ -118,14 +118,15 @@ class RedisNode final : public Node,
     std::optional<Unasked> why_not(const Ask& ask) const noexcept;
     Outstanding& ask_for_vote(const Ask& ask, Step step);
     Outstanding& ask_without_vote(const Ask& ask);
-    Outstanding& push(Command command);
+    Outstanding& push(Step step);
+    Outstanding& push(Chore chore);
     void write(Outstanding& entry, std::string_view bytes);
     void write(Outstanding& entry, std::initializer_list<std::string_view> words);
     void write_vote(Outstanding& entry, std::string_view resource, std::string_view note = {},
                     bool by_text = false, std::uint64_t number = 0);
     void write_waiting();
-    Outstanding& write_undo(Command command, std::string_view resource, const Token& token,
-                            Nanos ttl, std::uint64_t number = 0);
+    Outstanding& write_undo(std::string_view resource, const Token& token, Nanos ttl,
+                            std::uint64_t number = 0);
     void ask_history();
     void ping();
     std::int64_t wall_seconds() const noexcept;

@@ -19,18 +19,9 @@
 
 namespace quorumlock::nodes {
 
-/// The commands that a node sends. The first ones have the values of Step.
-enum class Command : std::uint8_t {
-    acquire,
-    raise,
-    extend,
-    repair,
-    release,
-    inspect,
-    read_mark,
-    write_mark,
-    announce,
-    undo,
+/// What a node sends for its own purposes. All other commands are steps.
+enum class Chore : std::uint8_t {
+    none,
     ping,
     history,   ///< INFO: was the server a replica in the meantime? Rule G1.
     caching,   ///< Subscribes the next acquire. Rule W1.
@@ -48,7 +39,8 @@ struct alignas(64) Outstanding {
     std::uint32_t tag = 0;
     std::uint32_t heard = 0;         ///< RedisSession::heard() when it was written.
     std::uint32_t subscription = 0;  ///< The subscription that it uses. 0: none.
-    Command command = Command::ping;
+    Step step = Step::inspect;  ///< An undo is a release. A chore changes no key, like an inspect.
+    Chore chore = Chore::none;
     struct {
         bool fence = false;         ///< acquire: count, and reply with the counter.
         bool reports_more = false;  ///< An acquire by script, or any step of a reader.
@@ -61,16 +53,10 @@ struct alignas(64) Outstanding {
     UndoPlan plan{};
     SmallBytes resource{};
 
-    /// A release must be executed in the end, just like an undo.
-    bool must_be_done() const noexcept {
-        return command == Command::release || command == Command::undo;
-    }
-    bool sets_key() const noexcept {
-        return command == Command::acquire || command == Command::repair;
-    }
-    bool has_token() const noexcept {
-        return command <= Command::release || command == Command::undo;
-    }
+    /// A release must be executed in the end, whether or not somebody waits for it.
+    bool must_be_done() const noexcept { return step == Step::release; }
+    bool sets_key() const noexcept { return step == Step::acquire || step == Step::repair; }
+    bool has_token() const noexcept { return step <= Step::release; }
 };
 
 class RedisPipeline {
@@ -86,12 +72,13 @@ class RedisPipeline {
     Outstanding& at(std::size_t i) noexcept { return slots_[(first_ + i) & mask_]; }
 
     /// Appends an entry with a new ticket. References to other entries become invalid.
-    QL_INLINE Outstanding& push(Command command) {
+    QL_INLINE Outstanding& push(Step step) {
         Outstanding& entry = make_room();
         entry.to = nullptr;
         // Tickets are even here. UnsentQuestions uses the odd ones.
         entry.ticket = (first_ + count_ - 1) << 1;
-        entry.command = command;
+        entry.step = step;
+        entry.chore = Chore::none;
         entry.is = {};
         entry.subscription = 0;
         if (entry.must_be_done()) {

@@ -13,7 +13,7 @@ TEST(RedisPipeline, keeps_the_order_of_the_commands_while_it_grows_and_turns) {
     std::uint32_t pushed = 0, popped = 0;
     for (const int round : {50, 100, 7, 300, 1000}) {
         for (int i = 0; i < round; ++i) {
-            Outstanding& entry = pipeline.push(Command::acquire);
+            Outstanding& entry = pipeline.push(Step::acquire);
             entry.tag = pushed++;
             entry.resource.assign(std::string(entry.tag % 90, 'x'));
         }
@@ -31,7 +31,7 @@ TEST(RedisPipeline, finds_each_command_by_its_ticket_until_it_is_answered) {
     RedisPipeline pipeline;
     std::vector<Ticket> tickets;
     for (std::uint32_t tag = 0; tag < 200; ++tag) {
-        Outstanding& entry = pipeline.push(Command::acquire);
+        Outstanding& entry = pipeline.push(Step::acquire);
         entry.tag = tag;
         tickets.push_back(entry.ticket);
         EXPECT_NE(entry.ticket, 0u);
@@ -51,9 +51,9 @@ TEST(RedisPipeline, finds_each_command_by_its_ticket_until_it_is_answered) {
 
 TEST(RedisPipeline, a_repeated_command_is_found_by_its_first_ticket) {
     RedisPipeline pipeline;
-    pipeline.push(Command::extend).tag = 5;
+    pipeline.push(Step::extend).tag = 5;
     const Outstanding earlier = pipeline.front();
-    pipeline.push(Command::acquire);
+    pipeline.push(Step::acquire);
     pipeline.pop();
     pipeline.push_again(earlier);
     Outstanding* const found = pipeline.find(earlier.ticket);
@@ -67,9 +67,9 @@ TEST(RedisPipeline, a_repeated_command_is_found_by_its_first_ticket) {
 
 TEST(RedisPipeline, counts_releases_and_undos) {
     RedisPipeline pipeline;
-    for (const auto command : {Command::acquire, Command::undo, Command::ping, Command::release,
-                               Command::extend, Command::inspect}) {
-        pipeline.push(command);
+    for (const auto step : {Step::acquire, Step::release, Step::read_mark, Step::release,
+                            Step::extend, Step::inspect}) {
+        pipeline.push(step);
     }
     EXPECT_EQ(pipeline.undos(), 2u);
     const std::size_t after[] = {2, 1, 1, 0, 0, 0};
@@ -81,18 +81,18 @@ TEST(RedisPipeline, counts_releases_and_undos) {
 
 TEST(RedisPipeline, a_reused_place_remembers_nothing) {
     RedisPipeline pipeline;
-    Outstanding& first = pipeline.push(Command::undo);
+    Outstanding& first = pipeline.push(Step::release);
     first.is.needless = first.is.fence = true;
     first.plan.unsure = true;
     pipeline.pop();
     for (int i = 0; i < 64; ++i) {
-        const Outstanding& entry = pipeline.push(Command::acquire);
+        const Outstanding& entry = pipeline.push(Step::acquire);
         EXPECT_FALSE(entry.is.needless || entry.is.fence || entry.is.moved);
         EXPECT_EQ(entry.to, nullptr);
         pipeline.pop();
     }
     for (int i = 0; i < 64; ++i) {
-        EXPECT_FALSE(pipeline.push(Command::undo).plan.unsure);
+        EXPECT_FALSE(pipeline.push(Step::release).plan.unsure);
         pipeline.pop();
     }
 }
