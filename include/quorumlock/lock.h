@@ -31,7 +31,7 @@ Result<void> end_with_lock(Lock& lock);
 /// Any thread may call any method at any time, except that moving and destroying must not happen
 /// during another call. A Lock may outlive its service. It is then not held.
 ///
-/// A Lock is empty if it was default-constructed, moved from or detached. An empty Lock is not
+/// A Lock is empty if it was default-constructed or moved from. An empty or detached Lock is not
 /// held, and extend() and release() return `not_held`.
 ///
 /// Locks are not re-entrant. If you acquire a resource that you hold, you wait for yourself.
@@ -55,9 +55,9 @@ class Lock {
     /// the nodes keep no such numbers (Dapr) or AcquireOptions::fence was false.
     std::uint64_t fence() const noexcept;
     /// Returns the token with which another process can extend or release the lock: 32 hexadecimal
-    /// digits. Valid as long as this object. Empty if the Lock is empty.
+    /// digits. Valid until this object is destroyed or assigned to. Empty if the Lock is empty.
     std::string_view token() const noexcept;
-    /// Returns the name of the resource. Valid as long as this object.
+    /// Returns the name of the resource. Valid as long as token().
     std::string_view resource() const noexcept;
     /// Returns the number of the place, from 0, if LockService::acquire_slot() returned this lock.
     int slot() const noexcept;
@@ -91,8 +91,9 @@ class Lock {
     /// lock then ends on the others when its ttl ends.
     Operation<void> release();
 
-    /// Makes this object empty without a release, and stops the renewal. The nodes keep the lock
-    /// until its ttl ends, or until it is released by its token.
+    /// Gives the lock up without a release, and stops the renewal. The nodes keep the lock until
+    /// its ttl ends, or until it is released by its token. token(), resource() and fence() stay as
+    /// they are. An extend() that is not done yet fails, so wait for it first.
     void detach() noexcept;
 
   private:

@@ -550,7 +550,12 @@ QL_RARE void Core::start_bare(OperationState& operation) {
 }
 
 QL_FLAT void Core::on_handle_dropped(Lease& lease) {
+    let_go(lease);
     --lease.users;
+    recycle_if_unused(lease);
+}
+
+void Core::let_go(Lease& lease) {
     const bool detached = lease.hold() == Hold::detached;
     if (observations_) {
         observe_hold_end(lease, detached ? HoldEnd::detached : HoldEnd::dropped);
@@ -568,7 +573,6 @@ QL_FLAT void Core::on_handle_dropped(Lease& lease) {
             queues_.on_free(lease, refused, true);
         }
     }
-    recycle_if_unused(lease);
 }
 
 /// held() is false for ever, and the token of lost() is stopped (rules E4, L1, L2).

@@ -50,6 +50,8 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
     void start(OperationState& operation);
     void cancel(OperationState& operation);
     void on_operation_timer(OperationState& operation);
+    /// The lock was detached, or its handle was dropped. May be called twice.
+    void let_go(Lease& lease);
 
     /// A lease with its two events: the time for a renewal or the end of the validity has come, and
     /// the handle was dropped. All leases are of this type.

@@ -56,11 +56,11 @@ class Lease : public ListHook<Lease> {
         return hold_.compare_exchange_strong(expected, end, std::memory_order_acq_rel);
     }
     /// Changes held or lost to `end`, which is `detached` or `closed`. The first call wins.
-    void settle(Hold end) noexcept {
-        Hold now = hold();
-        while ((now == Hold::held || now == Hold::lost) &&
-               !hold_.compare_exchange_weak(now, end, std::memory_order_acq_rel)) {
+    bool settle(Hold end) noexcept {
+        for (Hold now = hold(); now == Hold::held || now == Hold::lost;) {
+            if (hold_.compare_exchange_weak(now, end, std::memory_order_acq_rel)) return true;
         }
+        return false;
     }
 
     NodeSet holders() const noexcept {

@@ -30,9 +30,14 @@ void drop_handle(detail::Lease* lease) noexcept {
     keep->runner().run_in_loop(detail::Core::WatchedLease::of(*lease));
 }
 
+bool has_no_lock(const detail::Lease* lease) noexcept {
+    return lease == nullptr || lease->hold() == Hold::detached;
+}
+
 QL_RARE Operation<void> no_lock() {
-    return Operation<void>::ready(Error(
-        Errc::not_held, "this Lock holds nothing: it was detached, or moved to another object"));
+    return Operation<void>::ready(Error(Errc::not_held,
+                                        "this Lock holds nothing: it was never acquired, was "
+                                        "detached, or was moved to another object"));
 }
 
 }  // namespace
@@ -105,7 +110,7 @@ std::stop_token Lock::lost() const {
 }
 
 Operation<void> Lock::extend(Nanos ttl) {
-    if (lease_ == nullptr) return no_lock();
+    if (has_no_lock(lease_)) return no_lock();
     return ServiceState::start<void>(lease_->keep, Verb::extend_lock,
                                      [&](auto& call, auto& settings) {
                                          call.lease = lease_;
@@ -117,13 +122,14 @@ Operation<void> Lock::extend(Nanos ttl) {
 QL_FLAT Operation<void> Lock::release() {
     if (lease_ == nullptr) return no_lock();
     lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
+    if (has_no_lock(lease_)) return no_lock();
     return ServiceState::start<void>(lease_->keep, Verb::release_lock,
                                      [&](auto& call, auto&) { call.lease = lease_; });
 }
 
 Result<void> detail::end_with_lock(Lock& lock) {
     // The function itself may have released the lock or moved it away.
-    if (lock.lease_ == nullptr || lock.lease_->hold() == Hold::let_go) return {};
+    if (has_no_lock(lock.lease_) || lock.lease_->hold() == Hold::let_go) return {};
     const bool held = lock.held();
     const Result<void> released = lock.release().get();
     if (held && (released || released.error().code() != Errc::not_held)) return {};
@@ -132,10 +138,10 @@ Result<void> detail::end_with_lock(Lock& lock) {
                                  "active at the same time");
 }
 
+/// The handle keeps its lease: other threads may be reading it, and token() points into it.
 void Lock::detach() noexcept {
-    if (lease_ == nullptr) return;
-    lease_->settle(Hold::detached);
-    drop_handle(std::exchange(lease_, nullptr));
+    if (lease_ == nullptr || !lease_->settle(Hold::detached)) return;
+    lease_->keep->post([&core = lease_->keep->core(), lease = lease_] { core.let_go(*lease); });
 }
 
 }  // namespace quorumlock

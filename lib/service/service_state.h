@@ -76,6 +76,14 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
         return Operation<T>(&operation);
     }
 
+    /// Calls f() on the loop, before a handle that is dropped later returns there. Does nothing in
+    /// a forked child, or if memory has run out.
+    template <class F>
+    void post(F f) noexcept try {
+        if (!runner_->forked()) runner_->run_in_loop(env::new_task(std::move(f)));
+    } catch (const std::bad_alloc&) {
+    }
+
     std::stop_token lost_token(Lease& lease);
     ServiceStats stats();
 

@@ -143,6 +143,24 @@ TEST(service_handle, destructor_undoes_in_the_background) {
     EXPECT_EQ(world.locks->stats().leases, 0U);
 }
 
+// Otherwise they would name the next lock, and a release by this token would free that one.
+TEST(service_handle, token_and_name_outlive_a_detach) {
+    ServiceWorld world(3);
+    world.open();
+    Lock lock = world.try_acquire("a").value();
+    const std::string_view name = lock.resource(), token = lock.token();
+    const std::string copy(token);
+    lock.detach();
+    lock.detach();
+    world.env.run();
+    const auto next = world.try_acquire("b");
+    EXPECT_EQ(name, "a");
+    EXPECT_EQ(token, copy);
+    EXPECT_EQ(lock.token(), copy);
+    EXPECT_EQ(world.after(Nanos{0}, lock.release()).error().code(), Errc::not_held);
+    EXPECT_EQ(world.holding("a"), 3);
+}
+
 TEST(service_handle, detached_lock_stays_on_the_nodes) {
     ServiceWorld world(3);
     world.open();

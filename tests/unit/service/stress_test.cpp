@@ -79,6 +79,17 @@ class GrantingNode final : public nodes::SimpleNode {
     std::atomic<int>& released_;
 };
 
+TEST(ServiceDetach, other_threads_may_read_the_lock_meanwhile) {
+    LockService locks = LockService::open({"memory:"}).value();
+    for (int i = 0; i < 200; ++i) {
+        Lock lock = locks.try_acquire(std::to_string(i)).get().value();
+        const std::jthread reader([&lock] {
+            while (lock.held()) EXPECT_EQ(lock.node_count(), 1);
+        });
+        lock.detach();
+    }
+}
+
 // Whichever comes first, the detach or the close, must apply to all nodes.
 TEST(ServiceDetach, at_the_moment_of_a_close_it_leaves_every_key_or_none) {
     for (int round = 0; round < 100; ++round) {
