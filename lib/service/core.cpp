@@ -631,9 +631,11 @@ QL_RARE void Core::start_close() {
     }
     for (Lease* const lease : leases) {
         lease->next_extension = nullptr;
+        // Nobody has asked to close, so a holder may be in the middle of a step.
+        const bool in_use = out_of_memory_ && lease->hold() == Hold::held;
         lose(*lease, Hold::closed);
         lease->settle(Hold::closed);  // if it was lost before
-        if (lease->hold() == Hold::detached) {
+        if (in_use || lease->hold() == Hold::detached) {
             rounds_.forget(*lease);
         } else {
             rounds_.undo(*lease);

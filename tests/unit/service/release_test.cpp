@@ -302,6 +302,20 @@ struct OnTheLoop final : env::Task {
     std::function<void()> f;
 };
 
+TEST(service_close, for_want_of_memory_leaves_a_held_lock_until_its_ttl_ends) {
+    ServiceWorld world(3);
+    world.open();
+    std::optional<Lock> lock = world.try_acquire("r", 10s).value();
+    const std::stop_token lost = lock->lost();
+    world.state->core().on_out_of_memory();
+    world.env.run();
+    EXPECT_FALSE(lock->held());
+    EXPECT_TRUE(lost.stop_requested());
+    lock.reset();
+    world.env.run();
+    EXPECT_EQ(world.holding("r"), 3);
+}
+
 TEST(service_close, that_has_not_begun_when_a_lock_is_detached_leaves_its_key) {
     ServiceWorld world(3);
     world.open();
