@@ -55,7 +55,7 @@ template <class T>
 Result<T> take_in_place(OperationState& state);
 template <class T>
 void put_in_place(OperationState& state, Result<T> result);
-std::shared_ptr<void> take_box(OperationState& state);
+Result<std::shared_ptr<void>> take_box(OperationState& state);
 void put_box(OperationState& state, std::shared_ptr<void> box);
 
 /// Moves the result out. The operation must be done.
@@ -64,7 +64,9 @@ Result<T> take(OperationState& state) {
     if constexpr (kInPlace<T>) {
         return take_in_place<T>(state);
     } else {
-        return std::move(*static_cast<Result<T>*>(take_box(state).get()));
+        const auto box = take_box(state);
+        if (!box) return box.error();
+        return std::move(*static_cast<Result<T>*>(box->get()));
     }
 }
 template <class T>
@@ -100,7 +102,8 @@ void rethrow_carried(const Result<T>& result) {
 /// If you destroy an Operation without taking its result, an acquire is cancelled and undone. A
 /// release or an extension continues.
 ///
-/// An Operation can be moved, not copied. Use each one from one thread at a time.
+/// An Operation can be moved, not copied. Use each one from one thread at a time. In a forked child
+/// process, an operation of the parent returns `closed`.
 ///
 /// You may destroy a coroutine while it waits for an Operation. That drops the operation. Do it on
 /// the thread that would resume the coroutine, or at a time when the operation cannot complete: a

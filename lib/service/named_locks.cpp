@@ -87,6 +87,7 @@ class NamedTable {
 
     /// Removes exactly this lock. Returns false if it is no longer there.
     bool take(const LockPtr& taken) {
+        if (service_->runner().forked()) return false;  // The mutex may stay locked for ever.
         const std::lock_guard lock(mutex_);
         const auto found = entries_.find(taken->resource());
         if (found == entries_.end() || found->second != taken) return false;

@@ -79,13 +79,17 @@ void OperationState::clear() {
     handed_over = false;
 }
 
+bool OperationState::orphaned() const noexcept {
+    return service_ != nullptr && service_->runner().forked();
+}
+
 bool OperationState::block() {
-    if (done()) return true;
+    if (done() || orphaned()) return true;
     if (service_ == nullptr) {
         signal_.wait();
         return true;
     }
-    return !service_->runner().forked() && service_->runner().wait(signal_);
+    return service_->runner().wait(signal_);
 }
 
 bool OperationState::must_not_block() const noexcept {
@@ -104,11 +108,14 @@ void OperationState::map(Continuation f) {
 }
 
 void OperationState::attach(Continuation continuation) {
+    if (orphaned()) return continuation(*this);
     continuation_ = std::move(continuation);
     Phase expected = Phase::open;
     if (!phase_.compare_exchange_strong(expected, Phase::continued, std::memory_order_acq_rel)) {
         QL_CHECK(expected == Phase::done);
         phase_.store(Phase::queued, std::memory_order_release);
+        // The callback may run and drop the service before this thread has left the runner.
+        const std::shared_ptr<ServiceState> keep = keep_;
         queue_callback();
     }
 }
@@ -122,8 +129,7 @@ void OperationState::queue_callback() {
 }
 
 void OperationState::consumer_left() {
-    if (service_ != nullptr && service_->runner().forked())
-        return;  // it belongs to the parent, see Lock
+    if (orphaned()) return;  // it belongs to the parent, see Lock
     // Waits for a stop callback that is running now. The callback must take its reference before
     // ours is dropped. Otherwise it would cancel the next operation that uses this object.
     stop_.reset();
@@ -168,7 +174,7 @@ void OperationState::watch_stop(const std::stop_token& stop) {
 
 QL_RARE void OperationState::ask_to_cancel() {
     // The queued task has its own reference, because the operation may end before it runs.
-    if (cancel_asked_.exchange(true, std::memory_order_acq_rel)) return;
+    if (orphaned() || cancel_asked_.exchange(true, std::memory_order_acq_rel)) return;
     add_reference();
     service_->runner().run_in_loop(cancel_task_);
 }
@@ -184,7 +190,7 @@ void OperationState::on_timer() { service_->core().on_operation_timer(*this); }
 
 // ---- what the public Operation calls ----
 
-bool is_done(const OperationState& state) noexcept { return state.done(); }
+bool is_done(const OperationState& state) noexcept { return state.done() || state.orphaned(); }
 bool block(OperationState& state) { return state.block(); }
 QL_FLAT void attach(OperationState& state, Continuation f) { state.attach(std::move(f)); }
 
@@ -196,6 +202,7 @@ QL_FLAT void drop(OperationState* state) noexcept {
 /// stopped.
 template <class T>
 QL_FLAT Result<T> take_in_place(OperationState& state) {
+    if (state.orphaned()) return forked_error();
     Result<T> result = state.take<T>();
     if constexpr (std::is_same_v<T, Lock>) {
         const bool is_double = result && result->resource().empty();
@@ -221,7 +228,10 @@ template void put_in_place(OperationState&, Result<Inspection>);
 template void put_in_place(OperationState&, Result<std::vector<NodeInfo>>);
 template void put_in_place(OperationState&, Result<std::optional<Run>>);
 
-std::shared_ptr<void> take_box(OperationState& state) { return state.take_box(); }
+Result<std::shared_ptr<void>> take_box(OperationState& state) {
+    if (state.orphaned()) return forked_error();
+    return state.take_box();
+}
 void put_box(OperationState& state, std::shared_ptr<void> box) { state.put_box(std::move(box)); }
 
 OperationState* new_done_operation() { return &OperationState::make_done(); }

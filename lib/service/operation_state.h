@@ -60,6 +60,8 @@ class OperationState final : public ListHook<OperationState> {
 
     // ---- consumer's side ----
     bool done() const noexcept { return phase_.load(std::memory_order_acquire) >= Phase::done; }
+    /// Returns true in a forked child, where the operation never ends. Nothing may be locked there.
+    bool orphaned() const noexcept;
     bool block();
     /// Blocks even on the callback thread. Only for what the loop does without callbacks.
     void wait_for_loop() noexcept { signal_.wait(); }

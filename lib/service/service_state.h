@@ -70,6 +70,7 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
     /// Returns an operation that is done from the start, with this result.
     template <class T>
     Operation<T> done_operation(Result<T> result) {
+        if (runner_->forked()) return Operation<T>::ready(std::move(result));
         OperationState& operation = new_operation(shared_from_this(), Verb::custom);
         operation.end_at_once();
         put<T>(operation, std::move(result));

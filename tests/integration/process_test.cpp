@@ -91,6 +91,28 @@ TEST_F(ProcessTest, a_forked_child_never_waits_for_a_thread_that_it_does_not_hav
     }
 }
 
+TEST_F(ProcessTest, the_open_operations_of_the_parent_end_in_a_forked_child) {
+    LockService service = open_service(uris());
+    const auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
+    std::stop_source stop;
+    const AcquireOptions waits{.wait = kLongTtl};
+    auto blocks = service.acquire("r", waits, stop.get_token());
+    auto calls_back = service.acquire("r", waits);
+    auto several = service.acquire_all({"r", "s"}, waits);
+    EXPECT_EQ(in_child([&] {
+                  stop.request_stop();
+                  bool closed = false;
+                  calls_back.then([&](const Result<Lock>& result) {
+                      closed = fails_with(Errc::closed, result);
+                  });
+                  return closed && blocks.done() && fails_with(Errc::closed, blocks.get()) &&
+                                 several.get().error().code() == Errc::closed
+                             ? 0
+                             : 1;
+              }),
+              0);
+}
+
 // exit() in a callback destroys a global service on the callback thread.
 TEST_F(ProcessTest, exit_in_a_callback_releases_the_locks_of_a_global_service) {
     const pid_t child = ::fork();
