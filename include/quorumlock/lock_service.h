@@ -269,7 +269,11 @@ class LockService {
     friend class detail::ServiceState;
     friend LockService detail::make_service(std::shared_ptr<detail::ServiceState>);
     explicit LockService(std::shared_ptr<detail::ServiceState> state) noexcept;
+    /// Null after a move, and once the destructor has begun.
+    std::shared_ptr<detail::ServiceState> state() const noexcept;
+
     std::shared_ptr<detail::ServiceState> state_;
+    mutable std::atomic<int> readers_{0};  ///< Threads in state(). Negative: it is being destroyed.
 };
 
 }  // namespace quorumlock

@@ -30,9 +30,12 @@ class NamedTable;
 /// acquired.
 ///
 /// Any thread may call any method. Can be moved, not copied; moving and destroying must not happen
-/// during another call. The destructor releases all locks in the background, except that execute()
-/// keeps its lock until its function has returned. After that, after a move and in a forked child
-/// process, every call returns `closed`.
+/// during another call. After a move and in a forked child process, every call returns `closed`.
+/// Don't let threads use a static object while the program exits: make it with `new` instead.
+///
+/// The destructor releases all locks. If a function of execute_async() still runs, an object from
+/// over() leaves it its lock. An object from open() closes its service, so the function loses the
+/// lock, and its stop token is stopped.
 class NamedLocks final : public NamedLocksInterface {
   public:
     /// Opens a service of its own, with the parameters and errors of LockService::open(). The

@@ -5,10 +5,10 @@
 //   use(lock->fence());
 #pragma once
 
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <utility>
-#include <variant>
 
 #include <quorumlock/error.h>
 
@@ -28,10 +28,10 @@ class [[nodiscard]] Result {
     using value_type = T;
     using error_type = Error;
 
-    Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
-    Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}
+    Result(T value) : value_(std::in_place, std::move(value)) {}
+    Result(Error error) : error_(std::move(error)) {}
 
-    bool has_value() const noexcept { return state_.index() == 0; }
+    bool has_value() const noexcept { return !error_; }
     /// The same as has_value(). A Result<bool> has no such conversion, because `if (result)` would
     /// be true for the value false. Write `result.has_value()` or `result.value()` there.
     explicit operator bool() const noexcept requires(!std::is_same_v<T, bool>) {
@@ -53,19 +53,22 @@ class [[nodiscard]] Result {
 
     const Error& error() const& {
         if (has_value()) detail::stop("error() was called on a Result that holds a value");
-        return *std::get_if<1>(&state_);
+        return *error_;
     }
     Error&& error() && {
         if (has_value()) detail::stop("error() was called on a Result that holds a value");
-        return std::move(*std::get_if<1>(&state_));
+        return std::move(*error_);
     }
 
   private:
     T& checked() {
-        if (!has_value()) detail::stop_without_value(*std::get_if<1>(&state_));
-        return *std::get_if<0>(&state_);
+        if (!has_value()) detail::stop_without_value(*error_);
+        return *value_;
     }
-    std::variant<T, Error> state_;
+    // Not a variant, which forgets what it held when it is destroyed. While the program exits, a
+    // thread may still reach a static LockService through its Result.
+    std::optional<T> value_;
+    std::optional<Error> error_;
 };
 
 /// Either success or an Error.
@@ -76,24 +79,24 @@ class [[nodiscard]] Result<void> {
     using error_type = Error;
 
     Result() = default;
-    Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}
+    Result(Error error) : error_(std::move(error)) {}
 
-    bool has_value() const noexcept { return state_.index() == 0; }
+    bool has_value() const noexcept { return !error_; }
     explicit operator bool() const noexcept { return has_value(); }
     void value() const {
-        if (!has_value()) detail::stop_without_value(*std::get_if<1>(&state_));
+        if (!has_value()) detail::stop_without_value(*error_);
     }
     const Error& error() const& {
         if (has_value()) detail::stop("error() was called on a Result that holds a value");
-        return *std::get_if<1>(&state_);
+        return *error_;
     }
     Error&& error() && {
         if (has_value()) detail::stop("error() was called on a Result that holds a value");
-        return std::move(*std::get_if<1>(&state_));
+        return std::move(*error_);
     }
 
   private:
-    std::variant<std::monostate, Error> state_;
+    std::optional<Error> error_;
 };
 
 }  // namespace quorumlock

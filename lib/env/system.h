@@ -27,6 +27,8 @@ FileContent read_variable(const std::string& name);
 /// start a thread. The caller's signal mask is unchanged in any case. `name`: at most 15 bytes.
 std::thread start_thread(const char* name, std::function<void()> run);
 
+inline void yield() noexcept { std::this_thread::yield(); }
+
 /// Detects a forked child of the process that opened the service. This needs no global variable and
 /// no system call per check: the kernel wipes the page in every child.
 class ForkGuard {

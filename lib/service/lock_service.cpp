@@ -1,6 +1,7 @@
 // The public service: checks the arguments, and starts the operations on the loop.
 #include <algorithm>
 #include <exception>
+#include <limits>
 #include <set>
 
 #include <quorumlock/detail/late_use.h>
@@ -201,7 +202,7 @@ LockService detail::make_service(std::shared_ptr<ServiceState> state) {
 }
 
 LockService::LockService(std::shared_ptr<ServiceState> state) noexcept : state_(std::move(state)) {}
-LockService::LockService(LockService&&) noexcept = default;
+LockService::LockService(LockService&& other) noexcept : state_(std::move(other.state_)) {}
 
 LockService& LockService::operator=(LockService&& other) noexcept {
     if (this != &other) {
@@ -211,8 +212,19 @@ LockService& LockService::operator=(LockService&& other) noexcept {
     return *this;
 }
 
+/// While the program exits, other threads may still call a static service.
 LockService::~LockService() {
-    if (state_) ServiceState::shut_down(std::move(state_));
+    if (!state_) return;
+    constexpr int kDestroyed = std::numeric_limits<int>::min();
+    readers_ += kDestroyed;
+    while (readers_ != kDestroyed && !state_->runner().forked()) env::yield();
+    ServiceState::shut_down(std::move(state_));
+}
+
+std::shared_ptr<ServiceState> LockService::state() const noexcept {
+    auto copy = readers_++ >= 0 ? state_ : nullptr;
+    --readers_;
+    return copy;
 }
 
 QL_FLAT Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
@@ -236,7 +248,7 @@ QL_FLAT Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> serv
 
 Operation<Lock> LockService::acquire(std::string_view resource, AcquireOptions options,
                                      std::stop_token stop) {
-    return detail::start_acquire(state_, resource, options, stop);
+    return detail::start_acquire(state(), resource, options, stop);
 }
 
 Operation<Lock> LockService::try_acquire(std::string_view resource, AcquireOptions options,
@@ -246,7 +258,7 @@ Operation<Lock> LockService::try_acquire(std::string_view resource, AcquireOptio
 }
 
 Operation<void> LockService::extend(std::string_view resource, std::string_view token, Nanos ttl) {
-    return start<void>(state_, Verb::extend_token, resource, [&](auto& call, auto& settings) {
+    return start<void>(state(), Verb::extend_token, resource, [&](auto& call, auto& settings) {
         call.refuse(detail::check_extend(ttl, settings));
         call.ttl = ttl;
         set_token(call, token);
@@ -254,13 +266,13 @@ Operation<void> LockService::extend(std::string_view resource, std::string_view 
 }
 
 Operation<void> LockService::release(std::string_view resource, std::string_view token) {
-    return start<void>(state_, Verb::release_token, resource,
+    return start<void>(state(), Verb::release_token, resource,
                        [&](auto& call, auto&) { set_token(call, token); });
 }
 
 Operation<void> LockService::break_lock(std::string_view resource, std::string_view token,
                                         std::string_view by) {
-    return start<void>(state_, Verb::release_token, resource, [&](auto& call, auto&) {
+    return start<void>(state(), Verb::release_token, resource, [&](auto& call, auto&) {
         if (by.empty() || by.size() > kMostBreaker) {
             call.refuse(Error(Errc::invalid_argument, "by is " + std::to_string(by.size()) +
                                                           " bytes; 1 .. 256 are possible"));
@@ -272,28 +284,28 @@ Operation<void> LockService::break_lock(std::string_view resource, std::string_v
 }
 
 Operation<Inspection> LockService::inspect(std::string_view resource) {
-    return start<Inspection>(state_, Verb::inspect, resource, [](auto& call, auto& settings) {
+    return start<Inspection>(state(), Verb::inspect, resource, [](auto& call, auto& settings) {
         call.refuse(detail::check_inspect(settings));
     });
 }
 
 Operation<std::vector<NodeInfo>> LockService::nodes() {
-    return ServiceState::start<std::vector<NodeInfo>>(state_, Verb::nodes, [](auto&, auto&) {});
+    return ServiceState::start<std::vector<NodeInfo>>(state(), Verb::nodes, [](auto&, auto&) {});
 }
 
 Operation<void> LockService::close() {
-    return ServiceState::start<void>(state_, Verb::close, [](auto&, auto&) {});
+    return ServiceState::start<void>(state(), Verb::close, [](auto&, auto&) {});
 }
 
 Operation<std::optional<Run>> LockService::last_run(std::string_view job) {
-    return start<std::optional<Run>>(state_, Verb::last_run, job, [](auto& call, auto& settings) {
+    return start<std::optional<Run>>(state(), Verb::last_run, job, [](auto& call, auto& settings) {
         call.refuse(detail::check_marks(settings));
         call.mark = std::make_unique<nodes::Mark>();
     });
 }
 
 Operation<void> LockService::record_run(std::string_view job, const Run& run) {
-    const std::shared_ptr<ServiceState> service = state_;
+    const std::shared_ptr<ServiceState> service = state();
     return start<void>(service, Verb::record_run, job, [&](auto& call, auto& settings) {
         call.refuse(check_run(run));
         call.refuse(detail::check_marks(settings));
@@ -333,7 +345,9 @@ Result<Once> detail::run_once(LockService& locks, std::string_view job, Nanos pe
     if (*earlier) return Once{false, **std::move(earlier)};
     if (!lock->held()) return ended_early_error(*lock);  // Another machine may run the job.
 
-    ServiceState& service = *ServiceState::of(locks);
+    const std::shared_ptr<ServiceState> state = ServiceState::of(locks);
+    if (!state) return moved_from_error();
+    ServiceState& service = *state;
     Run run{env::this_process(), service.env().wall_now(), detail::counts_for(period)};
     const Instant end = service.env().now() + run.counts_for;
     const bool succeeded = f(*lock);
@@ -349,7 +363,7 @@ Result<Once> detail::run_once(LockService& locks, std::string_view job, Nanos pe
 }
 
 ServiceStats LockService::stats() const {
-    const std::shared_ptr<ServiceState> service = state_;
+    const std::shared_ptr<ServiceState> service = state();
     return service ? service->stats() : ServiceStats{};
 }
 

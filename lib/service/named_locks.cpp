@@ -217,7 +217,7 @@ Result<NamedLocks> NamedLocks::open(std::vector<std::string> uris, ServiceOption
 }
 
 NamedLocks NamedLocks::over(LockService& service) {
-    const auto& state = ServiceState::of(service);
+    const auto state = ServiceState::of(service);
     return NamedLocks(state == nullptr ? nullptr : std::make_shared<NamedTable>(state));
 }
 

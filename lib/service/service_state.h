@@ -91,8 +91,8 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
     /// Closes the service, for ~LockService. `self` keeps it alive until everything is closed.
     static void shut_down(std::shared_ptr<ServiceState> self);
     /// Returns the state of a public handle.
-    static const std::shared_ptr<ServiceState>& of(const LockService& service) noexcept {
-        return service.state_;
+    static std::shared_ptr<ServiceState> of(const LockService& service) noexcept {
+        return service.state();
     }
 
   private:

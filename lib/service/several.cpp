@@ -289,11 +289,12 @@ Operation<Lock> LockService::acquire_slot(std::string_view name, int slots, Acqu
     if (size > limits::kMaxResourceBytes)
         return refuse("the name is " + std::to_string(size - limits::kMaxResourceBytes) +
                       " bytes too long for one with places");
-    if (!state_) return Operation<Lock>::ready(detail::moved_from_error());
-    if (auto wrong = detail::check_acquire(options, state_->core().settings())) {
+    const auto service = state();
+    if (!service) return Operation<Lock>::ready(detail::moved_from_error());
+    if (auto wrong = detail::check_acquire(options, service->core().settings())) {
         return Operation<Lock>::ready(*std::move(wrong));
     }
-    return std::make_shared<detail::SlotSearch>(state_, name, slots, options, stop)->start();
+    return std::make_shared<detail::SlotSearch>(service, name, slots, options, stop)->start();
 }
 
 /// Rule S2
@@ -310,11 +311,12 @@ Operation<std::vector<Lock>> LockService::acquire_all(std::vector<std::string> n
                                                         : std::to_string(names.size()) +
                                                               " names; 1 .. 100 are possible"));
     }
-    if (!state_) return Locks::ready(detail::moved_from_error());
-    if (auto wrong = detail::check_acquire(options, state_->core().settings())) {
+    const auto service = state();
+    if (!service) return Locks::ready(detail::moved_from_error());
+    if (auto wrong = detail::check_acquire(options, service->core().settings())) {
         return Locks::ready(*std::move(wrong));
     }
-    return std::make_shared<detail::NameChain>(state_, std::move(names), options, stop)->start();
+    return std::make_shared<detail::NameChain>(service, std::move(names), options, stop)->start();
 }
 
 }  // namespace quorumlock

@@ -4,7 +4,7 @@
 // HOW: opened      main returns as soon as the service is open
 //      held        main returns while a global lock is held
 //      another     another thread calls exit() while main takes locks
-//      acquiring   main returns while another thread takes locks of a static service
+//      acquiring   main returns while other threads take locks of a static service
 // FIRST: which side uses OpenSSL first, "library" or "host"
 #include <cstdio>
 #include <cstdlib>
@@ -52,11 +52,18 @@ int run(const std::string& how, const std::vector<std::string>& uris) {
         for (;;) (void)used->try_acquire("r").get();
     }
     if (how == "acquiring") {
-        static LockService used = open(uris);
+        // Destroyed after the service, so the threads have time to call that.
+        static const struct Slow {
+            ~Slow() { usleep(2000); }
+        } slow;
+        static auto used = LockService::open(uris);
         std::thread([] {
-            for (;;) (void)used.try_acquire("r").get();
+            for (;;) (void)used->try_acquire("r").get();
         }).detach();
-        (void)used.try_acquire("other").get();
+        std::thread([] {
+            for (;;) (void)used->acquire_slot("s", 2).get();
+        }).detach();
+        (void)used->try_acquire("other").get();
         return 0;
     }
     service.emplace(open(uris));
