@@ -1,6 +1,7 @@
 // Decides when the service renews a held lock by itself. Rules E5, E6, E7.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include <quorumlock/time.h>
@@ -17,6 +18,8 @@ class RenewalPlan {
     /// is a third of the validity. `max_hold`: renewals stop this long after `acquired_at`. 0: no
     /// limit.
     void begin(Nanos every, Nanos max_hold, Instant acquired_at);
+    /// Renewals stop at `end` at the latest.
+    void end_by(Instant end) noexcept { hold_end_ = std::min(hold_end_, end); }
     /// Returns when to renew after an acquire or a successful renewal: up to a tenth earlier at
     /// random, aligned with other locks (rule E7), and at least 1 ms from now. kNever: max_hold
     /// ends before that, or the validity is over.

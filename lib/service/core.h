@@ -90,6 +90,9 @@ class Core final : private nodes::NodeEvents, private Rounds::Events {
     /// Completes the operation with an error, whatever its type of result.
     void fail(OperationState& operation, Error error);
 
+    /// Renewals of the lock stop at `end` at the latest. Any thread.
+    static void end_renewals_by(const Lock& lock, Instant end) noexcept;
+
     void finish_close();
     /// The lock was released because its service was closed.
     static bool was_closed(const Lock& lock) noexcept;

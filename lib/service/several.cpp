@@ -214,7 +214,7 @@ class NameChain final : private Acquires, public std::enable_shared_from_this<Na
     Operation<Lock> ask() {
         AcquireOptions options = options_;
         options.wait = left();
-        // max_hold counts from the last acquire, so the earlier locks need more.
+        // max_hold counts from the last acquire, so the earlier locks may need more. See finish().
         if (options.renew.max_hold > Nanos{0} && next_ + 1 < order_.size()) {
             options.renew.max_hold =
                 std::min<Nanos>(options.renew.max_hold + options.wait, limits::kMaxWait);
@@ -239,7 +239,12 @@ class NameChain final : private Acquires, public std::enable_shared_from_this<Na
     void finish() {
         const auto lost = std::find_if(locks_.begin(), locks_.end(),
                                        [](const Lock& lock) { return !lock.held(); });
-        if (lost == locks_.end()) return answer_->complete(std::move(locks_));
+        if (lost == locks_.end()) {
+            if (const Nanos most = options_.renew.max_hold; most > Nanos{0}) {
+                for (const Lock& lock : locks_) Core::end_renewals_by(lock, now() + most);
+            }
+            return answer_->complete(std::move(locks_));
+        }
         const auto name = static_cast<std::size_t>(lost - locks_.begin());
         if (left() == Nanos{0}) {
             return fail(name, {Errc::expired, "was lost before the others were acquired"});
