@@ -120,7 +120,8 @@ class Observer {
     virtual void on_execute(const ExecuteEvent&) {}
     virtual void on_notice(const NoticeEvent&) {}
     virtual void on_gauges(const Gauges&) {}
-    /// This many events were dropped because 16,384 were waiting: the observer is too slow.
+    /// This many events were dropped because 16,384 were waiting: the observer is too slow. The
+    /// loss of a lock is never dropped for this reason.
     virtual void on_dropped(std::size_t) {}
 };
 

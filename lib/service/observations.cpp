@@ -82,8 +82,9 @@ bool Observations::on_hold_end(Lease& lease, HoldEnd end) {
 }
 
 void Observations::keep(std::string_view resource, Event event) {
+    const auto* const hold = std::get_if<HoldEvent>(&event);
     std::unique_lock lock(mutex_);
-    if (pending_.size() < kMaxPending) {
+    if (pending_.size() < kMaxPending || (hold != nullptr && hold->end == HoldEnd::lost)) {
         pending_.push_back({SmallBytes(resource), std::move(event)});
     } else {
         ++dropped_;

@@ -27,7 +27,8 @@ class OperationState;
 
 class Observations final {
   public:
-    /// Further events are dropped, so that an observer that blocks does not fill the memory.
+    /// Further events are dropped, so that an observer that blocks does not fill the memory. Losses
+    /// are kept.
     static constexpr std::size_t kMaxPending = 16'384;
 
     using Nodes = std::span<const std::unique_ptr<nodes::Node>>;

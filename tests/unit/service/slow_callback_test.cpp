@@ -28,9 +28,15 @@ class StuckObserver final : public Observer {
         entered.set_value();
         leave.get_future().wait();
     }
+    void on_hold_end(const HoldEvent& event) noexcept override {
+        if (event.end == HoldEnd::lost) ++losses;
+    }
+    void on_dropped(std::size_t count) noexcept override { dropped += count; }
     std::promise<void> entered;
     std::promise<void> leave;
     int acquires = 0;
+    int losses = 0;
+    std::size_t dropped = 0;
 };
 
 Lock acquired(LockService& locks, const char* name, AcquireOptions options) {
@@ -133,6 +139,22 @@ TEST(SlowCallback, of_one_lost_lock_neither_loses_another_nor_hides_its_loss) {
     EXPECT_FALSE(next.held());
     EXPECT_FALSE(locks.extend("next", next.token(), 1s).get().has_value());
     leave.set_value();
+}
+
+TEST(SlowCallback, a_full_queue_of_events_drops_no_loss) {
+    const auto observer = std::make_shared<StuckObserver>();
+    {
+        LockService locks =
+            LockService::open({"memory:"}, {.drain_timeout = 50s, .observer = observer}).value();
+        Lock lock = acquired(locks, "r", {.ttl = 50s});
+        observer->entered.get_future().wait();
+        for (int i = 0; i < 9000; ++i) (void)locks.release("other", lock.token());
+        EXPECT_TRUE(locks.release("r", lock.token()).get());
+        EXPECT_FALSE(lock.extend(50s).get());
+        observer->leave.set_value();
+    }
+    EXPECT_GT(observer->dropped, 0U);
+    EXPECT_EQ(observer->losses, 1);
 }
 
 TEST(SlowCallback, destruction_drops_the_events_that_a_slow_observer_has_left) {
