@@ -107,6 +107,10 @@ class ServiceState;
 LockService make_service(std::shared_ptr<ServiceState> state);
 /// "a,b" -> {"a", "b"}; "" -> {}.
 std::vector<std::string> split_uris(std::string_view uris);
+/// Null, as from getenv(), is like "".
+inline std::vector<std::string> split_uris(const char* uris) {
+    return split_uris(std::string_view(uris != nullptr ? uris : ""));
+}
 }  // namespace detail
 
 /// The connections to the servers, and the locks that you hold. One for each process is enough.
@@ -208,8 +212,9 @@ class LockService {
     ///   });
     template <class F>
     auto with_lock(std::string_view resource, AcquireOptions options, F&& f,
-                   std::stop_token stop = {}) -> Result<std::invoke_result_t<F, Lock&>> {
-        using Value = std::invoke_result_t<F, Lock&>;
+                   std::stop_token stop = {})
+        -> Result<std::decay_t<std::invoke_result_t<F, Lock&>>> {
+        using Value = std::decay_t<std::invoke_result_t<F, Lock&>>;
         auto lock = acquire(resource, options, std::move(stop)).get();
         if (!lock) return std::move(lock).error();
         if constexpr (std::is_void_v<Value>) {

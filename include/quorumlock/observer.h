@@ -125,7 +125,10 @@ class Observer {
     virtual void on_dropped(std::size_t) {}
 };
 
-/// Combines several observers. They are called in the order of the vector.
+/// Combines several observers. They are called in the order of the vector. Null ones are left out.
+///
+///   options.observer = std::make_shared<Observers>(
+///       std::vector<std::shared_ptr<Observer>>{log, metrics});
 class Observers final : public Observer {
   public:
     explicit Observers(std::vector<std::shared_ptr<Observer>> observers);

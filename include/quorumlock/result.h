@@ -40,10 +40,11 @@ class [[nodiscard]] Result {
 
     T& value() & { return checked(); }
     const T& value() const& { return const_cast<Result*>(this)->checked(); }
-    T&& value() && { return std::move(checked()); }
+    /// By value, so that `for (auto& x : f().value())` is safe.
+    T value() && { return std::move(checked()); }
     T& operator*() & { return checked(); }
     const T& operator*() const& { return value(); }
-    T&& operator*() && { return std::move(checked()); }
+    T operator*() && { return std::move(checked()); }
     T* operator->() { return &checked(); }
     const T* operator->() const { return &value(); }
     template <class U>

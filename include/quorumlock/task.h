@@ -19,6 +19,8 @@
 #include <type_traits>
 #include <utility>
 
+#include <quorumlock/result.h>
+
 namespace quorumlock {
 
 template <class T = void>
@@ -52,7 +54,7 @@ template <class T>
 class TaskPromise final : public TaskPromiseBase {
   public:
     Task<T> get_return_object();
-    template <class U>
+    template <class U = T>
     void return_value(U&& value) {
         value_.emplace(std::forward<U>(value));
     }
@@ -86,7 +88,12 @@ class [[nodiscard]] Task {
         if (handle_) handle_.destroy();
     }
 
-    auto operator co_await() && noexcept { return Awaiter{handle_}; }
+    auto operator co_await() && noexcept {
+        if (!handle_ || handle_.promise().waiting_) {
+            detail::stop("a Task was awaited twice, or after it was moved to another object");
+        }
+        return Awaiter{handle_};
+    }
 
   private:
     struct Awaiter {

@@ -150,6 +150,8 @@ std::string parse_host_and_port(std::string_view text, HostAndPort& place) {
             name.find_first_not_of("0123456789abcdefABCDEF:.") != name.npos) {
             return "the host in brackets is not an IPv6 address";
         }
+    } else if (cut(text, ',').found) {
+        return "a comma in host:port; begin each URI with its scheme, as in redis://a,redis://b";
     } else if (cut(written.after, ':').found) {
         return "more than one ':' in host:port; an IPv6 address is written in brackets";
     } else if (!is_name(host)) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <quorumlock/result.h>
+
 #include "lib/base/text.h"
 
 namespace quorumlock {
@@ -53,6 +55,7 @@ const char* log_level_name(LogLevel level) noexcept {
 
 LoggingObserver::LoggingObserver(Write write, LogOptions options)
     : write_(std::move(write)), options_(options) {
+    if (!write_) detail::stop("a LoggingObserver was made without a function that writes");
     options_.lines_per_second = std::clamp<std::size_t>(options_.lines_per_second, 1, 1'000'000);
 }
 

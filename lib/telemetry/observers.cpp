@@ -11,7 +11,9 @@ const char* hold_end_name(HoldEnd end) noexcept {
 }
 
 Observers::Observers(std::vector<std::shared_ptr<Observer>> observers)
-    : observers_(std::move(observers)) {}
+    : observers_(std::move(observers)) {
+    std::erase(observers_, nullptr);
+}
 
 void Observers::on_acquire(const AcquireEvent& event) {
     for (const auto& one : observers_) one->on_acquire(event);

@@ -164,5 +164,30 @@ TEST(MemoryNodes, the_first_line_of_the_log_says_that_services_do_not_share_them
     EXPECT_THAT(lines[0], HasSubstr("another service does not see their locks"));
 }
 
+TEST(Mistakes, null_uris_are_like_none) {
+    const char* const unset = nullptr;
+    EXPECT_THAT(LockService::open(unset).error().message(), HasSubstr("no nodes"));
+}
+
+TEST(Mistakes, a_second_uri_without_its_scheme_is_named) {
+    EXPECT_THAT(LockService::open("redis://a:1,b:2").error().message(),
+                HasSubstr("begin each URI with its scheme"));
+}
+
+TEST(Mistakes, a_null_observer_among_several_is_left_out) { Observers({nullptr}).on_dropped(1); }
+
+TEST(Mistakes, the_value_of_a_temporary_result_outlives_it) {
+    static_assert(!std::is_reference_v<decltype(Result<int>(1).value())>);
+    static_assert(!std::is_reference_v<decltype(*Result<int>(1))>);
+}
+
+TEST(MistakesDeathTest, are_named) {
+    EXPECT_DEATH(LoggingObserver(nullptr), "without a function that writes");
+    Task<int> task = []() -> Task<int> { co_return {}; }();
+    const Task<int> other = std::move(task);
+    // NOLINTNEXTLINE(bugprone-use-after-move)
+    EXPECT_DEATH(sync_wait(std::move(task)), "after it was moved");
+}
+
 }  // namespace
 }  // namespace quorumlock::testing
