@@ -514,7 +514,7 @@ void Core::fail_extensions(Lease& lease) {
 }
 
 void Core::start_release(OperationState& operation, Lease& lease) {
-    if (is_releasing(lease)) {
+    if (is_releasing(lease) || lease.may_hold.empty()) {
         operation.lease = nullptr;
         fail(operation, not_held_error(Hold::let_go));
         return;

@@ -59,7 +59,7 @@ std::string cause_of(const NodeReply& reply, const RoundReport& report) {
     }
     switch (reply.vote) {
         case NodeVote::granted:
-            if (reply.step == NodeStep::acquire) return "granted, and undone";
+            if (reply.step == NodeStep::acquire) return "this vote was undone";
             if (reply.step == NodeStep::extend) return "extended";
             if (reply.step == NodeStep::release) return "released";
             return "its fencing counter was raised, and the grant undone";
@@ -145,7 +145,7 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
     }
     std::string text =
         "no quorum: " + (early ? of(can_vote, total) + " can vote" : of(yes, total) + " " + what) +
-        ", " + std::to_string(needed) + " are needed";
+        ", " + std::to_string(needed) + (needed == 1 ? " is needed" : " are needed");
     if (report.quorum_in) {
         text += "; servers that restarted grant no locks for a while, so try again in " +
                 time_text(*report.quorum_in);
@@ -238,7 +238,7 @@ QL_RARE Error release_error(protocol::ReleaseDecision decision, const RoundRepor
     Error error = no_quorum("released", report.votes.yes.size(), report);
     std::string rest = "; the other nodes free the lock when its lease ends";
     if (ttl > Nanos{0}) {
-        rest += ", at the latest " + time_text(ttl) + " after a frozen node resumes";
+        rest += ", at the latest " + time_text(ttl) + " after they are back";
     }
     return {error.code(), error.message() + rest, error.nodes()};
 }

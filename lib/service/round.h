@@ -89,8 +89,8 @@ class Attempt final : public Round {
 
     protocol::AcquireDecision decision() const noexcept { return machine_.decision(); }
     RoundReport report() { return Round::report(machine_.votes()); }
-    /// The caller's deadline was the time limit.
-    bool cut_by_caller() const noexcept { return cut_by_caller_; }
+    /// The caller's deadline was the time limit, and it has passed.
+    bool cut_by_caller() const noexcept { return cut_by_caller_ && env_.event_now() >= deadline_; }
 
   private:
     void ask_for_lock(NodeSet to, bool want_remaining, bool wake, Nanos time_limit);

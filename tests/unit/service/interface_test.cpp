@@ -14,6 +14,8 @@
 #include <quorumlock/testing.h>
 #include <quorumlock/testing/conformance/support.h>
 
+#include "tests/support/service_world.h"
+
 namespace quorumlock::testing {
 namespace {
 
@@ -187,6 +189,14 @@ TEST(MistakesDeathTest, are_named) {
     const Task<int> other = std::move(task);
     // NOLINTNEXTLINE(bugprone-use-after-move)
     EXPECT_DEATH(sync_wait(std::move(task)), "after it was moved");
+}
+
+TEST(ShortWait, beside_servers_that_are_down_says_no_quorum) {
+    ServiceWorld world(3);
+    world.open();
+    world.set_all(ScriptedNode::Mode::fail);
+    const auto lock = world.after(1s, world.locks->acquire("r", {.wait = 200ms}));
+    EXPECT_TRUE(fails_with(Errc::no_quorum, lock));
 }
 
 }  // namespace

@@ -161,6 +161,15 @@ TEST(service_handle, token_and_name_outlive_a_detach) {
     EXPECT_EQ(world.holding("a"), 3);
 }
 
+TEST(service_handle, a_second_release_says_that_it_is_one) {
+    ServiceWorld world(3);
+    world.open();
+    Lock lock = world.try_acquire("r").value();
+    ASSERT_TRUE(world.after(Nanos{0}, lock.release()));
+    EXPECT_EQ(world.after(Nanos{0}, lock.release()).error().to_string(),
+              "the lock was already released");
+}
+
 TEST(service_handle, detached_lock_stays_on_the_nodes) {
     ServiceWorld world(3);
     world.open();
