@@ -242,7 +242,8 @@ const ql_run *ql_run_of(const ql_ticket *ticket);
 int ql_held(const ql_lock *lock);
 /* For how long that stays so unless the lock is extended. */
 int64_t ql_remaining(const ql_lock *lock);
-/* Every new holder gets a larger number than the one before. 0: there is none. */
+/* Every new holder gets a larger number than the one before. Readers that hold a lock together may
+ * have the same number. 0: there is none. */
 uint64_t ql_fence(const ql_lock *lock);
 /* Likewise the number of one of the locks of ql_acquire_all(), in the order of the names. The other
  * functions that return a number or a text return that of the first name. */
@@ -262,7 +263,7 @@ ql_ticket *ql_release(ql_lock *lock);
 /* Done with QL_LOST when the lock is lost: at the latest when its time is over by the local clock,
  * even if all servers hang. Done with QL_OK when you release, detach or free it before that. */
 ql_ticket *ql_lost(ql_lock *lock);
-/* Forgets the lock without releasing it. It ends when its ttl ends, or by its token. */
+/* Gives the lock up without releasing it. It ends when its ttl ends, or by its token. */
 void ql_detach(ql_lock *lock);
 /* Releases the lock in the background, and frees it. Does not block. NULL is possible. */
 void ql_lock_free(ql_lock *lock);

@@ -1,7 +1,8 @@
 // A lock that you hold.
 //
 //   Result<Lock> lock = locks.acquire("orders:42", {.ttl = 30s}).get();
-//   if (lock && lock->held()) write_order(lock->fence());
+//   if (!lock) return report(lock.error());
+//   if (lock->held()) write_order(lock->fence());
 //   lock->release().get();
 #pragma once
 
@@ -51,7 +52,8 @@ class Lock {
     Nanos remaining() const noexcept;
     /// Returns the instant at which the lock ends unless it is extended.
     Instant validity_end() const noexcept;
-    /// Returns the fencing number. Every new holder gets a larger number than the one before. 0 if
+    /// Returns the fencing number. Every new holder gets a larger number than the one before.
+    /// Readers that hold a lock together may have the same number. 0 if
     /// the nodes keep no such numbers (Dapr) or AcquireOptions::fence was false.
     std::uint64_t fence() const noexcept;
     /// Returns the token with which another process can extend or release the lock: 32 hexadecimal

@@ -163,7 +163,8 @@ class LockService {
     /// if you lower it, more clients may hold a place until the last one with the old number has
     /// ended.
     ///
-    /// Errors as acquire(). To cancel it, use `stop`.
+    /// Its steps run on the callback thread, so a callback that blocks delays it. Errors as
+    /// acquire(). To cancel it, use `stop`.
     [[nodiscard]] Operation<Lock> acquire_slot(std::string_view name, int slots,
                                                AcquireOptions options = {},
                                                std::stop_token stop = {});
@@ -171,7 +172,8 @@ class LockService {
     /// once). Callers that name them in another order do not block each other for ever. The locks
     /// are always renewed. Each has a fencing number of its own, and can be lost by itself.
     ///
-    /// Errors as acquire(). The message begins with the name that could not be acquired.
+    /// Its steps run on the callback thread, so a callback that blocks delays it. Errors as
+    /// acquire(). The message begins with the name that could not be acquired.
     [[nodiscard]] Operation<std::vector<Lock>> acquire_all(std::vector<std::string> names,
                                                            AcquireOptions options = {},
                                                            std::stop_token stop = {});
@@ -206,10 +208,10 @@ class LockService {
     /// the exception passes on.
     ///
     /// Errors: those of acquire(), and f was not called. Or `lost`: f was called, but the lock was
-    /// lost before it returned, so another holder may have been active at the same time.
+    /// lost before it returned, so another holder may have been active at the same time. If f
+    /// itself releases, detaches or moves the lock, it is up to f to notice a loss.
     ///
-    ///   auto total = locks.with_lock("orders", {.ttl = 30s}, [&](Lock&) { return count_orders();
-    ///   });
+    ///   auto total = locks.with_lock("orders", {}, [](Lock&) { return count_orders(); });
     template <class F>
     auto with_lock(std::string_view resource, AcquireOptions options, F&& f,
                    std::stop_token stop = {})
@@ -239,7 +241,7 @@ class LockService {
     ///
     /// `stop` ends the waiting, with `cancelled`.
     ///
-    /// Errors: those of acquire(), and f was not called. `lost`: f was called, but the lock was
+    /// Errors: those of acquire(), and f was not called. `lost`: f succeeded, but the lock was
     /// lost before it returned, so another machine may have run the job at the same time.
     /// `no_quorum` after f was called: the run could not be recorded, so the job may run again. The
     /// message says which.

@@ -7,8 +7,7 @@
 // node answers each question once, and never from within ask().
 //
 //   class Etcd final : public nodes::Node { ... };
-//   options.nodes = {[](std::shared_ptr<nodes::Loop> loop) { return std::make_unique<Etcd>(loop);
-//   }};
+//   options.nodes = {[](auto loop) { return std::make_unique<Etcd>(loop); }};
 #pragma once
 
 #include <cstddef>
@@ -62,6 +61,7 @@ struct Answer {
     Instant until{};  ///< read_mark, `refused`: Mark::until.
 };
 
+/// Receives the answers of a node.
 class AnswerEvents {
   public:
     /// The answer to the question with this tag. Called once.
@@ -74,6 +74,7 @@ class AnswerEvents {
 /// Ignores all answers.
 AnswerEvents& nobody() noexcept;
 
+/// A question to a node: one step, and its arguments.
 struct Ask {
     Step step = Step::acquire;
     std::string_view resource;  ///< Valid during the call only.
@@ -134,6 +135,7 @@ struct Abilities {
     Nanos patience{0};
 };
 
+/// The state of a node, for LockService::nodes() and for messages.
 struct NodeStatus {
     std::string label;   ///< Its name in messages. Never contains a password.
     std::string kind;    ///< "redis", "memory", "dapr", or your own word.
@@ -151,6 +153,7 @@ struct NodeStatus {
     std::optional<std::uint64_t> commands{};
 };
 
+/// What a node reports to its service.
 class NodeEvents {
   public:
     /// The result of ready() or settled() has changed.
@@ -168,6 +171,7 @@ class NodeEvents {
     ~NodeEvents() = default;
 };
 
+/// One server with one vote. The example is at the top of this file.
 class Node {
   public:
     virtual ~Node() = default;

@@ -1,8 +1,7 @@
-// The event loop of a service, for those who write their own kind of node.
+// The event loop of a service, for your own kind of node.
 //
 //   ServiceOptions options;
-//   options.nodes = {[](std::shared_ptr<nodes::Loop> loop) { return std::make_unique<MyNode>(loop);
-//   }};
+//   options.nodes = {[](auto loop) { return std::make_unique<MyNode>(loop); }};
 #pragma once
 
 #include <functional>

@@ -42,15 +42,15 @@ inline constexpr Nanos kMaxNodeTimeout = std::chrono::seconds(60);
 enum class RestartGuard : std::uint8_t {
     /// The server grants no lock until every lock that it may have lost has ended. It still extends
     /// locks that it has. There are two exceptions, and the observer is notified of each: the only
-    /// server of a service, and servers that have all just started, which is taken for their first
-    /// start.
+    /// server of a service, and a first start. It counts as a first start if a majority replies
+    /// within connect_timeout, and all that reply have just started.
     automatic,
     strict,  ///< The same without exceptions.
     off,     ///< The server grants at once. Only for servers that write to disk before they reply.
 };
 
-/// Whether the service extends a lock by itself while you hold it: `.renew = true`, or `.renew =
-/// {.every, .max_hold}` with your own times. The default is that it does not.
+/// Whether the service extends a lock by itself while you hold it: `.renew = true`. The default is
+/// that it does not. With your own times it is Renewal(every, max_hold): `.renew = {1s, 5min}`.
 struct Renewal {
     bool on = false;
     /// The time between two extensions, which is shortened by up to a tenth at random. 1 ms .. half
@@ -68,8 +68,8 @@ struct Renewal {
 
 /// The options of one acquire.
 struct AcquireOptions {
-    /// How long the servers keep the lock unless it is extended. It ends by itself if you crash. 10
-    /// ms .. ServiceOptions::max_ttl.
+    /// How long the servers keep the lock unless it is extended. It ends by itself if you crash.
+    /// 10 ms .. ServiceOptions::max_ttl.
     Nanos ttl = std::chrono::seconds(30);
     /// How long to wait while another client holds the lock. 0 .. 1 year. Zero: don't wait.
     Nanos wait{0};
@@ -88,8 +88,8 @@ static_assert(std::is_trivially_copyable_v<AcquireOptions> &&
 
 /// The options of a service. They are fixed when it is opened.
 struct ServiceOptions {
-    /// The longest ttl that any client of these servers uses. Give all clients the same value. 10
-    /// ms .. 24 h.
+    /// The longest ttl that any client of these servers uses. Give all clients the same value.
+    /// 10 ms .. 24 h.
     Nanos max_ttl = std::chrono::seconds(60);
     /// How long to wait for a server's reply. 1 ms .. 60 s. Zero: a twentieth of the ttl, at least
     /// 5 ms and at most 500 ms; or 8 s if one of the nodes is a Dapr sidecar.

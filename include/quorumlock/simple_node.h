@@ -51,8 +51,7 @@ class Reply {
 ///
 ///  - Steps with the same token, and steps that must not overtake each other, wait for each other.
 ///  - A release that your store did not answer is repeated after 100 ms, then after up to 2 s,
-///  until
-///    it is answered or the lease has ended.
+///    until it is answered or the lease has ended.
 ///  - At most 1024 steps wait for the store. Further ones are `failed`.
 class SimpleNode : public Node {
   public:

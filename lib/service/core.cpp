@@ -129,7 +129,8 @@ void Core::decide_first_start() {
     if (young.empty()) return;
     young.each([&](int i) { node(i).end_quarantine(); });
     notice(
-        "all servers have just started, and grant locks at once. If they restarted and lost their "
+        "all servers that replied have just started, and grant locks at once. If they restarted "
+        "and lost their "
         "data, earlier locks may still be in use. To wait for these to end, set restart_guard "
         "(--restart-guard) to strict");
 }

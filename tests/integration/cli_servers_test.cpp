@@ -62,7 +62,7 @@ TEST_F(CliServers, a_first_start_works_at_once_and_nodes_says_so_once) {
     const CliEnd table = cli({"--nodes", nodes, "nodes"});
     EXPECT_EQ(table.how, "exit code 0");
     EXPECT_EQ(table.lines_of_err(), 1U) << table.err;
-    EXPECT_THAT(table.err, HasSubstr("all servers have just started"));
+    EXPECT_THAT(table.err, HasSubstr("all servers that replied have just"));
     const auto object = cli({"--nodes", nodes, "nodes", "--json"}).json();
     EXPECT_EQ(object["ready"], 3);
     ASSERT_EQ(object["notices"].size(), 1U);

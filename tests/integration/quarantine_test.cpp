@@ -106,7 +106,7 @@ TEST_F(QuarantineTest, the_first_start_is_reported_once) {
         EXPECT_TRUE(is_ok(service.acquire("r", {.ttl = 10s, .wait = 10s}).get()));
     }
     ASSERT_EQ(notices->lines.size(), 1U);
-    EXPECT_NE(notices->lines[0].find("all servers have just started"), std::string::npos);
+    EXPECT_NE(notices->lines[0].find("all servers that replied have just"), std::string::npos);
 }
 
 TEST_F(QuarantineTest, an_application_may_start_before_its_servers) {

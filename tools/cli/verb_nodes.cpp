@@ -42,7 +42,7 @@ class Notices final : public Observer {
         if (event.resource.find("(verify=none)") != event.resource.npos)
             return;  // reported by all verbs
         // Nobody had locks there before.
-        if (for_trials && event.resource.starts_with("all servers have just started")) return;
+        if (for_trials && event.resource.starts_with("all servers that replied have just")) return;
         lines.push_back(one_line(event.resource));
     }
 

@@ -1,7 +1,8 @@
 // Spans for your tracing library. For OpenTelemetry without its SDK see otlp.h.
 //
 //   class MyTracer final : public Tracer {
-//       void on_span(const Span& span) override { my_library::add(span.name, span.start, span.end);
+//       void on_span(const Span& span) override {
+//           my_library::add(span.name, span.start, span.end);
 //       }
 //   };
 //   options.observer = std::make_shared<TracingObserver>(std::make_shared<MyTracer>());

@@ -19,7 +19,7 @@ TEST_P(ProviderTest, acquire_grants_the_lock) {
     EXPECT_EQ(static_cast<int>(lock->nodes().size()), lock->votes());
 }
 
-// Hazards 9 and 20: one dead node fails nothing, and contention is not taken for an outage.
+// One dead node fails nothing, and contention is not taken for an outage.
 TEST_P(ProviderTest, a_held_lock_excludes_others_and_says_contended) {
     Lock held = must_acquire("r", {.ttl = kLongTtl});
     auto second = rival().try_acquire("r", {.ttl = kLongTtl}).get();
@@ -67,7 +67,7 @@ TEST_P(ProviderTest, a_released_lock_can_be_taken_again) {
     }
 }
 
-// Hazard 7: what an attempt left is undone before the next one asks, on every node.
+// What an attempt left is undone before the next one asks, on every node.
 TEST_P(ProviderTest, a_service_never_meets_its_own_undone_key) {
     for (int i = 0; i < 50; ++i) {
         auto lock = service().try_acquire("r", {.ttl = kLongTtl}).get();
@@ -75,7 +75,6 @@ TEST_P(ProviderTest, a_service_never_meets_its_own_undone_key) {
     }
 }
 
-// Hazard 12.
 TEST_P(ProviderTest, every_attempt_has_a_fresh_token_of_32_hex_digits) {
     std::vector<std::string> seen;
     for (int i = 0; i < 20; ++i) {

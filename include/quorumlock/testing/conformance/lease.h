@@ -12,7 +12,6 @@
 
 namespace quorumlock::testing {
 
-// Hazards 1, 2, 3 and 21.
 TEST_P(ProviderTest, validity_is_the_ttl_less_the_drift_pad) {
     Lock lock = must_acquire("r", {.ttl = 30s});
     const Nanos left = lock.remaining();
@@ -45,7 +44,7 @@ TEST_P(ProviderTest, a_wider_drift_factor_shortens_the_validity) {
     EXPECT_GT(lock.remaining(), 10s);
 }
 
-// Hazard 1: won, but too late to be of use.
+// Won, but too late to be of use.
 TEST_P(ProviderTest, too_little_validity_is_expired_and_leaves_nothing) {
     ServiceOptions options = patient();
     options.min_validity = 60s;
@@ -83,7 +82,6 @@ TEST_P(ProviderTest, extend_never_shortens) {
     EXPECT_GT(*seen->remaining, 20s);
 }
 
-// Hazards 14 and 15.
 TEST_P(ProviderTest, extending_a_lock_that_was_taken_away_is_lost_for_ever) {
     if (!can_extend()) return;
     Lock lock = must_acquire("r", {.ttl = kLongTtl});
@@ -99,7 +97,6 @@ TEST_P(ProviderTest, extending_a_lock_that_was_taken_away_is_lost_for_ever) {
     EXPECT_EQ(nodes_holding(service(), "r"), 0);
 }
 
-// Hazard 15.
 TEST_P(ProviderTest, extending_an_expired_lock_does_not_revive_it) {
     if (!can_extend()) return;
     Lock lock = must_acquire("r", {.ttl = 200ms});
@@ -125,7 +122,7 @@ TEST_P(ProviderTest, a_lock_is_not_held_from_the_call_of_release_on) {
     EXPECT_TRUE(is_ok(releasing.get()));
 }
 
-// Hazard 26: the validity is over, the key still lives. Its end is then not left to the ttl.
+// The validity is over, the key still lives. Its end is then not left to the ttl.
 TEST_P(ProviderTest, releasing_an_expired_lock_is_quiet_and_cleans_up) {
     ServiceOptions options = patient();
     options.drift_factor = 0.5;
@@ -175,7 +172,6 @@ TEST_P(ProviderTest, a_detached_lock_keeps_its_key) {
     EXPECT_TRUE(nothing_left(service(), "r"));
 }
 
-// Hazard 17.
 TEST_P(ProviderTest, loss_is_reported_when_the_validity_ends) {
     Lock lock = must_acquire("r", {.ttl = 200ms});
     std::atomic<bool> notified{false}, held_then{true};
@@ -199,7 +195,7 @@ TEST_P(ProviderTest, a_release_in_time_is_not_a_loss) {
     EXPECT_FALSE(lost.stop_requested());
 }
 
-// Hazard 16's good case: a renewed lock outlives its ttl.
+// A renewed lock outlives its ttl.
 TEST_P(ProviderTest, renewal_keeps_a_lock_beyond_its_ttl) {
     if (!can_extend()) return;
     Lock lock = must_acquire("r", {.ttl = 1s, .renew = true});
@@ -212,7 +208,7 @@ TEST_P(ProviderTest, renewal_keeps_a_lock_beyond_its_ttl) {
     EXPECT_TRUE(nothing_left(service(), "r"));
 }
 
-// Hazard 28: bounded. That it can be off is loss_is_reported_when_the_validity_ends.
+// Renewal is bounded.
 TEST_P(ProviderTest, renewal_ends_with_max_hold) {
     if (!can_extend()) return;
     Lock lock = must_acquire("r", {.ttl = 300ms, .renew = Renewal(20ms, 200ms)});
@@ -224,7 +220,7 @@ TEST_P(ProviderTest, renewal_ends_with_max_hold) {
     EXPECT_LE(lock.validity_end(), first_end + 200ms + 300ms);
 }
 
-// Hazard 25, with the thread sanitizer as the judge.
+// Run this one under the thread sanitizer.
 TEST_P(ProviderTest, a_handle_may_be_used_by_many_threads_at_once) {
     if (!can_extend()) return;
     Lock lock = must_acquire("r", {.ttl = kLongTtl, .renew = Renewal(5ms)});

@@ -67,7 +67,6 @@ TEST_P(ProviderTest, names_of_0_or_4097_bytes_are_refused_with_the_bound) {
     }
 }
 
-// Hazard 21.
 TEST_P(ProviderTest, options_out_of_their_bounds_are_named) {
     auto short_ttl = service().acquire("r", {.ttl = 9ms}).get();
     ASSERT_TRUE(fails_with(Errc::invalid_argument, short_ttl));

@@ -181,7 +181,7 @@ TEST_P(ProviderTest, close_releases_what_is_held) {
     EXPECT_EQ(nodes_holding(rival(), "r"), 0);
 }
 
-// Hazard 27: destructors in any order, on any thread, are quiet.
+// Destructors in any order, on any thread, are quiet.
 TEST_P(ProviderTest, a_lock_may_outlive_its_service) {
     std::optional<Lock> held;
     std::stop_token lost;

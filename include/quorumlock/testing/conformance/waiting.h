@@ -10,7 +10,6 @@
 
 namespace quorumlock::testing {
 
-// Hazard 29.
 TEST_P(ProviderTest, try_acquire_does_not_wait) {
     Lock held = must_acquire("r", {.ttl = kLongTtl});
     const Stopwatch watch;
@@ -54,7 +53,7 @@ TEST_P(ProviderTest, a_wait_that_runs_out_says_who_refused) {
     EXPECT_TRUE(held.held());
 }
 
-// Hazard 18: a retry delay of 0 is allowed.
+// A retry delay of 0 is allowed.
 TEST_P(ProviderTest, a_waiter_may_retry_without_a_pause) {
     ServiceOptions options = patient();
     options.retry_delay = 0ms;
@@ -66,7 +65,6 @@ TEST_P(ProviderTest, a_waiter_may_retry_without_a_pause) {
     EXPECT_FALSE(held.held());
 }
 
-// Hazard 19.
 TEST_P(ProviderTest, a_dropped_acquire_leaves_nothing) {
     ASSERT_TRUE(is_ok(service().nodes().get())) << "connected: else nothing is asked at all";
     for (int i = 0; i < 20; ++i) {
