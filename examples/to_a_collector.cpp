@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 using namespace quorumlock;
 
 int main() {
-    auto exporter = OtlpExporter::open({.tell = [](std::string_view line) {
+    auto exporter = OtlpExporter::open({.log = [](std::string_view line) {
         std::printf("telemetry: %s\n", std::string(line).c_str());
     }});
     if (!exporter) return std::puts(exporter.error().to_string().c_str()), 1;

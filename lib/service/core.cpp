@@ -292,7 +292,7 @@ QL_FLAT void Core::on_acquired(Lease& lease) {
     detach(lease, operation);
     ++lease.users;  // for the handle
     lease.keeps_others_waiting = !operation.shared;
-    operation.handed_over = lease.turn_left > 0;
+    operation.by_handoff = lease.turn_left > 0;
     if (lease.turn_left == 0 && !operation.shared)
         lease.turn_left = static_cast<std::int8_t>(queues_.begin_turn(lease));
     if (operation.waiter.queue != nullptr) queues_.on_acquired(operation, lease);

@@ -51,7 +51,7 @@ bool Observations::on_end(const OperationState& operation, const Error* error) {
     AcquireEvent event;
     event.ttl = operation.ttl;
     event.attempts = operation.attempts;
-    event.handed_over = operation.handed_over && error == nullptr;
+    event.by_handoff = operation.by_handoff && error == nullptr;
     if (error != nullptr) event.cause = error->message();
     if (operation.attempts > 0) event.waited = operation.last_try - operation.started;
     --open_acquires_;

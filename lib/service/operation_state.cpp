@@ -76,7 +76,7 @@ void OperationState::clear() {
     observed = nullptr;
     attempts = 0;
     waiting_for_nodes = false;
-    handed_over = false;
+    by_handoff = false;
 }
 
 bool OperationState::orphaned() const noexcept {

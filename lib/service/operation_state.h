@@ -129,7 +129,7 @@ class OperationState final : public ListHook<OperationState> {
     Waiter waiter{*this};
     int attempts = 0;
     bool waiting_for_nodes = false;
-    bool handed_over = false;
+    bool by_handoff = false;
     env::Timer& timer() noexcept { return timer_; }
     env::Task& start_task() noexcept { return start_task_; }
     std::shared_ptr<ServiceState> take_keep() noexcept { return std::move(keep_); }

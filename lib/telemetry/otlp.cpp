@@ -189,7 +189,7 @@ class OtlpExporter::State final : private Tracer {
     void consider_report();
     std::string report();
     void write(const std::string& line) {
-        if (!line.empty() && settings_.options.tell) settings_.options.tell(line);
+        if (!line.empty() && settings_.options.log) settings_.options.log(line);
     }
 
     const OtlpSettings settings_;

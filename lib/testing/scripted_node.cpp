@@ -31,7 +31,7 @@ void ScriptedNode::wake() {
     }
 }
 
-void ScriptedNode::tell(const std::string& resource) { events_->on_wake(index_, resource); }
+void ScriptedNode::notify(const std::string& resource) { events_->on_wake(index_, resource); }
 
 bool ScriptedNode::holds(const std::string& resource) const {
     const auto key = keys.find(resource);
@@ -164,7 +164,8 @@ bool ScriptedNode::remove(const std::string& resource, std::string_view token) {
 Answer ScriptedNode::refusal(const Asked& asked) const {
     if (asked.step == Step::raise) return {.vote = NodeVote::absent};
     const bool acquires = asked.step == Step::acquire;
-    return {.vote = NodeVote::refused, .value = -1, .subscribed = acquires && asked.wake && tells};
+    return {
+        .vote = NodeVote::refused, .value = -1, .subscribed = acquires && asked.wake && notifies};
 }
 
 Answer ScriptedNode::grant(const Asked& asked) {

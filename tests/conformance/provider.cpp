@@ -143,7 +143,7 @@ Provider dapr(std::string name, int nodes, bool unix_socket = false) {
                        .fence = true,
                        .repair = true,
                        .any_name = true,
-                       .tell_remaining = true},
+                       .report_remaining = true},
             .world = world};
 }
 

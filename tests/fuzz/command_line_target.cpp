@@ -76,7 +76,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
 
     std::string error_output;
     cli::Context context;
-    context.tell = [&error_output](const std::string& text) { error_output += text; };
+    context.print_error = [&error_output](const std::string& text) { error_output += text; };
     std::ostringstream out;
     cli::CommandLine line(context);
     const auto code = line.understand(arguments, out);

@@ -34,7 +34,7 @@ class OtlpTest : public ::testing::Test {
         options.service_name = "shop";
         options.headers = {{"authorization", "Bearer s3cr3t"}};
         options.metrics = false;
-        options.tell = [this](std::string_view line) {
+        options.log = [this](std::string_view line) {
             const std::lock_guard lock(mutex_);
             lines_.emplace_back(line);
         };
@@ -374,7 +374,7 @@ TEST_F(OtlpTest, the_error_callback_cannot_flush_but_may_drop_the_exporter) {
     std::shared_ptr<OtlpExporter> exporter;
     std::mutex held;
     Result<void> flushed;
-    options.tell = [&](std::string_view) {
+    options.log = [&](std::string_view) {
         const std::lock_guard lock(held);
         if (exporter == nullptr) return;
         flushed = exporter->flush(1min);
@@ -387,7 +387,7 @@ TEST_F(OtlpTest, the_error_callback_cannot_flush_but_may_drop_the_exporter) {
         watched = exporter;
         end_spans(*exporter, 1);
     }
-    // Don't flush here: this thread would then own the loop while `tell` runs.
+    // Don't flush here: this thread would then own the loop while `log` runs.
     const auto patience = std::chrono::steady_clock::now() + 1min;
     while (!watched.expired() && std::chrono::steady_clock::now() < patience) usleep(1000);
     ASSERT_TRUE(watched.expired());

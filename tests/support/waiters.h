@@ -15,9 +15,9 @@ class Waiters {
     explicit Waiters(int nodes = 3, ServiceOptions options = {}, bool fences = false)
         : world(nodes, options, fences) {}
 
-    /// `tells`: whether the nodes send notifications.
-    void open(bool tells) {
-        for (auto* node : world.nodes) node->tells = tells;
+    /// `notifies`: whether the nodes send notifications.
+    void open(bool notifies) {
+        for (auto* node : world.nodes) node->notifies = notifies;
         world.open();
     }
     Operation<Lock>& wait(Nanos longest = std::chrono::minutes(10), std::stop_token stop = {}) {
@@ -43,7 +43,7 @@ class Waiters {
     }
     /// Notifies the waiters of a change without a name, and runs what follows at once.
     void notify_any() {
-        world.nodes[0]->tell("");
+        world.nodes[0]->notify("");
         world.env.run();
     }
     /// The index of the first node that a waiter asks now. There must be a waiter that was refused.

@@ -165,8 +165,8 @@ int Context::not_written(std::string_view verb, std::string what) const {
 void Context::notice(std::string_view text) const { print(notice_text(chosen_verb, text, json)); }
 
 void Context::print(const std::string& text) const {
-    if (tell) {
-        tell(text);
+    if (print_error) {
+        print_error(text);
     } else {
         std::fputs(text.c_str(), stderr);
     }

@@ -43,7 +43,7 @@ struct Settings {
 class Context {
   public:
     /// Where errors and notices go. Set by `run` and by tests; if it is empty, they go to stderr.
-    std::function<void(const std::string& text)> tell;
+    std::function<void(const std::string& text)> print_error;
     /// Set by the chosen verb's CLI11 callback. It is run after the whole line was parsed, so that
     /// it sees global flags after the verb. Returns the exit code.
     std::function<int()> action;

@@ -58,7 +58,7 @@ std::shared_ptr<Observer> exporter(const Context& context) {
     OtlpOptions options;
     if (std::getenv("OTEL_SERVICE_NAME") == nullptr) options.service_name = "quorumlock";
     options.metrics = false;  // The metrics of a single call are of no use.
-    options.tell = [&context](std::string_view line) {
+    options.log = [&context](std::string_view line) {
         context.notice("telemetry: " + std::string(line));
     };
     auto opened = OtlpExporter::open(std::move(options));

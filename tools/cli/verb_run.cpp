@@ -184,7 +184,7 @@ std::vector<std::pair<std::string, std::string>> describe(const std::vector<Lock
 }
 
 void warn(const Context& context, const Error& error, int code) {
-    context.tell(error_text(context.chosen_verb, error, code, context.json));
+    context.print_error(error_text(context.chosen_verb, error, code, context.json));
 }
 
 /// What each server says now about the lock that was lost, or that ends first.
@@ -557,7 +557,7 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags) {
 
 int run_run(Context context, const RunFlags& flags) {
     Messages messages;
-    context.tell = [&messages](const std::string& text) { messages.print(text); };
+    context.print_error = [&messages](const std::string& text) { messages.print(text); };
     std::optional<int> code;
     while (!code) code = run_once(context, flags);
     return *code;

@@ -63,7 +63,7 @@ struct OtlpOptions {
 
     /// Is called with one line about what was dropped or lost, at most once in 10 s, on the
     /// exporter's own thread or in its destructor. Must not throw.
-    std::function<void(std::string_view line)> tell{};
+    std::function<void(std::string_view line)> log{};
 };
 
 /// Numbers of spans since the exporter was opened.
@@ -90,7 +90,7 @@ class OtlpExporter final : public Observer {
 
     /// Sends the spans that wait and the current metrics, and blocks until the collector has
     /// accepted or refused them. Any thread. Errors: `timed_out` if some still wait after `limit`
-    /// (0 .. 24 h); `would_deadlock` if it is called by OtlpOptions::tell.
+    /// (0 .. 24 h); `would_deadlock` if it is called by OtlpOptions::log.
     Result<void> flush(Nanos limit);
     /// Any thread.
     OtlpCounts counts() const;

@@ -53,15 +53,15 @@ class ScriptedNode final : public nodes::Node {
     /// It keeps fencing counters. Lock::fence() is 0 unless all nodes do. Set it before the service
     /// is opened.
     bool fences = false;
-    /// Its refusals promise to report the next change of the key. Call tell() to report it.
-    bool tells = false;
+    /// Its refusals promise to report the next change of the key. Call notify() to report it.
+    bool notifies = false;
 
     /// Changes ready() and settled(), and notifies the service.
     void change(bool ready_now, bool settled_now);
     /// Sets `mode` to normal and answers all questions that hang.
     void wake();
     /// Notifies the service that this key has changed. Empty: that any key may have.
-    void tell(const std::string& resource);
+    void notify(const std::string& resource);
     /// Deletes the key, as an eviction or an operator would.
     void forget(const std::string& resource) { keys.erase(resource); }
 
@@ -92,7 +92,7 @@ class ScriptedNode final : public nodes::Node {
         return {.fence = fences, .repair = true, .marks = true};
     }
     void prepare_wake() override { watched = true; }
-    bool can_wake() const noexcept override { return tells && ready(); }
+    bool can_wake() const noexcept override { return notifies && ready(); }
     nodes::Ticket ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) override;
     void give_up(nodes::Ticket ticket, bool unresponsive) override;
     void undo(std::string_view resource, const Token& token, Nanos ttl) override;

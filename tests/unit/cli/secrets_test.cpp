@@ -52,7 +52,7 @@ const Arguments kWrong{"rediss://:hunter2?x@h?name=a&verify=none",
 std::string printed(const Arguments& arguments) {
     Context context;
     std::string text;
-    context.tell = [&text](const std::string& line) { text += line; };
+    context.print_error = [&text](const std::string& line) { text += line; };
     ::testing::internal::CaptureStdout();
     ::testing::internal::CaptureStderr();
     std::ostringstream out;

@@ -31,7 +31,7 @@ class Recorder final : public Observer {
     void on_acquire(const AcquireEvent& e) override {
         add("acquire", e,
             " ttl " + ms(e.ttl) + " waited " + ms(e.waited) + " tries " +
-                std::to_string(e.attempts) + (e.handed_over ? " handed over" : ""));
+                std::to_string(e.attempts) + (e.by_handoff ? " handed over" : ""));
     }
     void on_extend(const ExtendEvent& e) override {
         add(e.renewal ? "renewal" : "extend", e, " ttl " + ms(e.ttl));

@@ -181,7 +181,7 @@ TEST(service_waiting, subscribed_it_asks_nothing_and_a_notification_wakes_it) {
     waiters.world.env.advance(9s);
     EXPECT_EQ(waiters.asked(), 3U);
     waiters.world.scripted.forget("r");
-    for (auto* node : waiters.world.nodes) node->tell("r");
+    for (auto* node : waiters.world.nodes) node->notify("r");
     waiters.world.env.run();
     EXPECT_EQ(waiters.done(), "0") << "no time has passed";
 }
@@ -191,7 +191,7 @@ TEST(service_waiting, a_notification_of_another_resource_wakes_nobody) {
     waiters.open(true);
     waiters.hold_elsewhere();
     waiters.wait();
-    for (auto* node : waiters.world.nodes) node->tell("s");
+    for (auto* node : waiters.world.nodes) node->notify("s");
     waiters.world.env.run();
     EXPECT_EQ(waiters.asked(), 3U);
 }
@@ -260,7 +260,7 @@ TEST(service_waiting, a_lease_of_unknown_length_is_looked_at_after_10_s) {
 TEST(service_waiting, subscribed_by_one_of_three_it_asks_again_and_again) {
     Waiters waiters(3, steady());
     waiters.open(true);
-    waiters.world.nodes[1]->tells = waiters.world.nodes[2]->tells = false;
+    waiters.world.nodes[1]->notifies = waiters.world.nodes[2]->notifies = false;
     waiters.hold_elsewhere();
     waiters.wait();
     waiters.world.env.advance(15ms);
@@ -274,7 +274,7 @@ TEST(service_waiting, a_notification_while_it_asks_is_not_lost) {
     auto* slow = waiters.world.nodes[2];
     waiters.world.nodes[1]->mode = slow->mode = Mode::hang;
     waiters.wait();
-    waiters.world.nodes[0]->tell("r");  // its refusal still counts, but is out of date
+    waiters.world.nodes[0]->notify("r");  // its refusal still counts, but is out of date
     waiters.world.scripted.forget("r");
     waiters.world.nodes[1]->mode = Mode::normal;
     slow->mode = Mode::normal;
@@ -430,7 +430,7 @@ TEST(service_waiting, a_leftover_key_does_not_delay_a_waiter_that_knows_of_it) {
     for (std::size_t i = 0; i < 3; ++i) {
         if (i == first) continue;
         waiters.world.nodes[i]->forget("r");
-        waiters.world.nodes[i]->tell("r");
+        waiters.world.nodes[i]->notify("r");
     }
     waiters.world.env.run();
     EXPECT_EQ(waiters.done(), "0") << "no time has passed";
@@ -443,7 +443,7 @@ TEST(service_waiting, a_single_node_is_asked_by_the_same_rule) {
     waiters.hold_elsewhere();
     waiters.wait();
     waiters.world.scripted.forget("r");
-    waiters.world.nodes[0]->tell("r");
+    waiters.world.nodes[0]->notify("r");
     waiters.world.env.run();
     EXPECT_EQ(waiters.done(), "0");
 }

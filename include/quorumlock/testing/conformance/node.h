@@ -124,7 +124,7 @@ TEST_P(NodeTest, inspect_finds_the_holder_and_the_rest_of_the_lease) {
 }
 
 TEST_P(NodeTest, a_refusal_reports_the_rest_of_the_lease_when_asked_to) {
-    if (cannot().tell_remaining) GTEST_SKIP() << "it cannot";
+    if (cannot().report_remaining) GTEST_SKIP() << "it cannot";
     ASSERT_TRUE(answers(NodeVote::granted, Step::acquire, 'a', kLongTtl));
     const NodeProbe::Heard reported = node().ask(
         {.step = Step::acquire, .resource = "r", .ttl = kLongTtl, .want_remaining = true}, 'b');

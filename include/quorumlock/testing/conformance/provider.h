@@ -27,12 +27,12 @@ using namespace std::chrono_literals;
 /// What a kind of node cannot do, as in its Node::abilities(). The suite then expects the error
 /// `unsupported` before anything is sent.
 struct Cannot {
-    bool extend = false;          ///< It cannot renew locks either.
-    bool inspect = false;         ///< Implement ProviderWorld::holding then.
-    bool fence = false;           ///< Lock::fence() is then 0.
-    bool repair = false;          ///< It does not restore a missing key.
-    bool any_name = false;        ///< Names must be UTF-8 without "||".
-    bool tell_remaining = false;  ///< A refusal does not say how long the holder has left.
+    bool extend = false;            ///< It cannot renew locks either.
+    bool inspect = false;           ///< Implement ProviderWorld::holding then.
+    bool fence = false;             ///< Lock::fence() is then 0.
+    bool repair = false;            ///< It does not restore a missing key.
+    bool any_name = false;          ///< Names must be UTF-8 without "||".
+    bool report_remaining = false;  ///< A refusal does not say how long the holder has left.
 };
 
 /// The stores of one test.

@@ -45,7 +45,7 @@ TEST_P(ProviderTest, a_wait_that_runs_out_says_who_refused) {
     auto second = rival().acquire("r", {.ttl = kLongTtl, .wait = 400ms}).get();
     EXPECT_LT(watch.elapsed(), 10s);
     ASSERT_TRUE(fails_with(Errc::contended, second));
-    if (!cannot().tell_remaining) {
+    if (!cannot().report_remaining) {
         EXPECT_GT(second.error().holder_remaining(), 0s);
     }
     EXPECT_LE(second.error().holder_remaining(), kLongTtl);
