@@ -7,6 +7,7 @@
 //   if (!lock) return fail(lock.error());
 #pragma once
 
+#include <atomic>
 #include <concepts>
 #include <functional>
 #include <memory>

@@ -7,7 +7,6 @@
 #include "lib/base/check.h"
 #include "lib/base/inline.h"
 #include "lib/service/errors.h"
-#include "lib/service/service_state.h"
 #include "lib/service/survey.h"
 
 namespace quorumlock::detail {
@@ -417,13 +416,6 @@ void Core::cancel(OperationState& operation) {
 QL_RARE void Core::plan_renewal(Lease& lease, NextRenewal next) {
     if (!lease.renewal.on()) return;
     lease.renew_at = (lease.renewal.*next)(env_.event_now(), lease.validity_end(), random());
-}
-
-void Core::end_renewals_by(const Lock& lock, Instant end) noexcept {
-    lock.lease_->keep->post([&lease = *lock.lease_, end] {
-        lease.renewal.end_by(end);
-        if (lease.renew_at >= end) lease.renew_at = protocol::RenewalPlan::kNever;
-    });
 }
 
 void Core::watch(Lease& lease) {

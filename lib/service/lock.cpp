@@ -138,6 +138,13 @@ Result<void> detail::end_with_lock(Lock& lock) {
                                  "active at the same time");
 }
 
+void detail::Core::end_renewals_by(const Lock& lock, Instant end) noexcept {
+    lock.lease_->keep->post([&lease = *lock.lease_, end] {
+        lease.renewal.end_by(end);
+        if (lease.renew_at >= end) lease.renew_at = protocol::RenewalPlan::kNever;
+    });
+}
+
 /// The handle keeps its lease: other threads may be reading it, and token() points into it.
 void Lock::detach() noexcept {
     if (lease_ == nullptr || !lease_->settle(Hold::detached)) return;

@@ -56,6 +56,8 @@ TEST(SeveralNames, max_hold_counts_from_the_last_one) {
     const std::vector<Lock>& held = *result;
     world.env.advance(1s);
     EXPECT_TRUE(held[0].held() && held[1].held());
+    world.env.advance(2s);
+    EXPECT_FALSE(held[0].held() || held[1].held()) << "the rest of the wait is not added";
 }
 
 TEST_F(Several, names_of_places_have_to_fit) {
