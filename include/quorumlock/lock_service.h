@@ -7,7 +7,6 @@
 //   if (!lock) return fail(lock.error());
 #pragma once
 
-#include <atomic>
 #include <concepts>
 #include <functional>
 #include <memory>
@@ -281,7 +280,7 @@ class LockService {
     std::shared_ptr<detail::ServiceState> state() const noexcept;
 
     std::shared_ptr<detail::ServiceState> state_;
-    mutable std::atomic<int> readers_{0};  ///< Threads in state(). Negative: it is being destroyed.
+    mutable int readers_ = 0;  ///< Threads in state(), atomically. Negative: it is being destroyed.
 };
 
 }  // namespace quorumlock

@@ -1,5 +1,6 @@
 // The public service: checks the arguments, and starts the operations on the loop.
 #include <algorithm>
+#include <atomic>
 #include <exception>
 #include <limits>
 #include <set>
@@ -216,14 +217,16 @@ LockService& LockService::operator=(LockService&& other) noexcept {
 LockService::~LockService() {
     if (!state_) return;
     constexpr int kDestroyed = std::numeric_limits<int>::min();
-    readers_ += kDestroyed;
-    while (readers_ != kDestroyed && !state_->runner().forked()) env::yield();
+    const std::atomic_ref readers(readers_);
+    readers += kDestroyed;
+    while (readers != kDestroyed && !state_->runner().forked()) env::yield();
     ServiceState::shut_down(std::move(state_));
 }
 
 std::shared_ptr<ServiceState> LockService::state() const noexcept {
-    auto copy = readers_++ >= 0 ? state_ : nullptr;
-    --readers_;
+    const std::atomic_ref readers(readers_);
+    auto copy = readers++ >= 0 ? state_ : nullptr;
+    --readers;
     return copy;
 }
 

@@ -74,6 +74,7 @@ SYSTEM_WORDS = re.compile(
 FRONT = {"atomic", "mutex", "recursive_mutex"}
 FRONT_FILES = {
     "lib/service/lease.h",
+    "lib/service/lock_service.cpp",
     "lib/service/named_locks.cpp",
     "lib/service/node_loop.cpp",
     "lib/service/node_loop.h",
