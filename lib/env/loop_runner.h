@@ -78,12 +78,13 @@ class LoopRunner final : public Runner, private UvEnv::TurnEvents {
     void call_back(Task& task) override;
     void call_back_urgently(Task& task) override;
     bool on_callback_thread() const noexcept override;
-    bool forked() const noexcept override { return fork_guard_.forked(); }
 
   private:
     using Lock = std::unique_lock<QuickMutex>;
 
-    explicit LoopRunner(bool callers_loop) : callers_loop_(callers_loop) {}
+    explicit LoopRunner(bool callers_loop) : callers_loop_(callers_loop) {
+        fork_mark_ = fork_guard_.mark();
+    }
 
     void before_wait() override;
     bool about_to_wait() override;

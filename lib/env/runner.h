@@ -82,7 +82,11 @@ class Runner {
     /// True on the thread that runs callbacks, and on the loop.
     virtual bool on_callback_thread() const noexcept = 0;
     /// True in a forked child of the process that made the runner. Nothing runs there.
-    virtual bool forked() const noexcept = 0;
+    bool forked() const noexcept { return *fork_mark_ == 0; }
+
+  protected:
+    /// See ForkGuard::mark(). Every call asks several times, so forked() is not virtual.
+    const char* fork_mark_ = "never";
 };
 
 }  // namespace quorumlock::env

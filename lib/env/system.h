@@ -37,7 +37,7 @@ class ForkGuard {
         void* page =
             mmap(nullptr, kSize, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
         if (page == MAP_FAILED) return;
-        page_ = static_cast<unsigned char*>(page);
+        page_ = static_cast<char*>(page);
         *page_ = 1;
         madvise(page, kSize, MADV_WIPEONFORK);
     }
@@ -47,11 +47,13 @@ class ForkGuard {
         if (page_ != nullptr) munmap(page_, kSize);
     }
 
-    bool forked() const noexcept { return page_ != nullptr && *page_ == 0; }
+    /// Points to a byte that is 0 in a child.
+    const char* mark() const noexcept { return page_ != nullptr ? page_ : "never"; }
+    bool forked() const noexcept { return *mark() == 0; }
 
   private:
     static constexpr unsigned long kSize = 4096;
-    unsigned char* page_ = nullptr;
+    char* page_ = nullptr;
 };
 
 }  // namespace quorumlock::env

@@ -140,6 +140,19 @@ void UvCore::turn(bool wait) {
 
 Nanos UvCore::wall_now() const noexcept { return read_clock(CLOCK_REALTIME); }
 
+/// One system call serves the tokens of a turn. No bytes are kept while the loop waits, so that
+/// copies of an idle virtual machine don't make the same tokens.
+bool UvCore::random_bytes(std::span<std::uint8_t> out) noexcept {
+    if (out.size() > random_.size()) return fill_random(out);
+    if (out.size() > random_left_) {
+        random_left_ = fill_random(random_) ? random_.size() : 0;
+        if (random_left_ == 0) return false;
+    }
+    random_left_ -= out.size();
+    std::copy_n(random_.data() + random_left_, out.size(), out.data());
+    return true;
+}
+
 std::unique_ptr<Lookup> UvCore::look_up(const std::string& host, LookupEvents& events) {
     return std::make_unique<UvLookup>(*this, host, events);
 }
@@ -160,6 +173,7 @@ void UvCore::before_wait() {
     tasks_.run(kTasksPerTurn);
     const bool steps_wait = tls_ != nullptr && tls_->run_steps();
     flush();
+    random_left_ = 0;
     if (closing_) return;
     bool stay_awake = steps_wait || !tasks_.empty();
     const Instant next = timers_.not_before();

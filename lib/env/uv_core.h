@@ -50,7 +50,7 @@ class UvCore final : public UvEnv {
 
     Instant now() const noexcept override { return BootClock::now(); }
     Nanos wall_now() const noexcept override;
-    bool random_bytes(std::span<std::uint8_t> out) noexcept override { return fill_random(out); }
+    bool random_bytes(std::span<std::uint8_t> out) noexcept override;
     std::uint64_t random_u64() noexcept override { return fast_.next(); }
     std::unique_ptr<Lookup> look_up(const std::string& host, LookupEvents& events) override;
     std::unique_ptr<Stream> connect(const Endpoint& to, StreamEvents& events) override;
@@ -123,6 +123,8 @@ class UvCore final : public UvEnv {
     std::function<void()> done_;
     std::size_t handles_ = 0;
     FastRandom fast_;
+    std::array<std::uint8_t, 256> random_{};
+    std::size_t random_left_ = 0;       ///< The first bytes of random_ are unused.
     std::unique_ptr<HttpClient> http_;  ///< Made on first use.
     bool in_turn_ = false;
     bool waiting_ = false;

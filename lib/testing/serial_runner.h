@@ -45,7 +45,6 @@ class SerialRunner final : public env::Runner {
     bool on_callback_thread() const noexcept override {
         return !blocks_ || inside_ || env_.in_event();
     }
-    bool forked() const noexcept override { return false; }
 
     void drain() {
         env::TaskQueue batch;

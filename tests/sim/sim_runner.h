@@ -39,7 +39,6 @@ class SimRunner final : public env::Runner {
         process_.world().arm(callback_, at);
     }
     bool on_callback_thread() const noexcept override { return true; }
-    bool forked() const noexcept override { return false; }
 
     /// Runs the callbacks that were under way when the process died.
     void resume() {
