@@ -30,6 +30,7 @@ class ShelfNode : public quorumlock::nodes::SimpleNode {
 
     void perform(const quorumlock::nodes::Ask& ask, quorumlock::nodes::Reply reply) override {
         using namespace quorumlock::nodes;
+        using quorumlock::NodeVote;
         const std::lock_guard lock(shelf_->mutex);
         auto& [token, until] = shelf_->entries[std::string(ask.resource)];
         const auto now = loop()->now();
