@@ -72,7 +72,7 @@ TEST_F(DaprNodeTest, a_release_reports_what_the_sidecar_says) {
         EXPECT_THAT(take_seen(), ElementsAre(unlock('a')));
         EXPECT_EQ(node->pending_undos(), 1U);
         answer_status(status);
-        EXPECT_THAT(take_heard(), ElementsAre(Heard{7, vote}));
+        EXPECT_THAT(take_heard(), ElementsAre(Heard{7, vote, vote == NodeVote::refused ? -1 : 0}));
         EXPECT_EQ(node->pending_undos(), 0U);
     }
 }
