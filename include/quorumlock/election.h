@@ -22,7 +22,8 @@ class LockService;
 
 /// What an Election calls, and how fast a leader is replaced. The functions are called one at a
 /// time on a thread of the service, or in your libuv loop. They must not throw, and should
-/// return soon: while one runs, the next one waits.
+/// return soon: while one runs, the next one waits. on_lost does not wait for other callbacks of
+/// the service, so it may run at the same time as these. Don't end another Election in it.
 struct ElectionOptions {
     /// A leader that dies is replaced after this time. 10 ms .. ServiceOptions::max_ttl.
     Nanos ttl = std::chrono::seconds(10);

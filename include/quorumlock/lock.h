@@ -74,10 +74,10 @@ class Lock {
     /// by the local clock, even if all servers hang. It is not stopped if you release the lock in
     /// time.
     ///
-    /// A std::stop_callback on it runs on a thread of the service, or in your libuv loop. It does
-    /// not wait for your other callbacks, so it may run at the same time as one of them. Each
-    /// callback that blocks delays the token by about 2 ms. In your own loop, it delays the token
-    /// for as long as it blocks.
+    /// A std::stop_callback on it runs on a thread of the service, or in your libuv loop. It waits
+    /// only for those on the same token, so it may run at the same time as your other callbacks.
+    /// Each callback that blocks delays the token by about 2 ms. In your own loop, it delays the
+    /// token for as long as it blocks.
     std::stop_token lost() const;
 
     /// Asks a majority to keep the lock for `ttl` from now. Never shortens it. `ttl`: 10 ms ..

@@ -68,19 +68,21 @@ void LoopRunner::stop(std::shared_ptr<void> owner) {
     if (callers_loop_) return;
     const auto self = std::this_thread::get_id();
     const bool in_callback = on_callback_thread();
+    // The callback thread may be waiting for a spare thread, so that one waits for nobody.
+    const bool spare = urgent_->on_spare_thread();
     {
         const Lock lock(mutex_);
         if (stops_) return;
         stops_ = true;
         owner_ = owner;
         for (const std::thread& thread : threads_) {
-            if (thread.get_id() == self) last_ = owner;
+            if (spare || thread.get_id() == self) last_ = owner;
         }
         changed_.notify_all();
         if (polling_) env_->wake();
     }
     for (std::thread& thread : threads_) {
-        if (thread.get_id() == self) {
+        if (spare || thread.get_id() == self) {
             thread.detach();
         } else if (thread.joinable()) {
             thread.join();
@@ -92,7 +94,8 @@ void LoopRunner::stop(std::shared_ptr<void> owner) {
 bool LoopRunner::on_callback_thread() const noexcept {
     const auto self = std::this_thread::get_id();
     return in_callbacks_.load(std::memory_order_relaxed) == self ||
-           on_loop_.load(std::memory_order_relaxed) == self;
+           on_loop_.load(std::memory_order_relaxed) == self ||
+           (!forked() && urgent_->on_spare_thread());
 }
 
 QL_FLAT void LoopRunner::run_in_loop(Task& task) {

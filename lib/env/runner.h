@@ -79,7 +79,7 @@ class Runner {
     /// Like call_back(), but a callback that blocks does not hold up this one. So it may run on
     /// another thread, and it must not use the service. On the loop.
     virtual void call_back_urgently(Task& task) { call_back(task); }
-    /// True on the thread that runs callbacks, and on the loop.
+    /// True on a thread that runs callbacks, and on the loop.
     virtual bool on_callback_thread() const noexcept = 0;
     /// True in a forked child of the process that made the runner. Nothing runs there.
     bool forked() const noexcept { return *fork_mark_ == 0; }

@@ -65,9 +65,13 @@ void UrgentCallbacks::work_as_spare(std::list<std::thread::id>::iterator self) {
     changed_.notify_all();
 }
 
+bool UrgentCallbacks::on_spare_thread() noexcept {
+    const Lock lock(mutex_);
+    return std::ranges::count(spares_, std::this_thread::get_id()) > 0;
+}
+
 void UrgentCallbacks::wait() noexcept {
     Lock lock(mutex_);
-    if (std::ranges::count(spares_, std::this_thread::get_id()) > 0) return;
     changed_.wait(lock, [this] { return spares_.empty(); });
 }
 

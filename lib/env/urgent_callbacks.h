@@ -17,7 +17,8 @@ class UrgentCallbacks final : public Task, public std::enable_shared_from_this<U
   public:
     /// Returns true if the caller must queue this object for the callback thread.
     bool add(Task& task) noexcept;
-    /// Waits until no other thread runs one of the tasks. Returns at once within such a task.
+    bool on_spare_thread() noexcept;
+    /// Waits until the spare threads have ended. Not on one of them.
     void wait() noexcept;
 
   private:

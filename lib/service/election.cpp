@@ -88,8 +88,9 @@ class Election::Candidate : public std::enable_shared_from_this<Candidate> {
         set_lock(std::move(*lock));
         if (options_.on_elected) options_.on_elected(term);
         if (resigned_.stop_requested()) return;
-        auto loss = std::make_unique<Loss>(lost, [this] { on_lost(); });
-        if (!resigned_.stop_requested()) loss_ = std::move(loss);
+        // Kept even after a resign(): destroying it here could wait for on_lost(), which needs
+        // calls_.
+        loss_ = std::make_unique<Loss>(lost, [this] { on_lost(); });
     }
 
     void on_lost() {

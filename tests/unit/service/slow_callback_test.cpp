@@ -110,7 +110,7 @@ TEST(SlowCallback, a_loss_that_overtakes_it_may_destroy_the_service) {
     std::promise<void> may_destroy;
     const std::stop_callback destroy(lock.lost(), [&] {
         may_destroy.get_future().wait();
-        observer->leave.set_value();
+        EXPECT_EQ(locks->acquire_all({"a"}).get().error().code(), Errc::would_deadlock);
         locks.reset();
         destroyed.request_stop();
     });
@@ -119,6 +119,7 @@ TEST(SlowCallback, a_loss_that_overtakes_it_may_destroy_the_service) {
     EXPECT_FALSE(lock.extend(50s).get());
     may_destroy.set_value();
     EXPECT_TRUE(stops(destroyed.get_token()));
+    observer->leave.set_value();
 }
 
 TEST(SlowCallback, of_one_lost_lock_neither_loses_another_nor_hides_its_loss) {
