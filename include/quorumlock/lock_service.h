@@ -116,11 +116,12 @@ inline std::vector<std::string> split_uris(const char* uris) {
 /// The connections to the servers, and the locks that you hold. One for each process is enough.
 ///
 /// Any thread may call any method. Can be moved, not copied. The destructor closes the service. It
-/// blocks for at most ServiceOptions::drain_timeout, and until your callbacks have ended. In a
-/// libuv loop of your own it does not block.
+/// blocks for at most ServiceOptions::drain_timeout, and until your callbacks have ended,
+/// unless it runs in one of them. In a libuv loop of your own it does not block.
 ///
 /// After the service was closed, destroyed or moved from, and in a forked child process, every call
 /// returns `closed`. So threads may still use a static LockService while the program exits.
+/// Make that one with `static auto locks = LockService::open().value();`.
 class LockService {
   public:
     /// Checks the URIs and the options, and starts to connect. Does not wait for the servers.

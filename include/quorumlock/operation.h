@@ -103,7 +103,8 @@ void rethrow_carried(const Result<T>& result) {
 /// release or an extension continues.
 ///
 /// An Operation can be moved, not copied. Use each one from one thread at a time. In a forked child
-/// process, an operation of the parent returns `closed`.
+/// process, an operation of the parent returns `closed`, and callbacks that the parent has
+/// attached are not called.
 ///
 /// You may destroy a coroutine while it waits for an Operation. That drops the operation. Do it on
 /// the thread that would resume the coroutine, or at a time when the operation cannot complete: a

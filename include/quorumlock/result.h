@@ -66,8 +66,8 @@ class [[nodiscard]] Result {
         if (!has_value()) detail::stop_without_value(*error_);
         return *value_;
     }
-    // Not a variant, which forgets what it held when it is destroyed. While the program exits, a
-    // thread may still reach a static LockService through its Result.
+    // While the program exits, a thread may still reach a static LockService through its Result. A
+    // destroyed variant would yield a null pointer then.
     std::optional<T> value_;
     std::optional<Error> error_;
 };

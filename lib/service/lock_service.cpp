@@ -209,6 +209,7 @@ LockService& LockService::operator=(LockService&& other) noexcept {
     if (this != &other) {
         if (state_) ServiceState::shut_down(std::move(state_));
         state_ = std::move(other.state_);
+        readers_ = 0;  // A forked child may have inherited one.
     }
     return *this;
 }

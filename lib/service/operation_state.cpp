@@ -146,6 +146,7 @@ void OperationState::consumer_left() {
 }
 
 void OperationState::finish() {
+    if (orphaned()) return;  // The function of execute_async() has forked.
     const Phase before = advance([](Phase now) {
         if (now == Phase::open) return Phase::done;
         return now == Phase::continued ? Phase::queued : Phase::gone;
