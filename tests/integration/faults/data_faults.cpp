@@ -72,7 +72,7 @@ std::vector<FaultCase> data_faults() {
          .during = flush,
          .end = [](World& world) { World::must(world.count > 0, "nothing was flushed"); }},
         {.name = "failover",
-         .what = "one is killed, and its replica gets its place; the guard keeps that out",
+         .what = "one is killed, and its replica gets its place; the quarantine keeps that out",
          .proxied = true,
          .prepare = start_replica,
          .begin = fail_over},

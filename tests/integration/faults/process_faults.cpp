@@ -42,8 +42,8 @@ std::vector<FaultCase> process_faults() {
          .begin = on_all(freeze),
          .end = on_all(resume)},
         {.name = "restart-empty",
-         .what =
-             "two are killed and come back at once without their data; the guard keeps them out",
+         .what = "two are killed and come back at once without their data; the quarantine keeps "
+                 "them out",
          .begin = on_victims(restart_empty)},
         {.name = "restart-empty-all",
          .what = "all five are killed and come back without their data, locks and counters",
