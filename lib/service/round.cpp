@@ -126,7 +126,8 @@ QL_RARE void Round::keep_details(int node, const nodes::Answer& answer) {
 
 void Round::on_timer() {
     Lease& lease = *lease_;
-    give_up(true);
+    // Rule N8: the caller's deadline may be a millisecond away, which says nothing about the nodes.
+    give_up(step_ != Step::acquire || !static_cast<Attempt*>(this)->cut_by_caller());
     on_time_limit();
     Rounds::end_if_over(lease);
 }

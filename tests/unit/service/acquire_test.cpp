@@ -238,6 +238,16 @@ TEST(service_wait, never_overshoots_the_deadline_and_answers_with_the_last_cause
     EXPECT_EQ(waiting.get().error().code(), Errc::contended);
 }
 
+// Otherwise the acquires of other callers would fail with no_quorum until the nodes reply.
+TEST(service_wait, that_ends_before_the_replies_makes_no_node_unresponsive) {
+    ServiceWorld world(3);
+    world.open();
+    world.set_all(ScriptedNode::Mode::hang);
+    const auto lock = world.after(5ms, world.locks->acquire("r", {.wait = 1ms}));
+    EXPECT_EQ(lock.error().code(), Errc::timed_out);
+    for (const auto* node : world.nodes) EXPECT_EQ(node->given_up_unresponsive, 0U);
+}
+
 TEST(service_wait, wait_cut_short_by_unresponsive_nodes_is_timed_out) {
     ServiceWorld world(3);
     world.open();
