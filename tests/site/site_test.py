@@ -32,7 +32,7 @@ def functions(header):
     """The names of the functions in C, or of the public methods in C++."""
     text = re.split(r"\n  (?:private|protected):", (ROOT / "include" / header).read_text(encoding="utf-8"))[0]
     indent = "" if header.endswith("/c.h") else "    "
-    return re.findall(rf"^{indent}[\w\[][^/\n]* \*?(\w+)\(", text, re.MULTILINE)
+    return re.findall(rf"^{indent}(?!return )[\w\[][^/\n]* \*?(\w+)\(", text, re.MULTILINE)
 
 
 def shown(browser, page, folder):
