@@ -82,8 +82,10 @@ file(GLOB protocol_tests CONFIGURE_DEPENDS unit/protocol/*.cpp)
 set_source_files_properties(${protocol_tests} unit/env/loopback.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set_source_files_properties(integration/scenarios_test.cpp PROPERTIES COMPILE_DEFINITIONS
     QUORUMLOCK_SCENARIOS="${PROJECT_SOURCE_DIR}/bindings/scenarios.json")
-# Millions of states: a minute or more each under a sanitizer.
-quorumlock_tests(model TIMEOUT 600)
+# Millions of states, and no code of the library: nothing for a sanitizer.
+if(NOT QUORUMLOCK_SANITIZE)
+    quorumlock_tests(model TIMEOUT 600)
+endif()
 quorumlock_tests(conformance TIMEOUT 120)
 # One of many processes that contend for locks.
 quorumlock_program(contender SOURCES contender/contender.cpp LIBRARIES ${test_libraries})
@@ -257,6 +259,9 @@ add_library(public_headers OBJECT ${header_sources})
 quorumlock_target_options(public_headers)
 target_compile_options(public_headers PRIVATE ${quick_to_build})
 target_link_libraries(public_headers PRIVATE quorumlock_internal GTest::gmock)
+if(QUORUMLOCK_SANITIZE)
+    set_target_properties(public_headers PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
 
 # The consumer builds uninstrumented programs, so it needs an uninstrumented library.
 if(QUORUMLOCK_INSTALL AND NOT QUORUMLOCK_SANITIZE AND NOT QUORUMLOCK_COVERAGE)
