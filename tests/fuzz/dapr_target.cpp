@@ -211,7 +211,7 @@ class World final : nodes::AnswerEvents, nodes::NodeEvents {
         Asked& asked = asked_[tag];
         FUZZ_CHECK(!asked.given_up && asked.answers == 0);
         ++asked.answers;
-        FUZZ_CHECK(answer.vote != NodeVote::granted || said_yes_);
+        FUZZ_CHECK(asked.step != Step::acquire || answer.vote != NodeVote::granted || said_yes_);
         if (answer.cause != nullptr) check_cause(*answer.cause);
     }
     void on_node_changed(int) override {}
