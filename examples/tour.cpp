@@ -105,5 +105,6 @@ int main() {
     uv_loop_t loop;
     uv_loop_init(&loop);
     const int ended = run(loop);
-    return awaited && ended == 0 && shipped_orders == 4 ? 0 : 1;
+    const bool closed = uv_loop_close(&loop) == 0;
+    return awaited && ended == 0 && closed && shipped_orders == 4 ? 0 : 1;
 }
