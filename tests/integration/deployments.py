@@ -199,7 +199,8 @@ class Endpoint(Deployment):
             self.start_replica(place, self.servers[0])
         self.name = self.folder / "name"
         self.lead_to(self.servers[0])
-        self.variables = {"LD_PRELOAD": library, "MOVING_NAME": str(self.name)}
+        # The address sanitizer would refuse to come after this library.
+        self.variables = {"LD_PRELOAD": library, "MOVING_NAME": str(self.name), "ASAN_OPTIONS": "verify_asan_link_order=0"}
         self.uri = f"redis://endpoint.test:{port}"
 
     def lead_to(self, place):

@@ -66,6 +66,7 @@ class Client {
                            .value());
     }
     ~Client() {
+        asked_.reset();
         lock_.reset();
         locks_.reset();
         env_.run();

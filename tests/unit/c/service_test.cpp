@@ -30,6 +30,18 @@ ql_code code_of(ql_ticket* started) {
 
 class CService : public ::testing::Test {
   protected:
+    // The thread of a job must not be the one that destroys the service. ThreadSanitizer does not
+    // see libuv close its descriptors, and would report a race with a later test that reuses one.
+    void TearDown() override {
+        EXPECT_TRUE(eventually([] {
+            for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task")) {
+                std::string name;
+                if (std::ifstream(thread.path() / "comm") >> name && name == "ql-job") return false;
+            }
+            return true;
+        }));
+    }
+
     const std::unique_ptr<ql_service, Free> locks{ql_open("memory:", nullptr, nullptr)};
 };
 
