@@ -169,6 +169,14 @@ void Exclusion::check_backing(Belief& belief) {
 /// that long.
 bool Exclusion::share_a_node(const Belief& one, const Belief& two) {
     const Time end = std::min(one.end, two.end);
+    const auto has_quorum_beside = [this](const Belief& holder, const Belief& other) {
+        int alone = 0;
+        for (int node = 0; node < ledger_.nodes(); ++node) {
+            alone += ledger_.live(*holder.attempt, node, world_.now()) &&
+                     !ledger_.live(*other.attempt, node, world_.now());
+        }
+        return alone >= ledger_.plan().quorum();
+    };
     for (int node = 0; node < ledger_.nodes(); ++node) {
         const auto n = static_cast<std::size_t>(node);
         const Vote& first = one.attempt->votes[n];
@@ -179,6 +187,10 @@ bool Exclusion::share_a_node(const Belief& one, const Belief& two) {
             return vote.crashed && world_.now() >= vote.honest_end;
         };
         if (outlasted(first) || outlasted(second)) continue;
+        // A promoted server executes the ACQUIRE that follows the INFO, but its reply is ignored.
+        // That is only wrong if the lock needs this vote.
+        if (first.crashed && has_quorum_beside(two, one)) continue;
+        if (second.crashed && has_quorum_beside(one, two)) continue;
         if (ledger_.unaware(*two.attempt, node, first)) continue;
         if (ledger_.unaware(*one.attempt, node, second)) continue;
         if (ledger_.live(*one.attempt, node, world_.now()) &&
