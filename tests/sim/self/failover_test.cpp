@@ -69,7 +69,7 @@ class Client {
         asked_.reset();
         lock_.reset();
         locks_.reset();
-        env_.run();
+        env_.advance(2s);  // Closing may wait for a release that the old primary refuses.
     }
 
     void step() {
