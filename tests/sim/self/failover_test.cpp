@@ -68,6 +68,7 @@ class Client {
     ~Client() {
         asked_.reset();
         lock_.reset();
+        const auto state = detail::ServiceState::of(*locks_);  // The loop must not destroy it.
         locks_.reset();
         env_.advance(2s);  // Closing may wait for a release that the old primary refuses.
     }
