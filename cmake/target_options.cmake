@@ -59,6 +59,8 @@ function(quorumlock_library_options target)
     target_include_directories(${target} PUBLIC
         $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
         $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+    # Our own programs include headers of lib, and these include uv.h.
+    target_include_directories(${target} SYSTEM INTERFACE "$<BUILD_INTERFACE:${QUORUMLOCK_LIBUV_INCLUDE_DIRS}>")
     target_link_libraries(${target}
         PUBLIC Threads::Threads
         PRIVATE PkgConfig::QUORUMLOCK_LIBUV OpenSSL::SSL OpenSSL::Crypto)

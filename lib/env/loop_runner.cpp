@@ -172,7 +172,7 @@ void LoopRunner::run_all(TaskQueue& queue, Lock& lock) {
     TaskQueue batch;
     queue.move_to(batch);
     lock.unlock();
-    while (Task* task = batch.pop()) env_->run(*task);
+    while (Task* task = batch.pop()) env_->guarded([&] { task->run(); });
     lock.lock();
 }
 

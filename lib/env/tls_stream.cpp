@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "lib/env/uv_core.h"
 
 namespace quorumlock::env {
 
@@ -16,13 +15,12 @@ constexpr std::size_t kMostArrived = 256 * 1024;
 
 }  // namespace
 
-TlsStream::TlsStream(UvCore& core, const Endpoint& to, StreamEvents& events)
-    : tls_(&core.tls()), events_(events), server_(to.tls), lower_(core, to, *this) {
-    tls_->add(*this);
+TlsStream::TlsStream(UvEnv& env, const Endpoint& to, StreamEvents& events)
+    : env_(&env), events_(events), server_(to.tls), lower_(env, to, *this) {
+    env.streams.push_back(this);
 }
 
 TlsStream::~TlsStream() {
-    if (gone_ != nullptr) *gone_ = true;
     say_goodbye();
     shut();
 }
@@ -36,21 +34,21 @@ void TlsStream::say_goodbye() noexcept {
 }
 
 void TlsStream::shut() noexcept {
-    if (tls_ == nullptr) return;
-    tls_->remove(*this);
-    tls_->unqueue(*this);
-    if (std::exchange(dirty_, false)) tls_->remove_dirty(*this);
+    if (env_ == nullptr) return;
+    std::erase(env_->streams, this);
+    env_->handshakes.remove(*this);
+    if (std::exchange(dirty_, false)) std::erase(env_->dirty, this);
     state_ = State::closed;
     lower_.shut();
     filter_.reset();
-    tls_ = nullptr;
+    env_ = nullptr;
 }
 
 // ---- handshake: each step is a task, so that many at once do not hold up the loop ----
 
 void TlsStream::on_open() {
     state_ = State::handshaking;
-    tls_->queue(*this);
+    env_->handshakes.push(*this);
 }
 
 void TlsStream::on_data(const char* bytes, std::size_t size) {
@@ -58,7 +56,7 @@ void TlsStream::on_data(const char* bytes, std::size_t size) {
     if (state_ != State::handshaking) return;
     const std::size_t room = kMostArrived - std::min(arrived_.size(), kMostArrived);
     arrived_.append(bytes, std::min(size, room));
-    tls_->queue(*this);
+    env_->handshakes.push(*this);
 }
 
 void TlsStream::on_closed(std::string_view why) {
@@ -70,7 +68,7 @@ void TlsStream::on_closed(std::string_view why) {
             return close(why, false);
         case State::handshaking:
         case State::failed:
-            return tls_->queue(*this);
+            return env_->handshakes.push(*this);
         case State::open:
             return close("broken off without TLS's close_notify: " + why_, false);
         case State::closed:
@@ -88,7 +86,7 @@ void TlsStream::run() {
 
 bool TlsStream::prepare() {
     if (filter_) return true;
-    if (std::string why = tls_->contexts().renew(*server_); !why.empty()) {
+    if (std::string why = env_->tls_contexts.renew(*server_); !why.empty()) {
         close(why, true);
         return false;
     }
@@ -109,9 +107,9 @@ void TlsStream::step() {
         const std::string behind(filter_->rest());
         arrived_ = {};
         state_ = State::open;
-        Alive alive(*this);
+        const std::weak_ptr alive = alive_;
         events_.on_open();
-        if (alive.gone) return;
+        if (alive.expired()) return;
         if (state_ == State::open && !behind.empty()) decrypt(behind);
         return;
     }
@@ -134,11 +132,10 @@ void TlsStream::write(std::string_view bytes) {
     accepted_ += bytes.size();
     if (state_ != State::open || bytes.empty()) return;
     plain_.append(bytes);
-    if (std::exchange(dirty_, true)) return;
-    tls_->add_dirty(*this);
+    if (!std::exchange(dirty_, true)) env_->dirty.push_back(this);
 }
 
-void TlsStream::encrypt() {
+void TlsStream::flush() {
     dirty_ = false;
     if (state_ != State::open) return;
     sent_ = sent();
@@ -149,7 +146,7 @@ void TlsStream::encrypt() {
         const auto record = rest.substr(0, TlsFilter::kRecordBytes);
         if (!filter_->write(record)) {
             state_ = State::failed;
-            return tls_->queue(*this);
+            return env_->handshakes.push(*this);
         }
         end += record.size();
         marks_.push_back({lower_.accepted(), end});
@@ -168,11 +165,12 @@ std::uint64_t TlsStream::sent() const noexcept {
 }
 
 void TlsStream::decrypt(std::string_view wire) {
-    Alive alive(*this);
+    const std::weak_ptr alive = alive_;
     filter_->feed(wire);
-    while (const std::size_t got = filter_->read(tls_->buffer(), UvTls::kBufferBytes)) {
-        events_.on_data(tls_->buffer(), got);
-        if (alive.gone) return;
+    char plain[TlsFilter::kRecordBytes];
+    while (const std::size_t got = filter_->read(plain, sizeof plain)) {
+        events_.on_data(plain, got);
+        if (alive.expired()) return;
         if (state_ != State::open) break;
     }
     if (state_ != State::open) return;

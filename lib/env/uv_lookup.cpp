@@ -8,14 +8,14 @@
 
 #include "lib/env/socket.h"
 #include "lib/env/system.h"
-#include "lib/env/uv_core.h"
+#include "lib/env/uv_env.h"
 
 namespace quorumlock::env {
 
-std::shared_ptr<NameQuestion> NameQuestion::ask(const std::string& host, UvCore& core) {
+std::shared_ptr<NameQuestion> NameQuestion::ask(const std::string& host, UvEnv& env) {
     auto question = std::make_shared<NameQuestion>();
     question->host = host;
-    question->core = &core;
+    question->env = &env;
     try {
         if (!numeric_address(host, 0)) {
             start_thread("ql-resolver", [question] { question->resolve(); }).detach();
@@ -57,19 +57,19 @@ void NameQuestion::resolve() {
     if (status == 0) freeaddrinfo(found);
     const std::lock_guard lock(mutex);
     answered = true;
-    if (core != nullptr) core->wake();
+    if (env != nullptr) env->wake();
 }
 
-UvLookup::UvLookup(UvCore& core, const std::string& host, LookupEvents& events)
-    : core_(core.closing() ? nullptr : &core), events_(events) {
-    if (core_ == nullptr) return;
-    question_ = core.ask(host);
-    core.add(*this);
+UvLookup::UvLookup(UvEnv& env, const std::string& host, LookupEvents& events)
+    : env_(env.closing() ? nullptr : &env), events_(events) {
+    if (env_ == nullptr) return;
+    question_ = env.ask(host);
+    env.lookups.push_back(this);
     look();
 }
 
 void UvLookup::look() {
-    if (question_ != nullptr && question_->answered) core_->post(*this);
+    if (question_ != nullptr && question_->answered) env_->post(*this);
 }
 
 void UvLookup::run() {
@@ -78,10 +78,10 @@ void UvLookup::run() {
 }
 
 void UvLookup::shut() noexcept {
-    if (core_ == nullptr) return;
-    core_->unpost(*this);
-    core_->remove(*this);
-    core_ = nullptr;
+    if (env_ == nullptr) return;
+    env_->unpost(*this);
+    std::erase(env_->lookups, this);
+    env_ = nullptr;
 }
 
 }  // namespace quorumlock::env

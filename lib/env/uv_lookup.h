@@ -12,30 +12,30 @@
 
 namespace quorumlock::env {
 
-class UvCore;
+class UvEnv;
 
 /// One query to the resolver, shared with the thread that runs it. Look-ups of a name that is
 /// already being resolved join its query, so a resolver that hangs costs one thread per name.
 struct NameQuestion {
-    /// Starts the query. Wakes `core` when it is answered, unless forget() came first.
-    static std::shared_ptr<NameQuestion> ask(const std::string& host, UvCore& core);
+    /// Starts the query. Wakes `env` when it is answered, unless forget() came first.
+    static std::shared_ptr<NameQuestion> ask(const std::string& host, UvEnv& env);
     void resolve();
     void forget() {
         const std::lock_guard lock(mutex);
-        core = nullptr;
+        env = nullptr;
     }
 
     std::string host;
     std::atomic<bool> answered = false;
     std::vector<std::string> addresses;  ///< After the answer: these, or why there are none.
     std::string why;
-    std::mutex mutex;  // guards `core`
-    UvCore* core = nullptr;
+    std::mutex mutex;  // guards `env`
+    UvEnv* env = nullptr;
 };
 
 class UvLookup final : public Lookup, private Task {
   public:
-    UvLookup(UvCore& core, const std::string& host, LookupEvents& events);
+    UvLookup(UvEnv& env, const std::string& host, LookupEvents& events);
     ~UvLookup() override { shut(); }
 
     /// Cancels the look-up without a callback: the loop is going away.
@@ -46,7 +46,7 @@ class UvLookup final : public Lookup, private Task {
   private:
     void run() override;
 
-    UvCore* core_;
+    UvEnv* env_;
     LookupEvents& events_;
     std::shared_ptr<NameQuestion> question_;
 };

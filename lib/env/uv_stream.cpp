@@ -10,7 +10,6 @@
 
 #include "lib/base/check.h"
 #include "lib/env/socket.h"
-#include "lib/env/uv_core.h"
 
 namespace quorumlock::env {
 
@@ -21,31 +20,30 @@ constexpr std::size_t kCutBytes = 64 * 1024;
 
 }  // namespace
 
-UvStream::UvStream(UvCore& core, StreamEvents& events) : core_(&core), events_(events) {
-    core_->add(*this);
+UvStream::UvStream(UvEnv& env, StreamEvents& events) : env_(&env), events_(events) {
+    env_->streams.push_back(this);
 }
 
-UvStream::UvStream(UvCore& core, const Endpoint& to, StreamEvents& events)
-    : UvStream(core, events) {
+UvStream::UvStream(UvEnv& env, const Endpoint& to, StreamEvents& events) : UvStream(env, events) {
     start(to);
 }
 
 UvStream::~UvStream() { shut(); }
 
 void UvStream::start(const Endpoint& to) {
-    if (core_->closing()) return shut();
+    if (env_->closing()) return shut();
     Connecting connecting = start_connect(to);
     fd_ = connecting.fd;
     if (fd_ < 0) return fail_later(std::move(connecting.why));
-    std::unique_ptr<Watch> made(new Watch{{}, core_, this});
-    const int error = uv_poll_init(core_->loop(), &made->poll, fd_);
+    std::unique_ptr<Watch> made(new Watch{{}, env_, this});
+    const int error = uv_poll_init(env_->loop(), &made->poll, fd_);
     if (error != 0) return fail_later(error_text(-error));
     watch_ = made.release();
     watch_->poll.data = watch_;
-    core_->opened(reinterpret_cast<uv_handle_t*>(&watch_->poll));
+    env_->opened(reinterpret_cast<uv_handle_t*>(&watch_->poll));
     if (connecting.open) {
         state_ = State::connected;
-        core_->post(*this);
+        env_->post(*this);
     } else {
         watch();
     }
@@ -60,9 +58,9 @@ void UvStream::watch() {
 
 void UvStream::on_poll(uv_poll_t* poll, int status, int events) {
     auto* const watch = static_cast<Watch*>(poll->data);
-    watch->core->event();
+    watch->env->event();
     if (watch->stream == nullptr) return;
-    watch->core->guarded([&] {
+    watch->env->guarded([&] {
         try {
             watch->stream->on_ready(status, events);
         } catch (const std::bad_alloc&) {
@@ -115,7 +113,7 @@ void UvStream::write(std::string_view bytes) {
     buffered_ += bytes.copy(buffer_.data() + buffered_, bytes.size());
     if (dirty_ || full_) return;
     dirty_ = true;
-    core_->add_dirty(*this);
+    env_->dirty.push_back(this);
 }
 
 void UvStream::flush() {
@@ -141,13 +139,13 @@ bool UvStream::ended() const noexcept {
 }
 
 void UvStream::flush_now() {
-    if (dirty_ && core_ != nullptr) core_->remove_dirty(*this);
+    if (dirty_ && env_ != nullptr) std::erase(env_->dirty, this);
     flush();
 }
 
 long UvStream::receive() noexcept {
-    const ssize_t got = recv(fd_, core_->read_buffer(), UvCore::kReadBytes, MSG_DONTWAIT);
-    core_->new_event();  // read the clock again: these bytes may be newer than the event
+    const ssize_t got = recv(fd_, env_->read_buffer(), UvEnv::kReadBytes, MSG_DONTWAIT);
+    env_->new_event();  // read the clock again: these bytes may be newer than the event
     return got >= 0 ? got : -errno;
 }
 
@@ -157,7 +155,7 @@ void UvStream::read_ready() {
     if (got == -EAGAIN || got == -EINTR) return;
     if (got == 0) return close_now("closed by the server");
     if (got < 0) return close_now(error_text(static_cast<int>(-got)));
-    events_.on_data(core_->read_buffer(), static_cast<std::size_t>(got));
+    events_.on_data(env_->read_buffer(), static_cast<std::size_t>(got));
 }
 
 /// Reads everything that has arrived. Returns false if the stream was closed meanwhile. Sets why_
@@ -172,7 +170,7 @@ bool UvStream::read_rest() {
             if (why_.empty() && got != -EAGAIN) why_ = error_text(static_cast<int>(-got));
             return true;
         }
-        events_.on_data(core_->read_buffer(), static_cast<std::size_t>(got));
+        events_.on_data(env_->read_buffer(), static_cast<std::size_t>(got));
         if (watched->stream == nullptr) return false;
     }
 }
@@ -191,7 +189,7 @@ void UvStream::fail_later(std::string why) {
     state_ = State::failed;
     why_ = std::move(why);
     if (watch_ != nullptr) uv_poll_stop(&watch_->poll);
-    core_->post(*this);
+    env_->post(*this);
 }
 
 void UvStream::close_now(std::string why) {
@@ -201,15 +199,15 @@ void UvStream::close_now(std::string why) {
 }
 
 void UvStream::let_go() noexcept {
-    core_->unpost(*this);
-    if (std::exchange(dirty_, false)) core_->remove_dirty(*this);
+    env_->unpost(*this);
+    if (std::exchange(dirty_, false)) std::erase(env_->dirty, this);
     if (watch_ != nullptr) {
         watch_->stream = nullptr;
         uv_close(reinterpret_cast<uv_handle_t*>(&watch_->poll), [](uv_handle_t* handle) {
             auto* const watch = static_cast<Watch*>(handle->data);
-            UvCore* const core = watch->core;
+            UvEnv* const env = watch->env;
             delete watch;
-            core->gone();
+            env->gone();
         });
         watch_ = nullptr;
     }
@@ -217,11 +215,11 @@ void UvStream::let_go() noexcept {
 }
 
 void UvStream::shut() noexcept {
-    if (core_ == nullptr) return;
+    if (env_ == nullptr) return;
     let_go();
     state_ = State::closed;
-    core_->remove(*this);
-    core_ = nullptr;
+    std::erase(env_->streams, this);
+    env_ = nullptr;
 }
 
 }  // namespace quorumlock::env

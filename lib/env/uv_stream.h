@@ -9,15 +9,13 @@
 
 #include <uv.h>
 
-#include "lib/env/env.h"
+#include "lib/env/uv_env.h"
 
 namespace quorumlock::env {
 
-class UvCore;
-
-class UvStream final : public Stream, private Task {
+class UvStream final : public LoopStream {
   public:
-    UvStream(UvCore& core, const Endpoint& to, StreamEvents& events);
+    UvStream(UvEnv& env, const Endpoint& to, StreamEvents& events);
     ~UvStream() override;
 
     void write(std::string_view bytes) override;
@@ -25,19 +23,18 @@ class UvStream final : public Stream, private Task {
     std::uint64_t sent() const noexcept override { return sent_; }
     bool ended() const noexcept override;
 
-    /// Sends as much of the buffer as the kernel takes, in one call. Never calls back.
-    void flush();
+    /// Sends as much of the buffer as the kernel takes, in one call.
+    void flush() override;
     /// The same, without waiting for the end of the loop's turn.
     void flush_now();
-    /// Closes at once without a callback: the loop is going away.
-    void shut() noexcept;
+    void shut() noexcept override;
 
   private:
-    UvStream(UvCore& core, StreamEvents& events);
+    UvStream(UvEnv& env, StreamEvents& events);
     /// The part that libuv uses. It outlives the stream until libuv has closed the handle.
     struct Watch {
         uv_poll_t poll{};
-        UvCore* core = nullptr;
+        UvEnv* env = nullptr;
         UvStream* stream = nullptr;  ///< Null once the stream is closed.
     };
     enum class State : std::uint8_t {
@@ -63,7 +60,7 @@ class UvStream final : public Stream, private Task {
     void close_now(std::string why);
     void let_go() noexcept;
 
-    UvCore* core_;
+    UvEnv* env_;
     StreamEvents& events_;
     Watch* watch_ = nullptr;
     int fd_ = -1;

@@ -1,4 +1,4 @@
-#include "lib/env/uv_core.h"
+#include "lib/env/uv_env.h"
 
 #include <sys/eventfd.h>
 #include <sys/timerfd.h>
@@ -52,7 +52,7 @@ FastRandom seeded() noexcept {
     return FastRandom(seed);
 }
 
-UvCore& core_of(void* data) { return *static_cast<UvCore*>(data); }
+UvEnv& env_of(void* data) { return *static_cast<UvEnv*>(data); }
 
 Nanos read_clock(clockid_t clock) noexcept {
     timespec now{};
@@ -63,24 +63,24 @@ Nanos read_clock(clockid_t clock) noexcept {
 }  // namespace
 
 Result<std::unique_ptr<UvEnv>> UvEnv::create(uv_loop_s* loop, TurnEvents& events) {
-    auto core = std::make_unique<UvCore>(events);
-    if (const int error = core->open(loop); error != 0) {
+    std::unique_ptr<UvEnv> env(new UvEnv(events));
+    if (const int error = env->open(loop); error != 0) {
         return Error(Errc::no_quorum, "cannot open an event loop: " + error_text(error));
     }
-    return std::unique_ptr<UvEnv>(std::move(core));
+    return env;
 }
 
-UvCore::UvCore(UvEnv::TurnEvents& events)
+UvEnv::UvEnv(TurnEvents& events)
     : events_(events), read_buffer_(std::make_unique<char[]>(kReadBytes)), fast_(seeded()) {}
 
-UvCore::~UvCore() {
+UvEnv::~UvEnv() {
     if (own_loop_ != nullptr && handles_ != 0 && !closing_) close_handles({});
     QL_CHECK(handles_ == 0);
     if (timer_fd_ >= 0) ::close(timer_fd_);
     if (own_loop_ != nullptr) QL_CHECK(uv_loop_close(own_loop_.get()) == 0);
 }
 
-int UvCore::open(uv_loop_t* loop) {
+int UvEnv::open(uv_loop_t* loop) {
     timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     if (timer_fd_ < 0) return errno;
     if (loop == nullptr) {
@@ -95,13 +95,7 @@ int UvCore::open(uv_loop_t* loop) {
         return -error;
     }
     // None of these can fail on a loop that is initialised.
-    QL_CHECK(uv_async_init(loop_, &async_, [](uv_async_t* h) {
-                 UvCore& core = core_of(h->data);
-                 core.guarded([&] {
-                     core.event();
-                     for (UvLookup* const lookup : core.lookups_) lookup->look();
-                 });
-             }) == 0);
+    QL_CHECK(uv_async_init(loop_, &async_, on<&UvEnv::on_wake>) == 0);
     QL_CHECK(uv_prepare_init(loop_, &prepare_) == 0);
     QL_CHECK(uv_check_init(loop_, &check_) == 0);
     QL_CHECK(uv_idle_init(loop_, &idle_) == 0);
@@ -111,38 +105,32 @@ int UvCore::open(uv_loop_t* loop) {
     }
     // Only this handle keeps the loop alive until it is closed, like any libuv handle.
     uv_ref(reinterpret_cast<uv_handle_t*>(&async_));
-    uv_prepare_start(&prepare_, [](uv_prepare_t* h) {
-        UvCore& core = core_of(h->data);
-        core.guarded([&] { core.before_wait(); });
-    });
-    uv_check_start(&check_, [](uv_check_t* h) {
-        UvCore& core = core_of(h->data);
-        core.guarded([&] { core.after_wait(); });
-    });
+    uv_prepare_start(&prepare_, on<&UvEnv::before_wait>);
+    uv_check_start(&check_, on<&UvEnv::after_wait>);
     uv_poll_start(&timer_poll_, UV_READABLE, [](uv_poll_t* h, int, int) {
-        UvCore& core = core_of(h->data);
-        core.event();
-        if (core.closing_) return;
+        UvEnv& env = env_of(h->data);
+        env.event();
+        if (env.closing_) return;
         std::uint64_t expirations = 0;
-        (void)!::read(core.timer_fd_, &expirations, sizeof expirations);
-        core.wakes_at_ = Instant::max();
-        core.timers_due_ = true;
+        (void)!::read(env.timer_fd_, &expirations, sizeof expirations);
+        env.wakes_at_ = Instant::max();
+        env.timers_due_ = true;
     });
     return 0;
 }
 
-void UvCore::turn(bool wait) {
+void UvEnv::turn(bool wait) {
     QL_CHECK(own_loop_ != nullptr && !in_turn_ && !closing_);
     in_turn_ = true;
     uv_run(loop_, wait ? UV_RUN_ONCE : UV_RUN_NOWAIT);
     in_turn_ = false;
 }
 
-Nanos UvCore::wall_now() const noexcept { return read_clock(CLOCK_REALTIME); }
+Nanos UvEnv::wall_now() const noexcept { return read_clock(CLOCK_REALTIME); }
 
 /// One system call serves the tokens of a turn. No bytes are kept while the loop waits, so that
 /// copies of an idle virtual machine don't make the same tokens.
-bool UvCore::random_bytes(std::span<std::uint8_t> out) noexcept {
+bool UvEnv::random_bytes(std::span<std::uint8_t> out) noexcept {
     if (out.size() > random_.size()) return fill_random(out);
     if (out.size() > random_left_) {
         random_left_ = fill_random(random_) ? random_.size() : 0;
@@ -153,29 +141,34 @@ bool UvCore::random_bytes(std::span<std::uint8_t> out) noexcept {
     return true;
 }
 
-std::unique_ptr<Lookup> UvCore::look_up(const std::string& host, LookupEvents& events) {
+std::unique_ptr<Lookup> UvEnv::look_up(const std::string& host, LookupEvents& events) {
     return std::make_unique<UvLookup>(*this, host, events);
 }
 
-std::unique_ptr<Stream> UvCore::connect(const Endpoint& to, StreamEvents& events) {
+std::unique_ptr<Stream> UvEnv::connect(const Endpoint& to, StreamEvents& events) {
     if (to.tls) return std::make_unique<TlsStream>(*this, to, events);
     return std::make_unique<UvStream>(*this, to, events);
 }
 
-std::unique_ptr<HttpCall> UvCore::request(const HttpRequest& request, HttpEvents& events) {
+std::unique_ptr<HttpCall> UvEnv::request(const HttpRequest& request, HttpEvents& events) {
     if (http_ == nullptr) http_ = std::make_unique<HttpClient>(*this);
     return http_->request(request, events);
 }
 
-void UvCore::before_wait() {
+void UvEnv::on_wake() {
+    event();
+    for (UvLookup* const lookup : lookups) lookup->look();
+}
+
+void UvEnv::before_wait() {
     new_event();
     events_.before_wait();
     tasks_.run(kTasksPerTurn);
-    const bool steps_wait = tls_ != nullptr && tls_->run_steps();
+    handshakes.run(2);
     flush();
     random_left_ = 0;
     if (closing_) return;
-    bool stay_awake = steps_wait || !tasks_.empty();
+    bool stay_awake = !handshakes.empty() || !tasks_.empty();
     const Instant next = timers_.not_before();
     if (next < wakes_at_) {  // Often it is still set to an earlier time that no longer matters.
         if (next <= BootClock::now()) {
@@ -192,14 +185,14 @@ void UvCore::before_wait() {
     if (stay_awake) uv_idle_start(&idle_, [](uv_idle_t*) {});
 }
 
-void UvCore::event() {
+void UvEnv::event() {
     new_event();
     if (!waiting_) return;
     waiting_ = false;
     events_.woke();
 }
 
-void UvCore::after_wait() {
+void UvEnv::after_wait() {
     event();
     if (closing_) return;
     uv_idle_stop(&idle_);
@@ -208,51 +201,50 @@ void UvCore::after_wait() {
     if (std::exchange(timers_due_, false)) timers_.fire_due(event_now());
 }
 
-void UvCore::flush() {
-    if (tls_ != nullptr) tls_->encrypt();
-    while (!dirty_.empty()) {
-        UvStream* const stream = dirty_.back();
-        dirty_.pop_back();
+/// A TLS stream adds the stream below it to the list.
+void UvEnv::flush() {
+    while (!dirty.empty()) {
+        LoopStream* const stream = dirty.back();
+        dirty.pop_back();  // first, so that it does not stay in the list if memory runs out
         stream->flush();
     }
 }
 
-void UvCore::arm(Timer& timer, Instant when) {
+void UvEnv::arm(Timer& timer, Instant when) {
     if (!closing_) timers_.arm(timer, when);
 }
 
-void UvCore::post(Task& task) noexcept {
+void UvEnv::post(Task& task) noexcept {
     if (!closing_) tasks_.push(task);
 }
 
-void UvCore::opened(uv_handle_t* handle) noexcept {
+void UvEnv::opened(uv_handle_t* handle) noexcept {
     uv_unref(handle);
     ++handles_;
 }
 
-void UvCore::gone() {
+void UvEnv::gone() {
     if (--handles_ != 0 || !closing_) return;
     if (auto done = std::exchange(done_, nullptr)) done();  // May destroy this.
 }
 
-std::array<uv_handle_t*, 5> UvCore::own_handles() noexcept {
+std::array<uv_handle_t*, 5> UvEnv::own_handles() noexcept {
     const auto any = [](auto& handle) { return reinterpret_cast<uv_handle_t*>(&handle); };
     return {any(timer_poll_), any(async_), any(prepare_), any(check_), any(idle_)};
 }
 
-void UvCore::close_handles(std::function<void()> done) {
+void UvEnv::close_handles(std::function<void()> done) {
     QL_CHECK(!closing_ && !in_turn_);
     http_.reset();
     closing_ = true;
-    if (tls_ != nullptr) tls_->shut();
-    while (!streams_.empty()) streams_.back()->shut();
-    while (!lookups_.empty()) lookups_.back()->shut();
+    while (!streams.empty()) streams.back()->shut();
+    while (!lookups.empty()) lookups.back()->shut();
     for (const auto& question : questions_) question->forget();
     questions_.clear();
     tasks_.clear();
     timers_.clear();
     for (uv_handle_t* const handle : own_handles()) {
-        uv_close(handle, [](uv_handle_t* h) { core_of(h->data).gone(); });
+        uv_close(handle, [](uv_handle_t* h) { env_of(h->data).gone(); });
     }
     ::close(std::exchange(timer_fd_, -1));
     if (own_loop_ == nullptr) {
@@ -263,7 +255,7 @@ void UvCore::close_handles(std::function<void()> done) {
     if (done) done();
 }
 
-std::shared_ptr<NameQuestion> UvCore::ask(const std::string& host) {
+std::shared_ptr<NameQuestion> UvEnv::ask(const std::string& host) {
     std::erase_if(questions_, [](const auto& question) {
         const std::lock_guard lock(question->mutex);  // Its thread may still be waking this loop.
         return question->answered.load();
@@ -272,11 +264,6 @@ std::shared_ptr<NameQuestion> UvCore::ask(const std::string& host) {
     if (same != questions_.end()) return *same;
     questions_.reserve(questions_.size() + 1);  // A running query must not be lost.
     return questions_.emplace_back(NameQuestion::ask(host, *this));
-}
-
-UvTls& UvCore::tls() {
-    if (tls_ == nullptr) tls_ = std::make_unique<UvTls>();
-    return *tls_;
 }
 
 }  // namespace quorumlock::env
