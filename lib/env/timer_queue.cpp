@@ -1,5 +1,6 @@
 #include "lib/env/timer_queue.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/base/check.h"
@@ -7,29 +8,21 @@
 
 namespace quorumlock::env {
 
-namespace {
-/// This bit in a timer's slot says that it is in held_back_. The other bits are its index there.
-constexpr std::uint32_t kHeldBack = ~(~std::uint32_t{0} >> 1);
-}  // namespace
-
 Timer::~Timer() {
     if (queue_ != nullptr) queue_->remove(*this);
 }
 
 TimerQueue::~TimerQueue() {
-    QL_CHECK(!firing_);
+    QL_CHECK(firing_at_ == Instant::min());
     clear();
 }
 
 void TimerQueue::clear() noexcept {
-    const auto forget = [](Timer* timer) {
-        timer->queue_ = nullptr;
-        timer->armed_ = false;
-    };
-    for (const Entry& entry : heap_) forget(entry.timer);
-    for (Timer* timer : held_back_) forget(timer);
+    for (const Entry& entry : heap_) {
+        entry.timer->queue_ = nullptr;
+        entry.timer->armed_ = false;
+    }
     heap_.clear();
-    held_back_.clear();
     armed_ = 0;
 }
 
@@ -62,43 +55,27 @@ void TimerQueue::sift_down(std::size_t slot) noexcept {
     place(slot, entry);
 }
 
-void TimerQueue::push(Timer& timer) {
-    heap_.push_back({timer.when_, timer.order_, &timer});
-    timer.queue_ = this;
-    sift_up(heap_.size() - 1);
-}
-
 void TimerQueue::arm(Timer& timer, Instant when) {
-    const bool due = firing_ && when <= firing_at_;
-    const bool stays = timer.queue_ == this && !due && (timer.slot_ & kHeldBack) == 0 &&
-                       when >= heap_[timer.slot_].when;
+    const bool stays = timer.queue_ == this && when > firing_at_ && when >= heap_[timer.slot_].when;
     timer.when_ = when;
     timer.order_ = order_++;
-    if (!stays) return insert(timer, due);
+    if (!stays) insert(timer);
     if (!std::exchange(timer.armed_, true)) ++armed_;
 }
 
-QL_RARE void TimerQueue::insert(Timer& timer, bool due) {
+/// While timers fire, one that is due already sorts after all of them.
+QL_RARE void TimerQueue::insert(Timer& timer) {
     QL_CHECK(timer.queue_ == nullptr || timer.queue_ == this);
     if (timer.queue_ != nullptr) remove(timer);
-    if (due) {
-        // Reserve room in the heap now, so that end_firing() cannot fail.
-        const std::size_t room = heap_.size() + held_back_.size() + 1;
-        if (heap_.capacity() < room) heap_.reserve(2 * room);
-        timer.slot_ = kHeldBack | static_cast<std::uint32_t>(held_back_.size());
-        timer.queue_ = this;
-        held_back_.push_back(&timer);
-    } else {
-        push(timer);
-    }
-    timer.armed_ = true;
-    ++armed_;
+    heap_.push_back({std::max(timer.when_, firing_at_), timer.order_, &timer});
+    timer.queue_ = this;
+    sift_up(heap_.size() - 1);
 }
 
 void TimerQueue::disarm(Timer& timer) noexcept {
     if (!timer.armed_) return;
     QL_CHECK(timer.queue_ == this);
-    if (!timer.frequent_ || (timer.slot_ & kHeldBack) != 0) return remove(timer);
+    if (!timer.frequent_) return remove(timer);
     timer.armed_ = false;
     --armed_;
 }
@@ -106,13 +83,6 @@ void TimerQueue::disarm(Timer& timer) noexcept {
 QL_RARE void TimerQueue::remove(Timer& timer) noexcept {
     if (std::exchange(timer.armed_, false)) --armed_;
     timer.queue_ = nullptr;
-    if ((timer.slot_ & kHeldBack) != 0) {
-        const std::uint32_t slot = timer.slot_ & ~kHeldBack;
-        held_back_[slot] = held_back_.back();
-        held_back_[slot]->slot_ = kHeldBack | slot;
-        held_back_.pop_back();
-        return;
-    }
     const std::size_t slot = timer.slot_;
     const Entry last = heap_.back();
     heap_.pop_back();
@@ -145,25 +115,19 @@ Instant TimerQueue::next() noexcept {
 }
 
 void TimerQueue::fire_due(Instant now) {
-    QL_CHECK(!firing_);
+    QL_CHECK(firing_at_ == Instant::min());
     struct End {  // runs even if fire() throws
-        TimerQueue& queue;
-        ~End() { queue.end_firing(); }
-    } const end{*this};
-    firing_ = true;
-    firing_at_ = now;
+        Instant& firing_at;
+        ~End() { firing_at = Instant::min(); }
+    } const end{firing_at_ = now};
+    const std::uint64_t first_new = order_;
     while (!heap_.empty() && heap_.front().when <= now) {
         if (!first_is_right()) continue;
         Timer* const timer = heap_.front().timer;
+        if (timer->order_ >= first_new) return;
         remove(*timer);
         timer->fire();
     }
-}
-
-void TimerQueue::end_firing() noexcept {
-    firing_ = false;
-    for (Timer* timer : held_back_) push(*timer);
-    held_back_.clear();
 }
 
 }  // namespace quorumlock::env

@@ -41,7 +41,7 @@ class TimerQueue {
 
   private:
     /// With many locks the timers are cold memory, so the heap compares these copies. `when` is
-    /// never later than the time that the timer is armed for.
+    /// never later than the time that the timer is armed for, unless both have passed.
     struct Entry {
         Instant when;
         std::uint64_t order;
@@ -55,16 +55,12 @@ class TimerQueue {
     void place(std::size_t slot, const Entry& entry) noexcept;
     void sift_up(std::size_t slot) noexcept;
     void sift_down(std::size_t slot) noexcept;
-    void insert(Timer& timer, bool due);
-    void push(Timer& timer);
-    void end_firing() noexcept;
+    void insert(Timer& timer);
 
     std::vector<Entry> heap_;
-    std::vector<Timer*> held_back_;  ///< Due timers that were armed while firing.
     std::size_t armed_ = 0;
     std::uint64_t order_ = 0;
-    bool firing_ = false;
-    Instant firing_at_{};
+    Instant firing_at_ = Instant::min();  ///< The time of fire_due(), while that runs.
 };
 
 }  // namespace quorumlock::env
