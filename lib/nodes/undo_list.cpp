@@ -75,13 +75,7 @@ UndoPlan UndoList::plan_for(const Token& token, Instant now) const {
 }
 
 void UndoList::drop_ended(Instant now) {
-    for (std::size_t i = 0; i < undos_.size();) {
-        if (undos_[i].plan.until <= now) {
-            remove(i);
-        } else {
-            ++i;
-        }
-    }
+    std::erase_if(undos_, [now](const Undo& undo) { return undo.plan.until <= now; });
 }
 
 std::optional<Instant> UndoList::next_event(bool connected) const {
@@ -91,11 +85,6 @@ std::optional<Instant> UndoList::next_event(bool connected) const {
         if (at != Instant::max() && (!next || at < *next)) next = at;
     }
     return next;
-}
-
-void UndoList::remove(std::size_t i) {
-    if (i + 1 != undos_.size()) undos_[i] = std::move(undos_.back());
-    undos_.pop_back();
 }
 
 }  // namespace quorumlock::nodes

@@ -74,14 +74,10 @@ class UndoList {
     /// Passes the undos that are due to `f` and drops them. `f` must not add any.
     template <class F>
     void take_due(Instant now, F&& f) {
-        for (std::size_t i = 0; i < undos_.size();) {
-            if (undos_[i].due > now) {
-                ++i;
-                continue;
-            }
-            f(undos_[i]);
-            remove(i);
+        for (const Undo& undo : undos_) {
+            if (undo.due <= now) f(undo);
         }
+        std::erase_if(undos_, [now](const Undo& undo) { return undo.due <= now; });
     }
     /// Returns when the next undo ends or, if connected, becomes due.
     std::optional<Instant> next_event(bool connected) const;
@@ -94,7 +90,6 @@ class UndoList {
         /// Until then it may be executed; max(): no connection has been ready since.
         Instant until;
     };
-    void remove(std::size_t i);
 
     std::vector<Undo> undos_;
     std::vector<Unanswered> unanswered_;
