@@ -69,7 +69,7 @@ void retry_pause(benchmark::State& state) {
     std::uint64_t random = 0;
     for (auto _ : state) {
         random += 0x9e3779b97f4a7c15U;
-        benchmark::DoNotOptimize(retry.next(random, 50ms, 10s));
+        benchmark::DoNotOptimize(retry.next(random, 50ms));
     }
 }
 BENCHMARK(retry_pause);

@@ -17,10 +17,7 @@ void Retry::no_quorum() {
     pause_ = std::max(pause_, kLeastInVain);
 }
 
-std::optional<Nanos> Retry::next(std::uint64_t random, std::optional<Nanos> holder_remaining,
-                                 Nanos left) {
-    // Rule A9.
-    if (left <= Nanos::zero()) return std::nullopt;
+Nanos Retry::next(std::uint64_t random, std::optional<Nanos> holder_remaining) {
     const auto pause = static_cast<std::uint64_t>(pause_.count());
     Nanos wait(static_cast<Nanos::rep>(pause / 2 + random % (pause + 1)));
     pause_ = pause_ > most_ / 2 ? most_ : pause_ * 2;
@@ -28,7 +25,7 @@ std::optional<Nanos> Retry::next(std::uint64_t random, std::optional<Nanos> hold
     if (holder_remaining && *holder_remaining >= Nanos::zero() && *holder_remaining < wait) {
         wait = std::min(wait, *holder_remaining + std::chrono::milliseconds(1));
     }
-    return std::min(wait, left);
+    return wait;
 }
 
 namespace {
@@ -105,7 +102,7 @@ void Waiting::on_failed(const Outcome& outcome, Instant now, std::uint64_t rando
                                : kBlind;
         when_ = now + left;
     } else {
-        when_ = now + retry_.next(random, outcome.remaining, Nanos::max()).value_or(Nanos{0});
+        when_ = now + retry_.next(random, outcome.remaining);
     }
     if (!notified.empty()) follow(now, random);
 }

@@ -21,11 +21,9 @@ class Retry {
     /// node can be asked, retrying at once would be a busy loop.
     void no_quorum();
     /// Returns the pause before the next attempt: the back-off times a random factor of 0.5 to 1.5,
-    /// or the holder's remaining time + 1 ms if that is less. At most `left`. nullopt: nothing is
-    /// left, so the error of the last round is the result. `random`: 64 uniform bits.
+    /// or the holder's remaining time + 1 ms if that is less. `random`: 64 uniform bits.
     /// `holder_remaining`: negative counts as unknown.
-    std::optional<Nanos> next(std::uint64_t random, std::optional<Nanos> holder_remaining,
-                              Nanos left);
+    Nanos next(std::uint64_t random, std::optional<Nanos> holder_remaining);
 
   private:
     Nanos pause_{0};
