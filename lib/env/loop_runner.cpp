@@ -94,8 +94,7 @@ void LoopRunner::stop(std::shared_ptr<void> owner) {
 bool LoopRunner::on_callback_thread() const noexcept {
     const auto self = std::this_thread::get_id();
     return in_callbacks_.load(std::memory_order_relaxed) == self ||
-           on_loop_.load(std::memory_order_relaxed) == self ||
-           (!forked() && urgent_->on_spare_thread());
+           on_loop_.load(std::memory_order_relaxed) == self || urgent_->on_spare_thread();
 }
 
 QL_FLAT void LoopRunner::run_in_loop(Task& task) {

@@ -1,6 +1,5 @@
 #include "lib/env/urgent_callbacks.h"
 
-#include <algorithm>
 #include <chrono>
 #include <exception>
 #include <utility>
@@ -13,6 +12,8 @@ namespace {
 
 /// How long tasks may wait before one more thread takes part.
 constexpr auto kLongestDelay = std::chrono::milliseconds(2);
+
+thread_local const UrgentCallbacks* spare_of = nullptr;
 
 }  // namespace
 
@@ -41,38 +42,31 @@ void UrgentCallbacks::run_all(Lock& lock) {
 
 void UrgentCallbacks::start_spare() noexcept {
     try {
-        std::list<std::thread::id> place(1);
-        std::thread spare = start_thread(
-            "ql-loss",
-            [self = shared_from_this(), at = place.begin()] { self->work_as_spare(at); });
-        place.front() = spare.get_id();
-        spares_.splice(spares_.end(), place);
-        spare.detach();
+        start_thread("ql-loss", [self = shared_from_this()] { self->work_as_spare(); }).detach();
+        ++spares_;
         watched_ = true;
     } catch (const std::exception&) {
         watched_ = false;  // No thread or no memory is left. The callback thread still comes.
     }
 }
 
-void UrgentCallbacks::work_as_spare(std::list<std::thread::id>::iterator self) {
+void UrgentCallbacks::work_as_spare() {
+    spare_of = this;
     Lock lock(mutex_);
     watched_ = !changed_.wait_for(lock, kLongestDelay, [this] { return tasks_.empty(); });
     if (watched_) {
         start_spare();  // The next task may block this thread too.
         run_all(lock);
     }
-    spares_.erase(self);
+    --spares_;
     changed_.notify_all();
 }
 
-bool UrgentCallbacks::on_spare_thread() noexcept {
-    const Lock lock(mutex_);
-    return std::ranges::count(spares_, std::this_thread::get_id()) > 0;
-}
+bool UrgentCallbacks::on_spare_thread() const noexcept { return spare_of == this; }
 
 void UrgentCallbacks::wait() noexcept {
     Lock lock(mutex_);
-    changed_.wait(lock, [this] { return spares_.empty(); });
+    changed_.wait(lock, [this] { return spares_ == 0; });
 }
 
 }  // namespace quorumlock::env

@@ -3,10 +3,8 @@
 #pragma once
 
 #include <condition_variable>
-#include <list>
 #include <memory>
 #include <mutex>
-#include <thread>
 
 #include "lib/env/task_queue.h"
 
@@ -17,7 +15,7 @@ class UrgentCallbacks final : public Task, public std::enable_shared_from_this<U
   public:
     /// Returns true if the caller must queue this object for the callback thread.
     bool add(Task& task) noexcept;
-    bool on_spare_thread() noexcept;
+    bool on_spare_thread() const noexcept;
     /// Waits until the spare threads have ended. Not on one of them.
     void wait() noexcept;
 
@@ -27,12 +25,12 @@ class UrgentCallbacks final : public Task, public std::enable_shared_from_this<U
     void run() override;
     void run_all(Lock& lock);
     void start_spare() noexcept;
-    void work_as_spare(std::list<std::thread::id>::iterator self);
+    void work_as_spare();
 
     std::mutex mutex_;  // guards all below; never held while a task runs
     std::condition_variable changed_;
     TaskQueue tasks_;
-    std::list<std::thread::id> spares_;
+    int spares_ = 0;
     bool announced_ = false;  // the callback thread will call run()
     bool watched_ = false;    // a spare thread watches the queue
 };
