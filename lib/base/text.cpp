@@ -56,7 +56,6 @@ bool is_utf8(std::string_view bytes) noexcept {
 }
 
 std::string printable(std::string text, std::size_t most) {
-    constexpr char kDigits[] = "0123456789abcdef";
     const auto plain = [](char c) { return c >= ' ' && c <= '~'; };
     if (text.size() <= most && std::all_of(text.begin(), text.end(), plain)) return text;
     std::string clean;
@@ -65,9 +64,9 @@ std::string printable(std::string text, std::size_t most) {
         const std::string_view bytes = rest.substr(0, size > 0 ? size : 1);
         const bool fine = size > 0 && !is_control(bytes);
         if (clean.size() + (fine ? 1 : 4) * bytes.size() > most) break;
-        if (fine) clean += bytes;
-        for (const unsigned char byte : fine ? std::string_view() : bytes) {
-            clean += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 0x0f]};
+        for (const char byte : bytes) {
+            clean +=
+                fine ? std::string(1, byte) : "\\x" + to_hex(static_cast<std::uint8_t>(byte), 2);
         }
         rest.remove_prefix(bytes.size());
     }
@@ -165,6 +164,21 @@ std::string parse_host_and_port(std::string_view text, HostAndPort& place) {
     if (!port.found) return {};
     place.port = parse_number<std::uint16_t>(port.after).value_or(0);
     return place.port == 0 ? "the port is not within 1..65535" : "";
+}
+
+std::string to_hex(std::uint64_t number, std::size_t digits) {
+    std::string text(digits, '0');
+    for (; digits > 0; number >>= 4) text[--digits] = "0123456789abcdef"[number & 15];
+    return text;
+}
+
+std::string short_duration(Nanos time) {
+    const auto us = time.count() / 1000;
+    if (us % 1000 == 0 && us < 1'000'000) return std::to_string(us / 1000) + " ms";
+    if (us < 1000) return std::to_string(us) + " us";
+    const auto tenths = us / (us < 1'000'000 ? 100 : 100'000);
+    return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) +
+           (us < 1'000'000 ? " ms" : " s");
 }
 
 std::string rough_duration(Nanos value) {

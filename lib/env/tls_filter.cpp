@@ -1,7 +1,8 @@
 #include "lib/env/tls_filter.h"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
-#include <cstdio>
 #include <cstring>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include <openssl/x509v3.h>
 
 #include "lib/base/check.h"
+#include "lib/base/text.h"
 
 namespace quorumlock::env {
 
@@ -20,15 +22,10 @@ namespace {
 constexpr std::size_t kMostNames = 5;
 
 std::string address_text(const ASN1_OCTET_STRING* address) {
-    const unsigned char* const b = ASN1_STRING_get0_data(address);
-    char text[40] = "?";
-    const int size = ASN1_STRING_length(address);
-    if (size == 4) std::snprintf(text, sizeof text, "%d.%d.%d.%d", b[0], b[1], b[2], b[3]);
-    if (size == 16) {
-        for (int i = 0; i < 8; ++i) {
-            std::snprintf(text + 5 * i, 6, i < 7 ? "%02x%02x:" : "%02x%02x", b[2 * i],
-                          b[2 * i + 1]);
-        }
+    char text[INET6_ADDRSTRLEN] = "?";
+    if (const int size = ASN1_STRING_length(address); size == 4 || size == 16) {
+        inet_ntop(size == 4 ? AF_INET : AF_INET6, ASN1_STRING_get0_data(address), text,
+                  sizeof text);
     }
     return text;
 }
@@ -106,9 +103,7 @@ std::string no_tls(std::string_view answer) {
     // The types of TLS records: change of cipher, alert, handshake, data, heartbeat.
     if (first >= 0x14 && first <= 0x18) return {};
     if (first >= 0x20 && first < 0x7f) return kAnsweredInPlainText;
-    char text[80];
-    std::snprintf(text, sizeof text, "the server's data is not TLS: it began with 0x%02x", first);
-    return text;
+    return "the server's data is not TLS: it began with 0x" + to_hex(first, 2);
 }
 
 }  // namespace

@@ -28,10 +28,8 @@ std::string not_a_reply(std::string_view bytes) {
         return "not a Redis reply but a web server's: \"" + words + "\"";
     }
     if (!words.empty()) return "not a Redis reply: it began with \"" + words + "\"";
-    constexpr char kDigits[] = "0123456789abcdef";
     const auto byte = static_cast<unsigned char>(bytes.front());
-    std::string why = "not a Redis reply: it began with 0x";
-    why += {kDigits[byte >> 4], kDigits[byte & 0x0f]};
+    std::string why = "not a Redis reply: it began with 0x" + to_hex(byte, 2);
     // The first byte of a TLS alert (a TLS port's answer to plain text) or of a TLS handshake.
     if (byte == 0x15 || byte == 0x16) {
         why += " (that is TLS, but redis:// asks for plain text; use rediss://)";

@@ -39,23 +39,11 @@ std::string text_of(const Holder& holder) {
 
 namespace {
 
-/// "29.7 s", "12.5 ms".
-std::string time_text(Nanos time) {
-    const auto us = std::chrono::duration_cast<std::chrono::microseconds>(time).count();
-    if (us >= 1'000'000) {
-        const auto tenths = us / 100'000;
-        return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " s";
-    }
-    if (us % 1000 == 0) return std::to_string(us / 1000) + " ms";
-    const auto tenths = us / 100;
-    return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " ms";
-}
-
 std::string cause_of(const NodeReply& reply, const RoundReport& report) {
     if (!reply.answered) {
         return reply.cause.kind != CauseClass::none
                    ? reply.cause.text
-                   : "no answer within " + time_text(report.time_limit);
+                   : "no answer within " + short_duration(report.time_limit);
     }
     switch (reply.vote) {
         case NodeVote::granted:
@@ -69,9 +57,10 @@ std::string cause_of(const NodeReply& reply, const RoundReport& report) {
         case NodeVote::refused:
             if (reply.step != NodeStep::acquire) return "held by another token";
             if (reply.note == kWriterWaits) return "a writer waits for the lock, and goes first";
-            return reply.value > 0 ? "another holder; its lease ends in " +
-                                         time_text(clamped<std::chrono::milliseconds>(reply.value))
-                                   : "another holder";
+            return reply.value > 0
+                       ? "another holder; its lease ends in " +
+                             short_duration(clamped<std::chrono::milliseconds>(reply.value))
+                       : "another holder";
         case NodeVote::failed:
         case NodeVote::unknown:
             break;
@@ -148,7 +137,7 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
         ", " + std::to_string(needed) + (needed == 1 ? " is needed" : " are needed");
     if (report.quorum_in) {
         text += "; servers that restarted grant no locks for a while, so try again in " +
-                time_text(*report.quorum_in);
+                short_duration(*report.quorum_in);
     }
     if (rejected_by_too_many(report)) {
         return {Errc::rejected_by_server, text + "; the servers' set-up is at fault",
@@ -192,7 +181,7 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
         std::string text =
             holder.empty() ? "another client has the lock" : "the lock is held by " + holder;
         if (report.held_here) text = kHeldHere;
-        if (left) text += "; its lease ends in " + time_text(*left) + " unless it is extended";
+        if (left) text += "; its lease ends in " + short_duration(*left) + " unless it is extended";
         for (const NodeReply& reply : report.replies) {
             if (reply.refused() && reply.note == kWriterWaits)
                 text = "a writer waits for the lock, and goes before new readers";
@@ -238,7 +227,7 @@ QL_RARE Error release_error(protocol::ReleaseDecision decision, const RoundRepor
     Error error = no_quorum("released", report.votes.yes.size(), report);
     std::string rest = "; the other nodes free the lock when its lease ends";
     if (ttl > Nanos{0}) {
-        rest += ", at the latest " + time_text(ttl) + " after they are back";
+        rest += ", at the latest " + short_duration(ttl) + " after they are back";
     }
     return {error.code(), error.message() + rest, error.nodes()};
 }

@@ -16,7 +16,7 @@ constexpr Nanos kSecond = std::chrono::seconds(1);
 /// ": ok after 412 us", and the cause if there is one.
 std::string ending(const std::string& result, const ObservedEvent& event,
                    const std::string& cause = {}) {
-    return ": " + result + " after " + std::to_string(event.duration.count() / 1000) + " us" +
+    return ": " + result + " after " + short_duration(event.duration) +
            (cause.empty() ? "" : ": " + cause);
 }
 

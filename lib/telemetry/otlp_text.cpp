@@ -14,15 +14,6 @@ constexpr std::size_t kMostSaid = 200;
 constexpr int kInternal = 1;    ///< SPAN_KIND_INTERNAL
 constexpr int kError = 2;       ///< STATUS_CODE_ERROR
 constexpr int kCumulative = 2;  ///< AGGREGATION_TEMPORALITY_CUMULATIVE
-constexpr char kHex[] = "0123456789abcdef";
-
-std::string hex(std::uint64_t number) {
-    std::string text(16, '0');
-    for (int digit = 15; digit >= 0; --digit, number >>= 4) {
-        text[static_cast<std::size_t>(digit)] = kHex[number & 15];
-    }
-    return text;
-}
 
 json attribute(const std::string& key, json value) {
     return {{"key", key}, {"value", std::move(value)}};
@@ -150,8 +141,8 @@ FinishedSpan finished(const Span& span) {
 std::string otlp_request(std::span<const FinishedSpan> spans, const OtlpResource& resource) {
     json list = json::array();
     for (const FinishedSpan& span : spans) {
-        list.push_back({{"traceId", hex(span.trace_high) + hex(span.trace_low)},
-                        {"spanId", hex(span.id)},
+        list.push_back({{"traceId", to_hex(span.trace_high, 16) + to_hex(span.trace_low, 16)},
+                        {"spanId", to_hex(span.id, 16)},
                         {"name", printable(span.name)},
                         {"kind", kInternal},
                         {"startTimeUnixNano", std::to_string(span.start.count())},

@@ -46,11 +46,11 @@ TEST_F(Logging, says_what_happened_at_the_level_of_what_to_do) {
     auto extend = event<ExtendEvent>(Errc::no_quorum);
     extend.renewal = true;
     log.on_extend(extend);
-    EXPECT_EQ(lines_, (Lines{"debug: acquire orders:42: ok after 1500 us",
-                             "debug: acquire orders:42: contended after 1500 us: held by host7",
-                             "warning: acquire orders:42: no_quorum after 1500 us",
-                             "error: release orders:42: rejected_by_server after 1500 us",
-                             "warning: renewal orders:42: no_quorum after 1500 us"}));
+    EXPECT_EQ(lines_, (Lines{"debug: acquire orders:42: ok after 1.5 ms",
+                             "debug: acquire orders:42: contended after 1.5 ms: held by host7",
+                             "warning: acquire orders:42: no_quorum after 1.5 ms",
+                             "error: release orders:42: rejected_by_server after 1.5 ms",
+                             "warning: renewal orders:42: no_quorum after 1.5 ms"}));
 }
 
 TEST_F(Logging, warns_of_losses_and_of_runs_that_outlived_their_lease) {
@@ -65,12 +65,11 @@ TEST_F(Logging, warns_of_losses_and_of_runs_that_outlived_their_lease) {
     run.held = true;
     log.on_execute(run);
     log.on_dropped(7);
-    EXPECT_EQ(lines_,
-              (Lines{"warning: hold orders:42: lost after 1500 us",
-                     "debug: execute orders:42: contended after 1500 us",
-                     "warning: execute orders:42: ran, and outlived its lease after 1500 us",
-                     "debug: execute orders:42: ran after 1500 us",
-                     "warning: 7 events were dropped: the observer is too slow"}));
+    EXPECT_EQ(lines_, (Lines{"warning: hold orders:42: lost after 1.5 ms",
+                             "debug: execute orders:42: contended after 1.5 ms",
+                             "warning: execute orders:42: ran, and outlived its lease after 1.5 ms",
+                             "debug: execute orders:42: ran after 1.5 ms",
+                             "warning: 7 events were dropped: the observer is too slow"}));
 }
 
 TEST_F(Logging, names_the_node_that_is_not_well) {
@@ -82,7 +81,7 @@ TEST_F(Logging, names_the_node_that_is_not_well) {
     answer.vote = NodeVote::unknown;
     answer.cause = "no reply in time";
     log.on_node_answer(answer);
-    EXPECT_EQ(lines_, (Lines{"info: node redis-1: unknown to acquire orders:42 after 1500 us: no "
+    EXPECT_EQ(lines_, (Lines{"info: node redis-1: unknown to acquire orders:42 after 1.5 ms: no "
                              "reply in time"}));
 }
 
@@ -103,7 +102,7 @@ TEST_F(Logging, is_bounded_in_each_second_and_says_what_it_held_back) {
     log.on_acquire(event<AcquireEvent>(Errc::no_quorum, 101s));
     ASSERT_EQ(lines_.size(), 4U);
     EXPECT_EQ(lines_[3],
-              "warning: acquire orders:42: no_quorum after 1500 us (4 lines before this one were "
+              "warning: acquire orders:42: no_quorum after 1.5 ms (4 lines before this one were "
               "suppressed)");
 }
 
@@ -125,7 +124,7 @@ TEST_F(Logging, bytes_of_a_resource_cannot_break_a_line) {
     auto acquire = event<AcquireEvent>();
     acquire.resource = std::string_view("a\nb\x7f\xff", 5);
     log.on_acquire(acquire);
-    EXPECT_EQ(lines_, (Lines{"debug: acquire a\\x0ab\\x7f\\xff: ok after 1500 us"}));
+    EXPECT_EQ(lines_, (Lines{"debug: acquire a\\x0ab\\x7f\\xff: ok after 1.5 ms"}));
 }
 
 }  // namespace
