@@ -129,9 +129,8 @@ void Core::decide_first_start() {
     young.each([&](int i) { node(i).end_quarantine(); });
     notice(
         "all servers that replied have just started, and grant locks at once. If they restarted "
-        "and lost their "
-        "data, earlier locks may still be in use. To wait for these to end, set restart_guard "
-        "(--restart-guard) to strict");
+        "and lost their data, earlier locks may still be in use. To wait for these to end, set "
+        "restart_guard (--restart-guard) to strict");
 }
 
 void Core::run() {

@@ -127,7 +127,7 @@ QL_RARE void Round::keep_details(int node, const nodes::Answer& answer) {
 void Round::on_timer() {
     Lease& lease = *lease_;
     // Rule N8: the caller's deadline may be a millisecond away, which says nothing about the nodes.
-    give_up(step_ != Step::acquire || !static_cast<Attempt*>(this)->cut_by_caller());
+    give_up(!cut_by_caller());
     on_time_limit();
     Rounds::end_if_over(lease);
 }

@@ -31,6 +31,8 @@ class Round : protected nodes::AnswerEvents {
   public:
     Lease& lease() const noexcept { return *lease_; }
     Instant started() const noexcept { return started_; }
+    /// The caller's deadline was the time limit, and it has passed.
+    virtual bool cut_by_caller() const noexcept { return false; }
     /// Returns true if the lease has a round of this kind that is not decided yet.
     static bool is_open(const Lease& lease, nodes::Step step) noexcept {
         return lease.round != nullptr && lease.round->step_ == step && !lease.round->decided_;
@@ -89,8 +91,9 @@ class Attempt final : public Round {
 
     protocol::AcquireDecision decision() const noexcept { return machine_.decision(); }
     RoundReport report() { return Round::report(machine_.votes()); }
-    /// The caller's deadline was the time limit, and it has passed.
-    bool cut_by_caller() const noexcept { return cut_by_caller_ && env_.event_now() >= deadline_; }
+    bool cut_by_caller() const noexcept override {
+        return cut_by_caller_ && env_.event_now() >= deadline_;
+    }
 
   private:
     void ask_for_lock(NodeSet to, bool want_remaining, bool wake, Nanos time_limit);
