@@ -170,6 +170,11 @@ Result<LockService> detail::open_service(const ServiceOptions& options, ServiceS
     auto settings = check_options(options);
     if (!settings) return std::move(settings).error();
     if (auto error = check_count(nodes.size() + options.nodes.size())) return *std::move(error);
+    // Virtual time has no thread that could keep the service alive until a callback has returned.
+    const auto destroy = [is_virtual = kept != nullptr](ServiceState* state) {
+        if (!is_virtual || !state->runner().on_callback_thread()) return delete state;
+        state->env().post(env::new_task([state] { delete state; }));
+    };
     std::shared_ptr<NodeLoop> node_loop;
     if (!options.nodes.empty()) {
         settings->options.nodes.clear();  // don't keep alive what the factories hold
@@ -192,9 +197,9 @@ Result<LockService> detail::open_service(const ServiceOptions& options, ServiceS
             return *std::move(error);
         }
     }
-    return make_service(std::make_shared<ServiceState>(std::move(runner), env, loop_runner,
-                                                       std::move(*settings), std::move(nodes),
-                                                       std::move(node_loop)));
+    return make_service({new ServiceState(std::move(runner), env, loop_runner, std::move(*settings),
+                                          std::move(nodes), std::move(node_loop)),
+                         destroy});
 }
 
 LockService detail::make_service(std::shared_ptr<ServiceState> state) {

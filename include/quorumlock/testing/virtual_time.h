@@ -29,8 +29,7 @@ class VirtualEnv;
 /// virtual time pass until it is done. So an acquire that waits 5 s in vain takes no real time. If
 /// nothing can ever complete the call, it returns `would_deadlock`.
 ///
-/// A service may outlive this object. Time then passes only during blocking calls. Don't destroy a
-/// service in a callback here: call close() there instead.
+/// A service may outlive this object. Time then passes only during blocking calls.
 class VirtualTime {
   public:
     /// The same seed gives the same random numbers.

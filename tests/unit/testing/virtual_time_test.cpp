@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <quorumlock/named_locks.h>
+#include <quorumlock/observer.h>
 
 #include "tests/support/service_fixture.h"
 
@@ -208,6 +209,23 @@ TEST(virtual_time, a_service_may_outlive_it) {
     EXPECT_TRUE(is_ok(locks->try_acquire("r").get()));
     locks.reset();
     EXPECT_EQ(nodes.holding("r"), 0);
+}
+
+TEST_F(VirtualTimeTest, a_callback_may_destroy_its_service) {
+    for (const bool releases_take_long : {false, true}) {
+        const auto observer = std::make_shared<Observer>();
+        std::optional<LockService> locks = open({.observer = observer});
+        nodes[0].undo_hangs = releases_take_long;
+        locks->acquire("r").then([&](Result<Lock> lock) {
+            EXPECT_TRUE(is_ok(lock));
+            locks.reset();
+            lock = Lock();
+            EXPECT_GT(observer.use_count(), 1) << "the service is still running this callback";
+        });
+        time.advance(2s);
+        EXPECT_EQ(observer.use_count(), 1) << "the service is gone";
+        EXPECT_EQ(nodes.holding("r"), releases_take_long ? 1 : 0);
+    }
 }
 
 TEST(virtual_time, needs_nodes_and_no_loop) {
