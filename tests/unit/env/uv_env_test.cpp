@@ -7,6 +7,8 @@
 #include <thread>
 
 #include <fcntl.h>
+#include <sys/wait.h>
+#include <unistd.h>
 #include <uv.h>
 
 #include "tests/unit/env/uv_fixture.h"
@@ -206,6 +208,25 @@ TEST_F(UvEnvTest, clocks_go_forward_and_random_numbers_differ) {
     }
     EXPECT_EQ(seen.size(), 200U);
     EXPECT_EQ(secret.size(), 200U);
+}
+
+// A forked child stands for the copy of a virtual machine.
+TEST_F(UvEnvTest, a_copy_of_an_idle_process_gets_other_random_bytes) {
+    std::array<std::uint8_t, 16> ours{}, theirs{};
+    ASSERT_TRUE(env->random_bytes(ours));
+    env->turn(false);
+    int ends[2];
+    ASSERT_EQ(::pipe(ends), 0);
+    const pid_t copy = ::fork();
+    ASSERT_GE(copy, 0);
+    const bool drawn = env->random_bytes(ours);
+    if (copy == 0) ::_exit(drawn && ::write(ends[1], ours.data(), ours.size()) > 0 ? 0 : 1);
+    ::close(ends[1]);
+    EXPECT_EQ(::read(ends[0], theirs.data(), theirs.size()), std::ssize(theirs));
+    ::close(ends[0]);
+    ::waitpid(copy, nullptr, 0);
+    EXPECT_TRUE(drawn);
+    EXPECT_NE(ours, theirs);
 }
 
 TEST_F(UvEnvTest, every_descriptor_closes_on_exec) {
