@@ -25,7 +25,7 @@ int main(int argc, char** argv) {
         ->excludes(cycles);
     app.add_option("--warmup", options.warmup, "cycles before the counting starts")
         ->capture_default_str();
-    app.add_option("--line", options.line, "print the latency of this many cycles in a row")
+    app.add_option("--in-a-row", options.in_a_row, "print the latency of this many cycles in a row")
         ->check(CLI::Range(1, 65536))
         ->capture_default_str();
     app.add_flag("--fence", options.fence, "acquire by the library's script, which counts");

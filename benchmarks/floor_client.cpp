@@ -62,7 +62,7 @@ FloorClient::FloorClient(FloorOptions options) : options_(std::move(options)) {
         const std::string name = "bench:" + std::string(run) + ":" + std::to_string(i);
         const std::string counter = nodes::counter_key(name);
         Worker& worker = workers_[i];
-        worker.started.resize(static_cast<std::size_t>(options_.line));
+        worker.started.resize(static_cast<std::size_t>(options_.in_a_row));
         worker.release_keys = bulk(name) + "$32\r\n";
         worker.acquire_keys = options_.fence ? bulk(name) + bulk(counter) + "$32\r\n"  //
                                              : worker.release_keys;

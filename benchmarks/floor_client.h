@@ -20,7 +20,7 @@ struct FloorOptions {
     bool fence = false;          ///< Acquire with the library's script instead of SET.
     /// The latency reported is that of this many successive cycles of one worker. That is how long
     /// a client waits at this position in a wait queue.
-    int line = 1;
+    int in_a_row = 1;
 };
 
 class FloorClient {
@@ -57,7 +57,7 @@ class FloorClient {
         bool releasing = false;
         bool active = false;
         int yes = 0, answered = 0;
-        std::vector<std::int64_t> started;  ///< Start times of its last `line` cycles, a ring.
+        std::vector<std::int64_t> started;  ///< Start times of its last `in_a_row` cycles, a ring.
         std::uint64_t begun = 0;
     };
 

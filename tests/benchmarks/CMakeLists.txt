@@ -15,5 +15,5 @@ benchmark_runs(compare "rounds an acquire,memory of a held lock" compare
                --rounds 1 --seconds 0.1)
 benchmark_runs(compare_faults "healthy,frozen" compare --faults --seconds 0.5)
 benchmark_runs(compare_tls "32 in flight" compare_tls --rounds 1 --seconds 0.1)
-benchmark_runs(compare_line "a majority and the client on one core,hand-overs a second,p99.9 wait"
-               compare_line --rounds 1 --seconds 0.2)
+benchmark_runs(compare_queue "a majority and the client on one core,handoffs a second,p99.9 wait"
+               compare_queue --rounds 1 --seconds 0.2)

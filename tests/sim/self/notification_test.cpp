@@ -54,9 +54,9 @@ class Wire final : public env::StreamEvents {
     bool closed_ = false;
 };
 
-class SimPush : public ::testing::Test {
+class SimNotification : public ::testing::Test {
   protected:
-    explicit SimPush(std::uint64_t seed = 1) : seed_(seed) {
+    explicit SimNotification(std::uint64_t seed = 1) : seed_(seed) {
         network.add_address("10.0.0.0", 6379, &server, false);
         network.path(0, 0).base = kMilli;
         main = std::make_unique<Wire>(process);
@@ -103,7 +103,7 @@ class SimPush : public ::testing::Test {
     std::unique_ptr<Wire> main, ear;
 };
 
-TEST_F(SimPush, takes_its_way_whatever_has_caused_it) {
+TEST_F(SimNotification, takes_its_way_whatever_has_caused_it) {
     remember();
     server.execute({"DEL", "k"});
     EXPECT_EQ(until_heard(kSecond), kMilli);
@@ -116,7 +116,7 @@ TEST_F(SimPush, takes_its_way_whatever_has_caused_it) {
     EXPECT_LT(late, 23 * kMilli);
 }
 
-TEST_F(SimPush, waits_while_the_way_is_closed) {
+TEST_F(SimNotification, waits_while_the_way_is_closed) {
     remember();
     network.path(0, 0).blocked[1] = 1;
     server.execute({"DEL", "k"});
@@ -125,7 +125,7 @@ TEST_F(SimPush, waits_while_the_way_is_closed) {
     EXPECT_LT(until_heard(2 * kSecond), 2 * kSecond);
 }
 
-TEST_F(SimPush, waits_for_a_server_that_is_frozen) {
+TEST_F(SimNotification, waits_for_a_server_that_is_frozen) {
     remember();
     server.freeze();
     server.flush_all();
@@ -136,7 +136,7 @@ TEST_F(SimPush, waits_for_a_server_that_is_frozen) {
     EXPECT_EQ(ear->heard(), "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n$-1\r\n");
 }
 
-TEST_F(SimPush, is_lost_with_its_connection) {
+TEST_F(SimNotification, is_lost_with_its_connection) {
     remember();
     link_of_ear().cut_reply = true;
     pass(kSecond);
@@ -151,7 +151,7 @@ TEST_F(SimPush, is_lost_with_its_connection) {
     EXPECT_FALSE(main->closed());
 }
 
-TEST_F(SimPush, never_comes_over_a_dead_connection) {
+TEST_F(SimNotification, never_comes_over_a_dead_connection) {
     remember();
     link_of_ear().go_dead();
     server.execute({"DEL", "k"});
@@ -159,7 +159,7 @@ TEST_F(SimPush, never_comes_over_a_dead_connection) {
     EXPECT_FALSE(ear->closed());
 }
 
-TEST_F(SimPush, is_forgotten_by_a_new_process) {
+TEST_F(SimNotification, is_forgotten_by_a_new_process) {
     remember();
     server.crash(false);
     pass(10 * kMilli);
@@ -169,12 +169,12 @@ TEST_F(SimPush, is_forgotten_by_a_new_process) {
     EXPECT_EQ(until_heard(kSecond), kNever);
 }
 
-class SimPushOfExpiry : public SimPush, public ::testing::WithParamInterface<int> {
+class SimNotificationOfExpiry : public SimNotification, public ::testing::WithParamInterface<int> {
   protected:
-    SimPushOfExpiry() : SimPush(static_cast<std::uint64_t>(GetParam())) {}
+    SimNotificationOfExpiry() : SimNotification(static_cast<std::uint64_t>(GetParam())) {}
 };
 
-TEST_P(SimPushOfExpiry, comes_up_to_150_ms_late_unless_somebody_asks) {
+TEST_P(SimNotificationOfExpiry, comes_up_to_150_ms_late_unless_somebody_asks) {
     std::set<Time> seen;
     for (int i = 0; i < 20; ++i) {
         main->say({"SET", "k", "v", "PX", "50"});
@@ -193,7 +193,7 @@ TEST_P(SimPushOfExpiry, comes_up_to_150_ms_late_unless_somebody_asks) {
     EXPECT_LE(until_heard(kSecond), 3 * kMilli);
 }
 
-TEST_P(SimPushOfExpiry, does_not_come_from_a_frozen_server) {
+TEST_P(SimNotificationOfExpiry, does_not_come_from_a_frozen_server) {
     remember("50");
     server.freeze();
     EXPECT_EQ(until_heard(kSecond), kNever);
@@ -201,7 +201,7 @@ TEST_P(SimPushOfExpiry, does_not_come_from_a_frozen_server) {
     EXPECT_LE(until_heard(kSecond), 152 * kMilli);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seed, SimPushOfExpiry, ::testing::Range(1, 6));
+INSTANTIATE_TEST_SUITE_P(Seed, SimNotificationOfExpiry, ::testing::Range(1, 6));
 
 }  // namespace
 }  // namespace quorumlock::sim
