@@ -51,7 +51,7 @@ void Simulation::share() {
 
 void Simulation::share_places(SeveralClient& holder, SeveralClient& waiter) {
     if (holder.service().options().max_ttl < kLeastLease) return;
-    const auto take = [this](SeveralClient& client, Nanos ttl, bool& got) {
+    const auto take = [](SeveralClient& client, Nanos ttl, bool& got) {
         AcquireOptions options;
         options.ttl = ttl;
         options.wait = Nanos(kMinute);
