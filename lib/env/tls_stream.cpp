@@ -110,7 +110,12 @@ void TlsStream::step() {
         const std::weak_ptr alive = alive_;
         events_.on_open();
         if (alive.expired()) return;
-        if (state_ == State::open && !behind.empty()) decrypt(behind);
+        try {
+            if (state_ == State::open && !behind.empty()) decrypt(behind);
+        } catch (const std::bad_alloc&) {  // As in UvStream::on_poll().
+            if (!alive.expired() && state_ == State::open) close("memory ran out", false);
+            throw;
+        }
         return;
     }
     if (cut_off_ || now == TlsFilter::State::ended) {
