@@ -62,7 +62,9 @@ void UrgentCallbacks::work_as_spare() {
     changed_.notify_all();
 }
 
-bool UrgentCallbacks::on_spare_thread() const noexcept { return spare_of == this; }
+/// Looks at the count first: in a library that was loaded later, a thread's first use of a
+/// thread_local allocates.
+bool UrgentCallbacks::on_spare_thread() const noexcept { return spares_ > 0 && spare_of == this; }
 
 void UrgentCallbacks::wait() noexcept {
     Lock lock(mutex_);

@@ -2,6 +2,7 @@
 // callback thread runs them. If it is held up, spare threads do.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <memory>
 #include <mutex>
@@ -30,7 +31,7 @@ class UrgentCallbacks final : public Task, public std::enable_shared_from_this<U
     std::mutex mutex_;  // guards all below; never held while a task runs
     std::condition_variable changed_;
     TaskQueue tasks_;
-    int spares_ = 0;
+    std::atomic<int> spares_ = 0;
     bool announced_ = false;  // the callback thread will call run()
     bool watched_ = false;    // a spare thread watches the queue
 };
