@@ -36,7 +36,8 @@ class TimerQueue {
         return heap_.empty() ? Instant::max() : heap_.front().when;
     }
     /// Fires every timer that is due at `now`, earliest first. If a callback arms a timer for `now`
-    /// or earlier, that timer waits for the next call, so that no callback can hold up the loop.
+    /// or earlier, it counts as armed for `now` and waits for the next call. So no callback can
+    /// hold up the loop.
     void fire_due(Instant now);
 
   private:
