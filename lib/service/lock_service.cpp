@@ -165,16 +165,12 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
 Result<LockService> detail::open_service(const ServiceOptions& options, ServiceState::Nodes given,
                                          std::unique_ptr<env::Runner> runner, env::Env& env,
                                          env::LoopRunner* loop_runner,
-                                         std::shared_ptr<env::Env> kept) {
+                                         std::shared_ptr<env::Env> kept,
+                                         void (*destroy)(ServiceState*)) {
     ServiceState::Nodes nodes = std::move(given);  // They must be destroyed before `runner`.
     auto settings = check_options(options);
     if (!settings) return std::move(settings).error();
     if (auto error = check_count(nodes.size() + options.nodes.size())) return *std::move(error);
-    // Virtual time has no thread that could keep the service alive until a callback has returned.
-    const auto destroy = [is_virtual = kept != nullptr](ServiceState* state) {
-        if (!is_virtual || !state->runner().on_callback_thread()) return delete state;
-        state->env().post(env::new_task([state] { delete state; }));
-    };
     std::shared_ptr<NodeLoop> node_loop;
     if (!options.nodes.empty()) {
         settings->options.nodes.clear();  // don't keep alive what the factories hold

@@ -121,10 +121,11 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
 
 /// The part of LockService::open() that needs a loop. The service gets `nodes`, and after them
 /// those that options.nodes makes. `loop_runner`: see ServiceState. `kept`: see NodeLoop.
-Result<LockService> open_service(const ServiceOptions& options, ServiceState::Nodes nodes,
-                                 std::unique_ptr<env::Runner> runner, env::Env& env,
-                                 env::LoopRunner* loop_runner,
-                                 std::shared_ptr<env::Env> kept = nullptr);
+/// `destroy` is called when nobody uses the service any more.
+Result<LockService> open_service(
+    const ServiceOptions& options, ServiceState::Nodes nodes, std::unique_ptr<env::Runner> runner,
+    env::Env& env, env::LoopRunner* loop_runner, std::shared_ptr<env::Env> kept = nullptr,
+    void (*destroy)(ServiceState*) = [](ServiceState* state) { delete state; });
 
 /// Wraps a node in one that passes all calls on to it.
 using NodeWatch =

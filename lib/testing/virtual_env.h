@@ -69,7 +69,7 @@ class VirtualEnv : public env::Env {
         for (int turn = 0; run_tasks() || work(); ++turn) {
             QL_CHECK(turn < kTooManyTurns);  // a task that posts itself for ever
         }
-        --depth_;
+        if (--depth_ == 0) after_events.run(SIZE_MAX);
     }
 
     /// Calls run(), then advances the time and stops at every timer on the way.
@@ -97,6 +97,8 @@ class VirtualEnv : public env::Env {
     /// Returns true during run().
     bool in_event() const noexcept { return depth_ > 0; }
 
+    /// Run at the end of the outermost run().
+    env::TaskQueue after_events;
     /// Added to the wall clock. A test may change it, as an operator may.
     Nanos wall_offset{0};
     bool random_fails = false;

@@ -17,7 +17,13 @@ Result<LockService> VirtualTime::open(ServiceOptions options) {
         return Error(Errc::invalid_argument, "loop is set: virtual time has no libuv loop");
     }
     auto runner = std::make_unique<SerialRunner>(env_);
-    return detail::open_service(options, {}, std::move(runner), *env_, nullptr, env_);
+    // There is no thread that could keep a service alive until its callback has returned.
+    const auto destroy = [](detail::ServiceState* state) {
+        auto& env = static_cast<VirtualEnv&>(state->env());
+        if (!env.in_event()) return delete state;
+        env.after_events.push(env::new_task([state] { delete state; }));
+    };
+    return detail::open_service(options, {}, std::move(runner), *env_, nullptr, env_, destroy);
 }
 
 Instant VirtualTime::now() const noexcept { return env_->now(); }

@@ -29,7 +29,8 @@ class VirtualEnv;
 /// virtual time pass until it is done. So an acquire that waits 5 s in vain takes no real time. If
 /// nothing can ever complete the call, it returns `would_deadlock`.
 ///
-/// A service may outlive this object. Time then passes only during blocking calls.
+/// A service may outlive this object. Time then passes only during blocking calls. If you destroy
+/// a service in a callback, it closes while time passes: call advance() afterwards.
 class VirtualTime {
   public:
     /// The same seed gives the same random numbers.

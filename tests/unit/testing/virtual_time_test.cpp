@@ -220,6 +220,7 @@ TEST_F(VirtualTimeTest, a_callback_may_destroy_its_service) {
             EXPECT_TRUE(is_ok(lock));
             locks.reset();
             lock = Lock();
+            time.run();
             EXPECT_GT(observer.use_count(), 1) << "the service is still running this callback";
         });
         time.advance(2s);
