@@ -1,7 +1,9 @@
 // Node URIs: what is accepted is within its bounds and means the same when it is written again;
 // what is refused is refused in one line without a password.
+#include <algorithm>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/nodes/node_uri.h"
 #include "tests/fuzz/input.h"
@@ -23,6 +25,15 @@ std::string encoded(std::string_view text) {
         out += kHex[byte & 15];
     }
     return out;
+}
+
+std::string encoded_host(const std::string& host) {
+    return host.find(':') != host.npos ? "[" + encoded(host) + "]" : encoded(host);
+}
+
+/// The servers that the URI names: its seeds, or its only host.
+std::vector<HostAndPort> places_of(const NodeUri& uri) {
+    return uri.seeds.empty() ? std::vector<HostAndPort>{{uri.host, uri.port}} : uri.seeds;
 }
 
 class Written {
@@ -49,23 +60,16 @@ class Written {
 
   private:
     void start(const NodeUri& uri) {
-        const bool v6 = uri.host.find(':') != uri.host.npos;
-        const std::string host = v6 ? "[" + encoded(uri.host) + "]" : encoded(uri.host);
         switch (uri.kind) {
             case Kind::redis_tcp:
-                text = uri.tls ? "rediss://" : "redis://";
-                if (!uri.user.empty() || !uri.password.empty()) {
-                    text += encoded(uri.user) + ":" + encoded(uri.password) + "@";
-                }
-                text += host + ":" + std::to_string(uri.port) + "/" + std::to_string(uri.database);
-                break;
+                return start_redis(uri);
             case Kind::redis_unix:
                 text = "unix:///" + encoded(uri.path.substr(1));
                 add("user", uri.user);
                 add("db", std::to_string(uri.database));
                 break;
             case Kind::dapr_tcp:
-                text = "dapr://" + host;
+                text = "dapr://" + encoded_host(uri.host);
                 if (uri.port != 0) text += ":" + std::to_string(uri.port);
                 text += "/" + encoded(uri.store);
                 break;
@@ -78,6 +82,22 @@ class Written {
                 break;
         }
     }
+    void start_redis(const NodeUri& uri) {
+        text = uri.tls ? "rediss" : "redis";
+        text += uri.by_sentinel() ? "+sentinel://" : uri.is_cluster() ? "+cluster://" : "://";
+        if (!uri.user.empty() || !uri.password.empty()) {
+            text += encoded(uri.user) + ":" + encoded(uri.password) + "@";
+        }
+        for (const HostAndPort& place : places_of(uri)) {
+            text += encoded_host(place.host) + ":" + std::to_string(place.port) + ",";
+        }
+        text.pop_back();
+        if (uri.by_sentinel()) text += "/" + encoded(uri.primary);
+        if (!uri.is_cluster()) text += "/" + std::to_string(uri.database);
+        add("sentinel_user", uri.sentinel_user);
+        add("sentinel_password_file", uri.sentinel_password_file);
+        add("sentinel_password_env", uri.sentinel_password_env);
+    }
     void add(std::string_view key, std::string_view value) {
         if (value.empty()) return;
         text += text.find('?') == text.npos ? '?' : '&';
@@ -87,9 +107,12 @@ class Written {
 
 void check_accepted(const NodeUri& uri) {
     FUZZ_CHECK(is_one_line(uri.label));
-    FUZZ_CHECK(uri.host.size() <= 253 && uri.path.size() <= 107 && uri.store.size() <= 253);
+    FUZZ_CHECK(uri.primary.size() <= 253 && uri.path.size() <= 107 && uri.store.size() <= 253);
     FUZZ_CHECK(uri.database >= 0 && uri.database <= 1'000'000);
-    FUZZ_CHECK(uri.kind != Kind::redis_tcp || (uri.port != 0 && !uri.host.empty()));
+    for (const HostAndPort& place : places_of(uri)) {
+        FUZZ_CHECK(place.host.size() <= 253);
+        FUZZ_CHECK(uri.kind != Kind::redis_tcp || (place.port != 0 && !place.host.empty()));
+    }
     FUZZ_CHECK(!uri.tls || (uri.tls->cert.empty() == uri.tls->key.empty()));
     const int secrets = (uri.password.empty() ? 0 : 1) + (uri.password_file.empty() ? 0 : 1) +
                         (uri.password_env.empty() ? 0 : 1);
@@ -106,6 +129,11 @@ void check_accepted(const NodeUri& uri) {
         return;
     }
     FUZZ_CHECK(read->kind == uri.kind && read->host == uri.host && read->port == uri.port);
+    FUZZ_CHECK(
+        std::ranges::equal(read->seeds, uri.seeds, {}, &HostAndPort::text, &HostAndPort::text));
+    FUZZ_CHECK(read->primary == uri.primary && read->sentinel_user == uri.sentinel_user);
+    FUZZ_CHECK(read->sentinel_password_file == uri.sentinel_password_file);
+    FUZZ_CHECK(read->sentinel_password_env == uri.sentinel_password_env);
     FUZZ_CHECK(read->path == uri.path && read->database == uri.database);
     FUZZ_CHECK(read->user == uri.user && read->password == uri.password);
     FUZZ_CHECK(read->password_file == uri.password_file);
@@ -120,7 +148,8 @@ constexpr std::string_view kSecret = "Zq9SeCrEtq9Z";
 /// The same text with a password after the user's name: no label, no message may show it.
 void check_secret(std::string_view text) {
     const auto slashes = text.find("://");
-    if (slashes == text.npos) return;
+    // The fuzzer learns the secret from comparisons, and puts it where it may be shown.
+    if (slashes == text.npos || text.find(kSecret) != text.npos) return;
     std::string with(text.substr(0, slashes + 3));
     with.append("me:").append(kSecret) += "@";
     with += text.substr(slashes + 3);
