@@ -23,9 +23,14 @@ set(QUORUMLOCK_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,und
 option(QUORUMLOCK_COVERAGE "Instrument for gcov" OFF)
 option(QUORUMLOCK_PACKAGES "Let cpack make Debian packages; see tools/package" OFF)
 option(QUORUMLOCK_FUZZ "Build the fuzz targets as fuzzers; clang only" OFF)
-if(QUORUMLOCK_TESTS AND NOT (QUORUMLOCK_DAPR AND QUORUMLOCK_TELEMETRY))
-    message(FATAL_ERROR "The tests need QUORUMLOCK_DAPR and QUORUMLOCK_TELEMETRY. "
-                        "To build without these, add -DQUORUMLOCK_TESTS=OFF")
+foreach(part TESTS TOOLS EXAMPLES)
+    if(QUORUMLOCK_${part} AND NOT QUORUMLOCK_TELEMETRY)
+        message(FATAL_ERROR "QUORUMLOCK_${part} needs QUORUMLOCK_TELEMETRY. "
+                            "To build without that, add -DQUORUMLOCK_${part}=OFF")
+    endif()
+endforeach()
+if(QUORUMLOCK_TESTS AND NOT QUORUMLOCK_DAPR)
+    message(FATAL_ERROR "The tests need QUORUMLOCK_DAPR. To build without that, add -DQUORUMLOCK_TESTS=OFF")
 endif()
 
 include(GNUInstallDirs)
