@@ -64,9 +64,9 @@ std::string printable(std::string text, std::size_t most) {
         const std::string_view bytes = rest.substr(0, size > 0 ? size : 1);
         const bool fine = size > 0 && !is_control(bytes);
         if (clean.size() + (fine ? 1 : 4) * bytes.size() > most) break;
-        for (const char byte : bytes) {
-            clean +=
-                fine ? std::string(1, byte) : "\\x" + to_hex(static_cast<std::uint8_t>(byte), 2);
+        if (fine) clean += bytes;
+        for (const unsigned char byte : fine ? std::string_view() : bytes) {
+            clean += "\\x" + to_hex(byte, 2);
         }
         rest.remove_prefix(bytes.size());
     }

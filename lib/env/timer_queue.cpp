@@ -63,7 +63,7 @@ void TimerQueue::arm(Timer& timer, Instant when) {
     if (!std::exchange(timer.armed_, true)) ++armed_;
 }
 
-/// While timers fire, one that is due already sorts after all of them.
+/// If a callback arms a timer for the past, that timer sorts after all that were due before.
 QL_RARE void TimerQueue::insert(Timer& timer) {
     QL_CHECK(timer.queue_ == nullptr || timer.queue_ == this);
     if (timer.queue_ != nullptr) remove(timer);

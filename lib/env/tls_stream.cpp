@@ -104,15 +104,16 @@ void TlsStream::step() {
         return close(filter_->why(), filter_->rejected());
     }
     if (now == TlsFilter::State::open) {
-        const std::string behind(filter_->rest());
+        const std::string after(filter_->rest());
         arrived_ = {};
         state_ = State::open;
         const std::weak_ptr alive = alive_;
         events_.on_open();
         if (alive.expired()) return;
         try {
-            if (state_ == State::open && !behind.empty()) decrypt(behind);
-        } catch (const std::bad_alloc&) {  // As in UvStream::on_poll().
+            if (state_ == State::open && !after.empty()) decrypt(after);
+        } catch (const std::bad_alloc&) {
+            // The user has handled only some of the bytes, so nothing may follow them.
             if (!alive.expired() && state_ == State::open) close("memory ran out", false);
             throw;
         }

@@ -111,8 +111,8 @@ class UvEnv final : public Env {
     /// Starts a query, or joins the one that is in progress for the same name.
     std::shared_ptr<NameQuestion> ask(const std::string& host);
 
-    std::vector<LoopStream*> streams;  ///< To shut when the loop closes, the newest first.
-    std::vector<UvLookup*> lookups;    ///< Likewise.
+    std::vector<LoopStream*> streams;  ///< Closing the loop shuts these, the newest first.
+    std::vector<UvLookup*> lookups;    ///< Closing the loop cancels these.
     std::vector<LoopStream*> dirty;    ///< Streams with bytes to send.
     /// Steps of TLS handshakes. Each takes 0.3 ms of arithmetic or more, so a turn runs only two.
     TaskQueue handshakes;

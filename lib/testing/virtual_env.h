@@ -97,7 +97,7 @@ class VirtualEnv : public env::Env {
     /// Returns true during run().
     bool in_event() const noexcept { return depth_ > 0; }
 
-    /// Run at the end of the outermost run().
+    /// These tasks run when the outermost run() ends.
     env::TaskQueue after_events;
     /// Added to the wall clock. A test may change it, as an operator may.
     Nanos wall_offset{0};

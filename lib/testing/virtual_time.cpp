@@ -17,7 +17,7 @@ Result<LockService> VirtualTime::open(ServiceOptions options) {
         return Error(Errc::invalid_argument, "loop is set: virtual time has no libuv loop");
     }
     auto runner = std::make_unique<SerialRunner>(env_);
-    // There is no thread that could keep a service alive until its callback has returned.
+    // A callback may destroy its own service. Free the service only after the callback returns.
     const auto destroy = [](detail::ServiceState* state) {
         auto& env = static_cast<VirtualEnv&>(state->env());
         if (!env.in_event()) return delete state;

@@ -16,14 +16,8 @@ using Kind = NodeUri::Kind;
 
 /// All of it encoded, so that no part depends on how the reader splits it.
 std::string encoded(std::string_view text) {
-    constexpr char kHex[] = "0123456789abcdef";
     std::string out;
-    for (const char c : text) {
-        const auto byte = static_cast<unsigned char>(c);
-        out += '%';
-        out += kHex[byte >> 4];
-        out += kHex[byte & 15];
-    }
+    for (const unsigned char byte : text) out += "%" + to_hex(byte, 2);
     return out;
 }
 

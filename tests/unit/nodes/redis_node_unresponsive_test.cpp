@@ -8,7 +8,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-class RedisNodeSilence : public RedisNodeTest {
+class RedisNodeUnresponsive : public RedisNodeTest {
   protected:
     void SetUp() override {
         open();
@@ -25,7 +25,7 @@ class RedisNodeSilence : public RedisNodeTest {
     }
 };
 
-TEST_F(RedisNodeSilence, a_node_that_let_a_time_limit_pass_gets_no_new_commands) {
+TEST_F(RedisNodeUnresponsive, a_node_that_let_a_time_limit_pass_gets_no_new_commands) {
     // Rule N8
     fall_unresponsive();
     EXPECT_FALSE(node->ready());
@@ -45,7 +45,7 @@ TEST_F(RedisNodeSilence, a_node_that_let_a_time_limit_pass_gets_no_new_commands)
                             Heard{4, NodeVote::failed, 0, CauseClass::unresponsive, text}));
 }
 
-TEST_F(RedisNodeSilence, releases_and_undos_still_go_out_after_their_acquires) {
+TEST_F(RedisNodeUnresponsive, releases_and_undos_still_go_out_after_their_acquires) {
     fall_unresponsive();
     undo('a');
     ask(Step::release, 'b', 2);
@@ -56,7 +56,7 @@ TEST_F(RedisNodeSilence, releases_and_undos_still_go_out_after_their_acquires) {
     EXPECT_EQ(node->pending_undos(), 0u);
 }
 
-TEST_F(RedisNodeSilence, any_byte_ends_it) {
+TEST_F(RedisNodeUnresponsive, any_byte_ends_it) {
     fall_unresponsive();
     redis.reply("+");
     EXPECT_TRUE(node->ready());
@@ -68,7 +68,7 @@ TEST_F(RedisNodeSilence, any_byte_ends_it) {
     EXPECT_THAT(take_heard(), ElementsAre(Heard{2, NodeVote::granted, 0}));
 }
 
-TEST_F(RedisNodeSilence, a_slow_node_that_still_answers_others_is_not_unresponsive) {
+TEST_F(RedisNodeUnresponsive, a_slow_node_that_still_answers_others_is_not_unresponsive) {
     acquire('a', 1);
     const Ticket second = acquire('b', 2);
     env.run();
@@ -77,13 +77,13 @@ TEST_F(RedisNodeSilence, a_slow_node_that_still_answers_others_is_not_unresponsi
     EXPECT_TRUE(node->ready());
 }
 
-TEST_F(RedisNodeSilence, giving_up_for_other_reasons_makes_no_node_unresponsive) {
+TEST_F(RedisNodeUnresponsive, giving_up_for_other_reasons_makes_no_node_unresponsive) {
     node->give_up(acquire('a', 1), false);
     env.run();
     EXPECT_TRUE(node->ready());
 }
 
-TEST_F(RedisNodeSilence, a_silence_of_30_s_ends_the_connection) {
+TEST_F(RedisNodeUnresponsive, a_silence_of_30_s_ends_the_connection) {
     fall_unresponsive();
     undo('a');
     env.advance(ms(29'999));
@@ -97,7 +97,7 @@ TEST_F(RedisNodeSilence, a_silence_of_30_s_ends_the_connection) {
     EXPECT_THAT(redis.take(), ElementsAre("2: CLIENT KILL ID 7", release(2, 'a')));
 }
 
-TEST_F(RedisNodeSilence, a_silence_that_ends_and_begins_again_is_counted_anew) {
+TEST_F(RedisNodeUnresponsive, a_silence_that_ends_and_begins_again_is_counted_anew) {
     fall_unresponsive();
     env.advance(s(20));
     redis.reply("+OK\r\n");
@@ -109,7 +109,7 @@ TEST_F(RedisNodeSilence, a_silence_that_ends_and_begins_again_is_counted_anew) {
     EXPECT_TRUE(env.connections[0]->dropped_by_client());
 }
 
-TEST_F(RedisNodeSilence, commands_nobody_waits_for_have_a_time_limit_too) {
+TEST_F(RedisNodeUnresponsive, commands_nobody_waits_for_have_a_time_limit_too) {
     // Rule N8: an undo, and an ask that was given up, but not as unresponsive.
     undo('a');
     env.run();
@@ -120,7 +120,7 @@ TEST_F(RedisNodeSilence, commands_nobody_waits_for_have_a_time_limit_too) {
     EXPECT_EQ(cause(), "no answer for 1.0 s; 1 command waits");
 }
 
-TEST_F(RedisNodeSilence, the_limit_holds_for_a_connection_that_was_idle_too) {
+TEST_F(RedisNodeUnresponsive, the_limit_holds_for_a_connection_that_was_idle_too) {
     env.advance(s(5));
     undo('a');
     env.run();
@@ -130,7 +130,7 @@ TEST_F(RedisNodeSilence, the_limit_holds_for_a_connection_that_was_idle_too) {
     EXPECT_FALSE(node->ready());
 }
 
-TEST_F(RedisNodeSilence, the_limit_counts_from_the_last_answer) {
+TEST_F(RedisNodeUnresponsive, the_limit_counts_from_the_last_answer) {
     for (int i = 0; i < 5; ++i) {
         undo('a');
         undo('b');
@@ -143,7 +143,7 @@ TEST_F(RedisNodeSilence, the_limit_counts_from_the_last_answer) {
     }
 }
 
-TEST_F(RedisNodeSilence, an_idle_connection_is_pinged_every_15_s) {
+TEST_F(RedisNodeUnresponsive, an_idle_connection_is_pinged_every_15_s) {
     // Rule N8
     env.advance(ms(14'999));
     EXPECT_THAT(redis.take(), IsEmpty());
@@ -161,7 +161,7 @@ TEST_F(RedisNodeSilence, an_idle_connection_is_pinged_every_15_s) {
 }
 
 // Rule F3: the command was written for the former server's counters.
-TEST_F(RedisNodeSilence, what_waits_for_a_new_connection_is_not_sent_to_another_server) {
+TEST_F(RedisNodeUnresponsive, what_waits_for_a_new_connection_is_not_sent_to_another_server) {
     env.advance(s(6));
     env.last().close("closed by the server");
     acquire('a', 1);
@@ -172,7 +172,7 @@ TEST_F(RedisNodeSilence, what_waits_for_a_new_connection_is_not_sent_to_another_
     EXPECT_TRUE(node->ready());
 }
 
-TEST_F(RedisNodeSilence, an_idle_connection_that_ends_is_made_again_at_once) {
+TEST_F(RedisNodeUnresponsive, an_idle_connection_that_ends_is_made_again_at_once) {
     // Servers with a `timeout` close all idle connections at once.
     env.advance(s(6));
     env.last().close("closed by the server");
@@ -195,7 +195,7 @@ TEST_F(RedisNodeSilence, an_idle_connection_that_ends_is_made_again_at_once) {
     EXPECT_THAT(ready_changes, ElementsAre(true, true));
 }
 
-TEST_F(RedisNodeSilence, what_waits_for_a_connection_hears_that_there_is_none) {
+TEST_F(RedisNodeUnresponsive, what_waits_for_a_connection_hears_that_there_is_none) {
     env.advance(s(6));
     redis.accepts = false;
     env.last().close("closed by the server");
@@ -211,7 +211,7 @@ TEST_F(RedisNodeSilence, what_waits_for_a_connection_hears_that_there_is_none) {
     EXPECT_THAT(redis.take(), ElementsAre("3: CLIENT KILL ID 7", release(3, 'b')));
 }
 
-TEST_F(RedisNodeSilence, a_server_that_comes_back_quarantined_is_not_asked_what_has_waited) {
+TEST_F(RedisNodeUnresponsive, a_server_that_comes_back_quarantined_is_not_asked_what_has_waited) {
     env.advance(s(6));
     redis.run_id = "run-2";
     admission.quarantined_until = env.now() + s(60);
@@ -224,7 +224,7 @@ TEST_F(RedisNodeSilence, a_server_that_comes_back_quarantined_is_not_asked_what_
     EXPECT_THAT(redis.take(), ElementsAre(release(2, 'b')));
 }
 
-TEST_F(RedisNodeSilence, a_server_that_ends_each_connection_is_given_a_pause) {
+TEST_F(RedisNodeUnresponsive, a_server_that_ends_each_connection_is_given_a_pause) {
     for (int i = 0; i < 20; ++i) {
         env.last().close("closed by the server");
         env.run();
@@ -235,7 +235,7 @@ TEST_F(RedisNodeSilence, a_server_that_ends_each_connection_is_given_a_pause) {
     EXPECT_EQ(env.connections.size(), 21u);
 }
 
-TEST_F(RedisNodeSilence, a_ping_on_a_connection_that_ends_costs_nothing) {
+TEST_F(RedisNodeUnresponsive, a_ping_on_a_connection_that_ends_costs_nothing) {
     redis.auto_pings = false;
     env.advance(s(15));
     env.last().close();
@@ -245,7 +245,7 @@ TEST_F(RedisNodeSilence, a_ping_on_a_connection_that_ends_costs_nothing) {
     EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::granted, 0}));
 }
 
-TEST_F(RedisNodeSilence, a_ping_measures_the_round_trip) {
+TEST_F(RedisNodeUnresponsive, a_ping_measures_the_round_trip) {
     redis.auto_pings = false;
     env.advance(s(15));
     env.advance(ms(7));
@@ -254,7 +254,7 @@ TEST_F(RedisNodeSilence, a_ping_measures_the_round_trip) {
     EXPECT_TRUE(node->ready());
 }
 
-TEST_F(RedisNodeSilence,
+TEST_F(RedisNodeUnresponsive,
        an_unanswered_ping_makes_the_node_unresponsive_and_then_ends_the_connection) {
     redis.auto_pings = false;
     env.advance(s(15));
@@ -270,7 +270,7 @@ TEST_F(RedisNodeSilence,
     EXPECT_THAT(redis.take(), ElementsAre("1: PING")) << "the probe is said once";
 }
 
-TEST_F(RedisNodeSilence, a_full_backlog_refuses_new_commands_but_never_an_undo) {
+TEST_F(RedisNodeUnresponsive, a_full_backlog_refuses_new_commands_but_never_an_undo) {
     // Rule N7
     for (std::uint32_t tag = 1; tag <= 4; ++tag) acquire('a', tag);
     acquire('b', 5);
@@ -294,7 +294,7 @@ TEST_F(RedisNodeSilence, a_full_backlog_refuses_new_commands_but_never_an_undo) 
     EXPECT_THAT(redis.take(), ElementsAre(set(1, 'c', 10000)));
 }
 
-TEST_F(RedisNodeSilence, answers_of_a_frozen_node_that_resumes_are_taken_in_order) {
+TEST_F(RedisNodeUnresponsive, answers_of_a_frozen_node_that_resumes_are_taken_in_order) {
     fall_unresponsive();
     undo('a');
     env.run();
