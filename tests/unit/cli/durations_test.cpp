@@ -70,6 +70,14 @@ TEST(Durations, are_written_as_people_write_them) {
     EXPECT_EQ(format_duration(hours(24)), "24h");
 }
 
+TEST(Durations, are_short_in_errors_and_logs) {
+    EXPECT_EQ(short_duration(microseconds(412)), "412 us");
+    EXPECT_EQ(short_duration(microseconds(12'599)), "12.5 ms");
+    EXPECT_EQ(short_duration(milliseconds(999)), "999 ms");
+    EXPECT_EQ(short_duration(seconds(1)), "1.0 s");
+    EXPECT_EQ(short_duration(milliseconds(29'799)), "29.7 s");
+}
+
 TEST(Durations, are_said_in_two_units) {
     EXPECT_EQ(rough_duration(microseconds(999)), "0 s");
     EXPECT_EQ(rough_duration(milliseconds(999)), "999 ms");

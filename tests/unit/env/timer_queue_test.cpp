@@ -119,9 +119,20 @@ TEST_F(TimerQueueTest, what_a_callback_arms_for_now_waits_for_the_next_call) {
     queue.fire_due(at(20));
     EXPECT_EQ(fired, (Names{1, 2}));
     EXPECT_TRUE(first->armed());
-    EXPECT_LE(queue.next(), at(20));
+    EXPECT_EQ(queue.next(), at(20));
     queue.fire_due(at(20));
     EXPECT_EQ(fired, (Names{1, 2, 1}));
+}
+
+TEST_F(TimerQueueTest, a_due_timer_that_a_callback_moves_does_not_hold_up_the_others) {
+    auto first = armed(1, 10);
+    auto second = armed(2, 12);
+    auto third = armed(3, 20);
+    first->also = [&] { queue.arm(*second, at(13)); };
+    queue.fire_due(at(20));
+    EXPECT_EQ(fired, (Names{1, 3}));
+    queue.fire_due(at(20));
+    EXPECT_EQ(fired, (Names{1, 3, 2}));
 }
 
 TEST_F(TimerQueueTest, what_a_callback_arms_for_later_is_kept_for_then) {

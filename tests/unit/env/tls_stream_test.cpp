@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <new>
 #include <string>
 
 #include <gmock/gmock.h>
@@ -188,6 +189,22 @@ TEST_F(TlsStreamTest, may_be_destroyed_whenever_it_calls) {
     shake();
     peer.close();
     EXPECT_TRUE(closes());
+}
+
+// In TLS 1.2 the server ends the handshake, so its first data can arrive in the same read.
+TEST_F(TlsStreamTest, closes_if_memory_runs_out_in_the_data_that_follows_the_handshake) {
+    partner = TlsPartner(authority.issue("server"), {.version = TLS1_2_VERSION});
+    user.then_data = [] { throw std::bad_alloc(); };
+    begin();
+    while (!partner.open()) {
+        env->turn(false);
+        partner.feed(peer.receive_now());
+        if (partner.open()) partner.say("hello");
+        if (const std::string back = partner.take(); !back.empty()) peer.send(back);
+    }
+    ASSERT_TRUE(run_until([&] { return env->out_of_memory(); }));
+    EXPECT_EQ(user.closed, 1);
+    EXPECT_EQ(user.why, "memory ran out");
 }
 
 TEST_F(TlsStreamTest, goes_with_its_loop) {
