@@ -140,6 +140,9 @@ def test_wrong_arguments(locks):
         locks.acquire(1 / zero for zero in [0])
     with pytest.raises(quorumlock.InvalidArgument, match="automatic"):
         quorumlock.connect(restart_guard="never")
+    quorumlock.connect("memory:", restart_guard="auto").close()
+    with pytest.raises(quorumlock.InvalidArgument, match="is empty"):
+        quorumlock.connect([""])
     with pytest.raises(ValueError, match="http"):
         quorumlock.connect("http://localhost")
     with pytest.raises(quorumlock.DuplicateNode):

@@ -500,6 +500,8 @@ def connect(
     client_name: The name of the connections in CLIENT LIST.
     """
     guards = ("automatic", "strict", "off")
+    if restart_guard == "auto":  # as in the command
+        restart_guard = "automatic"
     if restart_guard not in guards:
         raise InvalidArgument(f"restart_guard must be one of {guards}")
     options = _c.ServiceOptions(
@@ -522,4 +524,7 @@ def connect(
     )
     several = isinstance(nodes, Iterable) and not isinstance(nodes, (str, bytes))
     uris = nodes if several else [cast(str, nodes)]
-    return LockService(b",".join(text("nodes", uri) for uri in uris), options)
+    texts = [text("nodes", uri) for uri in uris]
+    if several and texts == [b""]:  # It would mean QUORUMLOCK_NODES.
+        raise InvalidArgument("the only URI in nodes is empty")
+    return LockService(b",".join(texts), options)
