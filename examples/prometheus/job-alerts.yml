@@ -16,8 +16,9 @@ groups:
           summary: The last run of the job {{ $labels.name }} failed.
           description: No other machine has succeeded since. See quorumlock jobs NAME.
       - alert: QuorumlockJobMetricsStale
-        expr: time() - quorumlock_jobs_read_timestamp_seconds > 900
+        expr: time() - quorumlock_jobs_read_timestamp_seconds > 900 or absent(quorumlock_jobs_read_timestamp_seconds)
+        for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The metrics of the jobs are older than 15 minutes.
+          summary: The metrics of the jobs are missing, or older than 15 minutes.
           description: quorumlock jobs --prometheus fails or does not run, so the other job alerts cannot fire.
