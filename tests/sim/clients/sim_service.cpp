@@ -22,6 +22,7 @@ SimService::SimService(SimProcess& process, const Plan& plan)
 SimService::~SimService() = default;
 
 std::string SimService::uri(std::size_t i) const {
+    if (!world_plan_.uri.empty()) return world_plan_.uri;
     const NodePlan& node = world_plan_.nodes[i];
     const std::string number = std::to_string(i);
     std::string query = "?name=node" + number;
@@ -45,16 +46,15 @@ std::string SimService::uri(std::size_t i) const {
 void SimService::open() {
     QL_CHECK(!locks_);
     auto settings = detail::check_options(plan_.options);
-    const nodes::NodeOptions node_options{
-        plan_.options.connect_timeout,
-        plan_.options.max_backlog,
-        plan_.options.client_name,
-        settings->options.fence_retention,
-        {},
-        plan_.options.restart_guard == RestartGuard::strict,
-        detail::record_key_for(plan_.options, world_plan_.nodes.size())};
+    const nodes::NodeOptions node_options{plan_.options.connect_timeout,
+                                          plan_.options.max_backlog,
+                                          plan_.options.client_name,
+                                          settings->options.fence_retention,
+                                          {},
+                                          plan_.options.restart_guard == RestartGuard::strict,
+                                          detail::record_key_for(plan_.options, node_count())};
     detail::ServiceState::Nodes nodes;
-    for (std::size_t i = 0; i < world_plan_.nodes.size(); ++i) {
+    for (std::size_t i = 0; i < node_count(); ++i) {
         auto parsed = nodes::parse_node_uri(uri(i));
         nodes.push_back(nodes::make_node(std::move(*parsed), node_options, process_));
     }
@@ -125,8 +125,7 @@ bool SimService::quiet() const noexcept {
 
 std::size_t SimService::pending_undos() const noexcept {
     std::size_t sum = 0;
-    for (int node = 0; node < static_cast<int>(world_plan_.nodes.size()); ++node)
-        sum += pending_undos_on(node);
+    for (int node = 0; node < static_cast<int>(node_count()); ++node) sum += pending_undos_on(node);
     return sum;
 }
 

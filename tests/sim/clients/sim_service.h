@@ -70,6 +70,9 @@ class SimService {
         std::shared_ptr<detail::ServiceState> state;
     };
     std::string uri(std::size_t node) const;
+    std::size_t node_count() const noexcept {
+        return world_plan_.uri.empty() ? world_plan_.nodes.size() : 1;
+    }
 
     SimProcess& process_;
     const Plan& world_plan_;

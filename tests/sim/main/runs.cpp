@@ -6,6 +6,7 @@
 #include "tests/sim/main/crash.h"
 #include "tests/sim/main/story.h"
 #include "tests/sim/plan/schedule_plan.h"
+#include "tests/sim/simulation/drill.h"
 #include "tests/sim/simulation/schedule.h"
 
 namespace quorumlock::sim {
@@ -13,6 +14,10 @@ namespace quorumlock::sim {
 namespace {
 
 using Printed = unsigned long long;
+
+Outcome run_world(std::uint64_t seed) {
+    return is_drill(seed) ? run_drill(seed, false) : run_seed(seed);
+}
 
 bool schedule_passes(std::uint64_t seed, bool twice) {
     Outcome outcome = run_schedule(seed, false);
@@ -27,16 +32,16 @@ bool schedule_passes(std::uint64_t seed, bool twice) {
 
 void Runs::run(std::uint64_t seed) {
     note_seed(seed);
-    const Outcome outcome = run_seed(seed);
+    const Outcome outcome = run_world(seed);
     ++seeds_;
     if (outcome.violation) {
         ++violations_;
         print_violation(outcome);
         // For later violations, one line is enough.
-        if (violations_ == 1) print_smallest(seed);
+        if (violations_ == 1 && !is_drill(seed)) print_smallest(seed);
         std::fflush(stdout);
     }
-    if (twice_ && run_seed(seed).hash != outcome.hash) {
+    if (twice_ && run_world(seed).hash != outcome.hash) {
         ++violations_;
         std::printf("seed %llu: [determinism] a second run went another way\n",
                     static_cast<Printed>(seed));
@@ -74,8 +79,8 @@ int Runs::sum_up() const {
 
 int replay(std::uint64_t seed) {
     note_seed(seed);
-    const Plan plan = Plan::draw(seed);
-    Outcome outcome = print_story(plan);
+    Outcome outcome =
+        is_drill(seed) ? print_lines(run_drill(seed, true)) : print_story(Plan::draw(seed));
     if (SchedulePlan::belongs_to(seed) && !outcome.violation) {
         std::printf("--- the schedule\n");
         outcome.violation = print_lines(run_schedule(seed, true)).violation;

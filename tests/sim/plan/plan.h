@@ -64,6 +64,8 @@ struct Plan {
     RestartGuard guard = RestartGuard::off;  ///< The same for every process.
     bool dapr = false;  ///< The only node is a Dapr sidecar with a server behind it.
     std::vector<NodePlan> nodes;
+    /// If not empty, clients have this one node, and `nodes` lists the servers behind it.
+    std::string uri;
     std::vector<ProcessPlan> processes;
     std::vector<ClientPlan> clients;
     int vendors = 0;  ///< Clients of other vendors.

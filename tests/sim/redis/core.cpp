@@ -1,6 +1,7 @@
 #include "tests/sim/redis/core.h"
 
 #include "tests/sim/redis/command.h"
+#include "tests/sim/redis/sentinel.h"
 
 namespace quorumlock::sim {
 
@@ -118,6 +119,9 @@ void RedisCore::execute(Client& client, const Words& words) {
 
 void RedisCore::answer(Client& client, const CommandRow* row, const Words& words) {
     ReplyWriter reply(client.output);
+    if (state.sentinel && is_word(words.front(), "sentinel")) {
+        return answer_as_sentinel(*state.sentinel, words, reply);
+    }
     if (row == nullptr) return reply.error(unknown_command(words));
     if (!row->takes(words.size())) {
         return reply.error("ERR wrong number of arguments for '" + std::string(row->name) +

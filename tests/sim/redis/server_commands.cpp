@@ -68,7 +68,7 @@ void add_replication(const RedisCore& server, InfoText& info) {
         info.line("master_link_status", server.state.stale ? "down" : "up");
         info.line("slave_read_only", 1);
     }
-    info.line("connected_slaves", 0);
+    info.line("connected_slaves", server.state.replicas);
     info.line("master_failover_state", "no-failover");
     info.line("master_replid", server.identity.replication_id);
     info.line("master_replid2", server.identity.earlier_replication_id);

@@ -37,6 +37,10 @@ std::vector<ClientId> SimRedis::take_pushed() { return impl_->core.tracking.take
 
 void SimRedis::touch(std::string_view key) { impl_->core.tracking.changed(key); }
 
+void SimRedis::publish(std::string_view channel, std::string_view text) {
+    impl_->core.tracking.publish(channel, text);
+}
+
 void SimRedis::expire(WallMicros now) { impl_->core.expire(now); }
 
 bool SimRedis::waits_for_expiry() const { return impl_->core.waits_for_expiry(); }

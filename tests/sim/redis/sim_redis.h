@@ -4,9 +4,9 @@
 // the bytes.
 //
 // tests/sim/truth compares it with a real redis-server 7.0.15, byte for byte. These are not
-// simulated, and are refused: transactions, publishing (clients can subscribe, but only get
-// notifications about keys), tracking of prefixes (BCAST), RESP3, inline commands, and in scripts
-// shebang lines, random numbers, and the libraries cjson, cmsgpack, struct and bit.
+// simulated, and are refused: transactions, PUBLISH, tracking of prefixes (BCAST), RESP3, inline
+// commands, and in scripts shebang lines, random numbers, and the libraries cjson, cmsgpack, struct
+// and bit.
 #pragma once
 
 #include <cstdint>
@@ -53,6 +53,15 @@ class SimRedisEvents {
     ~SimRedisEvents() = default;
 };
 
+/// What a Sentinel knows of the primary that it monitors. All servers have port 6379.
+struct SentinelView {
+    std::string primary;
+    std::string promoted;  ///< The replica that its failover has promoted. Empty: none yet.
+    bool failing_over = false;
+    int epoch = 0;
+    std::vector<std::string> others;  ///< The other Sentinels.
+};
+
 /// The states in which a server refuses commands. Several may apply at once.
 struct SimRedisState {
     bool loading = false;        ///< -LOADING
@@ -71,6 +80,8 @@ struct SimRedisState {
     bool old = false;
     std::string password;  ///< empty: no password needed
     std::size_t max_clients = 10000;
+    int replicas = 0;                      ///< connected_slaves in INFO
+    std::optional<SentinelView> sentinel;  ///< With it, the server has the command SENTINEL.
 };
 
 class SimRedis {
@@ -92,6 +103,8 @@ class SimRedis {
     std::vector<ClientId> take_pushed();
     /// Sends notifications as if this key had changed.
     void touch(std::string_view key);
+    /// Sends a message to the subscribers of a channel.
+    void publish(std::string_view channel, std::string_view text);
     /// Deletes expired keys before anyone accesses them, as a server does some ten times a second.
     /// Only those that a client tracks, because for others nobody would see a difference.
     void expire(WallMicros now);

@@ -40,6 +40,19 @@ void Tracking::flushed() {
     remembered_.clear();
 }
 
+void Tracking::publish(std::string_view channel, std::string_view text) {
+    for (const ClientId id : clients_.open()) {
+        Client& client = *clients_.find(id);
+        if (!client.channels.contains(channel)) continue;
+        ReplyWriter message(client.output);
+        message.array(3);
+        message.bulk("message");
+        message.bulk(channel);
+        message.bulk(text);
+        pushed_.push_back(id);
+    }
+}
+
 void Tracking::command_ends(Client& client) {
     current_ = 0;
     for (const Change& change : std::exchange(own_, {})) push(client, change);

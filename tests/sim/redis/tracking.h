@@ -27,6 +27,8 @@ class Tracking {
     void changed(std::string_view key);
     /// All keys were deleted. Notifies all clients that use tracking, whatever they remembered.
     void flushed();
+    /// Sends a message to the subscribers of a channel.
+    void publish(std::string_view channel, std::string_view text);
     /// Between these two calls, a client's own notifications wait for its reply.
     void command_begins(const Client& client) noexcept { current_ = client.id; }
     void command_ends(Client& client);

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <deque>
-#include <functional>
 #include <list>
 #include <string>
 #include <utility>
@@ -14,85 +12,11 @@
 #include "lib/recipes/stored_run.h"
 #include "tests/sim/checkers/ticks.h"
 #include "tests/sim/plan/schedule_plan.h"
+#include "tests/sim/simulation/stage.h"
 
 namespace quorumlock::sim {
 
 namespace {
-
-/// The servers, the network and the processes of a schedule. No checker looks into them.
-class Stage final : private ServerEvents {
-  public:
-    Stage(const Plan& plan, bool telling)
-        : trace(telling),
-          network(world, plan.seed, static_cast<int>(plan.processes.size()),
-                  static_cast<int>(plan.nodes.size()), plan.network) {
-        ServerEvents& events = *this;
-        for (const NodePlan& node : plan.nodes) {
-            const int index = static_cast<int>(servers.size());
-            servers.push_back(
-                std::make_unique<SimServer>(world, plan.seed, index, node.server, events));
-            servers.back()->redis().state.no_tracking = node.no_tracking;
-            network.add_address("10.0.0." + std::to_string(index), 6379, servers.back().get(),
-                                false);
-        }
-        for (const ProcessPlan& process : plan.processes) {
-            const int index = static_cast<int>(processes.size());
-            processes.push_back(std::make_unique<SimProcess>(world, network, names, plan.seed,
-                                                             index, process.traits));
-            for (std::size_t n = 0; n < plan.nodes.size(); ++n) {
-                Path& path = network.path(index, static_cast<int>(n));
-                path.base = plan.nodes[n].base;
-                path.jitter = plan.nodes[n].jitter;
-            }
-            services.push_back(std::make_unique<SimService>(*processes.back(), plan));
-        }
-    }
-
-    void at(Time when, std::function<void()> action) {
-        world.arm(actions_.emplace_back(std::move(action)), when);
-    }
-    void run_until(Time end, const Verdict* verdict) {
-        while ((verdict == nullptr || !verdict->broken()) && world.step(end)) {
-        }
-    }
-    /// Closes all services. Dead processes run again for that, without a network.
-    void close() {
-        for (Action& action : actions_) world.disarm(action);
-        for (const auto& service : services) {
-            if (service->process().dead()) service->process().bury();
-            service->resume();
-            if (!service->is_open()) continue;
-            service->close().then(
-                [&closing = *service](const Result<void>&) { closing.abandon(); });
-        }
-        run_until(world.now() + kMinute, nullptr);
-    }
-
-    Trace trace;
-    World world{trace};
-    Names names;
-    Network network;
-    std::vector<std::unique_ptr<SimServer>> servers;
-    std::vector<std::unique_ptr<SimProcess>> processes;
-    std::vector<std::unique_ptr<SimService>> services;
-
-  private:
-    struct Action final : Event {
-        explicit Action(std::function<void()> what) : action(std::move(what)) {}
-        void fire() override { action(); }
-        std::function<void()> action;
-    };
-
-    void on_command(SimServer&, Link*, std::int64_t,
-                    const std::vector<std::string_view>&) override {}
-    void on_key_set(SimServer&, Link*, std::string_view, std::string_view, WallMicros) override {}
-    void on_key_loaded(SimServer&, std::string_view, std::string_view) override {}
-    void on_key_gone(SimServer&, Link*, std::string_view, std::string_view, Gone) override {}
-    void on_handshake(Link&) override {}
-    void on_clock_changed(SimServer&, bool) override {}
-
-    std::deque<Action> actions_;
-};
 
 class Schedule final : private FaultEvents {
   public:

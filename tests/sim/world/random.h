@@ -37,6 +37,7 @@ enum class Luck : std::uint64_t {
     several,
     sharing,
     schedule,
+    drill,
 };
 
 class Random {

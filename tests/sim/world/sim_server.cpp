@@ -191,6 +191,11 @@ void SimServer::touch(std::string_view key) {
     send_pushes();
 }
 
+void SimServer::publish(std::string_view channel, std::string_view text) {
+    redis_.publish(channel, text);
+    send_pushes();
+}
+
 /// Sends the notifications that a command or an expiry has caused. They leave with the replies.
 void SimServer::send_pushes() {
     if (frozen_ > 0 || process_down_) return;

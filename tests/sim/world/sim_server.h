@@ -87,6 +87,7 @@ class SimServer final : private SimRedisEvents {
     void end_idle(Time than);
     /// Notifies the clients that track this key as if it had changed.
     void touch(std::string_view key);
+    void publish(std::string_view channel, std::string_view text);
 
     // ---- for people and other vendors' clients, without a link ----
     /// Executes a command for someone who knows the password. Returns the reply, or an empty text

@@ -1,0 +1,36 @@
+#include "tests/sim/redis/sentinel.h"
+
+#include <initializer_list>
+#include <string>
+#include <string_view>
+
+namespace quorumlock::sim {
+
+namespace {
+
+void write_texts(ReplyWriter& reply, std::initializer_list<std::string_view> texts) {
+    reply.array(texts.size());
+    for (const std::string_view text : texts) reply.bulk(text);
+}
+
+}  // namespace
+
+void answer_as_sentinel(const SentinelView& view, const Words& words, ReplyWriter& reply) {
+    const std::string_view subcommand = words.size() == 3 ? words[1] : std::string_view{};
+    if (is_word(subcommand, "get-master-addr-by-name")) {
+        write_texts(reply, {view.promoted.empty() ? view.primary : view.promoted, "6379"});
+    } else if (is_word(subcommand, "master")) {
+        write_texts(reply, {"ip", view.primary, "port", "6379", "flags",
+                            view.failing_over ? "master,failover_in_progress" : "master",
+                            "config-epoch", std::to_string(view.epoch), "num-slaves", "1"});
+    } else if (is_word(subcommand, "sentinels")) {
+        reply.array(view.others.size());
+        for (const std::string& other : view.others) {
+            write_texts(reply, {"ip", other, "port", "6379", "flags", "sentinel"});
+        }
+    } else {
+        reply.error("ERR the simulation lacks this subcommand of SENTINEL");
+    }
+}
+
+}  // namespace quorumlock::sim

@@ -1,0 +1,73 @@
+// A drill: an operator's procedure on servers with default settings, while programs with default
+// options contend for one lock. Nothing excuses two holders or a smaller fencing token.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tests/sim/simulation/simulation.h"
+#include "tests/sim/simulation/stage.h"
+
+namespace quorumlock::sim {
+
+/// Returns true if this seed has a drill, in place of an ordinary world.
+inline bool is_drill(std::uint64_t seed) { return seed % 16 == 6; }
+/// `telling`: record the run as text.
+Outcome run_drill(std::uint64_t seed, bool telling);
+
+/// Rules N8, N12 and N13 (drill_failover.cpp).
+Outcome run_failover_drill(std::uint64_t seed, bool telling);
+/// Rules G3 and G4 (drill_restarts.cpp).
+Outcome run_restart_drill(std::uint64_t seed, bool telling);
+
+class Drill {
+  public:
+    static constexpr const char* kContested = "r";
+
+    /// Servers that have been up for a day, and processes with default options.
+    static Plan draw_plan(std::uint64_t seed, int servers, int processes);
+    Drill(const Plan& plan, bool telling);
+
+    Time now() const { return stage.world.now(); }
+    SimServer& server(int index) { return *stage.servers[static_cast<std::size_t>(index)]; }
+
+    /// The process acquires this lock, and keeps it.
+    void hold(int process, const std::string& name, const AcquireOptions& options);
+    /// The process acquires and releases kContested again and again. Now and then it is replaced
+    /// by a program that has seen nothing yet.
+    void contend(int process, Nanos ttl);
+    bool holds(int process);
+
+    /// Lets a random time pass.
+    void pass(Time least, Time most);
+    /// Notes a step of the procedure, or a fault.
+    void announce(const std::string& what);
+    /// Demands a new grant of kContested within this time.
+    void await_grant(Time most);
+    Outcome finish();
+
+    Stage stage;
+    Random luck;
+    Verdict verdict{stage.world};
+
+  private:
+    struct Program {
+        SimService* service = nullptr;
+        Nanos ttl{0};  ///< Zero: it keeps its lock.
+        std::optional<Lock> lock;
+    };
+
+    Program& open(int process);
+    void acquire(Program& program);
+    void on_granted(Program& program, Lock lock);
+    void go_on(Program& program);
+
+    std::vector<Program> programs_;
+    Outcome outcome_;
+    std::uint64_t fence_ = 0;
+    bool over_ = false;
+};
+
+}  // namespace quorumlock::sim

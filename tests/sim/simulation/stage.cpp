@@ -1,0 +1,50 @@
+#include "tests/sim/simulation/stage.h"
+
+namespace quorumlock::sim {
+
+Stage::Stage(const Plan& plan, bool telling)
+    : trace(telling),
+      network(world, plan.seed, static_cast<int>(plan.processes.size()),
+              static_cast<int>(plan.nodes.size()), plan.network) {
+    ServerEvents& events = *this;
+    for (const NodePlan& node : plan.nodes) {
+        const int index = static_cast<int>(servers.size());
+        servers.push_back(
+            std::make_unique<SimServer>(world, plan.seed, index, node.server, events));
+        servers.back()->redis().state.no_tracking = node.no_tracking;
+        network.add_address(address_of(index), 6379, servers.back().get(), false);
+    }
+    for (const ProcessPlan& process : plan.processes) {
+        const int index = static_cast<int>(processes.size());
+        processes.push_back(
+            std::make_unique<SimProcess>(world, network, names, plan.seed, index, process.traits));
+        for (std::size_t n = 0; n < plan.nodes.size(); ++n) {
+            Path& path = network.path(index, static_cast<int>(n));
+            path.base = plan.nodes[n].base;
+            path.jitter = plan.nodes[n].jitter;
+        }
+        services.push_back(std::make_unique<SimService>(*processes.back(), plan));
+    }
+}
+
+void Stage::at(Time when, std::function<void()> action) {
+    world.arm(actions_.emplace_back(std::move(action)), when);
+}
+
+void Stage::run_until(Time end, const Verdict* verdict) {
+    while ((verdict == nullptr || !verdict->broken()) && world.step(end)) {
+    }
+}
+
+void Stage::close() {
+    for (Action& action : actions_) world.disarm(action);
+    for (const auto& service : services) {
+        if (service->process().dead()) service->process().bury();
+        service->resume();
+        if (!service->is_open() || service->closing()) continue;
+        service->close().then([&closing = *service](const Result<void>&) { closing.abandon(); });
+    }
+    run_until(world.now() + kMinute, nullptr);
+}
+
+}  // namespace quorumlock::sim

@@ -1,0 +1,57 @@
+// The servers, the network and the processes of a schedule or a drill. No checker looks into them.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "tests/sim/checkers/verdict.h"
+#include "tests/sim/clients/sim_service.h"
+#include "tests/sim/world/sim_names.h"
+
+namespace quorumlock::sim {
+
+class Stage final : private ServerEvents {
+  public:
+    Stage(const Plan& plan, bool telling);
+
+    static std::string address_of(int server) { return "10.0.0." + std::to_string(server); }
+
+    void at(Time when, std::function<void()> action);
+    /// Stops early if `verdict`, which may be null, reports a violation.
+    void run_until(Time end, const Verdict* verdict);
+    /// Closes all services. Dead processes run again for that, without a network.
+    void close();
+
+    Trace trace;
+    World world{trace};
+    Names names;
+    Network network;
+    std::vector<std::unique_ptr<SimServer>> servers;
+    std::vector<std::unique_ptr<SimProcess>> processes;
+    std::vector<std::unique_ptr<SimService>> services;
+
+  private:
+    struct Action final : Event {
+        explicit Action(std::function<void()> what) : action(std::move(what)) {}
+        void fire() override { action(); }
+        std::function<void()> action;
+    };
+
+    void on_command(SimServer&, Link*, std::int64_t,
+                    const std::vector<std::string_view>&) override {}
+    void on_key_set(SimServer&, Link*, std::string_view, std::string_view, WallMicros) override {}
+    void on_key_loaded(SimServer&, std::string_view, std::string_view) override {}
+    void on_key_gone(SimServer&, Link*, std::string_view, std::string_view, Gone) override {}
+    void on_handshake(Link&) override {}
+    void on_clock_changed(SimServer&, bool) override {}
+
+    std::deque<Action> actions_;
+};
+
+}  // namespace quorumlock::sim
