@@ -6,16 +6,19 @@ endpoint), and then kills, isolates, reshards and upgrades them, while processes
 under each restart guard. Half of these have never seen the server that is replaced. Beside them, jobs
 run in a loop and two long jobs go on. A database outside Redis shows whether two held at once.
 
-Then come planned failovers by the recipes of docs/operations/choosing-servers.md, on servers with
-default settings, also beside the command of 0.2.0. These must never give two holders.
+Then come planned failovers by the recipes of docs/operations/choosing-servers.md, also beside the
+command of 0.2.0. These must never give two holders.
 
---short: the worst events and one planned failover, of all kinds at the same time.
+The servers have default settings. A primary that is cut off has the two that this page asks for.
+
+--short: an endpoint that is cut off, and one planned failover of the other kinds, at the same time.
 --planned COUNT: only planned failovers, COUNT of each kind."""
 import argparse
 import contextlib
 import itertools
 import os
 import pathlib
+import re
 import signal
 import socket
 import sqlite3
@@ -34,6 +37,13 @@ HOST = "127.0.0.1"
 MAX_TTL_MS = 2000
 OLD = "redis-server"
 ADMIN = "admin on nopass ~* &* +@all".split()
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/operations/choosing-servers.md"
+
+
+def settings_for_cut_off() -> list[str]:
+    found = re.findall(r"^(min-replicas-\S+) (\d+)$", PAGE.read_text(), re.MULTILINE)
+    assert found, f"{PAGE} has no settings for a primary that is cut off"
+    return [word for name, value in found for word in (f"--{name}", value)]
 
 
 def newer():
@@ -54,6 +64,15 @@ def free_ports(count):
     return ports
 
 
+def has_free_bus_port(port: int) -> bool:
+    """A member of a cluster also listens on its port + 10000."""
+    try:
+        socket.create_server((HOST, port + 10000)).close()
+    except (OSError, OverflowError):
+        return False
+    return True
+
+
 def until(what, seconds=90):
     end = time.monotonic() + seconds
     while True:
@@ -61,7 +80,7 @@ def until(what, seconds=90):
         if found:
             return found
         if time.monotonic() > end:
-            raise TimeoutError(f"nothing came of {what.__name__}")
+            raise TimeoutError(f"nothing came of {what.__qualname__}, line {what.__code__.co_firstlineno}")
         time.sleep(0.05)
 
 
@@ -74,9 +93,8 @@ class Deployment:
     """Servers by their address. Clients come as the default user, and this script as admin."""
     variables = {}
 
-    def __init__(self, folder, defaults=False):
-        """Without `defaults`, the servers notice failures within seconds, to keep the test short."""
-        self.defaults = defaults
+    def __init__(self, folder, options=()):
+        self.options = options
         self.folder = pathlib.Path(folder)
         self.processes = {}
 
@@ -89,12 +107,13 @@ class Deployment:
                 stdout=out, stderr=out)
 
     def start_server(self, place, *options, program=OLD):
-        quick = ("--save", "", "--repl-diskless-sync-delay", "0", "--replica-announce-ip", place[0])
-        self.start(place, *(() if self.defaults else quick),
-                   "--dbfilename", f"{place[0]}-{place[1]}.rdb", "--user", *ADMIN, *options, program=program)
+        # Loopback connections come from HOST, whichever address a server has.
+        own_address = ("--replica-announce-ip", place[0]) if place[0] != HOST else ()
+        self.start(place, *own_address, "--dbfilename", f"{place[0]}-{place[1]}.rdb", "--user", *ADMIN,
+                   *self.options, *options, program=program)
 
     def start_replica(self, place, primary, program=OLD):
-        self.start_server(place, *self.options, "--replicaof", f"{primary[0]} {primary[1]}", program=program)
+        self.start_server(place, "--replicaof", f"{primary[0]} {primary[1]}", program=program)
         until(lambda: "master_link_status:up" in self.cli(place, "INFO", "replication"))
 
     def cli(self, place, *words):
@@ -114,6 +133,18 @@ class Deployment:
         process = self.processes.pop(place)
         process.kill()
         process.wait()
+
+    def shut_down(self, place: tuple[str, int]) -> None:
+        """As a service manager does it."""
+        self.processes[place].terminate()
+        self.processes[place].wait(timeout=60)
+        del self.processes[place]
+
+    def troubles(self) -> list[str]:
+        """The lines of the servers' logs that explain a failure of the test."""
+        signs = re.compile("tilt|down |failover|switch-master|already in use", re.IGNORECASE)
+        return [f"{log.stem}: {line}" for log in sorted(self.folder.glob("*.log"))
+                for line in log.read_text(errors="replace").splitlines() if signs.search(line)]
 
     def stop(self):
         for place in list(self.processes):
@@ -140,22 +171,17 @@ class Deployment:
 class Sentinels(Deployment):
     """A primary, two replicas and three Sentinels."""
     events = ("failover", "cut off", "rolling upgrade")
-    options = ("--min-replicas-to-write", "1", "--min-replicas-max-lag", "10")
 
-    def __init__(self, folder, defaults=False):
-        super().__init__(folder, defaults)
-        if defaults:
-            self.options = ()
-        quick = "sentinel down-after-milliseconds main 1000\nsentinel failover-timeout main 3000\n"
+    def __init__(self, folder, options=()):
+        super().__init__(folder, options)
         ports = free_ports(6)
         self.servers, self.sentinels = [(HOST, p) for p in ports[:3]], [(HOST, p) for p in ports[3:]]
-        self.start_server(self.servers[0], *self.options)
+        self.start_server(self.servers[0])
         for place in self.servers[1:]:
             self.start_replica(place, self.servers[0])
         for place in self.sentinels:
             file = self.folder / f"{place[1]}.conf"
             file.write_text(f"sentinel monitor main {HOST} {self.servers[0][1]} 2\n"
-                            f"{'' if defaults else quick}"
                             f"user {' '.join(ADMIN)}\n")
             self.start(place, str(file), "--sentinel")
         until(lambda: all("slaves=2,sentinels=3" in self.cli(p, "INFO", "sentinel") for p in self.sentinels))
@@ -202,25 +228,23 @@ class Sentinels(Deployment):
         program, old = newer(), self.primary()
         for place in self.servers:
             if place != old:
-                self.kill(place)
+                self.shut_down(place)
                 self.start_replica(place, old, program)
-        until(lambda: self.cli(self.sentinels[0], "SENTINEL", "FAILOVER", "main") == "OK")
-        self.until_moved_from(old)
-        self.kill(old)
+        self.planned_failover(0)
+        until(lambda: not self.is_primary(old))  # Until then it accepts writes.
+        self.shut_down(old)
         self.start_replica(old, self.primary(), program)
 
 
 class Endpoint(Deployment):
     """A name that a provider moves from a primary to one of its two replicas. Clients may do little."""
     events = ("failover", "cut off", "rolling upgrade")
-    options = ("--min-replicas-to-write", "1", "--min-replicas-max-lag", "10",
-               "--user", *"default on nopass ~* &* +@all -config -client|kill".split())
 
-    def __init__(self, folder, library):
-        super().__init__(folder)
+    def __init__(self, folder, options, library):
+        super().__init__(folder, (*options, "--user", *"default on nopass ~* &* +@all -config -client|kill".split()))
         port, = free_ports(1)
         self.servers = [(f"127.0.0.{i}", port) for i in (2, 3, 4)]
-        self.start_server(self.servers[0], *self.options)
+        self.start_server(self.servers[0])
         for place in self.servers[1:]:
             self.start_replica(place, self.servers[0])
         self.name = self.folder / "name"
@@ -261,7 +285,7 @@ class Endpoint(Deployment):
         program, old = newer(), self.now_at
         for place in self.servers:
             if place != old:
-                self.kill(place)
+                self.shut_down(place)
                 self.start_replica(place, old, program)
         until(lambda: self.cli(old, "FAILOVER") == "OK")
         new = until(lambda: next((p for p in self.servers if p != old and self.is_primary(p)), None))
@@ -269,7 +293,7 @@ class Endpoint(Deployment):
         for place in self.servers:
             if place != new:
                 self.cli(place, "REPLICAOF", *map(str, new))
-        self.kill(old)
+        self.shut_down(old)
         self.start_replica(old, new, program)
 
 
@@ -278,10 +302,10 @@ class Cluster(Deployment):
     events = ("resharding", "failover", "rolling upgrade")
     name = "{r0}"
 
-    def __init__(self, folder, defaults=False):
-        super().__init__(folder, defaults)
+    def __init__(self, folder, options=()):
+        super().__init__(folder, options)
         self.may_stand = {}
-        self.servers = [(HOST, p) for p in free_ports(40) if p < 55000][:6]  # its bus needs port + 10000
+        self.servers = [(HOST, p) for p in free_ports(40) if has_free_bus_port(p)][:6]
         for place in self.servers:
             self.start_member(place)
         until(lambda: all(self.cli(p, "PING") == "PONG" for p in self.servers))
@@ -292,8 +316,7 @@ class Cluster(Deployment):
         self.uri = "redis+cluster://" + ",".join(f"{HOST}:{p}" for _, p in self.servers[:3])
 
     def start_member(self, place, program=OLD):
-        self.start_server(place, "--cluster-enabled", "yes", "--cluster-config-file", f"{place[1]}.nodes",
-                          *(() if self.defaults else ("--cluster-node-timeout", "2000")), program=program)
+        self.start_server(place, "--cluster-enabled", "yes", "--cluster-config-file", f"{place[1]}.nodes", program=program)
 
     def is_whole(self):
         replicas = [p for p in self.servers if "master_link_status:up" in self.cli(p, "INFO", "replication")]
@@ -353,7 +376,7 @@ class Cluster(Deployment):
         program, primaries = newer(), self.primaries()
         replicas = [place for place in self.servers if place not in primaries]
         for place in replicas:
-            self.kill(place)
+            self.shut_down(place)
             self.start_member(place, program)
             until(self.is_whole)
         for place in replicas:
@@ -361,7 +384,7 @@ class Cluster(Deployment):
             until(lambda: self.is_primary(place))
         for place in primaries:
             until(self.is_whole)
-            self.kill(place)
+            self.shut_down(place)
             self.start_member(place, program)
         until(self.is_whole)
 
@@ -411,13 +434,13 @@ class Contenders:
 class Jobs:
     """`quorumlock run` in a loop, and two long jobs."""
 
-    def __init__(self, programs, deployment, folder):
+    def __init__(self, programs, deployment, folder, options):
         self.command = [str(programs / "quorumlock"), "--nodes", deployment.uri, "run"]
         self.variables = {**os.environ, **deployment.variables}
         self.end = pathlib.Path(folder) / "end"
         started = [pathlib.Path(folder) / f"long{i}" for i in (1, 2)]
         self.long = [subprocess.Popen(
-            [*self.command, f"{{r0}}{file.name}", "--ttl", "30s", "--", "sh", "-c",
+            [*self.command, f"{{r0}}{file.name}", *options, "--", "sh", "-c",
              f'touch "{file}"; while [ ! -e "{self.end}" ]; do sleep 0.1; done'], env=self.variables) for file in started]
         until(lambda: all(file.exists() for file in started))
         self.running, self.done, self.failed = True, 0, 0
@@ -426,7 +449,7 @@ class Jobs:
 
     def loop(self):
         while self.running:
-            code = subprocess.run([*self.command, "{r0}job", "--ttl", "3s", "--wait", "30s", "--quiet", "--", "true"],
+            code = subprocess.run([*self.command, "{r0}job", "--ttl", "3s", "--wait", "2m", "--quiet", "--", "true"],
                                   env=self.variables, check=False).returncode
             self.done += code == 0
             self.failed += code != 0
@@ -438,31 +461,34 @@ class Jobs:
         return [process.wait(timeout=60) for process in self.long]
 
 
+KINDS = {"sentinel": Sentinels, "cluster": Cluster, "endpoint": Endpoint}
+
+
 class Trial:
-    def __init__(self, kind, programs, events, count):
-        self.kind, self.programs, self.events, self.count = kind, programs, events, count
+    def __init__(self, kind, programs, event, count):
+        self.kind, self.programs, self.event, self.count = kind, programs, event, count
         self.rows, self.wrong = [], []
 
     def run(self):
         with tempfile.TemporaryDirectory() as folder:
             deployment = None
             try:
-                library = str(self.programs / "libmoving_name.so")
-                deployment = {"sentinel": Sentinels, "cluster": Cluster,
-                              "endpoint": lambda f: Endpoint(f, library)}[self.kind](folder)
-                for event in self.events or deployment.events:
-                    with tempfile.TemporaryDirectory(dir=folder) as inner:
-                        self.strike(deployment, event, inner)
+                library = [str(self.programs / "libmoving_name.so")] if self.kind == "endpoint" else []
+                deployment = KINDS[self.kind](folder, settings_for_cut_off() if self.event == "cut off" else (), *library)
+                self.strike(deployment, self.event, folder)
             except (AssertionError, OSError, sqlite3.Error, subprocess.SubprocessError) as error:
-                self.wrong.append(f"{self.kind}: {error!r}")
+                self.wrong.append(f"{self.kind}, {self.event}: {error!r}")
             finally:
                 if deployment:
                     deployment.stop()
+                    self.wrong += deployment.troubles() if self.wrong else []
 
     def strike(self, deployment, event, folder):
         act = {"failover": "failover", "cut off": "cut_off", "resharding": "reshard", "rolling upgrade": "upgrade"}
         contenders = {guard: Contenders(self.programs, deployment, guard, folder) for guard in ("auto", "strict")}
-        jobs = Jobs(self.programs, deployment, folder)
+        # The page names this TTL for jobs that must outlast the failure of a primary.
+        fails = event in ("failover", "cut off")
+        jobs = Jobs(self.programs, deployment, folder, ("--ttl", "2m", "--max-ttl", "2m") if fails else ())
         codes = []
         try:
             for each in contenders.values():
@@ -558,13 +584,14 @@ class Planned:
         with tempfile.TemporaryDirectory() as folder:
             deployment = None
             try:
-                deployment = {"sentinel": Sentinels, "cluster": Cluster}[self.kind](folder, defaults=True)
+                deployment = KINDS[self.kind](folder)
                 self.strike(deployment, folder)
             except (AssertionError, OSError, sqlite3.Error, subprocess.SubprocessError) as error:
                 self.wrong.append(f"{self.name}: {error!r}")
             finally:
                 if deployment:
                     deployment.stop()
+                    self.wrong += deployment.troubles() if self.wrong else []
 
     def strike(self, deployment, folder):
         contenders = Contenders(self.programs, deployment, "auto", folder)
@@ -616,9 +643,10 @@ def main():
     parser.add_argument("kinds", nargs="*", metavar="KIND", default=["sentinel", "cluster", "endpoint"])
     options = parser.parse_intermixed_args()
     programs = options.programs.resolve()
-    short = {"sentinel": ["cut off"], "cluster": ["failover"], "endpoint": ["cut off"]}
-    trials = [Trial(kind, programs, short[kind] if options.short else options.event, 2 if options.short else 4)
-              for kind in options.kinds if not options.planned]
+    trials = [Trial(kind, programs, event, 2 if options.short else 4)
+              for kind in options.kinds for event in KINDS[kind].events
+              if not options.planned and event in (options.event or [event])
+              and (not options.short or (kind, event) == ("endpoint", "cut off"))]
     if not options.event:
         count = options.planned or (1 if options.short else 20)
         trials += planned_trials(options.kinds, programs, count, with_old=not options.short)

@@ -17,7 +17,7 @@ NAME = deployments.Cluster.name
 
 def check(command, kind):
     with tempfile.TemporaryDirectory() as folder:
-        servers = kind(folder, defaults=True)
+        servers = kind(folder)
         clients = []
 
         def run(*words):
@@ -28,8 +28,16 @@ def check(command, kind):
         try:
             in_cluster = kind is deployments.Cluster
             primary = servers.owner() if in_cluster else servers.primary()
-            holder = run("--", "cat")
-            until(lambda: servers.cli(primary, "EXISTS", NAME) == "1")
+            began = pathlib.Path(folder) / "began"
+
+            def job_runs() -> bool:
+                # On a busy machine, a try may miss its time limit and exit.
+                if not clients or clients[-1].poll() is not None:
+                    run("--", "sh", "-c", f'touch "{began}"; exec cat')
+                return began.exists()
+
+            until(job_runs)
+            holder = clients[-1]
             token = servers.cli(primary, "GET", NAME)[:32]
             ran = pathlib.Path(folder) / "ran"
             waiter = run("--wait", "2m", "--", "touch", str(ran))
@@ -44,6 +52,9 @@ def check(command, kind):
             holder.stdin.close()
             assert holder.wait(60) == 0
             assert waiter.wait(60) == 0 and ran.exists()
+        except (AssertionError, OSError, subprocess.SubprocessError):
+            print(f"clients: {[client.poll() for client in clients]}", *servers.troubles(), sep="\n")
+            raise
         finally:
             for client in clients:
                 client.kill()
