@@ -1,8 +1,5 @@
 #include "lib/c/ticket.h"
 
-#include <sys/eventfd.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstdio>
 #include <utility>
@@ -22,10 +19,7 @@ void print_warning(std::string_view text) noexcept {
                        text.data());
 }
 
-Desk::Desk(bool warns) : fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)), warns_(warns) {}
-Desk::~Desk() {
-    if (fd_ >= 0) ::close(fd_);
-}
+Desk::Desk(bool warns) : warns_(warns) { (void)ready_.open(); }
 
 std::unique_lock<std::mutex> Desk::lock() noexcept {
     std::unique_lock guard(mutex_, std::defer_lock);
@@ -56,11 +50,10 @@ void Desk::warn(std::string_view mistake) noexcept {
 
 void Desk::set_readable(bool readable) noexcept {
     if (forked()) return;  // It would wake the parent.
-    eventfd_t value = 1;
     if (readable) {
-        (void)::eventfd_write(fd_, value);
+        ready_.raise();
     } else {
-        (void)::eventfd_read(fd_, &value);
+        ready_.lower();
     }
 }
 
@@ -74,10 +67,7 @@ using c::in_ms;
 
 // ---- ownership ----
 
-ql_ticket::~ql_ticket() {
-    if (fd >= 0) ::close(fd);
-    mark_read();
-}
+ql_ticket::~ql_ticket() { mark_read(); }
 
 void ql_ticket::leave() noexcept {
     {
@@ -126,15 +116,12 @@ int ql_wait(ql_ticket* ticket, int64_t timeout) {
     return 1;
 }
 
-void ql_ticket::signal_fd() const noexcept { (void)::eventfd_write(fd, 1); }
-
 int ql_ticket_fd(ql_ticket* ticket) {
     const auto guard = ticket->desk->lock();
-    if (ticket->fd < 0) {
-        const bool done = ticket->done() || ticket->desk->forked();
-        ticket->fd = ::eventfd(done ? 1 : 0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (ticket->ready.fd() < 0 && ticket->ready.open() == 0) {
+        if (ticket->done() || ticket->desk->forked()) ticket->ready.raise();
     }
-    return ticket->fd;
+    return ticket->ready.fd();
 }
 
 void ql_cancel(ql_ticket* ticket) {

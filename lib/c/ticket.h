@@ -19,6 +19,7 @@
 #include <quorumlock/lock_service.h>
 
 #include "lib/base/list.h"
+#include "lib/env/os/os.h"
 #include "lib/env/system.h"
 
 namespace quorumlock::c {
@@ -33,13 +34,13 @@ class Desk {
     explicit Desk(bool warns);
     Desk(const Desk&) = delete;
     Desk& operator=(const Desk&) = delete;
-    ~Desk();
+    ~Desk() = default;
 
     bool forked() const noexcept { return fork_guard_.forked(); }
     /// Guards everything that changes in the tickets. Locks nothing in a forked child: the mutex
     /// may stay locked for ever there, and no other thread exists.
     std::unique_lock<std::mutex> lock() noexcept;
-    int fd() const noexcept { return fd_; }  ///< Less than 0: it could not be opened.
+    int fd() const noexcept { return ready_.fd(); }  ///< Less than 0: it could not be opened.
     void push(ql_ticket& ticket) noexcept;
     void remove(ql_ticket& ticket) noexcept;
     ql_ticket* next() noexcept;
@@ -53,7 +54,7 @@ class Desk {
 
     std::mutex mutex_;
     env::ForkGuard fork_guard_;
-    int fd_;
+    env::os::Flag ready_;
     std::atomic<bool> warns_;
     List<ql_ticket> done_;
 };
@@ -82,7 +83,7 @@ struct ql_ticket final : quorumlock::ListHook<ql_ticket> {
         }
         is_done = true;
         if (enqueued) desk->push(*this);
-        if (fd >= 0) signal_fd();
+        if (ready.fd() >= 0) ready.raise();
         changed.notify_all();
     }
     /// The operation has its result, and no longer needs the ticket.
@@ -102,7 +103,6 @@ struct ql_ticket final : quorumlock::ListHook<ql_ticket> {
         const auto guard = desk->lock();
         return owners == 1;
     }
-    void signal_fd() const noexcept;
 
     /// Makes this the ticket of an acquire. Returns the token that cancels it.
     std::stop_token begin_acquire() {
@@ -126,7 +126,7 @@ struct ql_ticket final : quorumlock::ListHook<ql_ticket> {
     bool enqueued = false;
     void* tag = nullptr;
     std::string name;  ///< Of the lock, for the message of an error. Empty: there is none.
-    int fd = -1;       ///< Of ql_ticket_fd().
+    quorumlock::env::os::Flag ready;  ///< Of ql_ticket_fd().
     mutable std::atomic<bool> unread = false;
     mutable std::atomic<bool> seen_done = false;  ///< The caller knows that it is done.
     bool could_wait = false;                      ///< An acquire without `wait`.

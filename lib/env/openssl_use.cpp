@@ -15,16 +15,26 @@ namespace {
 std::atomic<int> uses{0};
 std::atomic<bool> over{false};
 
-/// OpenSSL calls this before it frees anything.
+/// Runs before OpenSSL frees anything.
 void end_uses() {
     over = true;
     while (uses != 0) std::this_thread::yield();
 }
 
+#if OPENSSL_VERSION_MAJOR >= 4
+/// OpenSSL 4 frees its data in a destructor of its library, if the host called OPENSSL_cleanup().
+/// This runs before that, but after the destructors of static services, which release their locks.
+[[gnu::destructor(101)]] void end_uses_at_exit() { end_uses(); }
+
+bool watch_for_cleanup() noexcept { return true; }
+#else
+bool watch_for_cleanup() noexcept { return OPENSSL_atexit(end_uses) == 1; }
+#endif
+
 bool initialise() noexcept {
     // A forked child does not have the threads whose uses were counted.
     pthread_atfork(nullptr, nullptr, [] { uses = 0; });
-    return OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1 && OPENSSL_atexit(end_uses) == 1;
+    return OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1 && watch_for_cleanup();
 }
 
 }  // namespace

@@ -1,8 +1,6 @@
 // Random numbers: secret ones from the kernel, and fast ones that need no secrecy.
 #pragma once
 
-#include <sys/random.h>
-
 #include <array>
 #include <bit>
 #include <cerrno>
@@ -10,14 +8,16 @@
 #include <cstdint>
 #include <span>
 
+#include "lib/env/os/os.h"
+
 namespace quorumlock::env {
 
-/// Cryptographic random bytes from getrandom(2), or from a test's `source`. Returns false if the
+/// Cryptographic random bytes from the kernel, or from a test's `source`. Returns false if the
 /// kernel refuses; don't use `out` then.
 inline bool fill_random(std::span<std::uint8_t> out,
-                        ssize_t (*source)(void*, std::size_t, unsigned) = ::getrandom) noexcept {
+                        ssize_t (*source)(void*, std::size_t) = os::read_random) noexcept {
     while (!out.empty()) {
-        const ssize_t got = source(out.data(), out.size(), 0);
+        const ssize_t got = source(out.data(), out.size());
         if (got < 0 && errno == EINTR) continue;
         if (got <= 0) return false;
         out = out.subspan(static_cast<std::size_t>(got));

@@ -3,31 +3,27 @@
 // within a turn of the loop.
 #pragma once
 
-#include <linux/futex.h>
-#include <sys/syscall.h>
-#include <unistd.h>
-
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <ctime>
 
 #include "lib/env/env.h"
+#include "lib/env/os/os.h"
 
 namespace quorumlock::env {
 
-/// One-shot wake-up for a thread that waits for an operation. It is a futex: libstdc++ 12's
-/// semaphore can miss a wake-up, and a thread woken by a condition variable has to queue for its
-/// mutex.
+/// One-shot wake-up for a thread that waits for an operation. On Linux it is a futex: libstdc++
+/// 12's semaphore can miss a wake-up, and a thread woken by a condition variable has to queue for
+/// its mutex.
 class Signal {
   public:
     bool is_set() const noexcept { return state_.load(std::memory_order_acquire) == kSet; }
-    /// The waiter may destroy this as soon as it is set, so nothing is read from it afterwards (the
-    /// kernel only compares addresses).
+    /// The waiter may destroy this as soon as it is set, so nothing is read from it afterwards.
     void set() noexcept {
         auto* const word = &state_;
         if (word->exchange(kSet, std::memory_order_acq_rel) != kAwaited) return;
-        syscall(SYS_futex, word, FUTEX_WAKE_PRIVATE, 1, nullptr, nullptr, 0);
+        os::wake(word);
     }
     /// Blocks until it is set. One thread at a time.
     void wait() noexcept {
@@ -51,12 +47,11 @@ class Signal {
     void sleep(const timespec* limit) noexcept {
         std::uint32_t seen = kOpen;
         state_.compare_exchange_strong(seen, kAwaited, std::memory_order_acq_rel);
-        syscall(SYS_futex, &state_, FUTEX_WAIT_PRIVATE, kAwaited, limit, nullptr, 0);
+        os::sleep_while(state_, kAwaited, limit);
     }
 
     enum : std::uint32_t { kOpen, kAwaited, kSet };
     std::atomic<std::uint32_t> state_{kOpen};
-    static_assert(sizeof(std::atomic<std::uint32_t>) == 4);
 };
 
 class Runner {

@@ -10,16 +10,19 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "lib/env/os/os.h"
+
 namespace quorumlock::env {
 
 namespace {
 
-constexpr unsigned kUserTimeoutMs = 30'000;
+constexpr unsigned kMaxRetransmitSeconds = 30;
+constexpr std::size_t kMaxUnixPathBytes = sizeof sockaddr_un::sun_path - 1;
 
 SocketAddress unix_address(const std::string& path) noexcept {
     SocketAddress result;
     sockaddr_un address{};
-    if (path.size() >= sizeof address.sun_path) return result;
+    if (path.size() > kMaxUnixPathBytes) return result;
     address.sun_family = AF_UNIX;
     std::memcpy(address.sun_path, path.data(), path.size());
     std::memcpy(&result.storage, &address, sizeof address);
@@ -32,7 +35,7 @@ void set_tcp_options(int fd) noexcept {
     const int on = 1;
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &kUserTimeoutMs, sizeof kUserTimeoutMs);
+    os::limit_retransmission(fd, kMaxRetransmitSeconds);
 }
 
 }  // namespace
@@ -70,12 +73,12 @@ Connecting start_connect(const Endpoint& to) {
     const SocketAddress address =
         local ? unix_address(to.path) : numeric_address(to.address, to.port);
     if (!address) {
-        result.why = local ? "a unix socket's path is up to 107 bytes, this one has " +
-                                 std::to_string(to.path.size())
+        result.why = local ? "a unix socket's path is up to " + std::to_string(kMaxUnixPathBytes) +
+                                 " bytes, this one has " + std::to_string(to.path.size())
                            : "not a numeric address: " + to.address;
         return result;
     }
-    result.fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    result.fd = os::open_socket(address.storage.ss_family);
     if (result.fd < 0) {
         result.why = error_text(errno);
         return result;

@@ -4,17 +4,52 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <climits>
 #include <cstdlib>
 #include <utility>
 
+#include "lib/env/os/os.h"
 #include "lib/env/socket.h"
 
 namespace quorumlock::env {
+
+namespace {
+
+constexpr std::size_t kMarkPageBytes = 4096;
+
+/// The mark that all ForkGuards of this process share. A child finds it zeroed, and maps its own.
+std::atomic<char*> process_mark{nullptr};
+
+// Not every kernel or emulator wipes pages. This is registered at load time, so it runs before the
+// handlers that the program registers later.
+[[maybe_unused]] const int mark_handler = pthread_atfork(nullptr, nullptr, []() noexcept {
+    if (char* const mark = process_mark.load()) *mark = 0;
+});
+
+const char* mark_of_this_process() noexcept {
+    char* mark = process_mark.load();
+    while (mark == nullptr || *mark == 0) {
+        void* const page = mmap(nullptr, kMarkPageBytes, PROT_READ | PROT_WRITE,
+                                MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        if (page == MAP_FAILED) return "never";
+        char* const fresh = static_cast<char*>(page);
+        *fresh = 1;
+        os::wipe_in_children(page, kMarkPageBytes);
+        if (process_mark.compare_exchange_strong(mark, fresh)) return fresh;
+        munmap(page, kMarkPageBytes);
+    }
+    return mark;
+}
+
+}  // namespace
+
+ForkGuard::ForkGuard() noexcept : mark_(mark_of_this_process()) {}
 
 std::string this_process() {
     char name[65] = "";
@@ -75,7 +110,7 @@ std::thread start_thread(const char* name, std::function<void()> run) {
     }
     pthread_sigmask(SIG_SETMASK, &blocked, &before.mask);  // A new thread inherits the mask.
     std::thread thread(std::move(run));
-    pthread_setname_np(thread.native_handle(), name);
+    os::name_thread(thread.native_handle(), name);
     return thread;
 }
 

@@ -1,8 +1,6 @@
 // What the library needs from the operating system, besides the loop and its sockets.
 #pragma once
 
-#include <sys/mman.h>
-
 #include <cstddef>
 #include <functional>
 #include <string>
@@ -33,31 +31,17 @@ std::thread start_thread(const char* name, std::function<void()> run);
 
 inline void yield() noexcept { std::this_thread::yield(); }
 
-/// Detects a forked child of the process that opened the service. This needs no global variable and
-/// no system call per check: the kernel wipes the page in every child.
+/// Detects a forked child of the process that made it, without a system call per check.
 class ForkGuard {
   public:
-    ForkGuard() {
-        void* page =
-            mmap(nullptr, kSize, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-        if (page == MAP_FAILED) return;
-        page_ = static_cast<char*>(page);
-        *page_ = 1;
-        madvise(page, kSize, MADV_WIPEONFORK);
-    }
-    ForkGuard(const ForkGuard&) = delete;
-    ForkGuard& operator=(const ForkGuard&) = delete;
-    ~ForkGuard() {
-        if (page_ != nullptr) munmap(page_, kSize);
-    }
+    ForkGuard() noexcept;
 
     /// Points to a byte that is 0 in a child.
-    const char* mark() const noexcept { return page_ != nullptr ? page_ : "never"; }
-    bool forked() const noexcept { return *mark() == 0; }
+    const char* mark() const noexcept { return mark_; }
+    bool forked() const noexcept { return *mark_ == 0; }
 
   private:
-    static constexpr unsigned long kSize = 4096;
-    char* page_ = nullptr;
+    const char* mark_;
 };
 
 }  // namespace quorumlock::env

@@ -50,8 +50,10 @@ std::string digest(std::string_view bytes) {
 std::string state_of(const std::string& path) {
     struct stat s {};
     if (stat(path.c_str(), &s) != 0) return "none";
+    std::error_code ignored;
+    const auto written = std::filesystem::last_write_time(path, ignored).time_since_epoch();
     return std::to_string(s.st_ino) + "," + std::to_string(s.st_size) + "," +
-           std::to_string(s.st_mtim.tv_sec) + "," + std::to_string(s.st_mtim.tv_nsec);
+           std::to_string(static_cast<long long>(written.count()));
 }
 
 /// The names under which OpenSSL finds certificates: eight hex digits, a dot, a number.

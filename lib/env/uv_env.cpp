@@ -1,16 +1,12 @@
 #include "lib/env/uv_env.h"
 
-#include <sys/eventfd.h>
-#include <sys/timerfd.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <ctime>
 #include <utility>
 
 #include "lib/base/check.h"
 #include "lib/env/http_client.h"
+#include "lib/env/os/os.h"
 #include "lib/env/socket.h"
 #include "lib/env/tls_stream.h"
 #include "lib/env/uv_lookup.h"
@@ -26,20 +22,12 @@ constexpr std::size_t kTasksPerTurn = 1000;
 /// libuv aborts if it cannot open the descriptors of its first loop, so check. Returns an errno
 /// value.
 int need_descriptors() {
-    std::array<int, 10> spare{};
-    int error = 0;
-    std::size_t opened = 0;
-    while (error == 0 && opened < spare.size()) {
-        // Not F_DUPFD: ThreadSanitizer misses it, and takes the number for that of an earlier loop.
-        spare[opened] = ::eventfd(0, EFD_CLOEXEC);
-        if (spare[opened] < 0) {
-            error = errno;
-        } else {
-            ++opened;
-        }
+    // Not F_DUPFD: ThreadSanitizer misses it, and takes the number for that of an earlier loop.
+    std::array<os::Flag, 10> spare;
+    for (os::Flag& flag : spare) {
+        if (const int error = flag.open(); error != 0) return error;
     }
-    while (opened > 0) ::close(spare[--opened]);
-    return error;
+    return 0;
 }
 
 /// Jitter needs no secrecy, so the clock will do if the generator fails.
@@ -53,12 +41,6 @@ FastRandom seeded() noexcept {
 }
 
 UvEnv& env_of(void* data) { return *static_cast<UvEnv*>(data); }
-
-Nanos read_clock(clockid_t clock) noexcept {
-    timespec now{};
-    clock_gettime(clock, &now);
-    return std::chrono::seconds(now.tv_sec) + Nanos(now.tv_nsec);
-}
 
 }  // namespace
 
@@ -76,13 +58,10 @@ UvEnv::UvEnv(TurnEvents& events)
 UvEnv::~UvEnv() {
     if (own_loop_ != nullptr && handles_ != 0 && !closing_) close_handles({});
     QL_CHECK(handles_ == 0);
-    if (timer_fd_ >= 0) ::close(timer_fd_);
     if (own_loop_ != nullptr) QL_CHECK(uv_loop_close(own_loop_.get()) == 0);
 }
 
 int UvEnv::open(uv_loop_t* loop) {
-    timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
-    if (timer_fd_ < 0) return errno;
     if (loop == nullptr) {
         if (const int error = need_descriptors(); error != 0) return error;
         auto own = std::make_unique<uv_loop_t>();
@@ -91,9 +70,13 @@ int UvEnv::open(uv_loop_t* loop) {
         loop = own_loop_.get();
     }
     loop_ = loop;
-    if (const int error = uv_poll_init(loop_, &timer_poll_, timer_fd_); error != 0) {
-        return -error;
-    }
+    const auto ring = [](void* data) {
+        UvEnv& env = env_of(data);
+        env.event();
+        env.wakes_at_ = Instant::max();
+        env.timers_due_ = true;
+    };
+    if (const int error = alarm_.open(loop_, ring); error != 0) return error;
     // None of these can fail on a loop that is initialised.
     QL_CHECK(uv_async_init(loop_, &async_, on<&UvEnv::on_wake>) == 0);
     QL_CHECK(uv_prepare_init(loop_, &prepare_) == 0);
@@ -107,15 +90,6 @@ int UvEnv::open(uv_loop_t* loop) {
     uv_ref(reinterpret_cast<uv_handle_t*>(&async_));
     uv_prepare_start(&prepare_, on<&UvEnv::before_wait>);
     uv_check_start(&check_, on<&UvEnv::after_wait>);
-    uv_poll_start(&timer_poll_, UV_READABLE, [](uv_poll_t* h, int, int) {
-        UvEnv& env = env_of(h->data);
-        env.event();
-        if (env.closing_) return;
-        std::uint64_t expirations = 0;
-        (void)!::read(env.timer_fd_, &expirations, sizeof expirations);
-        env.wakes_at_ = Instant::max();
-        env.timers_due_ = true;
-    });
     return 0;
 }
 
@@ -126,7 +100,11 @@ void UvEnv::turn(bool wait) {
     in_turn_ = false;
 }
 
-Nanos UvEnv::wall_now() const noexcept { return read_clock(CLOCK_REALTIME); }
+Nanos UvEnv::wall_now() const noexcept {
+    timespec now{};
+    clock_gettime(CLOCK_REALTIME, &now);
+    return std::chrono::seconds(now.tv_sec) + Nanos(now.tv_nsec);
+}
 
 /// One system call serves the tokens of a turn. No bytes are kept while the loop waits, so that
 /// copies of an idle virtual machine don't make the same tokens.
@@ -174,9 +152,7 @@ void UvEnv::before_wait() {
         if (next <= BootClock::now()) {
             timers_due_ = stay_awake = true;
         } else {
-            const auto ns = next.time_since_epoch().count();
-            const itimerspec at{{}, {ns / 1'000'000'000, ns % 1'000'000'000}};
-            QL_CHECK(timerfd_settime(timer_fd_, TFD_TIMER_ABSTIME, &at, nullptr) == 0);
+            alarm_.set(next);
             wakes_at_ = next;
         }
     }
@@ -230,7 +206,7 @@ void UvEnv::gone() {
 
 std::array<uv_handle_t*, 5> UvEnv::own_handles() noexcept {
     const auto any = [](auto& handle) { return reinterpret_cast<uv_handle_t*>(&handle); };
-    return {any(timer_poll_), any(async_), any(prepare_), any(check_), any(idle_)};
+    return {alarm_.handle(), any(async_), any(prepare_), any(check_), any(idle_)};
 }
 
 void UvEnv::close_handles(std::function<void()> done) {
@@ -243,10 +219,11 @@ void UvEnv::close_handles(std::function<void()> done) {
     questions_.clear();
     tasks_.clear();
     timers_.clear();
+    const uv_close_cb closed = [](uv_handle_t* h) { env_of(h->data).gone(); };
+    alarm_.close(closed);
     for (uv_handle_t* const handle : own_handles()) {
-        uv_close(handle, [](uv_handle_t* h) { env_of(h->data).gone(); });
+        if (handle != alarm_.handle()) uv_close(handle, closed);
     }
-    ::close(std::exchange(timer_fd_, -1));
     if (own_loop_ == nullptr) {
         done_ = std::move(done);  // The handles close in later turns.
         return;
@@ -267,7 +244,3 @@ std::shared_ptr<NameQuestion> UvEnv::ask(const std::string& host) {
 }
 
 }  // namespace quorumlock::env
-
-quorumlock::Instant quorumlock::BootClock::now() noexcept {
-    return Instant(env::read_clock(CLOCK_BOOTTIME));
-}

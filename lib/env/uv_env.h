@@ -1,4 +1,4 @@
-// The real Env, on libuv, timerfd and getrandom: the handles of one loop, its queues, and the order
+// The real Env, on libuv: the handles of one loop, its queues, and the order
 // of steps within a turn. Everything except wake() and the clocks belongs to the loop.
 #pragma once
 
@@ -15,6 +15,7 @@
 #include <quorumlock/result.h>
 
 #include "lib/env/env.h"
+#include "lib/env/os/alarm.h"
 #include "lib/env/random.h"
 #include "lib/env/system.h"
 #include "lib/env/task_queue.h"
@@ -148,10 +149,8 @@ class UvEnv final : public Env {
     uv_check_t check_{};
     uv_idle_t idle_{};  ///< Runs while the loop must not wait.
     uv_async_t async_{};
-    uv_poll_t timer_poll_{};
-    /// On BOOTTIME, so that a deadline that passed in suspend is seen at once.
-    int timer_fd_ = -1;
-    Instant wakes_at_ = Instant::max();  ///< What timer_fd_ is set to.
+    os::Alarm alarm_;
+    Instant wakes_at_ = Instant::max();  ///< What alarm_ is set to.
     TimerQueue timers_;
     TaskQueue tasks_;
     std::vector<std::shared_ptr<NameQuestion>> questions_;  ///< Unanswered when last checked.

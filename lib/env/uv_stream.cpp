@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "lib/base/check.h"
+#include "lib/env/os/os.h"
 #include "lib/env/socket.h"
 
 namespace quorumlock::env {
@@ -119,8 +120,8 @@ void UvStream::write_first(std::string_view bytes) {
 void UvStream::flush() {
     dirty_ = false;
     if (state_ != State::open || buffered_ == 0) return;
-    const ssize_t left = send(fd_, buffer_.data() + buffer_sent_, buffered_ - buffer_sent_,
-                              MSG_NOSIGNAL | MSG_DONTWAIT);
+    const ssize_t left =
+        os::send_bytes(fd_, buffer_.data() + buffer_sent_, buffered_ - buffer_sent_);
     if (left < 0 && errno != EAGAIN && errno != EINTR) return fail_later(error_text(errno));
     if (left > 0) {
         sent_ += static_cast<std::uint64_t>(left);

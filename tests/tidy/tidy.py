@@ -75,6 +75,15 @@ SYSTEM_WORDS = re.compile(
     r"random_device\b|mt19937\w*|rand\b)"
     r"|\bclock_gettime\b|\bgettimeofday\b|\bgetrandom\b|\bgetenv\b"
     r"|\b(?:steady|system|high_resolution)_clock::now\b")
+# What only Linux has: in lib only in the folder that has a portable implementation too.
+OS_FOLDER = "lib/env/os/"
+LINUX_ONLY = re.compile(
+    r"<(linux/\S+|sys/(epoll|eventfd|timerfd|signalfd|inotify|syscall|prctl|random|auxv|sysinfo)\.h)>"
+    r"|\b(syscall|SYS_\w+|FUTEX_\w+|(epoll|timerfd|inotify|memfd|pidfd)_\w+|eventfd\w*|signalfd|getrandom|prctl"
+    r"|ppoll|pipe2|dup3|accept4|close_range|gettid|getauxval|secure_getenv|memrchr|sched_getcpu|sched_[gs]etaffinity"
+    r"|pthread_\w+_np|pthread_condattr_setclock|clock_nanosleep|sem_(timed|clock)wait|sigtimedwait|st_[amc]tim"
+    r"|CLOCK_(BOOTTIME|\w+_COARSE)|MADV_\w+|MSG_(NOSIGNAL|MORE)|SOCK_(NONBLOCK|CLOEXEC)|POLLRDHUP"
+    r"|TCP_(USER_TIMEOUT|KEEPIDLE|QUICKACK|CORK|INFO)|SO_BUSY_POLL|__linux__|__APPLE__)\b")
 # The thin thread-safe front of the service: file -> what it may use.
 FRONT = {"atomic", "mutex", "recursive_mutex"}
 FRONT_FILES = {
@@ -293,6 +302,15 @@ def check_system(tree):
                               f"{word.group(0)}: the system is reached through lib/env only")
 
 
+def check_linux_only(tree):
+    for name in tree.cxx("lib/", "include/"):
+        if name.startswith(OS_FOLDER) and name.endswith(".cpp"):
+            continue
+        for number, line in enumerate(without_comments(tree.files[name]), 1):
+            for word in LINUX_ONLY.finditer(line):
+                tree.find(name, number, "portable", f"{word.group(0)} is not on every system: use {OS_FOLDER}os.h")
+
+
 def check_headers_once(tree):
     for name in tree.cxx():
         if name.endswith(".h") and "#pragma once" not in tree.files[name] and name != C_HEADER:
@@ -441,7 +459,7 @@ def check_alerts(tree):
 
 CHECKS = [check_arrows, check_command, check_sizes,
           check_public_headers, check_paths_of_includes, check_foreign_libraries,
-          check_system, check_determinism, check_workload, check_headers_once, check_docs,
+          check_system, check_linux_only, check_determinism, check_workload, check_headers_once, check_docs,
           check_snippets, check_rule_ids, check_users_pages, check_words, check_hazards,
           check_named_tests, check_alerts, check_format]
 

@@ -51,7 +51,7 @@ TEST(Random, never_gives_the_same_bytes_twice) {
 }
 
 /// Is interrupted first, and then returns three bytes at a time.
-ssize_t stutter(void* to, std::size_t size, unsigned) {
+ssize_t stutter(void* to, std::size_t size) {
     static bool interrupted = false;
     interrupted = !interrupted;
     if (interrupted) {
@@ -71,11 +71,11 @@ TEST(Random, goes_on_after_an_interruption_and_after_a_part) {
 
 TEST(Random, fails_where_the_kernel_gives_nothing) {
     Portion portion{};
-    EXPECT_FALSE(fill_random(portion, [](void*, std::size_t, unsigned) -> ssize_t {
+    EXPECT_FALSE(fill_random(portion, [](void*, std::size_t) -> ssize_t {
         errno = ENOSYS;
         return -1;
     }));
-    EXPECT_FALSE(fill_random(portion, [](void*, std::size_t, unsigned) -> ssize_t { return 0; }));
+    EXPECT_FALSE(fill_random(portion, [](void*, std::size_t) -> ssize_t { return 0; }));
 }
 
 }  // namespace

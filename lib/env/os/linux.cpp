@@ -1,0 +1,110 @@
+// os.h and alarm.h with Linux's own calls.
+#include <linux/futex.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/eventfd.h>
+#include <sys/mman.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <climits>
+
+#include "lib/base/check.h"
+#include "lib/env/os/alarm.h"
+#include "lib/env/os/os.h"
+
+quorumlock::Instant quorumlock::BootClock::now() noexcept {
+    timespec now{};
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return Instant(std::chrono::seconds(now.tv_sec) + Nanos(now.tv_nsec));
+}
+
+namespace quorumlock::env::os {
+
+namespace {
+
+int descriptor_of(const uv_handle_t* handle) noexcept {
+    int fd = -1;
+    (void)uv_fileno(handle, &fd);
+    return fd;
+}
+
+}  // namespace
+
+void sleep_while(const std::atomic<std::uint32_t>& word, std::uint32_t value,
+                 const timespec* limit) noexcept {
+    static_assert(sizeof word == 4);
+    syscall(SYS_futex, &word, FUTEX_WAIT_PRIVATE, value, limit, nullptr, 0);
+}
+
+void wake(const void* word) noexcept {
+    syscall(SYS_futex, word, FUTEX_WAKE_PRIVATE, INT_MAX, nullptr, nullptr, 0);
+}
+
+int Flag::open() noexcept {
+    fd_ = write_fd_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    return fd_ < 0 ? errno : 0;
+}
+
+void Flag::raise() const noexcept { (void)eventfd_write(fd_, 1); }
+
+void Flag::lower() const noexcept {
+    eventfd_t count = 0;
+    (void)eventfd_read(fd_, &count);
+}
+
+int Alarm::open(uv_loop_t* loop, Ring ring) noexcept {
+    const int fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
+    if (fd < 0) return errno;
+    if (const int error = uv_poll_init(loop, &handle_.poll, fd); error != 0) {
+        ::close(fd);
+        return -error;
+    }
+    ring_ = ring;
+    uv_poll_start(&handle_.poll, UV_READABLE, [](uv_poll_t* poll, int, int) {
+        std::uint64_t expirations = 0;
+        (void)!::read(descriptor_of(of(poll).handle()), &expirations, sizeof expirations);
+        of(poll).ring_(poll->data);
+    });
+    return 0;
+}
+
+void Alarm::set(Instant when) noexcept {
+    const auto ns = when.time_since_epoch().count();
+    const itimerspec at{{}, {ns / 1'000'000'000, ns % 1'000'000'000}};
+    QL_CHECK(timerfd_settime(descriptor_of(handle()), TFD_TIMER_ABSTIME, &at, nullptr) == 0);
+}
+
+void Alarm::close(uv_close_cb closed) noexcept {
+    const int fd = descriptor_of(handle());
+    uv_close(handle(), closed);
+    ::close(fd);
+}
+
+ssize_t read_random(void* to, std::size_t size) noexcept { return getrandom(to, size, 0); }
+
+void wipe_in_children(void* pages, std::size_t size) noexcept {
+    (void)madvise(pages, size, MADV_WIPEONFORK);
+}
+
+int open_socket(int family) noexcept {
+    return socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+}
+
+void limit_retransmission(int fd, unsigned seconds) noexcept {
+    const unsigned ms = seconds * 1000;
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
+}
+
+ssize_t send_bytes(int fd, const void* bytes, std::size_t size) noexcept {
+    return send(fd, bytes, size, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+void name_thread(pthread_t thread, const char* name) noexcept { pthread_setname_np(thread, name); }
+
+}  // namespace quorumlock::env::os
