@@ -81,12 +81,16 @@ class NamedLocksInterface {
             if (!hold) return std::move(hold).error();
             Answer execution;
             if (*hold == nullptr) return execution;
+#ifdef __cpp_exceptions
             try {
                 detail::ExecutionAccess::run(execution, f, **hold);
             } catch (...) {
                 (void)(*hold)->end().get();
                 throw;
             }
+#else
+            detail::ExecutionAccess::run(execution, f, **hold);
+#endif
             detail::ExecutionAccess::ended(execution, (*hold)->end().get());
             return execution;
         }

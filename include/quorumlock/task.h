@@ -136,16 +136,20 @@ struct Unawaited {
 
 template <class T>
 Unawaited run_task(Task<T>& task, std::promise<T> done) {
+#ifdef __cpp_exceptions
     try {
+#endif
         if constexpr (std::is_void_v<T>) {
             co_await std::move(task);
             done.set_value();
         } else {
             done.set_value(co_await std::move(task));
         }
+#ifdef __cpp_exceptions
     } catch (...) {
         done.set_exception(std::current_exception());
     }
+#endif
 }
 
 }  // namespace detail

@@ -132,7 +132,9 @@ Unawaited run_async(Operation<RunHoldPtr> asked, std::optional<F> f,
     }
     Execution<T> execution;
     if (*hold != nullptr) {
+#ifdef __cpp_exceptions
         try {
+#endif
             if constexpr (!Awaitable<Called<F>>) {
                 ExecutionAccess::run(execution, *f, **hold);
             } else if constexpr (std::is_void_v<T>) {
@@ -143,9 +145,11 @@ Unawaited run_async(Operation<RunHoldPtr> asked, std::optional<F> f,
                 auto& value = ExecutionAccess::begin(execution);
                 value.emplace(co_await call(*f, **hold));
             }
+#ifdef __cpp_exceptions
         } catch (...) {
             ExecutionAccess::threw(execution);
         }
+#endif
         const Result<bool> held = co_await OnServiceThread<bool>((*hold)->end());
         ExecutionAccess::ended(execution, held);
         hold->reset();

@@ -97,6 +97,7 @@ TEST_P(ProviderTest, execute_notifies_f_and_the_caller_of_an_expiry) {
     EXPECT_FALSE(execution->held());
 }
 
+#ifdef __cpp_exceptions
 TEST_P(ProviderTest, execute_releases_before_it_passes_an_exception_on) {
     NamedLocks locks = NamedLocks::over(service());
     const std::function<int()> fails = []() -> int { throw std::runtime_error("f's own"); };
@@ -106,6 +107,7 @@ TEST_P(ProviderTest, execute_releases_before_it_passes_an_exception_on) {
     EXPECT_THROW((void)locks.execute_async("r", fails).get(), std::runtime_error);
     EXPECT_TRUE(nothing_left(service(), "r"));
 }
+#endif
 
 TEST_P(ProviderTest, execute_waits_for_a_coroutine) {
     NamedLocks locks = NamedLocks::over(service());

@@ -131,6 +131,7 @@ TEST_P(ProviderTest, with_lock_runs_only_while_holding) {
     EXPECT_FALSE(ran);
 }
 
+#ifdef __cpp_exceptions
 TEST_P(ProviderTest, with_lock_releases_and_passes_an_exception_on) {
     EXPECT_THROW((void)service().with_lock(
                      "r", {.ttl = kLongTtl},
@@ -138,6 +139,7 @@ TEST_P(ProviderTest, with_lock_releases_and_passes_an_exception_on) {
                  std::runtime_error);
     EXPECT_TRUE(nothing_left(service(), "r"));
 }
+#endif
 
 TEST_P(ProviderTest, close_completes_what_is_open_with_closed) {
     Lock held = must_acquire("r", {.ttl = kLongTtl});

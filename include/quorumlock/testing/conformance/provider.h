@@ -142,7 +142,7 @@ class ProviderTest : public ::testing::TestWithParam<Provider> {
                       std::stop_token stop = {}) {
         auto lock = service().acquire(resource, options, std::move(stop)).get();
         // GoogleTest reports it and goes on with the next test.
-        if (!lock) throw std::runtime_error("must_acquire: " + text_of(lock));
+        if (!lock) abandon_test("must_acquire: " + text_of(lock));
         return std::move(lock).value();
     }
     /// Takes the lock away behind the holder's back.

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <cstdlib>
 #include <functional>
 #include <ostream>
 #include <stdexcept>
@@ -68,11 +69,21 @@ class Stopwatch {
     std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
 };
 
+/// Fails the test by an exception. Without exceptions, it fails the test and stops the program.
+[[noreturn]] inline void abandon_test(const std::string& why) {
+#ifdef __cpp_exceptions
+    throw std::runtime_error(why);
+#else
+    ADD_FAILURE() << why;
+    std::abort();
+#endif
+}
+
 /// Throws, with the error's text, where the service cannot be opened: the test has then failed.
 inline LockService open_service(const std::vector<std::string>& uris,
                                 ServiceOptions options = patient()) {
     auto service = LockService::open(uris, std::move(options));
-    if (!service) throw std::runtime_error("open_service: " + text_of(service));
+    if (!service) abandon_test("open_service: " + text_of(service));
     return std::move(service).value();
 }
 
