@@ -1,5 +1,6 @@
 #include "lib/nodes/node_uri.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -64,7 +65,10 @@ bool holds_several(std::string_view text) {
 std::string what_else(std::string_view text) {
     const std::string small = lower(text);
     const auto has = [&small](std::string_view part) { return small.find(part) != small.npos; };
-    if (text.starts_with('$')) return "it begins with '$': a variable was not expanded";
+    if (text.starts_with('$') || text.starts_with('%') || text.starts_with("{{")) {
+        return std::string("it begins with '") + text[0] + "': a variable was not expanded";
+    }
+    if (text == "-") return "it is the dash of a YAML list; give only the URIs";
     if (text.starts_with('#') || has(" #") || has("\n#") || has("\t#")) {
         return "it contains a comment (#...); remove it";
     }
@@ -79,7 +83,34 @@ std::string what_else(std::string_view text) {
         return "this is a connection string of StackExchange.Redis; write "
                "redis://:PASSWORD@host:port, or rediss:// for ssl=True";
     }
+    const std::string_view scheme = has("://") ? cut(text, ':').before : "";
+    if (text == "export" || cut(scheme, '=').found) {
+        return "it is an assignment to a variable; give only the value";
+    }
+    if (scheme.find_first_of("([{<`\\") == 0) {
+        return std::string("it begins with '") + text[0] + "'; remove what stands around the URI";
+    }
     return "";
+}
+
+/// Names what a file or a template has left in an address or a number. Otherwise returns nothing.
+std::string leftover_in(std::string_view text) {
+    if (text.find_first_of("${") != text.npos) return "a variable was not expanded";
+    if (cut(text, '\\').found) {
+        return "it contains a backslash; \\n and continued lines are not understood, so separate "
+               "URIs by commas";
+    }
+    const auto is_ascii = [](char c) { return static_cast<unsigned char>(c) < 0x80; };
+    if (std::ranges::all_of(text, is_ascii)) return "";
+    return "it contains a character that is not ASCII, perhaps an invisible one; type it again";
+}
+
+/// True if the value of a query option goes on with other servers or options, as in "3,b:6379" or
+/// "5;db=3". A `name` is free text, so a separator alone is not enough there.
+bool swallows_more(std::string_view key, std::string_view value) {
+    const auto gap = value.find_first_of(",;?|\\");
+    if (key == "name") return value.find_first_of(":=", gap) != value.npos;
+    return gap != value.npos || value.find("://") != value.npos;
 }
 
 /// Goes on after a mistake, and reports the first one. A message shows a part of the URI only if
@@ -227,6 +258,8 @@ class UriParser {
     void take_host(std::string_view text) {
         need(!cut(text, ':').before.empty(),
              "the host is missing; write " + scheme_ + known_->form);
+        const std::string leftover = leftover_in(text);
+        need(leftover.empty(), leftover);
         HostAndPort place{"", known_->port};
         const std::string wrong = parse_host_and_port(text, place);
         if (!place.host.empty() && !query_may_be_secret_) {
@@ -238,6 +271,8 @@ class UriParser {
     }
 
     void take_database(const std::string& what, std::string_view digits) {
+        const std::string leftover = leftover_in(digits);
+        need(leftover.empty(), leftover);
         const auto number = digits.empty() ? 0 : parse_number<unsigned>(digits).value_or(~0U);
         need(number <= 1'000'000, what + " is not within 0..1000000");
         if (digits.empty()) return;
@@ -274,6 +309,10 @@ class UriParser {
             need(pair.found && !key.empty(),
                  "the query must be key=value parts joined by '&'; known keys: " + known_keys());
             const std::string own_key = own(key, "").key;
+            // Nothing else would notice: these values are ignored, or may be any text.
+            need((!own_key.empty() && own_key != "name") || !swallows_more(key, pair.after),
+                 "more follows the value of " + key +
+                     "; join options by '&', and begin each URI with a comma and its scheme");
             if (own_key.empty()) continue;
             check_key(key, own_key);
             need(seen.insert(own_key).second, "the query key " + key + " is given twice");
@@ -282,11 +321,20 @@ class UriParser {
             need(!has_control(value) || key == "password", key + " contains a control character");
             need(!key.ends_with("_env") || !cut(value, '=').found,
                  key + " is not the name of an environment variable");
+            check_expanded(own_key, value);
             const QueryOption option = own(key, value);
             need(!option.value.empty(), key + " must be true or false");
             if (error_) return;
             take_option(option.key, option.value);
         }
+    }
+
+    void check_expanded(const std::string& key, std::string_view value) {
+        const bool is_path = key.ends_with("_file") || key == "ca" || key == "cert" || key == "key";
+        need(!is_path || !(value.starts_with("~/") || value.starts_with('$')),
+             key + " begins with '~' or '$', which only a shell expands; write the full path");
+        need(!key.ends_with("_env") || !value.starts_with('$'),
+             key + " takes the name of a variable, without '$'");
     }
 
     std::string known_keys() const {
@@ -440,7 +488,10 @@ bool take_secret(const NodeUri& uri, const env::FileContent& read, std::string& 
     if (read.ok) secret = text.substr(start, text.find_first_of("\r\n", start) - start);
     if (!secret.empty()) return true;
     const std::string what = uri.is_dapr() ? "token" : "password";
-    const std::string wrong = read.ok ? " is empty" : " cannot be read: " + read.why;
+    const std::string repeated = "cannot read " + uri.password_file + ": ";
+    const std::string reason =
+        read.why.substr(read.why.starts_with(repeated) ? repeated.size() : 0);
+    const std::string wrong = read.ok ? " is empty" : " cannot be read: " + reason;
     // The variable's name is not shown, because somebody may have written the password there.
     why = {CauseClass::rejected,
            !uri.password_file.empty()

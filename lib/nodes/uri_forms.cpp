@@ -34,12 +34,14 @@ constexpr Alias kKeyAliases[] = {{"database", "db"},
 
 /// None of these changes which server is meant, which keys, or how well they are protected.
 constexpr std::string_view kTuningKeys =
-    " client_name clientName conn_max_idle_time conn_max_lifetime connectTimeout decode_responses "
-    "dial_timeout encoding encoding_errors family health_check_interval max_active_conns "
-    "max_connections max_idle_conns max_retries max_retry_backoff maxRetriesPerRequest "
-    "min_idle_conns min_retry_backoff pool_fifo pool_size pool_timeout protocol read_timeout "
-    "retry_on_error retry_on_timeout socket_connect_timeout socket_keepalive socket_timeout "
-    "timeout write_timeout ";
+    " client_name clientName commandTimeout conn_max_idle_time conn_max_lifetime connectionName "
+    "connectTimeout decode_responses dial_timeout enableOfflineQueue enableReadyCheck encoding "
+    "encoding_errors family health_check_interval keepAlive lazyConnect lib_name lib_version "
+    "libraryName libraryVersion max_active_conns max_connections max_idle_conns max_retries "
+    "max_retry_backoff maxRetriesPerRequest min_idle_conns min_retry_backoff noDelay pool_fifo "
+    "pool_size pool_timeout protocol read_timeout retry_on_error retry_on_timeout "
+    "socket_connect_timeout socket_keepalive socket_read_size socket_timeout timeout "
+    "write_timeout ";
 
 template <class Aliases>
 std::string_view translated(const Aliases& aliases, std::string_view name) {

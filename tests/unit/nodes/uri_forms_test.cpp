@@ -48,6 +48,22 @@ TEST(UriForms, a_server_that_is_missing_from_a_list_is_noticed) {
 TEST(UriForms, what_is_not_a_uri_is_named) {
     const std::vector<std::pair<std::string, std::string>> cases{
         {"${REDIS_URL}", "not expanded"},
+        {"%REDIS_URL%", "not expanded"},
+        {"{{ redis_url }}", "not expanded"},
+        {"redis://${HOST}:6379", "not expanded"},
+        {"redis://a,$OTHERS", "not expanded"},
+        {"redis://a/${DB}", "not expanded"},
+        {"QUORUMLOCK_NODES=redis://a", "give only the value"},
+        {"export QUORUMLOCK_NODES=redis://a", "give only the value"},
+        {"- redis://a\n- redis://b", "YAML"},
+        {"(redis://a redis://b)", "begins with '('"},
+        {"\\\"redis://a\\\"", "what stands around"},
+        {"redis://a:1\\nredis://b:1", "a backslash"},
+        {"redis://a,\\\nredis://b", "a backslash"},
+        {"redis://a:1\xE2\x80\x8B", "invisible"},
+        {"redis://a?password_file=~/pw", "write the full path"},
+        {"rediss://a?ssl_ca_certs=$HOME/ca", "write the full path"},
+        {"redis://a?password_env=$PW", "without '$'"},
         {"redis://a # production", "a comment"},
         {"redis://a\n# redis://old", "a comment"},
         {"\"redis://a", "quotes do not match"},
@@ -68,9 +84,22 @@ TEST(UriForms, what_is_not_a_uri_is_named) {
     }
 }
 
+TEST(UriForms, an_option_does_not_swallow_servers_or_other_options) {
+    for (const char* list :
+         {"redis://a?protocol=3,b:1,c:1", "redis://a?protocol=3,b,c", "redis://a?name=one,b:1",
+          "redis://a?timeout=5\\nredis://b", "redis://a?timeout=5redis://b",
+          "redis://a?timeout=5?db=3", "redis://a?name=one;db=3"}) {
+        EXPECT_THAT(refused(split_uri_list(list).at(0)), HasSubstr("more follows the value"))
+            << list;
+    }
+    EXPECT_EQ(parsed("redis://a?name=eu:1,west&client_name=shop:web").label, "eu:1,west");
+    EXPECT_EQ(parsed("redis://:${p\\w}\xC3\xA4@a").password, "${p\\w}\xC3\xA4");
+}
+
 TEST(UriForms, other_clients_schemes_and_options) {
     for (const char* text : {"h:6379", "valkey://h", "tcp://h", "'redis://h'\n",
-                             "redis://h?socket_timeout=5&decode_responses=True&family=0"}) {
+                             "redis://h?socket_timeout=5&decode_responses=True&family=0",
+                             "redis://h?lib_name=x&lazyConnect=true"}) {
         EXPECT_EQ(parsed(text).identity(), "tcp:h:6379") << text;
         EXPECT_FALSE(parsed(text).tls) << text;
     }
