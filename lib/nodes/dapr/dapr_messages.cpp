@@ -133,6 +133,19 @@ Reply error_of(const env::HttpAnswer& answer, const Context& context) {
     return reply;
 }
 
+/// Null unless the request succeeded, and the whole body is an object with this field.
+json field_of(const env::HttpAnswer& answer, const char* name) {
+    if (answer.status != 200 || answer.cut) return nullptr;
+    json body = parse(answer.body);
+    return body.is_object() ? std::move(body[name]) : json();
+}
+
+/// For an answer that lacks the field that was expected.
+Reply failure_of(const env::HttpAnswer& answer, const Context& context) {
+    if (answer.status == 0) return without_answer(answer, context);
+    return answer.status == 200 ? not_understood(answer, context) : error_of(answer, context);
+}
+
 }  // namespace
 
 std::int64_t whole_seconds(Nanos ttl) noexcept {
@@ -164,28 +177,18 @@ std::string unlock_body(std::string_view resource, const Token& token) {
 }
 
 Reply read_lock_answer(const env::HttpAnswer& answer, const Context& context) {
-    if (answer.status == 0) return without_answer(answer, context);
-    if (answer.status != 200) return error_of(answer, context);
-    const json body = parse(answer.body);
-    const auto success = body.is_object() ? body.find("success") : body.end();
-    if (answer.cut || success == body.end() || !success->is_boolean()) {
-        return not_understood(answer, context);
-    }
-    return {.vote = success->get<bool>() ? NodeVote::granted : NodeVote::refused,
+    const json success = field_of(answer, "success");
+    if (!success.is_boolean()) return failure_of(answer, context);
+    return {.vote = success.get<bool>() ? NodeVote::granted : NodeVote::refused,
             .store_spoke = true};
 }
 
 Reply read_unlock_answer(const env::HttpAnswer& answer, const Context& context) {
-    if (answer.status == 0) return without_answer(answer, context);
-    if (answer.status != 200) return error_of(answer, context);
-    const json body = parse(answer.body);
-    const auto status = body.is_object() ? body.find("status") : body.end();
-    if (answer.cut || status == body.end() || !status->is_number_integer()) {
-        return not_understood(answer, context);
-    }
-    if (*status == 0) return {.vote = NodeVote::granted, .store_spoke = true};
-    if (*status == 1) return {.vote = NodeVote::absent, .store_spoke = true};
-    if (*status == 2) return {.vote = NodeVote::refused, .store_spoke = true};
+    const json status = field_of(answer, "status");
+    if (!status.is_number_integer()) return failure_of(answer, context);
+    if (status == 0) return {.vote = NodeVote::granted, .store_spoke = true};
+    if (status == 1) return {.vote = NodeVote::absent, .store_spoke = true};
+    if (status == 2) return {.vote = NodeVote::refused, .store_spoke = true};
     return not_understood(answer, context);
 }
 
