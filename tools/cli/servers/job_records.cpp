@@ -46,9 +46,10 @@ struct RecordScans {
 
 class RecordScan final : private nodes::QuestionEvents {
   public:
-    RecordScan(nodes::NodeUri uri, RecordScans& all, Cause& failure)
+    RecordScan(nodes::NodeUri uri, RecordScans& all, Cause& failure, bool in_cluster = false)
         : all_(all),
           failure_(failure),
+          in_cluster_(in_cluster),
           questions_(std::move(uri), all.time_limit, all.loop.env(), *this) {
         ++all_.open;
         questions_.start();
@@ -95,13 +96,17 @@ class RecordScan final : private nodes::QuestionEvents {
         questions_.send();
     }
 
-    void end(const Cause& cause) {
+    void end(Cause cause) {
         questions_.stop();
+        if (in_cluster_ && cause.kind != CauseClass::none) {
+            cause.text = questions_.uri().label + ": " + cause.text;
+        }
         all_.end_one(failure_, cause);
     }
 
     RecordScans& all_;
     Cause& failure_;
+    const bool in_cluster_;  ///< The node's name does not say which of its servers has failed.
     nodes::RedisQuestions questions_;
     std::optional<std::string> cursor_;  ///< Of the next SCAN. nullopt: there is none.
     std::vector<std::string> to_remove_;
@@ -123,7 +128,7 @@ class ClusterRecordScan final : private nodes::SeedQuestion::Events {
   private:
     bool on_seed_reply(const resp::Value& reply, const nodes::NodeUri& seed) override {
         for (nodes::ClusterPrimary& primary : nodes::primaries_in(reply, seed, uri_)) {
-            scans_.emplace_back(std::move(primary.uri), all_, failure_);
+            scans_.emplace_back(std::move(primary.uri), all_, failure_, true);
         }
         if (!scans_.empty()) all_.end_one(failure_, {});
         return !scans_.empty();
