@@ -117,6 +117,18 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{"option_as_value",
               {"run", "x", "--also", "--quiet", "--nodes", "memory:", "--", "true"},
               "--also has no value"},
+        Wrong{
+            "letter_option_as_value",
+            {"run", "x", "--once-per", "1h", "--run-key", "-q", "--nodes", "memory:", "--", "true"},
+            "--run-key has no value"},
+        Wrong{"typographic_dash",
+              {"list",
+               "\xE2\x80\x93"
+               "all"},
+              "--all is written with a typographic dash"},
+        Wrong{"duration_in_two_words",
+              {"run", "x", "--ttl", "5", "min", "--", "true"},
+              "--ttl: write the duration as one word: 5min"},
         Wrong{"option_of_flock", {"acquire", "x", "-w", "5"}, "write --wait"},
         Wrong{"second_uri_of_three",
               {"acquire", "x", "--nodes", "redis://a,redis://b:0,redis://c"},
@@ -186,6 +198,7 @@ TEST(Cli, has_man_pages_with_sections_and_examples) {
         std::ostringstream page;
         page << std::ifstream(file.path()).rdbuf();
         EXPECT_THAT(page.str(), HasSubstr(".SH OPTIONS\n.TP\n")) << file.path();
+        EXPECT_THAT(page.str(), Not(HasSubstr("Options of flock"))) << file.path();
         EXPECT_THAT(page.str(), HasSubstr(".SH EXAMPLES\n.RS 4\n.EX\n# ")) << file.path();
     }
 }
@@ -207,6 +220,28 @@ TEST(Cli, does_not_show_a_password_that_was_taken_for_a_variables_name) {
     EXPECT_EQ(end.how, "exit code 64");
     EXPECT_THAT(end.err, HasSubstr("write its name in the node URI, not its value"));
     EXPECT_THAT(end.out + end.err, Not(HasSubstr("hush")));
+}
+
+TEST(Cli, reads_a_number_with_a_leading_zero_as_decimal) {
+    EXPECT_EQ(cli({"run", "x", "--slots", "08", "--nodes", "memory:", "--", "true"}).how,
+              "exit code 0");
+    EXPECT_THAT(cli({"nodes", "--conflict-exit-code", "0126"}).err, HasSubstr("126 not in range"));
+}
+
+TEST(Cli, warns_of_a_name_from_a_file_that_was_saved_on_windows) {
+    const CliEnd end =
+        cli({"run", "x\r", "--also", "\xEF\xBB\xBFy", "--nodes", "memory:", "--", "true"});
+    EXPECT_EQ(end.how, "exit code 0");
+    EXPECT_THAT(end.err, HasSubstr("RESOURCE ends with a carriage return"));
+    EXPECT_THAT(end.err, HasSubstr("--also begins with a byte order mark"));
+}
+
+TEST(Cli, says_where_a_key_belongs_that_the_configuration_file_cannot_have) {
+    const TempDir dir;
+    EXPECT_THAT(cli({"nodes", "--config", dir.write("a", R"({"ttl": "5s"})")}).err,
+                HasSubstr("as a flag"));
+    EXPECT_THAT(cli({"nodes", "--config", dir.write("b", R"({"host": "a"})")}).err,
+                HasSubstr("write URIs"));
 }
 
 TEST(Cli, a_mistyped_option_empties_no_file) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +15,9 @@
 #include "tools/cli/common/context.h"
 
 namespace quorumlock::cli {
+
+/// Lets `action` run after the whole line is parsed, if this verb was chosen.
+void set_action(CLI::App& verb, Context& context, std::function<int()> action);
 
 void add_run(CLI::App& app, Context& context);
 /// Empties the file of --exit-code-file before anything else can fail. Otherwise a script would

@@ -35,15 +35,16 @@ TEST(Durations, are_a_number_and_a_unit) {
 }
 
 TEST(Durations, may_be_written_in_words_and_in_parts) {
-    for (const char* text : {"1h30m", "1h 30min", "90 minutes", " 1.5 Hours ", "1H30m", "PT1H30M",
-                             "5400 sec", "1 hour 29 mins 60 s"}) {
+    for (const char* text :
+         {"1h30m", "1h 30min", "90 minutes", " 1.5 Hours ", "1H30m", "PT1H30M", "5400 sec", "1H30M",
+          "pt1h30m", "90m\r", "90\xC2\xA0min", "1 hour 29 mins 60 s"}) {
         EXPECT_EQ(read(text), seconds(5400)) << text;
     }
     for (const char* text : {"14d", "2w", "2 weeks", "1 week 7 days", "P14D", "P13DT24H"}) {
         EXPECT_EQ(read(text), hours(14 * 24)) << text;
     }
     EXPECT_EQ(read(".5s"), milliseconds(500));
-    for (const char* text : {"1M", "1mo", "2 months", "1y", "P1M"}) {
+    for (const char* text : {"1M", "1mo", "2 months", "1y", "P1M", "P1m", "1d1M"}) {
         EXPECT_NE(refusal(text, {}).find("no fixed length"), std::string::npos) << text;
     }
 }
@@ -56,6 +57,13 @@ TEST(Durations, refuse_anything_else) {
         EXPECT_EQ(read(text), Nanos{-1}) << text;
         EXPECT_NE(refusal(text, {}).find("is not a duration"), std::string::npos) << text;
     }
+}
+
+TEST(Durations, say_what_is_missing) {
+    for (const char* text : {"90", "1h30"}) {
+        EXPECT_NE(refusal(text, {}).find("a unit is missing"), std::string::npos) << text;
+    }
+    EXPECT_NE(refusal("1,5h", {}).find("decimal point"), std::string::npos);
 }
 
 TEST(Durations, name_the_option_and_the_bound) {

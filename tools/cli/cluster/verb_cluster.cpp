@@ -17,6 +17,7 @@
 #include <quorumlock/observer.h>
 
 #include "tools/cli/cluster/server.h"
+#include "tools/cli/common/number_option.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/signals.h"
 #include "tools/cli/verbs.h"
@@ -233,7 +234,8 @@ int run_down(const Context& context, const ClusterFlags& flags) {
 
 void add_cluster(CLI::App& app, Context& context) {
     auto flags = std::make_shared<ClusterFlags>();
-    CLI::App* verb = app.add_subcommand("cluster", "Start and end local Redis servers for trials");
+    CLI::App* verb = app.add_subcommand(
+        "cluster", "Start and stop local Redis servers for trials (not a Redis Cluster)");
     verb->require_subcommand(1);
     verb->footer("It needs redis-server in the PATH. The servers save nothing.");
     verb->add_option(
@@ -242,9 +244,7 @@ void add_cluster(CLI::App& app, Context& context) {
         ->type_name("DIR");
     const auto add = [&](const char* name, const char* what, auto run) {
         CLI::App* sub = verb->add_subcommand(name, what);
-        sub->callback([&context, flags, run] {
-            context.action = [&context, flags, run] { return run(context, *flags); };
-        });
+        set_action(*sub, context, [&context, flags, run] { return run(context, *flags); });
         return sub;
     };
     CLI::App* up =
@@ -252,17 +252,18 @@ void add_cluster(CLI::App& app, Context& context) {
             "Start servers on sockets that only you can reach (see --port), and print a line that "
             "names them to your shell; servers that already run and reply are left alone",
             run_up);
-    up->add_option("--count", flags->count, "how many servers [as many as there are, or 5]")
-        ->check(CLI::Range(1, 32));
+    up->add_option("--count", flags->count, "how many servers, 1..32 [as many as there are, or 5]")
+        ->type_name("N")
+        ->transform(decimal_within(1, 32));
     up->add_option("--port", flags->port,
                    "also listen on 127.0.0.1:PORT and the ports after it; every user of this "
                    "machine can then reach the locks")
         ->type_name("PORT")
-        ->check(CLI::Range(1, 65535));
+        ->transform(decimal_within(1, 65535));
     up->add_flag("--export", flags->only_export,
                  "print only the line for the shell: eval \"$(quorumlock cluster up --export)\"");
     add("status", "Show which servers run; exit code 69 unless all do", run_status);
-    add("down", "End the servers that `up` started in this directory, and no others", run_down);
+    add("down", "Stop the servers that `up` started in this directory, and no others", run_down);
 }
 
 }  // namespace quorumlock::cli

@@ -2,12 +2,16 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "lib/base/encoding.h"
 #include "tools/cli/bench/bench.h"
+#include "tools/cli/common/durations.h"
 #include "tools/cli/common/examples.h"
+#include "tools/cli/common/number_option.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/service_options.h"
 #include "tools/cli/common/spelling.h"
@@ -31,6 +35,10 @@ void refuse_empty_values(CLI::App& verb) {
 
 }  // namespace
 
+void set_action(CLI::App& verb, Context& context, std::function<int()> action) {
+    verb.callback([&context, action = std::move(action)] { context.action = action; });
+}
+
 void add_global_flags(CLI::App& app, Context& context) {
     app.add_option("--nodes", context.node_lists, "node URIs, separated by commas")
         ->type_name("URI,URI,...")
@@ -40,13 +48,12 @@ void add_global_flags(CLI::App& app, Context& context) {
                    "/etc/quorumlock.json]")
         ->type_name("FILE")
         ->check(refuse_empty);
-    app.add_flag("--json", context.json,
-                 "print errors, and what is a table or text otherwise, as JSON");
+    app.add_flag("--json", context.json, "print results and errors as JSON");
     app.add_flag_callback(
-        "--no-fence", [&context] { context.fence = false; }, "acquire without a fencing number");
+        "--no-fence", [&context] { context.fence = false; }, "acquire without a fencing token");
     app.add_option("--conflict-exit-code", context.conflict_exit_code,
                    "exit code when another holder has the lock, 0..125 [75]")
-        ->check(CLI::Range(0, 125))
+        ->transform(decimal_within(0, 125))
         ->type_name("N");
     for (const ServiceOption& option : service_options()) {
         const std::string name(option.flag);
@@ -61,6 +68,7 @@ void add_global_flags(CLI::App& app, Context& context) {
 namespace {
 
 constexpr const char* kFooter =
+    "A node is one server, or a group of servers that has one vote.\n"
     "Node URIs:\n"
     "  redis://[user[:password]@]host[:port][/db]\n"
     "  rediss://... for TLS, with ?ca=&cert=&key=&verify=&sni=\n"
@@ -70,10 +78,10 @@ constexpr const char* kFooter =
     "  Add ?name=LABEL to choose the name that messages show.\n"
     "They come from --nodes, else from QUORUMLOCK_NODES, else from the configuration file.\n"
     "Other users of this machine may see a password in --nodes. Put it in QUORUMLOCK_NODES or in\n"
-    "the configuration file, or name its place: ?password_file=PATH or ?password_env=NAME.\n"
+    "the configuration file, or use ?password_file=PATH or ?password_env=NAME.\n"
     "Durations have a unit: 500ms, 30s, 5min, 1h30m, 7d, 2w.\n"
-    "Global options may come before or after the verb.\n"
-    "acquire, extend and release print JSON on stdout, the other verbs text, or JSON with --json.\n"
+    "Global options may come before or after the subcommand.\n"
+    "acquire, extend and release print JSON. The others print text, or JSON with --json.\n"
     "Errors are text on stderr, or JSON with --json.\n"
     "Exit codes: 0 done; 64 wrong usage; 69 no quorum; 73 no output; 75 another holder has the "
     "lock\n"
@@ -155,11 +163,28 @@ bool are_letter_options(const CLI::App& app, const std::string& verb, const std:
     return true;
 }
 
+/// The option that was meant if a word processor has replaced its dashes. Otherwise empty.
+std::string option_with_other_dashes(const CLI::App& app, const std::string& verb,
+                                     std::string_view word) {
+    for (const std::string_view dash : {"\xE2\x80\x93", "\xE2\x80\x94", "\xE2\x88\x92"}) {
+        if (!word.starts_with(dash)) continue;
+        while (word.starts_with(dash)) word.remove_prefix(dash.size());
+        if (word.starts_with('-')) word.remove_prefix(1);
+        const std::string name(word.substr(0, word.find('=')));
+        std::string option = (name.size() == 1 ? "-" : "--") + name;
+        if (find_option(app, verb, option) != nullptr) return option;
+    }
+    return "";
+}
+
 /// Finds mistakes that the parser would accept, with another meaning. Empty if there is none.
 std::string misleading_argument(const CLI::App& app, const std::string& verb,
                                 const std::vector<std::string>& arguments) {
     for (std::size_t i = 0; i < arguments.size() && arguments[i] != "--"; ++i) {
         const std::string& word = arguments[i];
+        if (const std::string meant = option_with_other_dashes(app, verb, word); !meant.empty()) {
+            return meant + " is written with a typographic dash; type it again";
+        }
         if (word.size() < 2 || word[0] != '-' || (word[1] >= '0' && word[1] <= '9')) continue;
         if (word[1] != '-' && !are_letter_options(app, verb, word)) {
             const std::string typed = word.substr(0, word.find('='));
@@ -169,11 +194,41 @@ std::string misleading_argument(const CLI::App& app, const std::string& verb,
         const std::string name = word[1] == '-' ? word : std::string{'-', word.back()};
         if (!needs_value(find_option(app, verb, name)) || ++i == arguments.size()) continue;
         const std::string next = arguments[i].substr(0, arguments[i].find('='));
-        if (next.starts_with("--") && find_option(app, verb, next) != nullptr) {
+        if (find_option(app, verb, next) != nullptr) {
             return word + " has no value: the option " + next + " follows it";
         }
     }
     return "";
+}
+
+/// Explains "--ttl 5 min", which the shell passes as two words. Empty if there is no such thing.
+std::string split_duration(const std::vector<std::string>& arguments) {
+    for (std::size_t i = 0; i + 2 < arguments.size(); ++i) {
+        const std::string whole = arguments[i + 1] + arguments[i + 2];
+        if (!arguments[i].starts_with('-') || arguments[i + 1].empty() ||
+            arguments[i + 2].empty() ||
+            !parse_duration("", arguments[i + 1] + " " + arguments[i + 2], {})) {
+            continue;
+        }
+        return shown(arguments[i]) + ": write the duration as one word: " + shown(whole);
+    }
+    return "";
+}
+
+/// A name may have any bytes. But these are invisible, and usually come from a file that was saved
+/// on Windows. Machines without them would take another lock.
+void warn_of_invisible_bytes(const CLI::App& verb, const Context& context) {
+    for (const char* name : {"RESOURCE", "NAME", "PATTERN", "--also", "--run-key"}) {
+        const CLI::Option* option = verb.get_option_no_throw(name);
+        if (option == nullptr) continue;
+        for (const std::string& value : option->results()) {
+            if (!value.ends_with('\r') && !value.starts_with(kByteOrderMark)) continue;
+            context.notice(std::string("warning: ") + name +
+                           (value.ends_with('\r') ? " ends with a carriage return"
+                                                  : " begins with a byte order mark") +
+                           ", which counts as part of it");
+        }
+    }
 }
 
 /// What to write in place of an option of flock(1) that this subcommand does not have.
@@ -230,7 +285,7 @@ std::string without_secrets(std::string message, const std::vector<std::string>&
 
 CommandLine::CommandLine(Context& context)
     : context_(context),
-      app_("Distributed locks over a quorum of independent nodes", "quorumlock") {
+      app_("Distributed locks (Redlock) on a majority of Redis or Valkey servers", "quorumlock") {
     app_.footer(kFooter);
     app_.require_subcommand(1);
     app_.set_version_flag("--version", "quorumlock " QUORUMLOCK_VERSION_STRING);
@@ -274,6 +329,9 @@ static int explain(const CLI::Error& wrong, CLI::App& app, const Context& contex
         return context.usage(verb, shown(extra.front()) +
                                        ": not expected here; separate node URIs by commas, "
                                        "without spaces");
+    }
+    if (const std::string split = extra.empty() ? "" : split_duration(arguments); !split.empty()) {
+        return context.usage(verb, split);
     }
     if (lacks_dashes && !extra.empty() && !extra.front().starts_with('-')) {
         return context.usage(verb, "\"--\" is missing before the command; write: quorumlock " +
@@ -341,6 +399,7 @@ std::optional<int> CommandLine::understand(std::vector<std::string> arguments, s
     }
     if (!mistake.empty()) return context_.usage(verb, mistake);
     if (!context_.action) return context_.usage({}, kNoVerb);
+    warn_of_invisible_bytes(*app_.get_subcommands().front(), context_);
     return std::nullopt;
 }
 

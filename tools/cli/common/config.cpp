@@ -35,6 +35,15 @@ std::string with_underscores(std::string name) {
 }
 
 std::string advice_about_key(const std::string& key) {
+    const auto is_among = [own = " " + with_underscores(key) + " "](std::string_view keys) {
+        return keys.find(own) != keys.npos;
+    };
+    if (is_among(" ttl wait no_fence fence shared slots once_per max_hold kill_after quiet ")) {
+        return "give it as a flag of the subcommand";
+    }
+    if (is_among(" host port db user username password password_file tls ssl url uri servers ")) {
+        return R"(write URIs, as in "nodes": ["redis://user@host:6379/0?password_file=PATH"])";
+    }
     std::vector<std::string> known{"nodes"};
     for (const ServiceOption& option : service_options()) {
         known.push_back(with_underscores(std::string(option.flag)));

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cmath>
 #include <cstdint>
+#include <iterator>
 #include <limits>
 #include <optional>
 
@@ -61,9 +62,23 @@ std::optional<long double> decimal_of(std::string_view text) {
 /// ISO 8601, as ShedLock writes durations: "P1DT12H" becomes "1d12h". An "M" before the "T" means
 /// months, and stays.
 std::string from_iso(std::string_view text) {
-    if (!text.starts_with('P')) return std::string(text);
-    const Cut parts = cut(text.substr(1), 'T');
-    return std::string(parts.before) + lower(parts.after);
+    if (!text.starts_with('P') && !text.starts_with('p')) return std::string(text);
+    const std::string small = lower(text.substr(1));
+    const Cut parts = cut(small, 't');
+    std::string date(parts.before);
+    std::ranges::replace(date, 'm', 'M');
+    return date.append(parts.after);
+}
+
+/// Text that was pasted or read from a file may have no-break spaces and a line ending.
+std::string with_plain_spaces(std::string_view text) {
+    std::string plain(text);
+    for (const std::string_view space : {"\r", "\n", "\xC2\xA0", "\xE2\x80\xAF"}) {
+        for (std::size_t at = 0; (at = plain.find(space, at)) != plain.npos;) {
+            plain.replace(at, space.size(), " ");
+        }
+    }
+    return plain;
 }
 
 /// The nanoseconds of "1h 30min". Its units must get smaller. On failure, `why` may be replaced.
@@ -77,7 +92,12 @@ std::optional<long double> sum_of_parts(std::string_view text, const char*& why)
         if (!number) return std::nullopt;
         if (first && *number == 0 && written.empty() && text.empty()) return 0;
         const std::string name = lower(written);
-        if (written == "M" || is_among(name, " mo month months y yr year years ")) {
+        if (written.empty() && text.empty())
+            why = "a unit is missing; write 30s, 5min or 1h30m, for example";
+        if (written == ",") why = "write a decimal point, as in 1.5h, and no other separator";
+        const bool after_hours = !first && std::prev(unit)->name == "h";
+        if ((written == "M" && !after_hours) ||
+            is_among(name, " mo month months y yr year years ")) {
             why =
                 "months and years have no fixed length; write days, as in 30d, or minutes, as in "
                 "5m (for a monthly job, see run --run-key)";
@@ -107,7 +127,8 @@ std::string decimal(double value) {
 }  // namespace
 
 Result<Nanos> parse_duration(std::string_view option, std::string_view text, Bounds bounds) {
-    const std::string_view body = trimmed(text);
+    const std::string plain = with_plain_spaces(text);
+    const std::string_view body = trimmed(plain);
     const bool negative = body.starts_with('-');
     const char* why = "write a number and a unit, as in 500ms, 30s, 5min, 1h30m, 7d or 2w";
     const auto sum = sum_of_parts(from_iso(body.substr(negative ? 1 : 0)), why);

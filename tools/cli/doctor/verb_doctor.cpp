@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tools/cli/cluster/server.h"
+#include "tools/cli/common/number_option.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/doctor/text.h"
 #include "tools/cli/jobs/records.h"
@@ -59,18 +60,18 @@ int run_doctor(const Context& context, const DoctorQuestions& questions) {
 void add_doctor(CLI::App& app, Context& context) {
     auto questions = std::make_shared<DoctorQuestions>();
     CLI::App* verb = app.add_subcommand("doctor", "Check whether these nodes are fit for locks");
-    verb->add_option("--resource", questions->resource, "check the rights on this lock's key too")
+    verb->add_option("--resource", questions->resource, "check the permissions for this lock too")
         ->type_name("NAME");
     verb->add_option("--scan-keys", questions->scan_pattern,
                      "look for matching keys that never expire, e.g. \"orders:*\"")
         ->type_name("PATTERN");
     verb->add_option("--scan-limit", questions->scan_limit,
                      "check about N keys on each server [10000]")
-        ->check(CLI::Range(std::size_t{1}, std::size_t{1'000'000'000}))
+        ->transform(decimal_within(std::size_t{1}, std::size_t{1'000'000'000}))
         ->type_name("N");
     verb->add_option("--certificate-days", questions->certificate_days,
-                     "warn of a certificate that ends within N days, 0..3650 [30]")
-        ->check(CLI::Range(0, 3650))
+                     "warn of a certificate that expires within N days, 0..3650 [30]")
+        ->transform(decimal_within(0, 3650))
         ->type_name("N");
     verb->footer(
         "Asks all nodes at once, and changes nothing.\n"
@@ -79,9 +80,7 @@ void add_doctor(CLI::App& app, Context& context) {
         "Prints a table and the findings that need attention, or every check with --json.\n"
         "Exit codes: 0 no warnings or errors; 1 warnings; 2 errors; 69 fewer nodes than a quorum\n"
         "answered.");
-    verb->callback([&context, questions] {
-        context.action = [&context, questions] { return run_doctor(context, *questions); };
-    });
+    set_action(*verb, context, [&context, questions] { return run_doctor(context, *questions); });
 }
 
 }  // namespace quorumlock::cli

@@ -90,8 +90,8 @@ void add_jobs(CLI::App& app, Context& context) {
         ->needs(names)
         ->excludes(check, metrics);
     verb->footer(
-        "A job is overdue one period after its last success was invoked, plus a sixth of the\n"
-        "period, plus the time that this run took.\n"
+        "A job is overdue seven sixths of a period after its last successful run started, plus\n"
+        "the time that this run took.\n"
         "A run is abandoned if it lost its lock without a result: it was killed, for example.\n"
         "The servers keep the last 12 runs for ten periods, and for at least a week.\n"
         "Prints a table, or one JSON object with --json: {\"jobs\"}. A job has \"job\", "
@@ -100,9 +100,7 @@ void add_jobs(CLI::App& app, Context& context) {
         "\"last_failure\" and\n"
         "\"runs\".\n"
         "Exit codes: 1 no run of NAME is known, or --check has found something; 69 no quorum.");
-    verb->callback([&context, flags] {
-        context.action = [&context, flags] { return run_jobs(context, *flags); };
-    });
+    set_action(*verb, context, [&context, flags] { return run_jobs(context, *flags); });
 }
 
 }  // namespace quorumlock::cli

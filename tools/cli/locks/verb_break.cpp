@@ -304,16 +304,14 @@ void add_break(CLI::App& app, Context& context) {
     verb->add_flag("--yes", flags->yes, "do not ask for confirmation; needed without a terminal");
     verb->footer(
         "Shows who holds the lock, asks for confirmation, and deletes only this holder's lock.\n"
-        "Then it takes a fencing number, which is larger than the holder's: storage that checks\n"
-        "these numbers and has seen the new one refuses the old holder's writes.\n"
+        "Then it takes a fencing token, which is larger than the holder's: storage that checks\n"
+        "these tokens and has seen the new one refuses the old holder's writes.\n"
         "--json prints {\"resource\", \"broken\", \"token\", \"by\", \"votes\", \"remaining_ms\",\n"
         "\"fence\", \"holder\" (if the lock has a new one), \"not_asked\"}.\n"
         "Exit codes: 1 nothing was deleted (nobody holds the lock, the holder has changed, or you\n"
         "said no); 69 too few nodes answered.\n"
         "If OTEL_EXPORTER_OTLP_ENDPOINT is set, the span DistributedLock.Break says who did it.");
-    verb->callback([&context, flags] {
-        context.action = [&context, flags] { return run_break(context, *flags); };
-    });
+    set_action(*verb, context, [&context, flags] { return run_break(context, *flags); });
 }
 
 }  // namespace quorumlock::cli

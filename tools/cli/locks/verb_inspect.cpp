@@ -176,13 +176,11 @@ void add_inspect(CLI::App& app, Context& context) {
         "{\"resource\", \"held\", \"holder\", \"remaining_ms\", \"held_by\", \"held_for_ms\",\n"
         "\"votes\", \"nodes\"}; of a job with --once-per also \"last_run\".\n"
         "\"remaining_ms\" is null if the lock never expires. A node's \"fence\" is its fencing\n"
-        "counter: the next holder gets a larger number.\n"
+        "counter: the next holder gets a larger fencing token.\n"
         "What is not UTF-8 is printed as base64 in \"resource_base64\", \"holder_base64\" or\n"
         "\"token_base64\".\n"
         "Exit code 69: fewer nodes than a quorum answered.");
-    verb->callback([&context, resource] {
-        context.action = [&context, resource] { return run_inspect(context, *resource); };
-    });
+    set_action(*verb, context, [&context, resource] { return run_inspect(context, *resource); });
 }
 
 void add_leader(CLI::App& app, Context& context) {
@@ -193,9 +191,7 @@ void add_leader(CLI::App& app, Context& context) {
         "With --json: {\"name\", \"led\", \"leader\", \"since\"}; \"since\" is in seconds since "
         "1970.\n"
         "Exit code 1: nobody leads. 69: fewer nodes than a quorum answered.");
-    verb->callback([&context, name] {
-        context.action = [&context, name] { return run_leader(context, *name); };
-    });
+    set_action(*verb, context, [&context, name] { return run_leader(context, *name); });
 }
 
 }  // namespace quorumlock::cli

@@ -17,6 +17,7 @@
 #include "lib/service/settings.h"
 #include "tools/cli/bench/progress.h"
 #include "tools/cli/common/durations.h"
+#include "tools/cli/common/number_option.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/own_loop.h"
 #include "tools/cli/locks/held_locks.h"
@@ -276,24 +277,22 @@ void add_list(CLI::App& app, Context& context) {
         ->expected(0, 1)
         ->default_str("2s");
     verb->add_option("--limit", flags->limit, "show at most N locks; 0: all [1000]")
-        ->check(CLI::Range(std::size_t{0}, std::size_t{1'000'000'000}))
+        ->transform(decimal_within(std::size_t{0}, std::size_t{1'000'000'000}))
         ->type_name("N");
     verb->add_flag("--all", flags->minorities,
-                   "also what only a minority of the servers has, such as the rest of a lost lock");
+                   "also what only a minority of the servers has, such as a lost lock's keys");
     verb->add_flag("--every-key", flags->every_key,
                    "with --watch: look at every key each time, to find new locks without a fencing "
                    "token too");
     verb->footer(
-        "The holder has the last fencing number or a smaller one. The next one gets a larger one.\n"
+        "The holder has the last fencing token or a smaller one. The next one gets a larger one.\n"
         "It reads the first 33 bytes of every string key that matches PATTERN. On a server with\n"
         "millions of other keys, give a PATTERN.\n"
         "Prints a table, or one JSON object with --json: {\"answered\", \"quorum\", \"locks\", "
         "\"more\",\n"
         "\"nodes\"}. The keys of a lock are those of inspect, and \"last_fence\".\n"
         "Exit code 69: fewer nodes than a quorum answered.");
-    verb->callback([&context, flags] {
-        context.action = [&context, flags] { return run_list(context, *flags); };
-    });
+    set_action(*verb, context, [&context, flags] { return run_list(context, *flags); });
 }
 
 }  // namespace quorumlock::cli

@@ -263,9 +263,7 @@ void add_nodes(CLI::App& app, Context& context) {
         "Prints a table, or one JSON object with --json.\n"
         "--wait-ready also copies the records of jobs to servers that have lost them.\n"
         "Exit codes: 0 all nodes are ready; 1 some are not; 69 no quorum is ready.");
-    verb->callback([&context, flags] {
-        context.action = [&context, flags] { return run_nodes(context, *flags); };
-    });
+    set_action(*verb, context, [&context, flags] { return run_nodes(context, *flags); });
 }
 
 }  // namespace quorumlock::cli

@@ -66,7 +66,7 @@ int run_release(const Context& context, const TokenFlags& flags) {
 CLI::App* add_verb(CLI::App& app, const char* name, const char* what, TokenFlags& flags) {
     CLI::App* verb = app.add_subcommand(name, what);
     verb->add_option("RESOURCE", flags.resource, "what is locked")->required();
-    verb->add_option("TOKEN", flags.token, "the token that `acquire` printed")->required();
+    verb->add_option("TOKEN", flags.token, "the owner token that `acquire` printed")->required();
     return verb;
 }
 
@@ -75,24 +75,21 @@ CLI::App* add_verb(CLI::App& app, const char* name, const char* what, TokenFlags
 void add_extend(CLI::App& app, Context& context) {
     auto flags = std::make_shared<TokenFlags>();
     CLI::App* verb =
-        add_verb(app, "extend", "Extend a lock: its lease then ends one ttl from now", *flags);
-    verb->add_option("--ttl", flags->ttl, "the new lease, counted from now, 10ms..max-ttl [30s]");
+        add_verb(app, "extend", "Extend a lock, so that it expires one TTL from now", *flags);
+    verb->add_option("--ttl", flags->ttl, "the new TTL, counted from now, 10ms..max-ttl [30s]")
+        ->type_name("DURATION");
     verb->footer(
-        "Never shortens a lease. Success proves that a quorum holds the token now, not that the\n"
+        "Never shortens a TTL. Success proves that a quorum holds the token now, not that the\n"
         "lock was held without a gap.\n"
         "Exit code 1: this token does not hold the lock.");
-    verb->callback([&context, flags] {
-        context.action = [&context, flags] { return run_extend(context, *flags); };
-    });
+    set_action(*verb, context, [&context, flags] { return run_extend(context, *flags); });
 }
 
 void add_release(CLI::App& app, Context& context) {
     auto flags = std::make_shared<TokenFlags>();
     CLI::App* verb = add_verb(app, "release", "Release a lock", *flags);
     verb->footer("Exit code 1: this token does not hold the lock.");
-    verb->callback([&context, flags] {
-        context.action = [&context, flags] { return run_release(context, *flags); };
-    });
+    set_action(*verb, context, [&context, flags] { return run_release(context, *flags); });
 }
 
 }  // namespace quorumlock::cli

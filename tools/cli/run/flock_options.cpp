@@ -4,6 +4,8 @@
 
 #include <string>
 
+#include "tools/cli/common/number_option.h"
+
 namespace quorumlock::cli {
 
 void add_flock_options(CLI::App& verb, RunFlags& flags, Context& context) {
@@ -23,7 +25,7 @@ void add_flock_options(CLI::App& verb, RunFlags& flags, Context& context) {
         ->excludes(wait, timeout)
         ->group(group);
     verb.add_option("-E", context.conflict_exit_code, "--conflict-exit-code")
-        ->check(CLI::Range(0, 125))
+        ->transform(decimal_within(0, 125))
         ->type_name("N")
         ->group(group);
     verb.add_flag("-x,-e,--exclusive")

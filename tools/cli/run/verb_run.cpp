@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "tools/cli/common/number_option.h"
 #include "tools/cli/common/warnings.h"
 #include "tools/cli/run/finish.h"
 #include "tools/cli/run/flock_options.h"
@@ -113,9 +114,10 @@ int run_run(Context context, const RunFlags& flags) {
 }
 
 void add_options(CLI::App& verb, RunFlags& flags, const char* ttl) {
-    verb.add_option("--ttl", flags.ttl, ttl);
+    verb.add_option("--ttl", flags.ttl, ttl)->type_name("DURATION");
     verb.add_option("--kill-after", flags.kill_after,
-                    "time from SIGTERM to SIGKILL, 0..ttl/2 [5s, at most ttl/4]");
+                    "time from SIGTERM to SIGKILL, 0..TTL/2 [5s, at most TTL/4]")
+        ->type_name("DURATION");
     verb.add_option("--background", flags.background,
                     "if background processes outlive the command: wait for them, kill them, or "
                     "leave them without the lock [wait]")
@@ -133,13 +135,15 @@ void add_run(CLI::App& app, Context& context) {
         "run", "Hold a lock while a command runs: run RESOURCE [OPTIONS] -- COMMAND [ARG...]");
     verb->add_option("RESOURCE", flags->resource, "what to lock, 1..4096 bytes")->required();
     add_options(*verb, *flags,
-                "the lease, which is renewed while the command runs, 10ms..max-ttl [30s]");
+                "the lock's time to live, renewed while the command runs, 10ms..max-ttl [30s]");
     verb->add_option("--wait", flags->wait,
                      "how long to wait while another holder has the lock, or forever [0; with "
-                     "--once-per: the period]");
+                     "--once-per: the period]")
+        ->type_name("DURATION");
     verb->add_option("--slots", flags->slots,
-                     "let this many run at a time, instead of one; all machines give the same")
-        ->check(CLI::Range(1, 1000));
+                     "let N run at a time, 1..1000; give the same N on all machines")
+        ->type_name("N")
+        ->transform(decimal_within(1, 1000));
     verb->add_option("--also", flags->also,
                      "hold the lock NAME as well: the command runs under all locks or not at all; "
                      "give it once for each name")
@@ -151,7 +155,8 @@ void add_run(CLI::App& app, Context& context) {
         "without it runs alone");
     add_once_per_options(*verb, *flags);
     verb->add_option("--max-hold", flags->max_hold,
-                     "end the command after this time; 0: never [0]");
+                     "stop the command after this time; 0: never [0]")
+        ->type_name("DURATION");
     verb->add_option(
             "--exit-code-file", flags->exit_code_file,
             "write the command's own exit code to FILE; it stays empty if the command never ran")
@@ -159,28 +164,26 @@ void add_run(CLI::App& app, Context& context) {
     add_flock_options(*verb, *flags, context);
     verb->footer(
         "The command gets the variables QUORUMLOCK_RESOURCE and QUORUMLOCK_TOKEN, and\n"
-        "QUORUMLOCK_FENCE if the lock has a fencing number. With --slots, QUORUMLOCK_SLOT is a\n"
+        "QUORUMLOCK_FENCE if the lock has a fencing token. With --slots, QUORUMLOCK_SLOT is a\n"
         "number from 0 on that no other running command has. The locks of --also have the same\n"
         "variables with _2, _3 and so on: QUORUMLOCK_FENCE_2.\n"
         "If the lock is lost, every process that the command started gets SIGTERM, then SIGKILL\n"
-        "after --kill-after, or when the lease ends if that is earlier. If renewals fail, SIGTERM\n"
-        "comes --kill-after before the lease ends. The exit code is then 74.\n"
-        "A process that you may not signal (under sudo, say) keeps the lock until it ends.\n"
-        "Dapr nodes cannot renew a lease: there the command must end within --ttl.\n"
+        "after --kill-after, or when the lock expires if that is earlier. If renewals fail,\n"
+        "SIGTERM comes --kill-after before the lock expires. The exit code is then 74.\n"
+        "A process that you may not signal (under sudo, say) keeps the lock until it exits.\n"
+        "Dapr nodes cannot renew a lock: there the command must exit within --ttl.\n"
         "Other exit codes: the command's own; 128+n for signal n; 126 it cannot be executed;\n"
         "127 it was not found; 75 another holder has the lock; 69 no quorum.\n"
         "For cron, write the full path of quorumlock, and name the servers in the crontab:\n"
         "  quorumlock run RESOURCE --quiet --conflict-exit-code 0 -- COMMAND\n"
         "For a daily job: start it on every machine with --once-per 24h. One machine runs it; the\n"
         "others print which one, and exit with 0. If the run fails, another machine tries.\n"
-        "24h counts as 20 h from when that machine called run, so that an early clock does not\n"
-        "skip the next day. Other periods are shortened by a sixth too.\n"
-        "For a monthly job: --once-per 40d --run-key \"$(date +%Y-%m)\" runs it once for each "
+        "A successful run counts for five sixths of the period (20 h of 24 h), so that a machine\n"
+        "whose clock is early does not skip the next day.\n"
+        "For a monthly job: --once-per 32d --run-key \"$(date +%Y-%m)\" runs it once for each "
         "key.\n"
         "The command gets the key in QUORUMLOCK_RUN_KEY.");
-    verb->callback([&context, flags] {
-        context.action = [&context, flags] { return run_run(context, *flags); };
-    });
+    set_action(*verb, context, [&context, flags] { return run_run(context, *flags); });
 }
 
 void add_lead(CLI::App& app, Context& context) {
@@ -191,16 +194,15 @@ void add_lead(CLI::App& app, Context& context) {
     add_options(*verb, *flags, "a dead leader is replaced after this time, 10ms..max-ttl [10s]");
     verb->footer(
         "Start it on every machine. One of them leads and runs COMMAND; the others wait. If the\n"
-        "leader dies or cannot reach the servers, its command is ended and another machine leads.\n"
-        "If COMMAND ends by itself, another machine leads, and lead exits with COMMAND's exit\n"
+        "leader dies or cannot reach the servers, its command is stopped and another machine "
+        "leads.\n"
+        "If COMMAND exits, another machine leads, and lead exits with COMMAND's exit\n"
         "code. Let systemd or a loop start it again.\n"
         "COMMAND gets the variables QUORUMLOCK_RESOURCE, QUORUMLOCK_TOKEN and QUORUMLOCK_FENCE,\n"
-        "the number of the term. Each leader has a larger one than the leader before.\n"
+        "the fencing token or term. Each leader has a larger one than the leader before.\n"
         "The leader passes SIGHUP, SIGUSR1 and SIGUSR2 on to COMMAND. The others ignore them.\n"
         "quorumlock leader NAME shows who leads.");
-    verb->callback([&context, flags] {
-        context.action = [&context, flags] { return run_run(context, *flags); };
-    });
+    set_action(*verb, context, [&context, flags] { return run_run(context, *flags); });
 }
 
 }  // namespace quorumlock::cli
