@@ -16,6 +16,7 @@
 #include "lib/c/events.h"
 #include "lib/c/loss_watches.h"
 #include "lib/c/ticket.h"
+#include "lib/c/wake.h"
 
 using namespace quorumlock;
 using c::ticket_for;
@@ -270,6 +271,10 @@ size_t ql_metrics(const ql_service* service, char* text, size_t size) {
 }
 
 int ql_fd(const ql_service* service) { return service->desk->fd(); }
+
+void quorumlock_wake_with(ql_service* service, void (*wake)(void*), void* argument) {
+    service->desk->wake_with(wake, argument);
+}
 
 ql_ticket* ql_next(ql_service* service) {
     const auto guard = service->desk->lock();

@@ -27,6 +27,12 @@ std::unique_lock<std::mutex> Desk::lock() noexcept {
     return guard;
 }
 
+void Desk::wake_with(void (*wake)(void*), void* argument) noexcept {
+    const auto guard = lock();
+    wake_ = wake;
+    wake_argument_ = argument;
+}
+
 void Desk::push(ql_ticket& ticket) noexcept {
     if (done_.empty()) set_readable(true);
     done_.push_back(ticket);
@@ -50,6 +56,10 @@ void Desk::warn(std::string_view mistake) noexcept {
 
 void Desk::set_readable(bool readable) noexcept {
     if (forked()) return;  // It would wake the parent.
+    if (wake_ != nullptr) {
+        if (readable) wake_(wake_argument_);
+        return;
+    }
     if (readable) {
         ready_.raise();
     } else {

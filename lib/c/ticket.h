@@ -41,6 +41,8 @@ class Desk {
     /// may stay locked for ever there, and no other thread exists.
     std::unique_lock<std::mutex> lock() noexcept;
     int fd() const noexcept { return ready_.fd(); }  ///< Less than 0: it could not be opened.
+    /// See quorumlock_wake_with().
+    void wake_with(void (*wake)(void*), void* argument) noexcept;
     void push(ql_ticket& ticket) noexcept;
     void remove(ql_ticket& ticket) noexcept;
     ql_ticket* next() noexcept;
@@ -57,6 +59,8 @@ class Desk {
     env::os::Flag ready_;
     std::atomic<bool> warns_;
     List<ql_ticket> done_;
+    void (*wake_)(void*) = nullptr;
+    void* wake_argument_ = nullptr;
 };
 
 struct Job;
