@@ -1,37 +1,70 @@
-# The library inside the Python and Node.js packages. It needs nothing but glibc: hiredis, libuv,
-# OpenSSL and the C++ runtime are in it. Their symbols are hidden, because Python and Node.js have
-# copies of their own.
+# The binaries of the Python and Node.js packages. All of them end up in this build directory:
 #
-# Debian's libuv_a.a was not compiled for shared libraries, which matters for three variables of the C
-# library only. This copy of libuv gets variables of its own.
+#   libquorumlock.so     the C interface, for Python    target quorumlock_alone
+#   libquorumlock.node   the Node.js addon              target quorumlock_node, also built by quorumlock_alone
+#   quorumlock           the command, for Python        target quorumlock_cli_alone
+#   licenses/            of the code that they contain
+#
+# Each contains the library, and each dependency that is available as an archive. The symbols of the
+# dependencies are hidden, because Python and Node.js have copies of their own.
 if(QUORUMLOCK_SANITIZE OR QUORUMLOCK_COVERAGE)
     return()  # Their runtimes belong to a program, not to a library that Python loads.
 endif()
-find_library(QUORUMLOCK_STATIC_HIREDIS libhiredis.a HINTS ${QUORUMLOCK_HIREDIS_LIBRARY_DIRS})
-find_library(QUORUMLOCK_STATIC_UV NAMES libuv_a.a libuv.a)
-find_library(QUORUMLOCK_STATIC_SSL libssl.a)
-find_library(QUORUMLOCK_STATIC_CRYPTO libcrypto.a)
-if(NOT QUORUMLOCK_STATIC_HIREDIS OR NOT QUORUMLOCK_STATIC_UV OR
-   NOT QUORUMLOCK_STATIC_SSL OR NOT QUORUMLOCK_STATIC_CRYPTO)
-    message(STATUS "No static hiredis, libuv and OpenSSL: the Python and Node.js packages cannot be built")
-    return()
+include(package/archives.cmake)
+include(package/licenses.cmake)
+include(package/node_headers.cmake)
+
+# The archives come first, so the linker drops the shared libraries that `library` brings for the same code.
+function(quorumlock_contain target library)
+    target_sources(${target} PRIVATE $<TARGET_OBJECTS:quorumlock> ${archive_sources})
+    target_link_libraries(${target} PRIVATE ${archives} ${library} ${CMAKE_DL_LIBS})
+    set_target_properties(${target} PROPERTIES LINKER_LANGUAGE CXX
+        LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+    if(NOT APPLE)
+        target_link_options(${target} PRIVATE LINKER:--as-needed LINKER:--gc-sections -s ${runtime_options})
+    endif()
+endfunction()
+
+# A library that an interpreter loads. `exports` is a version script.
+function(quorumlock_loadable target file exports)
+    quorumlock_contain(${target} quorumlock_internal)
+    cmake_path(GET file STEM name)
+    cmake_path(GET file EXTENSION suffix)
+    set(exports ${CMAKE_CURRENT_SOURCE_DIR}/${exports})
+    set_target_properties(${target} PROPERTIES PREFIX "" OUTPUT_NAME ${name} SUFFIX ${suffix} LINK_DEPENDS ${exports})
+    if(NOT APPLE)
+        # nodelete: Node.js unloads an addon when the last worker that uses it ends. A thread of ours may
+        # still look up a host name then.
+        target_link_options(${target} PRIVATE LINKER:-z,nodelete LINKER:--version-script=${exports})
+    endif()
+endfunction()
+
+add_library(quorumlock_alone SHARED)
+quorumlock_loadable(quorumlock_alone libquorumlock.so exports.map)
+if(NOT APPLE)
+    target_link_options(quorumlock_alone PRIVATE LINKER:--no-undefined)
 endif()
-set(uv ${CMAKE_CURRENT_BINARY_DIR}/libuv.a)
-add_custom_command(OUTPUT ${uv}
-    COMMAND ${CMAKE_OBJCOPY} --redefine-sym environ=quorumlock_environ
-            --redefine-sym stderr=quorumlock_stderr
-            --redefine-sym in6addr_any=quorumlock_in6addr_any
-            ${QUORUMLOCK_STATIC_UV} ${uv}
-    DEPENDS ${QUORUMLOCK_STATIC_UV} VERBATIM)
-add_library(quorumlock_alone SHARED own_globals.cpp ${uv})
-set_target_properties(quorumlock_alone PROPERTIES
-    OUTPUT_NAME quorumlock LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
-add_dependencies(quorumlock_alone quorumlock_internal)
-# nodelete: Node.js unloads an addon when the last worker that uses it ends. A thread of ours may still
-# look up a host name then.
-target_link_options(quorumlock_alone PRIVATE LINKER:-z,nodelete
-    LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map
-    LINKER:--no-undefined LINKER:--gc-sections -s -static-libstdc++ -static-libgcc)
-target_link_libraries(quorumlock_alone PRIVATE
-    -Wl,--whole-archive $<TARGET_FILE:quorumlock_internal> -Wl,--no-whole-archive
-    ${QUORUMLOCK_STATIC_HIREDIS} ${uv} ${QUORUMLOCK_STATIC_SSL} ${QUORUMLOCK_STATIC_CRYPTO} -ldl -pthread)
+
+if(QUORUMLOCK_NODE_HEADERS)
+    enable_language(C)
+    add_library(quorumlock_node MODULE node/addon.c)
+    quorumlock_loadable(quorumlock_node libquorumlock.node node/exports.map)
+    target_include_directories(quorumlock_node PRIVATE ${PROJECT_SOURCE_DIR})
+    target_include_directories(quorumlock_node SYSTEM PRIVATE ${QUORUMLOCK_NODE_HEADERS})
+    target_compile_definitions(quorumlock_node PRIVATE CONTAINS_LIBUV=$<BOOL:${contains_libuv}>)
+    target_compile_options(quorumlock_node PRIVATE -Wall -Wextra $<$<BOOL:${QUORUMLOCK_WERROR}>:-Werror>)
+    set_target_properties(quorumlock_node PROPERTIES C_STANDARD 11)
+    if(APPLE)
+        target_link_options(quorumlock_node PRIVATE LINKER:-undefined,dynamic_lookup)
+    endif()
+    add_dependencies(quorumlock_alone quorumlock_node)
+endif()
+
+if(TARGET quorumlock_cli_parts)
+    add_executable(quorumlock_cli_alone ${PROJECT_SOURCE_DIR}/tools/cli/main.cpp
+                   $<TARGET_OBJECTS:quorumlock_cli_parts>)
+    quorumlock_target_options(quorumlock_cli_alone)
+    quorumlock_contain(quorumlock_cli_alone quorumlock_cli_parts)
+    # Without unity builds, clang-tidy would find main.cpp twice.
+    set_target_properties(quorumlock_cli_alone PROPERTIES OUTPUT_NAME quorumlock EXPORT_COMPILE_COMMANDS OFF)
+endif()

@@ -6,15 +6,18 @@ install(TARGETS quorumlock quorumlock_testing EXPORT quorumlockTargets
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
         LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR}
                 COMPONENT library NAMELINK_COMPONENT development)
-# The library of version 0.2 stays if it is installed, because C++ programs may use it. With Debian
-# packages, it has a package of its own.
+# The library of an earlier version stays if it is installed, because C++ programs may use it.
+# packages.cmake does the same for Debian packages.
 if(library_type STREQUAL "SHARED_LIBRARY" AND NOT QUORUMLOCK_PACKAGES)
-    install(CODE "
-        set(directory \"${CMAKE_INSTALL_LIBDIR}\")
-        cmake_path(ABSOLUTE_PATH directory BASE_DIRECTORY \"\${CMAKE_INSTALL_PREFIX}\")
-        if(NOT EXISTS \"\$ENV{DESTDIR}\${directory}/libquorumlock.so.0.2.0\")
-            file(INSTALL \"$<TARGET_FILE:quorumlock_c_0_2>\" DESTINATION \"\${directory}\" TYPE SHARED_LIBRARY)
-        endif()" COMPONENT library)
+    foreach(old IN LISTS old_sonames)
+        string(REPLACE . _ target quorumlock_c_${old})
+        install(CODE "
+            set(directory \"${CMAKE_INSTALL_LIBDIR}\")
+            cmake_path(ABSOLUTE_PATH directory BASE_DIRECTORY \"\${CMAKE_INSTALL_PREFIX}\")
+            if(NOT EXISTS \"\$ENV{DESTDIR}\${directory}/libquorumlock.so.${old}.0\")
+                file(INSTALL \"$<TARGET_FILE:${target}>\" DESTINATION \"\${directory}\" TYPE SHARED_LIBRARY)
+            endif()" COMPONENT library)
+    endforeach()
 endif()
 set(left_out)
 if(NOT QUORUMLOCK_TELEMETRY)

@@ -30,11 +30,39 @@ set(CPACK_DEBIAN_COMMAND_PACKAGE_NAME quorumlock)
 set(CPACK_DEBIAN_COMMAND_PACKAGE_SECTION admin)
 set(CPACK_COMPONENT_COMMAND_DESCRIPTION "distributed lock over a quorum of Redis servers - command
  Runs a command on one machine at a time, or once for all machines.")
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_RECOMMENDS ca-certificates)
+set(CPACK_DEBIAN_COMMAND_PACKAGE_RECOMMENDS ca-certificates)
+set(CPACK_DEBIAN_COMMAND_PACKAGE_SUGGESTS "redis-server | valkey-server")
+
+# The C interface under the old sonames. An old package may stay installed for its C++ programs: this one
+# takes over only the soname's link, and ldconfig points that at the old library, whose name sorts later.
+set(old_packages)
+foreach(old IN LISTS old_sonames)
+    string(REPLACE . _ target quorumlock_c_${old})
+    set(link ${CMAKE_CURRENT_BINARY_DIR}/links/libquorumlock.so.${old})
+    file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/links)
+    file(CREATE_LINK libquorumlock-c.so.${old} ${link} SYMBOLIC)
+    target_link_options(${target} PRIVATE -s)
+    install(FILES $<TARGET_FILE:${target}> RENAME libquorumlock-c.so.${old}
+            DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library)
+    install(FILES ${link} DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library)
+    list(APPEND old_packages libquorumlock${old})
+endforeach()
+list(JOIN old_packages ", " CPACK_DEBIAN_LIBRARY_PACKAGE_REPLACES)
+
+# hiredis, libuv and OpenSSL are shared libraries here. These are compiled in.
+set(licenses ${CMAKE_CURRENT_BINARY_DIR}/bindings/licenses)
+install(FILES ${licenses}/LICENSE.nlohmann-json
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/${library_package} COMPONENT library OPTIONAL)
+install(FILES ${licenses}/LICENSE.nlohmann-json ${licenses}/LICENSE.CLI11 ${licenses}/LICENSE.uPlot
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/quorumlock COMPONENT command OPTIONAL)
 
 # What each Debian package has to have.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/copyright
 "Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/
 Upstream-Name: quorumlock
+Comment: The library and the command contain nlohmann-json (MIT). The command also contains
+ CLI11 (BSD-3-Clause) and uPlot (MIT). Their licenses are in the LICENSE.* files of those packages.
 
 Files: *
 Copyright: 2026 the quorumlock authors

@@ -4,13 +4,16 @@
 // When operations are done, it calls deliver(slot, result, slot, result, ...).
 // A failed operation's result is an object with the property `error`.
 // The result for the slot -1 is an array of events.
+//
+// It uses only Node-API, so that it also runs in Bun.
 #define NAPI_VERSION 8
 #include <node_api.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
 
 #include <quorumlock/c.h>
+
+#include "lib/c/wake.h"
 
 typedef enum {
     ACQUIRE,
@@ -41,25 +44,26 @@ typedef struct {
 
 typedef struct {
     napi_env env;
-    ql_service *locks;  // NULL: it is closed.
-    ql_ticket *events;  // Done when there are any.
-    uv_poll_t poll;
-    napi_ref deliver;
-    napi_async_cleanup_hook_handle cleanup;
+    ql_service *locks;               // NULL: it is closed.
+    ql_ticket *events;               // Done when there are any.
+    napi_threadsafe_function ready;  // Runs on_ready(). NULL: it is finalized.
     Slot *slots;
     int size, first_free;
     int used;     // slots
     int awaited;  // operations that keep the process alive
     int closed;   // It ends when no slot is used.
-    int owners;   // JavaScript and libuv
+    int hooked;   // on_cleanup() is still to run.
+    int owners;   // JavaScript and `ready`
 } Service;
 
 // ---- slots ----
 
 static void count(Service *service, int change) {
     service->awaited += change;
-    if (service->awaited == 0) uv_unref((uv_handle_t *)&service->poll);
-    if (service->awaited == 1 && change == 1) uv_ref((uv_handle_t *)&service->poll);
+    if (service->awaited == 0) napi_unref_threadsafe_function(service->env, service->ready);
+    if (service->awaited == 1 && change == 1) {
+        napi_ref_threadsafe_function(service->env, service->ready);
+    }
 }
 
 static int new_slot(Service *service) {
@@ -90,26 +94,31 @@ static void leave(Service *service) {
     if (--service->owners == 0) free(service);
 }
 
-static void on_closed(uv_handle_t *poll) {
-    Service *service = poll->data;
-    napi_remove_async_cleanup_hook(service->cleanup);
-    leave(service);
-}
-
 static void end(Service *service) {
     if (service->locks == NULL) return;
-    uv_close((uv_handle_t *)&service->poll, on_closed);
+    quorumlock_wake_with(service->locks, NULL, NULL);
     for (int i = 0; i < service->size; i++) ql_ticket_free(service->slots[i].ticket);
     free(service->slots);
     ql_ticket_free(service->events);
     ql_service_free(service->locks);
     service->locks = NULL;
-    napi_delete_reference(service->env, service->deliver);
+    if (service->ready != NULL) napi_release_threadsafe_function(service->ready, napi_tsfn_release);
 }
 
-static void on_cleanup(napi_async_cleanup_hook_handle handle, void *service) {
-    (void)handle;
+static void on_cleanup(void *data) {
+    Service *service = data;
+    service->hooked = 0;
     end(service);
+}
+
+// When a worker ends, the runtime decides whether this or on_cleanup() runs first.
+static void on_ready_finalized(napi_env env, void *data, void *hint) {
+    (void)env, (void)hint;
+    Service *service = data;
+    service->ready = NULL;
+    if (service->hooked) napi_remove_env_cleanup_hook(service->env, on_cleanup, service);
+    end(service);
+    leave(service);
 }
 
 static void on_service_collected(napi_env env, void *service, void *hint) {
@@ -320,13 +329,14 @@ static napi_value take_events(napi_env env, Service *service) {
     return events;
 }
 
-static void on_ready(uv_poll_t *poll, int status, int events) {
-    (void)status, (void)events;
-    Service *service = poll->data;
-    napi_env env = service->env;
-    napi_handle_scope scope;
-    napi_value results[128], deliver, global;  // If there are more, libuv calls again.
-    napi_open_handle_scope(env, &scope);
+// Any thread may call it.
+static void wake(void *ready) { napi_call_threadsafe_function(ready, NULL, napi_tsfn_nonblocking); }
+
+static void on_ready(napi_env env, napi_value deliver, void *context, void *data) {
+    (void)data;
+    Service *service = context;
+    if (env == NULL || service->locks == NULL) return;
+    napi_value results[128], global;
     size_t length = 0;
     for (ql_ticket *ticket; length < 128 && (ticket = ql_next(service->locks)) != NULL;) {
         const int slot = (int)(intptr_t)ql_tag(ticket);
@@ -342,11 +352,10 @@ static void on_ready(uv_poll_t *poll, int status, int events) {
         // The ticket of a job that must run is needed for END_JOB.
         if (call != ONCE || !ql_must_run(ticket)) free_slot(service, slot);
     }
-    napi_get_reference_value(env, service->deliver, &deliver);
-    napi_get_global(env, &global);
+    if (length == 128) wake(service->ready);  // There may be more.
     if (service->closed && service->used == 0) end(service);
-    napi_make_callback(env, NULL, global, deliver, length, results, NULL);
-    napi_close_handle_scope(env, scope);
+    napi_get_global(env, &global);
+    if (length > 0) napi_call_function(env, global, deliver, length, results, NULL);
 }
 
 // ---- calls ----
@@ -401,7 +410,7 @@ static ql_service *open_with(napi_env env, napi_value uris, napi_value given, ql
 
 // open(uris, options, deliver)
 static napi_value open_service(napi_env env, napi_callback_info info) {
-    napi_value args[3], value;
+    napi_value args[3], name, value;
     size_t count = 3;
     napi_get_cb_info(env, info, &count, args, NULL, NULL);
     ql_error error;
@@ -409,22 +418,19 @@ static napi_value open_service(napi_env env, napi_callback_info info) {
     if (locks == NULL) return failure(env, error.code, error.message);
 
     Service *service = calloc(1, sizeof *service);
-    uv_loop_t *loop;
     if (service == NULL) abort();
     *service = (Service){.env = env, .locks = locks, .owners = 2};
-    napi_create_reference(env, args[2], 1, &service->deliver);
-    napi_get_uv_event_loop(env, &loop);
-    if (uv_poll_init(loop, &service->poll, ql_fd(locks)) != 0) {
+    napi_create_string_utf8(env, "quorumlock", NAPI_AUTO_LENGTH, &name);
+    if (napi_create_threadsafe_function(env, args[2], NULL, name, 0, 1, service, on_ready_finalized,
+                                        service, on_ready, &service->ready) != napi_ok) {
         ql_service_free(locks);
-        napi_delete_reference(env, service->deliver);
         free(service);
-        return failure(env, QL_NO_QUORUM, "cannot watch the service: are too many files open?");
+        return failure(env, QL_CLOSED, "cannot open a service while this thread is ending");
     }
-    service->poll.data = service;
+    napi_unref_threadsafe_function(env, service->ready);
+    service->hooked = napi_add_env_cleanup_hook(env, on_cleanup, service) == napi_ok;
+    quorumlock_wake_with(locks, wake, service->ready);
     await_events(service);
-    uv_poll_start(&service->poll, UV_READABLE, on_ready);
-    uv_unref((uv_handle_t *)&service->poll);
-    napi_add_async_cleanup_hook(env, on_cleanup, service, &service->cleanup);
     napi_create_external(env, service, on_service_collected, NULL, &value);
     return value;
 }
@@ -681,5 +687,8 @@ NAPI_MODULE_INIT() {
                              (void *)functions[i].data, &function);
         set(env, exports, functions[i].name, function);
     }
+    napi_value contains_libuv;
+    napi_get_boolean(env, CONTAINS_LIBUV, &contains_libuv);
+    set(env, exports, "containsLibuv", contains_libuv);
     return exports;
 }

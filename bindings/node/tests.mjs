@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { createConnection } from 'node:net'
 import { join } from 'node:path'
@@ -512,6 +512,28 @@ test('a forgotten lock is neither released nor renewed, and there is a warning',
 })
 
 // ---- the package ----
+
+test('the addon needs nothing from the runtime but Node-API', async () => {
+  const { stdout } = await promisify(execFile)('nm', ['--dynamic', '--undefined-only', '--format=just-symbols',
+    'node_modules/quorumlock/libquorumlock.node'])
+  assert.match(stdout, /^napi_/m)
+  // Symbols of the system's libraries have versions.
+  assert.deepEqual(stdout.split('\n').filter((name) => !/^(napi_|_ITM_|__|$)|@/.test(name)), [])
+})
+
+test('an addon for another processor gets one error that says what to do', async () => {
+  cpSync('node_modules/quorumlock', 'foreign', { recursive: true })
+  const addon = readFileSync('foreign/libquorumlock.node')
+  addon.writeUInt16LE(22, 18) // e_machine: s390
+  writeFileSync('foreign/libquorumlock.node', addon)
+  assert.throws(() => createRequire(import.meta.url)('./foreign'), /does not load on linux-\w+\. Install the package for/)
+})
+
+test('more results than fit one delivery all arrive', async () => {
+  const inspections = Array.from({ length: 300 }, (_, i) => locks.inspect(`many${i}`))
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200) // They pile up meanwhile.
+  assert((await Promise.all(inspections)).every(({ holder }) => holder === null))
+})
 
 test('require() and import give the same', () => {
   assert.equal(createRequire(import.meta.url)('quorumlock').connect, connect)

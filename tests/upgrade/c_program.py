@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""C programs that were built against version 0.2.0 run with today's library, without a new build.
+"""C programs that were built against an earlier version run with today's library, without a new build.
 
-usage: c_program.py LIBRARY      today's libquorumlock.so.0.2
+usage: c_program.py LIBRARY      today's libquorumlock.so.0.2, or that of another old soname
 """
 
 import os
@@ -12,7 +12,8 @@ import tempfile
 
 import releases
 
-OLD = releases.sources("0.2.0")
+LIBRARY = pathlib.Path(sys.argv[1]).absolute()
+OLD = releases.sources(LIBRARY.name.removeprefix("libquorumlock.so.") + ".0")
 HEADER = re.sub(r"/\*.*?\*/", "", (OLD / "include/quorumlock/c.h").read_text(), flags=re.DOTALL)
 FUNCTIONS = sorted(set(re.findall(r"\b(ql_\w+)\(", HEADER)))
 
@@ -37,10 +38,10 @@ def check_layouts(work):
 def check_programs(library, work):
     # The linker takes only the soname and the names of the functions from a library.
     (work / "old.c").write_text("".join(f"void {name}(void) {{}}\n" for name in FUNCTIONS))
-    releases.output_of("gcc", "-shared", "-Wl,-soname,libquorumlock.so.0.2", work / "old.c", "-o", work / "old.so")
+    releases.output_of("gcc", "-shared", f"-Wl,-soname,{library.name}", work / "old.c", "-o", work / "old.so")
     exported = releases.output_of("nm", "--dynamic", "--defined-only", "--format=just-symbols", library).split()
     assert set(FUNCTIONS) <= set(exported), f"gone: {set(FUNCTIONS) - set(exported)}"
-    assert all(name.startswith("ql_") for name in exported), "a C++ program of 0.2.0 must not start with it"
+    assert all(name.startswith("ql_") for name in exported), "an old C++ program must not start with it"
     with releases.servers(releases.NEW) as nodes:
         for source, last_words in ((OLD / "examples/hello.c", "second: ok\n"),
                                    (pathlib.Path(__file__).with_name("program_0_2.c"), "all done\n")):
@@ -52,4 +53,4 @@ def check_programs(library, work):
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as place:
         check_layouts(pathlib.Path(place))
-        check_programs(pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(place))
+        check_programs(LIBRARY, pathlib.Path(place))

@@ -1,0 +1,47 @@
+// Builds libquorumlock.node beside this file. npm runs it when you install from a clone or a git URL.
+// CMAKE_ARGS adds options for CMake, and CMAKE_BUILD_PARALLEL_LEVEL limits the number of compilers.
+import { spawnSync } from 'node:child_process'
+import { cpSync, existsSync, rmSync } from 'node:fs'
+import { cpus, totalmem } from 'node:os'
+import { dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+const here = dirname(fileURLToPath(import.meta.url))
+// npm runs this twice for a git URL. The second run finds the first one's work here.
+const build = join(here, '../../build/npm')
+
+/** @param {string} message @returns {never} */
+function fail(message) {
+  console.error(message)
+  process.exit(1)
+}
+
+/** @param {string} program */
+const has = (program) => spawnSync(program, ['--version']).status === 0
+
+/** @param {string[]} options */
+const cmake = (...options) => spawnSync('cmake', options, { stdio: ['ignore', 2, 2] }).status === 0
+
+if (!has('cmake')) fail('quorumlock cannot be built without CMake 3.23 or newer. Install the package cmake')
+const generator = process.env.CMAKE_GENERATOR || (has('ninja') ? 'Ninja' : has('make') && 'Unix Makefiles')
+if (!generator) fail('quorumlock cannot be built without make or ninja. Install the package make')
+
+const configure = () => spawnSync('cmake', ['-S', join(here, '../package'), '-B', build, '-G', generator,
+  '-DCMAKE_BUILD_TYPE=Release', `-DQUORUMLOCK_NODE=${process.execPath}`,
+  ...(process.env.CMAKE_ARGS ?? '').split(/\s+/).filter(Boolean)], { encoding: 'utf8' })
+const used = existsSync(build)
+let configured = configure()
+if (configured.status !== 0) {
+  // The directory may come from another machine or path. A failed attempt must not decide the next one.
+  rmSync(build, { recursive: true, force: true })
+  if (used) configured = configure()
+}
+if (configured.status !== 0) fail(/quorumlock cannot be built.*/.exec(configured.stderr)?.[0] ?? configured.stderr)
+
+// A compiler takes up to 1 GB.
+const jobs = process.env.CMAKE_BUILD_PARALLEL_LEVEL || Math.max(1, Math.min(cpus().length, totalmem() / 2 ** 30 | 0))
+if (!cmake('--build', build, '--parallel', String(jobs))) fail('quorumlock: the build failed')
+for (const name of ['libquorumlock.node', 'licenses']) {
+  rmSync(join(here, name), { recursive: true, force: true }) // A running program may have the old file mapped.
+  cpSync(join(build, 'quorumlock/bindings', name), join(here, name), { recursive: true })
+}

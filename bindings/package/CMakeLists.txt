@@ -1,0 +1,37 @@
+# The project that pip (with SKBUILD set) and npm configure. It builds only what their packages contain.
+# With QUORUMLOCK_BINARIES, a build directory of bindings/, the wheel takes its files from there.
+cmake_minimum_required(VERSION 3.23)
+project(quorumlock_package LANGUAGES NONE)
+
+set(binaries ${QUORUMLOCK_BINARIES})
+if(NOT binaries)
+    set(QUORUMLOCK_BINDINGS ON)
+    set(QUORUMLOCK_TOOLS OFF)
+    if(SKBUILD)
+        set(QUORUMLOCK_NODE_HEADERS OFF)
+        if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
+            set(QUORUMLOCK_TOOLS ON)
+        endif()
+    endif()
+    include(prerequisites.cmake)
+    add_subdirectory(../.. quorumlock EXCLUDE_FROM_ALL)
+    set(binaries ${CMAKE_CURRENT_BINARY_DIR}/quorumlock/bindings)
+
+    add_custom_target(binaries ALL)
+    if(NOT SKBUILD)
+        add_dependencies(binaries quorumlock_node)
+    elseif(QUORUMLOCK_TOOLS)
+        add_dependencies(binaries quorumlock_alone quorumlock_cli_alone)
+    else()
+        add_dependencies(binaries quorumlock_alone)
+    endif()
+endif()
+
+if(SKBUILD)
+    install(PROGRAMS ${binaries}/libquorumlock.so DESTINATION quorumlock)
+    install(DIRECTORY ${binaries}/licenses DESTINATION ${SKBUILD_METADATA_DIR})
+    if(QUORUMLOCK_BINARIES OR QUORUMLOCK_TOOLS)
+        # The program itself: a Python launcher would change the signals that `run` passes on.
+        install(PROGRAMS ${binaries}/quorumlock DESTINATION ${SKBUILD_SCRIPTS_DIR})
+    endif()
+endif()

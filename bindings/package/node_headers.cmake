@@ -1,0 +1,9 @@
+# Sets QUORUMLOCK_NODE_HEADERS to the directory of node_api.h. With OFF, the addon is not built.
+# Node-API is stable, so the headers of any Node.js from version 18 on will do.
+find_program(QUORUMLOCK_NODE node)
+if(QUORUMLOCK_NODE)
+    file(REAL_PATH ${QUORUMLOCK_NODE} node)
+    cmake_path(GET node PARENT_PATH node_directory)
+endif()
+find_path(QUORUMLOCK_NODE_HEADERS node_api.h HINTS ENV NODE_HEADERS ${node_directory}/../include
+          PATH_SUFFIXES node NO_CMAKE_FIND_ROOT_PATH)
