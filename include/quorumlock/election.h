@@ -33,7 +33,7 @@ struct ElectionOptions {
     /// This process no longer leads, and takes part again. Not called after resign().
     std::function<void()> on_lost{};
     /// This process no longer takes part: the service was closed, or an option or a URI is wrong,
-    /// or the nodes cannot renew a lock (Dapr).
+    /// or the nodes cannot renew a lock (Dapr). Without this function, a mistake goes to stderr.
     std::function<void(const Error& why)> on_end{};
 };
 

@@ -20,7 +20,7 @@ namespace quorumlock {
 struct MutexOptions {
     /// If your process dies, others get the lock after this time. 10 ms .. ServiceOptions::max_ttl.
     Nanos ttl = std::chrono::seconds(30);
-    /// Renewal stops this long after the mutex was locked. 0 .. 1 year. Zero: never.
+    /// Renewal stops this long after the mutex was locked. See Renewal::max_hold.
     Nanos max_hold{0};
 };
 

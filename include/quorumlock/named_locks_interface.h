@@ -41,6 +41,7 @@ class NamedLocksInterface {
     /// `expiry` has passed. false: somebody holds it, perhaps you. `stop` cancels and undoes it,
     /// and so does dropping the Operation. Errors as LockService::try_acquire(), without
     /// `contended`.
+    QUORUMLOCK_MUST_USE_VIRTUAL
     [[nodiscard]] virtual Operation<bool> try_acquire(std::string_view resource,
                                                       Nanos expiry = kDefaultExpiry,
                                                       std::stop_token stop = {}) = 0;
@@ -55,6 +56,7 @@ class NamedLocksInterface {
     /// longer held. Errors: `no_quorum` (the lock stays valid until its expiry), `unsupported`
     /// (Dapr). The extension continues if you drop the Operation.
     QUORUMLOCK_MUST_USE("the extension can fail; stop your work if the lock is lost")
+    QUORUMLOCK_MUST_USE_VIRTUAL
     virtual Operation<bool> extend(std::string_view resource, Nanos expiry = kDefaultExpiry) = 0;
 
     /// Tries to acquire the lock, calls f() if that succeeded, and releases the lock. Blocks. See

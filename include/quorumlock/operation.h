@@ -157,9 +157,12 @@ class QUORUMLOCK_WARN_IF_UNUSED Operation {
     template <class F>
     void then(F&& f) {
         if (state_ == nullptr) *this = ready(detail::no_result_error());
-        detail::Continuation call(
-            [fn = std::decay_t<F>(std::forward<F>(f))](
-                detail::OperationState& done) mutable noexcept { fn(finish(&done)); });
+        detail::Continuation call([fn = std::decay_t<F>(std::forward<F>(f))](
+                                      detail::OperationState& done) mutable noexcept {
+            Result<T> result = finish(&done);
+            expect_a_look(result);
+            fn(std::move(result));
+        });
         detail::attach(*std::exchange(state_, nullptr), std::move(call));
     }
 

@@ -58,7 +58,8 @@ struct Renewal {
     /// The time between two extensions, which is shortened by up to a tenth at random. 1 ms .. half
     /// the ttl. Zero: a third of the validity.
     Nanos every{0};
-    /// The service stops extending this long after the lock was acquired. 0 .. 1 year. Zero: never.
+    /// The service stops extending this long after the lock was acquired. Zero: never. So is more
+    /// than a year, and the max() of any duration.
     Nanos max_hold{0};
 
     constexpr Renewal() = default;
@@ -73,7 +74,9 @@ struct AcquireOptions {
     /// How long the servers keep the lock unless it is extended. It ends by itself if you crash.
     /// 10 ms .. ServiceOptions::max_ttl.
     Nanos ttl = std::chrono::seconds(30);
-    /// How long to wait while another client holds the lock. 0 .. 1 year. Zero: don't wait.
+    /// How long to wait while another client holds the lock. Zero: don't wait. More than a year,
+    /// and the max() of any duration, wait for a year. So does exactly minus one unit, such as -1s,
+    /// because that is what seconds::max() becomes in nanoseconds.
     Nanos wait{0};
     Renewal renew{};
     /// Ask for a fencing number (Lock::fence()). Dapr has none: it is then 0.
@@ -133,7 +136,8 @@ struct ServiceOptions {
     std::vector<nodes::NodeFactory> nodes{};
     /// Gets each warning about the servers once, on the service's callback thread: for example, a
     /// server may evict locks, or a quarantine was waived. Must not throw. Observer::on_notice()
-    /// gets them too. If you set neither, they go to stderr.
+    /// gets them too. If you set neither, they go to stderr, and so does the first lock that is
+    /// lost.
     std::function<void(std::string_view text)> on_warning{};
     /// All keys on the servers begin with this, such as "app:". Names are given and reported
     /// without it. Clients that share locks need the same prefix. Up to 256 printable ASCII

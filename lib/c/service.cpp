@@ -93,6 +93,11 @@ enum class Takes : std::uint8_t { nothing, slots, run_key };
 /// `given` may be null. An option that the operation cannot honour is refused.
 Result<ql_acquire_options> checked_options(const ql_acquire_options* given, Takes takes) {
     auto all = whole(given, "ql_acquire_options");
+    // C++ reads -1 ms as milliseconds::max(). Here it is likely a deadline that has just passed.
+    if (all && (all->wait < 0 || all->max_hold < 0)) {
+        return Error(Errc::invalid_argument,
+                     std::string(all->wait < 0 ? "wait" : "max_hold") + " must not be negative");
+    }
     if (all && all->slots != 0 && takes != Takes::slots) {
         return Error(Errc::invalid_argument,
                      "slots is for a single name, not for several or for a job");
@@ -290,7 +295,6 @@ ql_ticket* ql_acquire(ql_service* service, const char* resource,
         const auto all = checked_options(options, Takes::slots);
         if (!all) return Operation<Lock>::ready(all.error());
         ticket.has_slot = all->slots != 0;
-        ticket.could_wait = all->wait == 0;
         if (ticket.has_slot) {
             return service->locks.acquire_slot(text(resource), all->slots, acquire_options(*all),
                                                stop);
@@ -305,7 +309,6 @@ ql_ticket* ql_acquire_all(ql_service* service, const char* const* names, size_t 
         const std::stop_token stop = ticket.begin_acquire();
         const auto all = checked_options(options, Takes::nothing);
         if (!all) return Operation<std::vector<Lock>>::ready(all.error());
-        ticket.could_wait = all->wait == 0;
         // Copy at most 101 names: acquire_all() refuses more than 100.
         std::vector<std::string> all_names(names == nullptr ? 0
                                                             : std::min<std::size_t>(count, 101));

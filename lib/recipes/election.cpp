@@ -10,6 +10,7 @@
 
 #include <quorumlock/lock_service.h>
 
+#include "lib/env/system.h"
 #include "lib/service/errors.h"
 #include "lib/service/service_ref.h"
 
@@ -71,8 +72,9 @@ class Election::Candidate : public std::enable_shared_from_this<Candidate> {
 
     void on_result(Result<Lock> lock) {
         const std::lock_guard call(calls_);
+        const bool won = lock.has_value();  // Also after resign(), or it would count as ignored.
         if (resigned_.stop_requested()) return;
-        if (!lock) {
+        if (!won) {
             // An error that ends the wait early would also end the next one, unless the lock ended
             // before this thread had time for it.
             const auto service = service_.lock();
@@ -81,6 +83,8 @@ class Election::Candidate : public std::enable_shared_from_this<Candidate> {
                 stand();
             } else if (options_.on_end) {
                 options_.on_end(lock.error());
+            } else if (lock.error().code() != Errc::closed) {
+                env::warn_on_stderr("this process has left an election: " + lock.error().message());
             }
             return;
         }

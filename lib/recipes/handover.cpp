@@ -72,7 +72,7 @@ std::string claim_name(const HandedLock& handed) {
 }
 
 Error adoption_error(const HandedLock& handed, const Error& why) {
-    std::string text = why.message();
+    std::string text = without_name(handed.name, without_name(claim_name(handed), why)).message();
     if (why.code() == Errc::contended) text = "another receiver has adopted this lock";
     if (why.code() == Errc::lost) {
         text =

@@ -163,6 +163,13 @@ Unawaited read_plain_run(ServiceRef service, std::string job,
     answer.complete(std::optional<Run>());
 }
 
+template <class T>
+Operation<T> naming_job(std::string_view job, Operation<T> operation) {
+    return and_then<T>(std::move(operation), [name = std::string(job)](Result<T> result) {
+        return with_name(name, std::move(result));
+    });
+}
+
 }  // namespace
 
 Operation<void> restore_record(LockService& locks, std::string_view name) {
@@ -194,7 +201,7 @@ Operation<JobHistory> job_history(LockService& locks, std::string_view job) {
     auto answer = service.open<JobHistory>();
     auto handle = answer.handle();
     detail::read_history(service, std::string(job), std::move(answer));
-    return handle;
+    return detail::naming_job(job, std::move(handle));
 }
 
 Operation<std::optional<Run>> LockService::last_run(std::string_view job) {
@@ -205,7 +212,7 @@ Operation<std::optional<Run>> LockService::last_run(std::string_view job) {
     auto answer = service.open<std::optional<Run>>();
     auto handle = answer.handle();
     detail::read_plain_run(service, std::string(job), std::move(answer));
-    return handle;
+    return detail::naming_job(job, std::move(handle));
 }
 
 Operation<void> LockService::record_run(std::string_view job, const Run& run) {
@@ -220,7 +227,8 @@ Operation<void> LockService::record_run(std::string_view job, const Run& run) {
         if (replies->complete.size() >= service.quorum()) return {};
         return detail::not_recorded_error(*replies, true);
     };
-    return detail::and_then<void>(service.ask_marks(std::move(request)), judge);
+    return detail::naming_job(job,
+                              detail::and_then<void>(service.ask_marks(std::move(request)), judge));
 }
 
 }  // namespace quorumlock

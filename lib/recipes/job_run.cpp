@@ -101,7 +101,8 @@ Unawaited record_and_release(std::shared_ptr<JobRun> run, JobResult result,
     auto releasing = run->lock.release();
     const Result<void> released = co_await releasing;
     lost = lost || (held && !released && released.error().code() == Errc::not_held);
-    if (run->counts() && !recorded) co_return answer.complete(std::move(recorded).error());
+    if (run->counts() && !recorded)
+        co_return answer.complete(with_name(run->call.job, recorded.error()));
     if (run->counts() && lost) co_return answer.complete(lost_in_function_error(run->call.job));
     Once once;
     once.ran = true;

@@ -1,11 +1,15 @@
 #include <quorumlock/mutex.h>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <shared_mutex>
 #include <thread>
 #include <utility>
+
+#include "lib/base/text.h"
+#include "lib/env/system.h"
 
 namespace quorumlock {
 
@@ -20,6 +24,14 @@ class Mutex::State {
 
     State(LockService& locks, std::string name, MutexOptions options, bool recursive)
         : locks_(locks), name_(std::move(name)), options_(options), recursive_(recursive) {}
+
+    ~State() {
+        static std::atomic<bool> warned{false};
+        if (holds_.empty() || warned.exchange(true)) return;
+        env::warn_on_stderr("the Mutex " + printable(name_) +
+                            " was destroyed while it was locked, which releases the lock; keep "
+                            "it until you have unlocked it");
+    }
 
     Hold* own_hold() {
         const std::lock_guard guard(mutex_);

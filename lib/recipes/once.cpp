@@ -16,6 +16,7 @@
 #include "lib/recipes/cancellation.h"
 #include "lib/recipes/job_run.h"
 #include "lib/service/errors.h"
+#include "lib/service/settings.h"
 
 namespace quorumlock::detail {
 
@@ -29,7 +30,8 @@ using namespace std::chrono_literals;
 class Patience {
   public:
     Patience(Instant now, Nanos wait)
-        : end_(now + std::min<Nanos>(wait, kLongestTime)), outage_end_(now + kLongestOutage) {}
+        : end_(now + std::min<Nanos>(wait < Nanos{0} ? bounded_wait(wait) : wait, kLongestTime)),
+          outage_end_(now + kLongestOutage) {}
 
     Nanos next_slice(Instant now) const {
         const Nanos slice = outage_end_ == kNoOutage ? 60s : 10s;
@@ -75,8 +77,7 @@ std::optional<Error> check_invocation(const Invocation& call) {
     }
     if (auto wrong = call.service.check_resource(call.job)) return wrong;
     if (auto wrong = call.service.check_marks()) return wrong;
-    const Nanos wait = std::min(options.wait, limits::kMaxWait);
-    return call.service.check_acquire(acquire_options_of(options, wait));
+    return call.service.check_acquire(acquire_options_of(options, options.wait));
 }
 
 std::vector<std::string> names_to_read(const Invocation& call) {
@@ -164,10 +165,12 @@ Operation<JobTurn> begin_job(LockService& locks, std::string_view job, Nanos per
     auto cancellation = std::make_unique<Cancellation>(stop);
     auto answer = service.open<JobTurn>();
     // Rule T4, as for a single lock
-    auto handle = and_then<JobTurn>(cancellation->tie(answer.handle()), [](Result<JobTurn> turn) {
-        if (!turn || !turn->must_run() || turn->lock().held()) return turn;
-        return Result<JobTurn>(ended_early_error(turn->lock()));
-    });
+    auto handle = and_then<JobTurn>(cancellation->tie(answer.handle()),
+                                    [name = std::string(job)](Result<JobTurn> turn) {
+                                        if (!turn) return with_name(name, std::move(turn));
+                                        if (!turn->must_run() || turn->lock().held()) return turn;
+                                        return Result<JobTurn>(ended_early_error(turn->lock()));
+                                    });
     await_turn(std::move(call), std::move(cancellation), std::move(answer));
     return handle;
 }

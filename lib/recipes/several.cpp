@@ -18,6 +18,7 @@
 #include "lib/recipes/cancellation.h"
 #include "lib/service/errors.h"
 #include "lib/service/service_ref.h"
+#include "lib/service/settings.h"
 #include "lib/service/slot_name.h"
 
 namespace quorumlock::detail {
@@ -33,18 +34,26 @@ class Acquires {
     Acquires(ServiceRef service, const AcquireOptions& options, const std::stop_token& stop)
         : service_(std::move(service)),
           options_(options),
-          until_(now() + options.wait),
-          cancellation_(stop) {}
+          until_(now() + bounded_wait(options.wait)),
+          waits_(options.wait != Nanos{0}),
+          cancellation_(stop) {
+        options_.wait = bounded_wait(options.wait);
+        options_.renew = bounded_renewal(options.renew);
+    }
 
     Operation<Lock> acquire(const std::string& name, const AcquireOptions& options) {
         return service_.acquire(name, options, cancellation_.token());
     }
     Instant now() const { return service_.now(); }
     Nanos left() const { return std::max(until_ - now(), Nanos{0}); }
+    Error for_caller(const std::string& name, const Error& error) const {
+        return with_name(name, waits_ ? error : with_wait_advice(error));
+    }
 
     const ServiceRef service_;
     AcquireOptions options_;
     const Instant until_;  ///< When the caller's wait ends.
+    const bool waits_;
     Cancellation cancellation_;
 };
 
@@ -76,8 +85,16 @@ class SlotSearch final : private Acquires, public std::enable_shared_from_this<S
         AcquireOptions at_once = options_;
         at_once.wait = Nanos{0};
         ++tried_;
-        const int slot = std::exchange(next_, (next_ + 1) % slots_);
-        return acquire(slot_name(name_, slot), at_once);
+        return acquire_one(std::exchange(next_, (next_ + 1) % slots_), at_once);
+    }
+
+    /// The caller does not know the names of the slots, so errors leave them out.
+    Operation<Lock> acquire_one(int slot, const AcquireOptions& options) {
+        return and_then<Lock>(acquire(slot_name(name_, slot), options),
+                              [self = shared_from_this(), slot](Result<Lock> lock) -> Result<Lock> {
+                                  if (lock) return lock;
+                                  return without_name(slot_name(self->name_, slot), lock.error());
+                              });
     }
 
     void go_on(Operation<Lock> operation) {
@@ -95,18 +112,18 @@ class SlotSearch final : private Acquires, public std::enable_shared_from_this<S
         open_ = slots_;
         options_.wait = left();
         for (int slot = 0; slot < slots_; ++slot) {
-            acquire(slot_name(name_, slot), options_)
-                .then([self = shared_from_this()](Result<Lock> lock) {
-                    self->on_result(std::move(lock));
-                });
+            acquire_one(slot, options_).then([self = shared_from_this()](Result<Lock> lock) {
+                self->on_result(std::move(lock));
+            });
         }
     }
 
     /// A second lock is released by its destructor.
     void on_result(Result<Lock> lock) {
         --open_;
+        const bool decides = lock || !may_change(lock.error());
         if (!answer_) return;
-        if (lock || !may_change(lock.error())) return end(std::move(lock));
+        if (decides) return end(std::move(lock));
         note(lock.error());
         if (open_ == 0) end(refusal());
     }
@@ -147,6 +164,7 @@ class SlotSearch final : private Acquires, public std::enable_shared_from_this<S
     void end(Result<Lock> result) {
         auto answer = std::exchange(answer_, std::nullopt);
         cancellation_.cancel();
+        if (!result) result = for_caller(name_, result.error());
         answer->complete(std::move(result));
     }
 
@@ -247,8 +265,7 @@ class NameChain final : private Acquires, public std::enable_shared_from_this<Na
 
     void fail(std::size_t name, const Error& why) {
         release_all();
-        answer_->complete(Error(why.code(), names_[name] + ": " + why.message(), why.nodes(),
-                                why.holder_remaining(), why.held_here()));
+        answer_->complete(for_caller(names_[name], why));
     }
 
     const std::vector<std::string> names_;
@@ -280,7 +297,7 @@ Operation<Lock> LockService::acquire_slot(std::string_view name, int slots, Acqu
     const detail::ServiceRef service(*this);
     if (!service) return Operation<Lock>::ready(detail::moved_from_error());
     if (auto wrong = service.check_acquire(options)) {
-        return Operation<Lock>::ready(*std::move(wrong));
+        return Operation<Lock>::ready(detail::with_name(name, *wrong));
     }
     return std::make_shared<detail::SlotSearch>(service, name, slots, options, stop)->start();
 }

@@ -123,6 +123,7 @@ Error Acquirer::error_of(Attempt& attempt, bool waited) {
                          [](const auto& node) { return node->ready(); }) &&
             context_.servers().quarantines().first_start_lacks_nodes(env_.event_now());
     }
+    report.min_validity = settings_.options.min_validity;
     return acquire_error(decision, attempt.cut_by_caller(), report);
 }
 
@@ -226,6 +227,11 @@ void Acquirer::on_wait_failed(Attempt& attempt) {
     const protocol::AcquireDecision decision = attempt.decision();
     OperationState& operation = *lease.operation;
     Error error = error_of(attempt, true);
+    // The wait goes on, because some libraries have locks that never expire.
+    if (met_foreign_key(error) && !std::exchange(warned_of_foreign_key_, true)) {
+        const std::string_view name = lease.resource().substr(settings_.options.prefix.size());
+        context_.notice(with_name(name, error).message());
+    }
     const RoundReport report = attempt.report();
     const protocol::Tally tally = attempt.tally();
     const bool unproven = !tally.votes.open.empty() && !tally.only_unnamed() &&

@@ -64,6 +64,7 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     Rounds& rounds_;
     Events& events_;
     WaitQueues queues_;
+    bool warned_of_foreign_key_ = false;
 };
 
 }  // namespace quorumlock::detail

@@ -1,6 +1,7 @@
 #include "lib/service/core.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "lib/base/bounds.h"
@@ -33,6 +34,21 @@ void end_head_start(Context& context) {
     if (quarantines.decide_first_start(end)) context.notice(kFirstStartNotice);
 }
 
+/// Tests use memory nodes on purpose, so only an observer is notified of these.
+void warn_about_nodes(Context& context) {
+    std::string last;
+    for (const auto& node : context.nodes()) {
+        const nodes::NodeStatus status = node->status();
+        if (status.warning.empty() || status.warning == last) continue;
+        last = status.warning;
+        if (status.kind != "memory") {
+            context.notice(last);
+        } else if (Observations* const observations = context.observations()) {
+            observations->add(last, NoticeEvent{});
+        }
+    }
+}
+
 }  // namespace
 
 Core::Core(env::Env& env, env::Runner& runner, Front& front, Settings settings,
@@ -46,7 +62,7 @@ Core::~Core() = default;
 void Core::open() {
     phase_end_ = env_.event_now() + settings_.options.connect_timeout;
     env_.arm(phase_timer_, phase_end_);
-    if (observations() != nullptr) observations()->on_open(context_.nodes());
+    warn_about_nodes(context_);
     for (std::size_t i = 0; i < context_.nodes().size(); ++i)
         context_.nodes()[i]->open(static_cast<int>(i), *this);
     consider_running();

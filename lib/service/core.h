@@ -61,6 +61,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     /// Its holder has released, detached or moved the lock.
     static bool was_given_up(const Lock& lock) noexcept;
 
+    /// The LockService is being destroyed. Call it before the close starts.
+    void on_destroyed() { held_.warn_of_held(); }
     void finish_close();
     /// Memory ran out during some work on the loop, which may be half done. Closes the service.
     void on_out_of_memory();

@@ -55,6 +55,7 @@ std::string cause_of(const NodeReply& reply, const RoundReport& report) {
                                : "was not asked, because it never granted this lock";
         case NodeVote::refused:
             if (reply.step != NodeStep::acquire) return "held by another token";
+            if (reply.cause.kind == CauseClass::wrong_data) return reply.cause.text;
             if (reply.note == kWriterWaits) return "a writer waits for the lock, and goes first";
             return reply.value > 0
                        ? "another holder; its lease ends in " +
@@ -167,6 +168,22 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
     return {Errc::no_quorum, std::move(text), lines(report)};
 }
 
+bool is_foreign(const NodeReport& node) {
+    return node.vote == NodeVote::refused && node.kind == CauseClass::wrong_data;
+}
+
+bool foreign_keys_block(const std::vector<NodeReport>& nodes) {
+    const int total = static_cast<int>(nodes.size());
+    return total > 0 && total - std::ranges::count_if(nodes, is_foreign) < protocol::quorum(total);
+}
+
+Error with_message(const Error& error, std::string message) {
+    return {error.code(), std::move(message), error.nodes(), error.holder_remaining(),
+            error.held_here()};
+}
+
+std::string name_lead(std::string_view name) { return printable(std::string(name)) + ": "; }
+
 }  // namespace
 
 std::optional<Nanos> holder_remaining(const RoundReport& report) {
@@ -212,14 +229,22 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
             return reply.refused() && reply.note == kWriterWaits;
         });
         if (writer_waits) text = "a writer waits for the lock, and goes before new readers";
-        return {Errc::contended, std::move(text), lines(report), left,
+        std::vector<NodeReport> nodes = lines(report);
+        if (foreign_keys_block(nodes)) {
+            text = "the servers have a key of this name that is not a quorumlock lock: " +
+                   std::ranges::find_if(nodes, is_foreign)->cause +
+                   "; choose another name, or delete the key if nothing needs it";
+        }
+        return {Errc::contended, std::move(text), std::move(nodes), left,
                 report.held_here && !writer_waits};
     }
     if (decision == protocol::AcquireDecision::expired) {
-        return {Errc::expired,
-                "acquired too late: the nodes took so long to answer that too little of the "
-                "ttl was left; use a longer ttl",
-                lines(report)};
+        const std::string why =
+            report.min_validity > Nanos{0}
+                ? "less than min_validity, which is " + short_duration(report.min_validity) +
+                      ", was left of the ttl"
+                : "the nodes took so long to answer that too little of the ttl was left";
+        return {Errc::expired, "acquired too late: " + why + "; use a longer ttl", lines(report)};
     }
     if (cut_by_caller) {
         return {Errc::timed_out, "the wait ended before a quorum had answered", lines(report)};
@@ -268,6 +293,25 @@ Error release_error(protocol::ReleaseDecision decision, const RoundReport& repor
     return {error.code(), error.message() + rest, error.nodes()};
 }
 
+Error with_name(std::string_view name, const Error& error) {
+    if (name.empty() || error.code() == Errc::closed) return error;
+    const std::string lead = name_lead(name);
+    return error.message().starts_with(lead) ? error : with_message(error, lead + error.message());
+}
+
+Error without_name(std::string_view name, const Error& error) {
+    const std::string lead = name_lead(name);
+    if (!error.message().starts_with(lead)) return error;
+    return with_message(error, error.message().substr(lead.size()));
+}
+
+Error with_wait_advice(const Error& error) {
+    if (error.code() != Errc::contended || met_foreign_key(error)) return error;
+    return with_message(error, error.message() + std::string(kWaitAdvice));
+}
+
+bool met_foreign_key(const Error& error) { return foreign_keys_block(error.nodes()); }
+
 Error closed_error() { return {Errc::closed, "the service is closed"}; }
 Error forked_error() {
     return {Errc::closed,
@@ -278,9 +322,9 @@ Error moved_from_error() {
     return {Errc::closed, "this object was destroyed, or moved to another one"};
 }
 Error lost_in_function_error(std::string_view resource) {
-    return {Errc::lost, "the lock on " + std::string(resource) +
-                            " was lost while the function ran: another holder may have been "
-                            "active at the same time"};
+    return with_name(resource, Error(Errc::lost,
+                                     "the lock was lost while the function ran: another holder "
+                                     "may have been active at the same time"));
 }
 
 Error cancelled_error() { return {Errc::cancelled, "the acquire was cancelled"}; }

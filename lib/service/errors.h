@@ -70,6 +70,7 @@ struct RoundReport {
     std::optional<Nanos> quorum_in{};
     /// The servers that replied are new, and would vote if the others replied too.
     bool first_start_lacks_nodes = false;
+    Nanos min_validity{0};
 };
 
 /// "; its lease ends in 12 s unless it is extended". Empty if the time is not known.
@@ -86,6 +87,22 @@ Error release_error(protocol::ReleaseDecision decision, const RoundReport& repor
 /// Returns how long it takes until enough refusing nodes are free for a quorum, by the remaining
 /// times that they reported. nullopt: unknown.
 std::optional<Nanos> holder_remaining(const RoundReport& report);
+
+/// The same error, beginning with "NAME: " unless it already does, or the service is closed.
+Error with_name(std::string_view name, const Error& error);
+/// Undoes with_name(), for a recipe whose caller knows the lock by another name.
+Error without_name(std::string_view name, const Error& error);
+template <class T>
+Result<T> with_name(std::string_view name, Result<T> result) {
+    if (result.has_value()) return result;
+    return with_name(name, result.error());
+}
+
+/// For a caller that has not set `wait`. Adds kWaitAdvice if waiting would help.
+Error with_wait_advice(const Error& error);
+inline constexpr std::string_view kWaitAdvice = "; to wait for it, set the option wait";
+/// Returns true if keys that quorumlock has not written leave no majority.
+bool met_foreign_key(const Error& error);
 
 Error closed_error();
 /// For a service that was opened before fork() and is used in the child.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -263,6 +264,28 @@ void HeldLocks::lose(Lease& lease, Hold end) {
     observe_hold_end(lease, HoldEnd::lost);
     acquirer_.on_free(lease, context_.all_nodes().minus(lease.may_hold), false);
     context_.front().on_lost(lease);
+    if (end != Hold::lost) return;
+    warn_once(lease, lease.renewal.on()
+                         ? "was lost, and another client may hold it now"
+                         : "has expired or was removed, and another client may hold it now; to "
+                           "keep a lock for longer than its ttl, set the option renew");
+}
+
+void HeldLocks::warn_of_held() {
+    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        if (lease->hold() != Hold::held) continue;
+        return warn_once(*lease,
+                         "is released, because its LockService was destroyed; keep the service "
+                         "for as long as the lock, or call close() first");
+    }
+}
+
+/// For programs that have no other way to find out.
+void HeldLocks::warn_once(const Lease& lease, std::string_view what) {
+    if (observations_ != nullptr || settings_.options.on_warning || std::exchange(warned_, true))
+        return;
+    const std::string name(lease.resource().substr(settings_.options.prefix.size()));
+    env_.warn("the lock \"" + printable(name) + "\" " + std::string(what));
 }
 
 void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {

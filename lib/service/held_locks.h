@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "lib/service/acquirer.h"
 #include "lib/service/context.h"
@@ -33,6 +34,8 @@ class HeldLocks final : private LeaseEvents,
     /// The service closes: every lock is lost, and every token is undone. `keep_held`: the nodes
     /// keep the locks that are held, because their holders may be in the middle of a step.
     void close(bool keep_held);
+    /// Warns if the program still has a lock although it destroys the service.
+    void warn_of_held();
 
   private:
     using NextRenewal = Instant (protocol::RenewalPlan::*)(Instant, Instant, std::uint64_t) const;
@@ -49,6 +52,7 @@ class HeldLocks final : private LeaseEvents,
     void on_taken_over(Lease& lease) override { lose(lease); }
     void lose(Lease& lease, Hold end = Hold::lost);
     void observe_hold_end(Lease& lease, HoldEnd end);
+    void warn_once(const Lease& lease, std::string_view what);
 
     Context& context_;
     env::Env& env_;
@@ -61,6 +65,7 @@ class HeldLocks final : private LeaseEvents,
     Acquirer& acquirer_;
     RestartWatch& restarts_;
     Instant reconnect_at_{};  ///< A failed renewal makes the nodes reconnect, but not before this.
+    bool warned_ = false;
 };
 
 }  // namespace quorumlock::detail

@@ -41,10 +41,11 @@ bool has_no_lock(const detail::Lease* lease) noexcept {
     return lease == nullptr || lease->hold() == Hold::detached;
 }
 
-Operation<void> no_lock() {
-    return Operation<void>::ready(Error(Errc::not_held,
-                                        "this Lock holds nothing: it was never acquired, was "
-                                        "detached, or was moved to another object"));
+Operation<void> no_lock(const Lock& lock) {
+    const Error error(Errc::not_held,
+                      "this Lock holds nothing: it was never acquired, was detached or handed "
+                      "over, or was moved to another object");
+    return Operation<void>::ready(detail::with_name(lock.resource(), error));
 }
 
 }  // namespace
@@ -118,7 +119,7 @@ std::stop_token Lock::lost() const {
 }
 
 Operation<void> Lock::extend(Nanos ttl) {
-    if (has_no_lock(lease_)) return no_lock();
+    if (has_no_lock(lease_)) return no_lock(*this);
     return ServiceState::start<void>(lease_->keep, Verb::extend_lock,
                                      [&](auto& call, auto& settings) {
                                          call.lease = lease_;
@@ -128,9 +129,9 @@ Operation<void> Lock::extend(Nanos ttl) {
 }
 
 Operation<void> Lock::release() {
-    if (lease_ == nullptr) return no_lock();
+    if (lease_ == nullptr) return no_lock(*this);
     lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
-    if (has_no_lock(lease_)) return no_lock();
+    if (has_no_lock(lease_)) return no_lock(*this);
     const auto claim = take_claim(*lease_);
     return ServiceState::start<void>(lease_->keep, Verb::release_lock,
                                      [&](auto& call, auto&) { call.lease = lease_; });

@@ -238,12 +238,13 @@ std::shared_ptr<ServiceState> LockService::state() const noexcept {
 
 Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
                                       std::string_view resource, const AcquireOptions& options,
-                                      const std::stop_token& stop) {
+                                      const std::stop_token& stop, bool advises_wait) {
     const auto fill = [&](OperationState& call, const Settings& settings) {
         call.refuse(check_acquire(options, settings));
         call.ttl = options.ttl;
-        call.wait = options.wait;
-        call.renew = options.renew;
+        call.wait = bounded_wait(options.wait);
+        call.advises_wait = advises_wait;
+        call.renew = bounded_renewal(options.renew);
         call.fence = options.fence && settings.abilities.fence;
         call.shared = options.shared;
         // Check this before the start. After it, the nodes may have granted the lock already.
@@ -256,13 +257,13 @@ Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
 
 Operation<Lock> LockService::acquire(std::string_view resource, AcquireOptions options,
                                      std::stop_token stop) {
-    return detail::start_acquire(state(), resource, options, stop);
+    return detail::start_acquire(state(), resource, options, stop, options.wait == Nanos{0});
 }
 
 Operation<Lock> LockService::try_acquire(std::string_view resource, AcquireOptions options,
                                          std::stop_token stop) {
     options.wait = Nanos{0};
-    return acquire(resource, options, std::move(stop));
+    return detail::start_acquire(state(), resource, options, stop);
 }
 
 Operation<void> LockService::extend(std::string_view resource, std::string_view token, Nanos ttl) {
@@ -312,9 +313,10 @@ Operation<void> LockService::close() {
 
 Error detail::ended_early_error(const Lock& lock) {
     if (Core::was_closed(lock)) return closed_error();
-    return {Errc::expired,
-            "the lock ended before it could be used: this program was stopped or busy for too "
-            "long"};
+    return with_name(lock.resource(),
+                     Error(Errc::expired,
+                           "the lock ended before it could be used: this program was stopped or "
+                           "busy for too long"));
 }
 
 ServiceStats LockService::stats() const {

@@ -19,17 +19,7 @@ Observations::Observations(std::shared_ptr<Observer> observer, env::Env& env, en
     }
 }
 
-void Observations::on_open(Nodes nodes) {
-    std::string last;
-    for (const auto& node : nodes) {
-        const std::string warning = node->status().warning;
-        if (!warning.empty() && warning != last) add(warning, NoticeEvent{});
-        last = warning;
-    }
-}
-
 bool Observations::on_start(OperationState& operation) {
-    operation.observed = operation.lease;
     if (operation.verb == Verb::acquire) ++open_acquires_;
     return operation.verb == Verb::acquire;
 }

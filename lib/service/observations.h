@@ -36,7 +36,6 @@ class Observations final {
                  Nodes nodes, std::size_t prefix_size);
 
     // These make the events, on the loop. They return true if the gauges may have changed.
-    void on_open(Nodes nodes);
     bool on_start(OperationState& operation);
     bool on_end(const OperationState& operation, const Error* error);
     void on_renewal(const Lease& lease, const Result<void>& result);

@@ -69,6 +69,7 @@ void OperationState::clear() {
     marks.reset();
     renew = Renewal{};
     wait = Nanos{0};
+    advises_wait = false;
     lease = nullptr;
     next_extension = nullptr;
     observed = nullptr;

@@ -104,7 +104,8 @@ class OperationState final : public ListHook<OperationState> {
     // ---- the arguments: written before the start, then used only by the loop ----
     Verb verb = Verb::acquire;
     bool fence = false;
-    bool shared = false;  ///< acquire: for a reader.
+    bool shared = false;        ///< acquire: for a reader.
+    bool advises_wait = false;  ///< acquire: the user could have set `wait`, and has not.
     SmallBytes resource;
     Token token;
     std::int64_t adopted_fence = 0;

@@ -1,11 +1,15 @@
 // The operations that have started and are not done. Each of them ends here, once. On the loop.
 #pragma once
 
+#include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "lib/base/list.h"
 #include "lib/service/context.h"
+#include "lib/service/errors.h"
 #include "lib/service/gauge_watch.h"
+#include "lib/service/lease.h"
 #include "lib/service/operation_state.h"
 
 namespace quorumlock::detail {
@@ -17,19 +21,24 @@ class Operations {
     void add(OperationState& operation) {
         open_.push_back(operation);
         operation.started = context_.env().event_now();
+        operation.observed = operation.lease;
         Observations* const observations = context_.observations();
         if (observations != nullptr && observations->on_start(operation)) gauges_.update();
     }
     /// An acquire must have left its wait queue.
     template <class T>
     void complete(OperationState& operation, Result<T> result) {
-        remove(operation, result ? nullptr : &result.error());
+        if (!result) return fail(operation, std::move(result).error());
+        remove(operation, nullptr);
         operation.complete(std::move(result));
     }
     /// Completes the operation with an error, whatever its type of result.
     void fail(OperationState& operation, Error error) {
+        // First, because memory may run out. Events have the name in a field of their own.
+        Error shown =
+            with_name(name_of(operation), operation.advises_wait ? with_wait_advice(error) : error);
         remove(operation, &error);
-        operation.fail(std::move(error));
+        operation.fail(std::move(shown));
     }
 
     /// Calls f(operation) for each one, oldest first. f may end the one that it gets.
@@ -42,6 +51,15 @@ class Operations {
     }
 
   private:
+    /// Without the prefix. Empty if the operation is not about one lock.
+    std::string_view name_of(const OperationState& operation) const {
+        const Verb verb = operation.verb;
+        if (verb == Verb::nodes || verb == Verb::marks || verb == Verb::close) return {};
+        const Lease* const lease = operation.observed;
+        const std::string_view key =
+            lease != nullptr ? lease->resource() : operation.resource.view();
+        return key.substr(std::min(key.size(), context_.settings().options.prefix.size()));
+    }
     void remove(OperationState& operation, const Error* error) {
         Observations* const observations = context_.observations();
         if (observations != nullptr && observations->on_end(operation, error)) gauges_.update();

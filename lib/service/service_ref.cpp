@@ -45,7 +45,7 @@ Operation<Lock> ServiceRef::adopt(std::string_view resource, const Token& token,
         call.shared = token.shared();
         call.adopted_fence = fence;
         call.ttl = ttl;
-        call.renew = renew;
+        call.renew = bounded_renewal(renew);
         call.claim = &claim;
     });
 }

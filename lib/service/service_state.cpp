@@ -118,6 +118,7 @@ void ServiceState::shut_down(std::shared_ptr<ServiceState> self) {
     if (auto* const observations = self->core_.observations()) {
         observations->end_by(self->env_.now() + self->core_.settings().options.drain_timeout);
     }
+    self->post([&core = self->core_] { core.on_destroyed(); });
     Operation<void> closing = start<void>(self, Verb::close, [](auto&, auto&) {});
     env::LoopRunner* loop = self->loop_runner_;
     if (loop == nullptr) {

@@ -28,7 +28,8 @@ class ServiceState;
 
 /// Checks the arguments and starts an acquire on the loop, which waits for up to `options.wait`.
 Operation<Lock> start_acquire(std::shared_ptr<ServiceState> service, std::string_view resource,
-                              const AcquireOptions& options, const std::stop_token& stop);
+                              const AcquireOptions& options, const std::stop_token& stop,
+                              bool advises_wait = false);
 Operation<Inspection> start_inspect(std::shared_ptr<ServiceState> service,
                                     std::string_view resource);
 

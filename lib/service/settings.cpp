@@ -21,9 +21,10 @@ constexpr std::size_t kMaxBacklog = 1'000'000;
 constexpr std::size_t kMaxClientName = 64;
 constexpr double kMaxDriftFactor = 0.5;
 constexpr Nanos kMaxPause = seconds(60);
-constexpr std::array<Nanos, 6> kUnits{
-    std::chrono::microseconds(1), milliseconds(1),       seconds(1),
-    std::chrono::minutes(1),      std::chrono::hours(1), std::chrono::days(1)};
+constexpr std::array<Nanos, 9> kUnits{
+    std::chrono::microseconds(1), milliseconds(1),        seconds(1),
+    std::chrono::minutes(1),      std::chrono::hours(1),  std::chrono::days(1),
+    std::chrono::weeks(1),        std::chrono::months(1), std::chrono::years(1)};
 
 Error bad(std::string text) { return Error(Errc::invalid_argument, std::move(text)); }
 
@@ -36,18 +37,22 @@ std::string text_of(Nanos time) {
     return std::to_string(ns) + " ns";
 }
 
+bool is_minus_one_unit(Nanos time) {
+    return std::ranges::any_of(kUnits, [time](Nanos unit) { return time == -unit; });
+}
+
+/// A time that the caller has given. It may have overflowed before the library sees it.
+std::string given_text(Nanos time) {
+    if (is_minus_one_unit(time) || time < -limits::kMaxWait) {
+        return "negative, or too long to fit into nanoseconds";
+    }
+    return time > limits::kMaxWait ? "more than a year" : text_of(time);
+}
+
 std::optional<Error> check_range(const char* name, Nanos value, Nanos least, Nanos most) {
     if (value >= least && value <= most) return std::nullopt;
-    std::string text = std::string(name) + " is ";
-    // Before the library sees it, the max() of a coarser duration has wrapped to minus one unit.
-    const bool may_have_wrapped =
-        std::ranges::count(kUnits, -std::max(value, -limits::kMaxWait)) > 0;
-    text += may_have_wrapped ? "negative, or a max() that does not fit into nanoseconds"
-                             : text_of(value);
-    text += "; it must be within " + text_of(least) + " .. " + text_of(most);
-    if (most == limits::kMaxWait && (may_have_wrapped || value > most))
-        text += " (limits::kMaxWait in C++)";
-    return bad(std::move(text));
+    return bad(std::string(name) + " is " + given_text(value) + "; it must be within " +
+               text_of(least) + " .. " + text_of(most));
 }
 
 std::optional<Error> check_times(const ServiceOptions& o) {
@@ -70,6 +75,10 @@ std::optional<Error> check_times(const ServiceOptions& o) {
 }
 
 }  // namespace
+
+bool means_forever(Nanos time) noexcept {
+    return time > limits::kMaxWait || (time < Nanos{0} && is_minus_one_unit(time));
+}
 
 Result<Settings> check_options(const ServiceOptions& o) {
     if (auto e = check_times(o)) return *e;
@@ -142,9 +151,12 @@ std::optional<Error> check_resource(std::string_view resource, const Settings& s
 
 std::optional<Error> check_ttl(Nanos ttl, const Settings& settings) {
     if (ttl >= limits::kMinTtl && ttl <= settings.options.max_ttl) return std::nullopt;
-    return bad("ttl is " + text_of(ttl) + "; it must be within 10 ms .. " +
+    const bool too_long = ttl > limits::kMinTtl || means_forever(ttl);
+    return bad("ttl is " + given_text(ttl) + "; it must be within 10 ms .. " +
                text_of(settings.options.max_ttl) + " (max_ttl)" +
-               (ttl > limits::kMinTtl ? "; a lock that is renewed can be held for longer" : ""));
+               (too_long ? "; a lock that is renewed can be held for longer, or raise max_ttl for "
+                           "all clients of these servers"
+                         : ""));
 }
 
 std::optional<Error> check_extend(Nanos ttl, const Settings& settings) {
@@ -165,7 +177,8 @@ std::optional<Error> check_marks(const Settings& settings) {
 
 std::optional<Error> check_acquire(const AcquireOptions& options, const Settings& settings) {
     if (auto e = check_ttl(options.ttl, settings)) return e;
-    if (auto e = check_range("wait", options.wait, Nanos{0}, limits::kMaxWait)) return e;
+    if (auto e = check_range("wait", bounded_wait(options.wait), Nanos{0}, limits::kMaxWait))
+        return e;
     if (options.shared && !settings.abilities.shared) {
         return Error(Errc::unsupported,
                      "shared is on, but some nodes cannot let readers share a lock; use Redis or "
@@ -177,8 +190,8 @@ std::optional<Error> check_acquire(const AcquireOptions& options, const Settings
                                             " node cannot extend a lease; acquire with a ttl that "
                                             "is long enough, and without renew");
     }
-    if (auto e =
-            check_range("renew.max_hold", options.renew.max_hold, Nanos{0}, limits::kMaxWait)) {
+    if (auto e = check_range("renew.max_hold", bounded_renewal(options.renew).max_hold, Nanos{0},
+                             limits::kMaxWait)) {
         return e;
     }
     if (options.renew.every != Nanos{0}) {

@@ -38,6 +38,17 @@ Result<Settings> check_options(const ServiceOptions& options);
 /// Adds what these nodes can do.
 Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::Node>>& nodes);
 
+/// Returns true if `time` is longer than limits::kMaxWait. That includes exactly minus one unit,
+/// because the max() of a coarser duration becomes that when it is converted to Nanos.
+bool means_forever(Nanos time) noexcept;
+inline Nanos bounded_wait(Nanos wait) noexcept {
+    return wait != Nanos{0} && means_forever(wait) ? limits::kMaxWait : wait;
+}
+inline Renewal bounded_renewal(Renewal renew) noexcept {
+    if (renew.max_hold != Nanos{0} && means_forever(renew.max_hold)) renew.max_hold = Nanos{0};
+    return renew;
+}
+
 /// These check the arguments of one call. nullopt: they are valid. Rules A1, T2, D1.
 std::optional<Error> check_resource(std::string_view resource, const Settings& settings);
 std::optional<Error> check_ttl(Nanos ttl, const Settings& settings);

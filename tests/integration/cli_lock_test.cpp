@@ -182,8 +182,10 @@ TEST_F(CliLock, three_dead_nodes_are_no_quorum_with_a_line_for_each) {
     for (const auto& args : verbs) {
         const CliEnd end = with_nodes(args);
         EXPECT_EQ(end.how, "exit code 69") << args[0] << end.err;
-        EXPECT_THAT(end.err, HasSubstr("quorumlock: " + args[0] +
-                                       (args[0] == "run" ? ": a: " : ": ") + "no quorum: "));
+        EXPECT_THAT(end.err,
+                    HasSubstr("quorumlock: " + args[0] +
+                              (args[0] == "inspect" || args[0] == "nodes" ? ": " : ": a: ") +
+                              "no quorum: "));
         EXPECT_THAT(end.err, HasSubstr("; see quorumlock doctor\n")) << args[0];
         const bool table = args[0] == "inspect" || args[0] == "nodes";
         EXPECT_THAT(table ? end.out : end.err,

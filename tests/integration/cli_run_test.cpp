@@ -30,9 +30,13 @@ std::vector<std::string> run_sh(const std::string& script, std::vector<std::stri
     return run_argv(std::move(flags), {"sh", "-c", script});
 }
 
-CliEnd ran(const std::vector<std::string>& argv) {
-    Process process(argv, cli_options());
-    return end_of(process);
+/// Leaves out the warning about memory:.
+CliEnd ran(const std::vector<std::string>& argv, const ProcessOptions& options = cli_options()) {
+    Process process(argv, options);
+    CliEnd end = end_of(process);
+    if (const auto at = end.err.find("quorumlock: run: warning: memory:"); at != std::string::npos)
+        end.err.erase(at, end.err.find('\n', at) + 1 - at);
+    return end;
 }
 
 TEST(CliRun, exits_with_the_commands_own_code) {
@@ -94,10 +98,9 @@ TEST(CliRun, reports_what_cannot_be_run_as_a_shell_does) {
 TEST(CliRun, passes_arguments_and_streams_through_unchanged) {
     ProcessOptions options = cli_options();
     options.input = "from stdin";
-    Process process(run_argv({}, {"sh", "-c", "cat; printf '|%s' \"$@\"; echo err >&2", "name",
-                                  "[a,b]", "", "--ttl", "--", "a b"}),
-                    options);
-    const CliEnd end = end_of(process);
+    const CliEnd end = ran(run_argv({}, {"sh", "-c", "cat; printf '|%s' \"$@\"; echo err >&2",
+                                         "name", "[a,b]", "", "--ttl", "--", "a b"}),
+                           options);
     EXPECT_EQ(end.how, "exit code 0");
     EXPECT_EQ(end.out, "from stdin|[a,b]||--ttl|--|a b");
     EXPECT_EQ(end.err, "err\n");

@@ -25,6 +25,28 @@ class HolderTest : public FiveRedis {
     const std::string me_ = ", pid " + std::to_string(::getpid()) + " \\(report\\)";
 };
 
+TEST_F(HolderTest, a_key_of_another_program_is_explained) {
+    for (int i = 0; i < 5; ++i) {
+        server(i).command({"SET", "endless", "mine"});
+        server(i).command({"HSET", "typed", "field", "value"});
+    }
+    std::vector<std::string> warnings;
+    ServiceOptions options = unguarded();
+    options.node_timeout = 10s;
+    options.on_warning = [&](std::string_view text) { warnings.emplace_back(text); };
+    {
+        LockService locks = LockService::open(uris(), options).value();
+        for (const AcquireOptions how : {AcquireOptions{}, {.shared = true}, {.wait = 1s}}) {
+            EXPECT_THAT(locks.acquire("endless", how).get().error().message(),
+                        MatchesRegex("endless: .*the key never expires; .* needs it"));
+            EXPECT_THAT(locks.acquire("typed", how).get().error().message(),
+                        MatchesRegex("typed: .*the key is not a string; .* needs it"));
+        }
+    }
+    // A caller that waits forever never sees an error.
+    EXPECT_THAT(warnings, ::testing::Contains(HasSubstr("the key never expires")).Times(1));
+}
+
 TEST_F(HolderTest, is_named_to_refused_clients_and_in_an_inspection) {
     LockService holder = open("report"), other = open("");
     const auto lock = holder.acquire("a").get();
@@ -32,7 +54,7 @@ TEST_F(HolderTest, is_named_to_refused_clients_and_in_an_inspection) {
     const auto refused = other.acquire("a").get();
     ASSERT_FALSE(refused);
     EXPECT_THAT(refused.error().message(),
-                MatchesRegex("the lock is held by [^ ]+" + me_ +
+                MatchesRegex("a: the lock is held by [^ ]+" + me_ +
                              ", for [0-9]+ m?s so far; its lease ends in .*"));
     const auto waited = other.acquire("a", {.wait = 50ms}).get();
     ASSERT_FALSE(waited);

@@ -21,12 +21,14 @@ import releases  # noqa: E402
 
 PRELUDE = """
 #include <mutex>
+#include <quorumlock/election.h>
 #include <quorumlock/mutex.h>
 #include <quorumlock/named_locks.h>
 using namespace quorumlock;
 using namespace std::chrono_literals;
 extern LockService locks;
 extern NamedLocks named;
+extern NamedLocksInterface& any;
 extern Lock mine;
 extern Mutex mutex;
 void work();
@@ -56,6 +58,8 @@ WARNINGS = [
     ("mine.extend(30s).get(); work();", "nodiscard"),
     ('locks.extend("a", "token", 30s); work();', EXTEND),
     ('named.extend("a"); work();', EXTEND),
+    ('any.extend("a"); work();', "ignoring return value"),
+    ('any.try_acquire("a"); work();', "ignoring return value"),
     ("mine.held(); work();", "only reports"),
     ("mutex.try_lock(); work();", "nodiscard"),
 ]
@@ -75,7 +79,18 @@ AT_RUN_TIME = [
     ('auto lock = locks.acquire("taken").get().value();', "holds an error: contended"),
     ('Mutex m(locks, "a"); m.lock(); std::thread([&] { m.unlock(); }).join();', "has not locked it"),
     ('Mutex m(locks, "a"); m.lock(); m.lock();', "use a RecursiveMutex"),
+    ('locks.acquire("taken").then([](auto) {}); (void)locks.inspect("taken").as_future().get();',
+     "never looked at the result"),
+    ('auto lock = locks.acquire("taken").as_future(); lock.wait();', "never looked at the result"),
+    ('auto own = LockService::open("memory:", {.node_timeout = 20s}).value(); auto lock = own.acquire("a").get();'
+     "own = std::move(locks);", "its LockService was destroyed"),
+    ('auto lock = locks.acquire("a", {.ttl = 300ms, .wait = 20s}).get();'
+     "while (!lock->lost().stop_requested()) std::this_thread::sleep_for(10ms);", "set the option renew"),
+    ('Mutex(locks, "a").lock();', "destroyed while it was locked"),
+    ('Election leader(locks, "a", {.ttl = 5min}); (void)locks.nodes().as_future().get();', "left an election: a: ttl"),
+    ('auto lock = locks.acquire("a", {.wait = std::chrono::seconds::max()}).get().value();', "^$"),
     ('auto lock = locks.acquire("taken").get(); if (lock) return 1;', "^$"),
+    ('auto slot = locks.acquire_slot("taken", 3, {.wait = 20s}).get().value();', "^$"),
 ]
 CORRECT = [
     'if (auto lock = locks.acquire("a").get()) work();',
@@ -100,7 +115,7 @@ class Cpp(unittest.TestCase):
             if not shutil.which(compiler) and not os.environ.get("CI"):
                 print(f"SKIPPED {compiler}: it is not installed")
                 continue
-            ended = subprocess.run([compiler, "-std=c++20", "-isystem", releases.ROOT / "include", "-fsyntax-only",
+            ended = subprocess.run([compiler, "-std=c++20", "-isystem", releases.ROOT / "include", "-S", "-o", os.devnull,
                                     *flags, "-xc++", "-"], input=text, text=True, capture_output=True, check=False)
             yield compiler, ended
 
@@ -161,6 +176,14 @@ FAILS = [
     "quorumlock run $UNSET -- work",
     'quorumlock run "$N" && work',
     'quorumlock run "$N" --ttl 30 -- work',
+    'quorumlock run "$N" --wait -- work',
+    'quorumlock run "$N" --once-per 24 -- work',
+    'quorumlock run "$N" --once-per 1h --run-key "$UNSET" -- work',
+    'quorumlock run "$N" --slots "$UNSET" -- work',
+    'quorumlock run "$N" --prefix "$UNSET" -- work',
+    'quorumlock run "$N" --nodes "$QUORUMLOCK_NODES,$QUORUMLOCK_NODES" -- work',
+    'quorumlock run "$N" -- --wait 5s work',
+    'quorumlock run "$N" -- N=other work',
     'quorumlock run "$N" -- "work && work"',
     'quorumlock acquire "$N" -- work',
     'quorumlock run "$N" -- quorumlock run "$N" -- work',
@@ -169,7 +192,9 @@ FAILS = [
     'TOKEN=$(quorumlock acquire "$N" --ttl 300ms --only-token); sleep 0.4; quorumlock extend "$N" "$TOKEN" && work',
 ]
 WARNS = [
-    'quorumlock acquire "$N"; quorumlock acquire "$N" --conflict-exit-code 0',
+    ('quorumlock acquire "$N"; quorumlock acquire "$N" --conflict-exit-code 0', "held by"),
+    ('quorumlock run "$N" --nodes memory: -- true', "nobody else is kept out"),
+    ('QUORUMLOCK_NODES=memory: quorumlock acquire "$N"', "nobody else is kept out"),
 ]
 
 
@@ -239,9 +264,9 @@ class Shell(unittest.TestCase):
                 self.assertTrue(ended.returncode != 0 and ended.stderr and not found)
 
     def test_warns(self):
-        for ended, _ in self.each(WARNS):
+        for i, (ended, _) in enumerate(self.each(line for line, _ in WARNS)):
             with self.subTest(ended):
-                self.assertRegex(ended.stderr, "held by")
+                self.assertRegex(ended.stderr, WARNS[i][1])
 
 
 if __name__ == "__main__":

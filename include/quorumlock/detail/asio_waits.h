@@ -90,6 +90,7 @@ struct AsioReply {
     std::weak_ptr<AsioWait::Watch> watch;
 
     void operator()(Result<T> result) const {
+        (void)result.has_value();  // Only the handler has to look at it.
         const std::lock_guard guard(waits->mutex);
         auto found = waits->by_number.extract(number);
         if (!found) return;
@@ -115,10 +116,10 @@ class AsioHandler final : public AsioWaitFor<T> {
 #if QUORUMLOCK_ASIO_CANCELS
                       net::get_associated_cancellation_slot(handler_).clear();
 #endif
-                      if constexpr (std::is_same_v<T, Lock>) {
+                      if constexpr (HoldsLock<T>) {
                           // As every get(), this says `expired` if the executor was too busy for
                           // the lock.
-                          result = Operation<Lock>::ready(std::move(result)).get();
+                          result = Operation<T>::ready(std::move(result)).get();
                       }
                       std::move(handler_)(std::move(result));
                   }));

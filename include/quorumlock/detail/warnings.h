@@ -13,6 +13,13 @@
 #define QUORUMLOCK_WARN_IF_UNUSED [[gnu::warn_unused]]
 #endif
 
+// gcc ignores [[nodiscard]] in a virtual call. Write `std::ignore =` to drop such a result.
+#if defined(QUORUMLOCK_NO_MISTAKE_WARNINGS) || defined(__clang__) || !defined(__GNUC__)
+#define QUORUMLOCK_MUST_USE_VIRTUAL
+#else
+#define QUORUMLOCK_MUST_USE_VIRTUAL [[gnu::warn_unused_result]]
+#endif
+
 // A compiler warns of a deprecated field in the constructors that it writes itself.
 #define QUORUMLOCK_OLD_NAMES_BEGIN \
     _Pragma("GCC diagnostic push") _Pragma("GCC diagnostic ignored \"-Wdeprecated-declarations\"")

@@ -12,6 +12,18 @@ namespace quorumlock::nodes {
 
 using resp::Type;
 
+namespace {
+
+/// Why the key that refuses an acquire cannot be one of our locks. Null if it can.
+const Cause* foreign_key_cause(bool is_string, std::int64_t remaining) {
+    static const Cause kTyped{CauseClass::wrong_data, "the key is not a string"};
+    static const Cause kEndless{CauseClass::wrong_data, "the key never expires"};
+    if (!is_string) return &kTyped;
+    return remaining == -1 ? &kEndless : nullptr;
+}
+
+}  // namespace
+
 std::optional<Answer> vote_in(const resp::Value& reply, const Outstanding& entry, bool quarantined,
                               bool subscribed) {
     const auto vote = [](NodeVote its) { return Answer{.vote = its, .value = -1}; };
@@ -34,6 +46,7 @@ std::optional<Answer> vote_in(const resp::Value& reply, const Outstanding& entry
                       .value = std::max<std::int64_t>(reply.elements[1].integer, -1),
                       .text = has_token ? reply.elements[3].text : std::string_view{},
                       .note = has_note ? reply.elements[2].text : std::string_view{},
+                      .cause = foreign_key_cause(has_note, reply.elements[1].integer),
                       .subscribed = subscribed};
     }
     if (entry.step == Step::repair ? !done && !is_nil : !is_number) return std::nullopt;

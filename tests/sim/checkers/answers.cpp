@@ -55,7 +55,7 @@ void Answers::try_failed(const SimProcess& process, const Error& error, int reso
         verdict_.report("splits", process.name() + " gave up at once: " + error.to_string());
     }
     if (error.code() != Errc::contended || !named) return;
-    if (error.message().starts_with("this program has the lock")) return;
+    if (error.held_here()) return;
     for (const Attempt& attempt : ledger_.attempts()) {
         if (attempt.resource != resource) continue;
         int may_have = 0;

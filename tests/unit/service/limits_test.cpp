@@ -40,6 +40,7 @@ class Limits : public ::testing::Test {
         const char* bounds;  ///< The limits as they appear in the error.
         std::function<std::optional<Error>(Nanos)> give;
         bool or_zero = false;
+        bool or_forever = false;  ///< More than `most` is accepted.
     };
     static void check(const Case& c) {
         const std::set<Nanos> values{Nanos::min(),  Nanos{-1},    Nanos{0},
@@ -47,8 +48,8 @@ class Limits : public ::testing::Test {
                                      c.least - 1ns, c.most,       c.most + 1ns};
         for (const Nanos value : values) {
             SCOPED_TRACE(std::string(c.name) + " = " + std::to_string(value.count()) + " ns");
-            const bool good =
-                (value >= c.least && value <= c.most) || (c.or_zero && value == Nanos{0});
+            const bool good = (value >= c.least && (value <= c.most || c.or_forever)) ||
+                              (c.or_zero && value == Nanos{0});
             check(c.give(value), good, c.name, c.bounds);
         }
     }
@@ -123,11 +124,12 @@ TEST_F(Limits, of_calls) {
     const char* const ttls = "10 ms .. 60 s";
     check({"ttl", 10ms, 60s, ttls, acquiring([](auto& o, Nanos value) { o.ttl = value; })});
     check({"wait", 0s, limits::kMaxWait, "0 s .. 31536000 s",
-           acquiring([](auto& o, Nanos value) { o.wait = value; })});
+           acquiring([](auto& o, Nanos value) { o.wait = value; }), false, true});
     check({"renew.every", 1ms, 15s, "1 ms .. 15 s",
            acquiring([](auto& o, Nanos value) { o.renew = Renewal(value); }), true});
     check({"renew.max_hold", 0s, limits::kMaxWait, "0 s .. 31536000 s",
-           acquiring([](auto& o, Nanos value) { o.renew = Renewal(Nanos{0}, value); })});
+           acquiring([](auto& o, Nanos value) { o.renew = Renewal(Nanos{0}, value); }), false,
+           true});
 
     auto lock = locks->acquire("r", {.ttl = 60s}).get();
     ASSERT_TRUE(lock);

@@ -340,7 +340,7 @@ TEST_F(OnceTest, a_dropped_standby_stops_and_a_dropped_turn_fails) {
 TEST_F(OnceTest, refuses_what_cannot_be) {
     EXPECT_EQ(locks.once("job", 0s, [] {}).error().code(), Errc::invalid_argument);
     EXPECT_TRUE(fails_with(Errc::invalid_argument, begin({.key = std::string(257, 'k')}).get()));
-    EXPECT_TRUE(fails_with(Errc::invalid_argument, begin({.wait = -1s}).get()));
+    EXPECT_TRUE(fails_with(Errc::invalid_argument, begin({.wait = -2s}).get()));
     EXPECT_TRUE(fails_with(Errc::invalid_argument, begin({.shared = true}).get()));
     EXPECT_EQ(locks.record_run("job", {"", 0s, 1h}).get().error().code(), Errc::invalid_argument);
     EXPECT_EQ(locks.record_run("job", {"a", 0s, 0s}).get().error().code(), Errc::invalid_argument);

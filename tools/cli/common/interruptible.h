@@ -28,6 +28,7 @@ Result<T> wait_interruptibly(Operation<T> operation, std::stop_source& stop, Sig
     const Wake& done = signals.wake();
     auto shared = std::make_shared<std::optional<Result<T>>>();
     std::move(operation).then([shared, &done](Result<T> result) {
+        (void)result.has_value();  // After a signal, nobody else looks at it.
         shared->emplace(std::move(result));
         done.set();
     });

@@ -1,5 +1,6 @@
 #include "tools/cli/common/warnings.h"
 
+#include <algorithm>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -7,6 +8,7 @@
 #include <vector>
 
 #include "tools/cli/cluster/server.h"
+#include "tools/cli/servers/uris.h"
 
 namespace quorumlock::cli {
 
@@ -32,11 +34,18 @@ struct Warnings::State {
 Warnings::Warnings(const Context& context, Settings& settings, bool quiet)
     : state_(std::make_shared<State>(context, settings.nodes)) {
     if (quiet) return;
-    settings.service.on_warning = [state = state_](std::string_view text) {
-        const std::lock_guard guard(state->mutex);
-        state->waiting.emplace_back(text);
-        state->print();
-    };
+    if (std::ranges::any_of(settings.nodes, [](auto& uri) { return uri.starts_with("memory:"); })) {
+        state_->waiting.emplace_back(
+            "memory: exists only in this process, so nobody else is kept out; to lock for real, "
+            "name Redis servers");
+    }
+    settings.service.on_warning =
+        [state = state_, printed = warnings_about(settings.nodes)](std::string_view text) {
+            if (std::ranges::count(printed, text) > 0) return;  // See Context::settings().
+            const std::lock_guard guard(state->mutex);
+            state->waiting.emplace_back(text);
+            state->print();
+        };
 }
 
 void Warnings::show() {

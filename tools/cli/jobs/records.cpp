@@ -10,6 +10,7 @@
 #include <quorumlock/detail/job_turn.h>
 #include <quorumlock/jobs.h>
 
+#include "lib/service/errors.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/servers/job_records.h"
 #include "tools/cli/verbs.h"
@@ -79,8 +80,7 @@ Result<std::vector<NamedJob>> read_jobs(LockService& service, const std::set<std
                 jobs.push_back({name, *std::move(history)});
                 return true;
             }
-            const Error& why = history.error();
-            error.emplace(why.code(), name + ": " + why.message(), why.nodes());
+            error = detail::with_name(name, history.error());
             return false;
         });
     if (error) return *std::move(error);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "lib/service/errors.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/interruptible.h"
 #include "tools/cli/common/output.h"
@@ -121,7 +122,10 @@ Result<Nanos> parse_wait(const std::string& text) {
 
 Error with_wait_advice(const Error& error, Nanos wait) {
     if (error.code() != Errc::contended || wait > Nanos{0}) return error;
-    return with_advice(error, "to wait for it, add --wait 1m");
+    std::string text = error.message();
+    if (text.ends_with(detail::kWaitAdvice)) text.resize(text.size() - detail::kWaitAdvice.size());
+    return with_advice({error.code(), text, error.nodes(), error.holder_remaining()},
+                       "to wait for it, add --wait 1m");
 }
 
 std::optional<Error> foreign_key(LockService& service, const std::string& name) {

@@ -167,15 +167,6 @@ Result<std::vector<Lock>> acquire_or_stand_by(const Context& context, LockServic
 std::optional<int> take_locks(const Context& context, const RunPlan& plan, const RunFlags& flags,
                               LockService& service, Refusals& refusals, SignalSource& signals,
                               Taken& taken) {
-    const std::vector<std::string>& nodes = plan.settings.nodes;
-    if (!flags.quiet && ::isatty(STDERR_FILENO) != 0 &&
-        std::any_of(nodes.begin(), nodes.end(),
-                    [](const std::string& uri) { return uri.starts_with("memory:"); })) {
-        context.notice(
-            "memory: exists only in this process, so nobody else is kept out; to lock for real, "
-            "name Redis servers");
-    }
-
     if (const auto outer = held_by_caller(flags, service)) {
         return context.usage(context.chosen_verb, "this command already runs under the lock " +
                                                       *outer + "; leave out the inner quorumlock");
@@ -214,11 +205,8 @@ std::optional<int> take_locks(const Context& context, const RunPlan& plan, const
         if (contended && !foreign) foreign = foreign_key_of(flags, service);
         if (foreign) return context.fail(context.chosen_verb, *foreign);
         if (contended && flags.quiet) return context.conflict_exit_code;
-        // A mail from cron shows no more than this, so add the name.
-        const Error& why = locks.error();
-        const std::string name = flags.also.empty() ? flags.resource + ": " : "";
-        const Error named(why.code(), name + why.message(), why.nodes(), why.holder_remaining());
-        return context.fail(context.chosen_verb, with_wait_advice(named, plan.acquire.wait));
+        return context.fail(context.chosen_verb,
+                            with_wait_advice(locks.error(), plan.acquire.wait));
     }
     taken.locks = *std::move(locks);
     if (!taken.locks.empty()) return std::nullopt;
