@@ -49,7 +49,7 @@ void do_not_block(LockService& locks) {
     });
 
     std::future<Result<Lock>> later = locks.acquire("report").as_future();
-    later.wait();
+    if (const auto lock = later.get()) std::cout << "writing the report\n";
 }
 
 Task<bool> ship(LockService& locks) {

@@ -144,7 +144,7 @@ class QUORUMLOCK_WARN_IF_UNUSED Operation {
         }
         Result<T> result = finish(std::exchange(state_, nullptr));
         detail::rethrow_carried(result);
-        expect_a_look(result);
+        detail::expect_a_look(result, false);
         return result;
     }
 
@@ -160,7 +160,7 @@ class QUORUMLOCK_WARN_IF_UNUSED Operation {
         detail::Continuation call([fn = std::decay_t<F>(std::forward<F>(f))](
                                       detail::OperationState& done) mutable noexcept {
             Result<T> result = finish(&done);
-            expect_a_look(result);
+            detail::expect_a_look(result, true);
             fn(std::move(result));
         });
         detail::attach(*std::exchange(state_, nullptr), std::move(call));
@@ -201,14 +201,10 @@ class QUORUMLOCK_WARN_IF_UNUSED Operation {
             if (state == nullptr) return detail::no_result_error();
             Result<T> result = finish(std::exchange(state, nullptr));
             detail::rethrow_carried(result);
-            expect_a_look(result);
+            detail::expect_a_look(result, true);
             return result;
         }
     };
-
-    static void expect_a_look([[maybe_unused]] Result<T>& result) noexcept {
-        if constexpr (detail::HoldsLock<T>) result.expect_a_look();
-    }
 
     static Result<T> finish(detail::OperationState* state) {
         // Returns the state even if moving the result throws.

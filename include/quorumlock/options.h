@@ -113,9 +113,9 @@ struct ServiceOptions {
     /// observer. 0 .. 60 s. If only a minority of the servers does not reply, it gets about 0.1 s.
     /// The destructor also waits for your callbacks that run or are queued.
     Nanos drain_timeout = std::chrono::seconds(1);
-    /// How long the servers remember the fencing number of a resource that nobody uses. Give all
-    /// clients the same value. Twice max_ttl .. 1 year. Zero: one hour, or twice max_ttl if that is
-    /// more.
+    /// How long the servers remember the fencing number of a resource that nobody uses: at least
+    /// this long, or the ttl of its last lock. Give all clients the same value. Twice max_ttl .. 1
+    /// year. Zero: one minute.
     Nanos fence_retention{0};
     RestartGuard restart_guard = RestartGuard::automatic;
     /// How many commands may wait for the reply of one server. Beyond that it counts as not

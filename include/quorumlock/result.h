@@ -46,6 +46,8 @@ namespace detail {
 [[noreturn]] void stop(const std::string& mistake) noexcept;
 /// Prints a warning to stderr, once per process.
 void warn_of_unread(Errc code) noexcept;
+/// For warn_of_unread(): the acquire has succeeded.
+inline constexpr Errc kUnreadSuccess = static_cast<Errc>(-1);
 
 /// The error of an acquire that the caller has not looked at. No compiler warns of
 /// `auto lock = locks.acquire(name).get(); work();`, so the destructor does.
@@ -114,6 +116,14 @@ auto transformed(F&& f, Value&&... value) {
     }
 }
 
+/// See Unread. `also_at_success`: no compiler warns if this result is dropped, as in a co_await or
+/// a callback.
+template <class T>
+void expect_a_look([[maybe_unused]] Result<T>& result,
+                   [[maybe_unused]] bool also_at_success) noexcept {
+    if constexpr (HoldsLock<T>) result.expect_a_look(also_at_success);
+}
+
 }  // namespace detail
 
 #define QUORUMLOCK_RELEASED_AT_ONCE                                             \
@@ -125,7 +135,7 @@ auto transformed(F&& f, Value&&... value) {
 ///
 /// Keep a Result<Lock> in a variable. A temporary one releases its lock at once, so the compiler
 /// warns of `if (locks.acquire(name).get())`. If an acquire fails and you never look at its result,
-/// a warning goes to stderr, once per process.
+/// a warning goes to stderr, once per process. After co_await and in callbacks, so does a success.
 template <class T>
 class [[nodiscard]] Result {
   public:
@@ -221,10 +231,12 @@ class [[nodiscard]] Result {
     T value_or_throw() && requires detail::MustBeKept<T> { return std::move(value_or_throw()); }
 
   private:
-    friend class Operation<T>;
+    template <class U>
+    friend void detail::expect_a_look(Result<U>& result, bool also_at_success) noexcept;
     /// The caller has to look at this result: see Unread.
-    void expect_a_look() noexcept {
+    void expect_a_look(bool also_at_success) noexcept {
         if constexpr (detail::HoldsLock<T>) {
+            if (!error_ && also_at_success) unread_.set(detail::kUnreadSuccess);
             if (error_ && error_->code() != Errc::cancelled) unread_.set(error_->code());
         }
     }

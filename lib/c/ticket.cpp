@@ -152,9 +152,6 @@ void* ql_tag(const ql_ticket* ticket) { return ticket->tag; }
 void ql_ticket::keep(Error why) {
     code = static_cast<ql_code>(why.code());
     message = why.to_string();
-    if (could_wait && why.code() == Errc::contended) {
-        message.insert(why.message().size(), "; to wait for it, set the option wait");
-    }
     if (!name.empty() && name.size() <= limits::kMaxResourceBytes && why.code() != Errc::closed) {
         const std::string lead = printable(name) + ": ";
         if (!message.starts_with(lead)) message.insert(0, lead);

@@ -133,7 +133,6 @@ struct ql_ticket final : quorumlock::ListHook<ql_ticket> {
     quorumlock::env::os::Flag ready;  ///< Of ql_ticket_fd().
     mutable std::atomic<bool> unread = false;
     mutable std::atomic<bool> seen_done = false;  ///< The caller knows that it is done.
-    bool could_wait = false;                      ///< An acquire without `wait`.
     bool has_slot = false;                        ///< The lock is a place in a semaphore.
 
     // ---- the result: constant once it is done, except for `locks` and `job` ----

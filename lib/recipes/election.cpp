@@ -10,7 +10,6 @@
 
 #include <quorumlock/lock_service.h>
 
-#include "lib/env/system.h"
 #include "lib/service/errors.h"
 #include "lib/service/service_ref.h"
 
@@ -84,7 +83,8 @@ class Election::Candidate : public std::enable_shared_from_this<Candidate> {
             } else if (options_.on_end) {
                 options_.on_end(lock.error());
             } else if (lock.error().code() != Errc::closed) {
-                env::warn_on_stderr("this process has left an election: " + lock.error().message());
+                detail::ServiceRef::warn("this process has left an election: " +
+                                         lock.error().message());
             }
             return;
         }

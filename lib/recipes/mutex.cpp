@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "lib/base/text.h"
-#include "lib/env/system.h"
+#include "lib/service/service_ref.h"
 
 namespace quorumlock {
 
@@ -28,9 +28,10 @@ class Mutex::State {
     ~State() {
         static std::atomic<bool> warned{false};
         if (holds_.empty() || warned.exchange(true)) return;
-        env::warn_on_stderr("the Mutex " + printable(name_) +
-                            " was destroyed while it was locked, which releases the lock; keep "
-                            "it until you have unlocked it");
+        detail::ServiceRef::warn(
+            "the Mutex " + printable(name_) +
+            " was destroyed while it was locked, which releases the lock; keep "
+            "it until you have unlocked it");
     }
 
     Hold* own_hold() {

@@ -16,7 +16,6 @@
 #include "lib/recipes/cancellation.h"
 #include "lib/recipes/job_run.h"
 #include "lib/service/errors.h"
-#include "lib/service/settings.h"
 
 namespace quorumlock::detail {
 
@@ -30,7 +29,9 @@ using namespace std::chrono_literals;
 class Patience {
   public:
     Patience(Instant now, Nanos wait)
-        : end_(now + std::min<Nanos>(wait < Nanos{0} ? bounded_wait(wait) : wait, kLongestTime)),
+        : end_(now +
+               std::min<Nanos>(wait < Nanos{0} ? ServiceRef::bounded({.wait = wait}).wait : wait,
+                               kLongestTime)),
           outage_end_(now + kLongestOutage) {}
 
     Nanos next_slice(Instant now) const {

@@ -18,7 +18,6 @@
 #include "lib/recipes/cancellation.h"
 #include "lib/service/errors.h"
 #include "lib/service/service_ref.h"
-#include "lib/service/settings.h"
 #include "lib/service/slot_name.h"
 
 namespace quorumlock::detail {
@@ -33,13 +32,10 @@ class Acquires {
   protected:
     Acquires(ServiceRef service, const AcquireOptions& options, const std::stop_token& stop)
         : service_(std::move(service)),
-          options_(options),
-          until_(now() + bounded_wait(options.wait)),
+          options_(ServiceRef::bounded(options)),
+          until_(now() + options_.wait),
           waits_(options.wait != Nanos{0}),
-          cancellation_(stop) {
-        options_.wait = bounded_wait(options.wait);
-        options_.renew = bounded_renewal(options.renew);
-    }
+          cancellation_(stop) {}
 
     Operation<Lock> acquire(const std::string& name, const AcquireOptions& options) {
         return service_.acquire(name, options, cancellation_.token());
@@ -113,6 +109,7 @@ class SlotSearch final : private Acquires, public std::enable_shared_from_this<S
         options_.wait = left();
         for (int slot = 0; slot < slots_; ++slot) {
             acquire_one(slot, options_).then([self = shared_from_this()](Result<Lock> lock) {
+                (void)lock.has_value();  // It may come too late for anybody to look at it.
                 self->on_result(std::move(lock));
             });
         }
@@ -121,9 +118,8 @@ class SlotSearch final : private Acquires, public std::enable_shared_from_this<S
     /// A second lock is released by its destructor.
     void on_result(Result<Lock> lock) {
         --open_;
-        const bool decides = lock || !may_change(lock.error());
         if (!answer_) return;
-        if (decides) return end(std::move(lock));
+        if (lock || !may_change(lock.error())) return end(std::move(lock));
         note(lock.error());
         if (open_ == 0) end(refusal());
     }

@@ -11,6 +11,7 @@
 #include <quorumlock/cause.h>
 #include <quorumlock/error.h>
 #include <quorumlock/node.h>
+#include <quorumlock/result.h>
 #include <quorumlock/time.h>
 
 #include "lib/base/text.h"

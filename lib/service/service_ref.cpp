@@ -1,5 +1,6 @@
 #include "lib/service/service_ref.h"
 
+#include "lib/env/system.h"
 #include "lib/protocol/quorum.h"
 #include "lib/service/service_state.h"
 
@@ -15,6 +16,14 @@ const std::string& ServiceRef::process() const noexcept {
 }
 int ServiceRef::node_count() const noexcept { return state_->core().node_count(); }
 int ServiceRef::quorum() const noexcept { return protocol::quorum(node_count()); }
+
+AcquireOptions ServiceRef::bounded(AcquireOptions options) noexcept {
+    options.wait = bounded_wait(options.wait);
+    options.renew = bounded_renewal(options.renew);
+    return options;
+}
+
+void ServiceRef::warn(std::string_view text) { env::warn_on_stderr(text); }
 
 std::optional<Error> ServiceRef::check_resource(std::string_view resource) const {
     return detail::check_resource(resource, state_->core().settings());

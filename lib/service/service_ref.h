@@ -44,6 +44,11 @@ class ServiceRef {
     int node_count() const noexcept;
     int quorum() const noexcept;
 
+    /// Replaces the times that mean "forever" with those that the service uses for it.
+    static AcquireOptions bounded(AcquireOptions options) noexcept;
+    /// Writes a mistake of the program to stderr. Any thread.
+    static void warn(std::string_view text);
+
     // These check arguments as the service does. nullopt: they are valid.
     std::optional<Error> check_resource(std::string_view resource) const;
     std::optional<Error> check_acquire(const AcquireOptions& options) const;

@@ -86,6 +86,7 @@ AT_RUN_TIME = [
      "own = std::move(locks);", "its LockService was destroyed"),
     ('auto lock = locks.acquire("a", {.ttl = 300ms, .wait = 20s}).get();'
      "while (!lock->lost().stop_requested()) std::this_thread::sleep_for(10ms);", "set the option renew"),
+    ('locks.acquire("a").then([](auto) {}); (void)locks.inspect("a").as_future().get();', "never looked at the result"),
     ('Mutex(locks, "a").lock();', "destroyed while it was locked"),
     ('Election leader(locks, "a", {.ttl = 5min}); (void)locks.nodes().as_future().get();', "left an election: a: ttl"),
     ('auto lock = locks.acquire("a", {.wait = std::chrono::seconds::max()}).get().value();', "^$"),

@@ -9,6 +9,8 @@
 #include <stop_token>
 #include <utility>
 
+#include <quorumlock/token.h>
+
 #include "lib/env/system.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/durations.h"
