@@ -1,5 +1,6 @@
 """Real Redis servers on unix sockets."""
 
+import contextlib
 import os
 import shutil
 import signal
@@ -16,13 +17,17 @@ import quorumlock
 
 
 class Servers:
-    def __init__(self, count=3):
+    def __init__(self, count=3, more=None):
         self.folder = tempfile.mkdtemp()
         self.sockets = [os.path.join(self.folder, f"{i}.sock") for i in range(count)]
         options = ["--port", "0", "--save", "", "--appendonly", "no", "--unixsocket"]
         self.processes = [
-            subprocess.Popen(["redis-server", *options, path], stdout=subprocess.DEVNULL)
-            for path in self.sockets
+            subprocess.Popen(
+                ["redis-server", *options, path, *(more[i] if more else [])],
+                stdout=subprocess.DEVNULL,
+                cwd=self.folder,
+            )
+            for i, path in enumerate(self.sockets)
         ]
         for path in self.sockets:
             with socket.socket(socket.AF_UNIX) as probe:  # The file exists before it listens.
@@ -73,6 +78,45 @@ def new_servers():
     servers = Servers()
     yield servers
     servers.close()
+
+
+def _cluster_ports(count):
+    """Free ports, each with a free one 10000 above it for the cluster's bus."""
+    ports = []
+    with contextlib.ExitStack() as stack:
+        while len(ports) < count:
+            client, bus = (stack.enter_context(socket.socket()) for _ in range(2))
+            client.bind(("127.0.0.1", 0))
+            port = client.getsockname()[1]
+            with contextlib.suppress(OSError, OverflowError):
+                bus.bind(("127.0.0.1", port + 10000))
+                ports.append(port)
+    return ports
+
+
+class Cluster(Servers):
+    """Three primaries. command() reaches them on their unix sockets."""
+
+    def __init__(self):
+        ports = _cluster_ports(3)
+        mode = ["--cluster-enabled", "yes", "--bind", "127.0.0.1", "--cluster-config-file"]
+        super().__init__(more=[[*mode, f"{port}.conf", "--port", str(port)] for port in ports])
+        self.addresses = [f"127.0.0.1:{port}" for port in ports]
+        self.uris = "redis+cluster://" + ",".join(self.addresses)
+
+
+@pytest.fixture
+def cluster():
+    servers = Cluster()
+    try:
+        create = ["redis-cli", "--cluster", "create", *servers.addresses, "--cluster-yes"]
+        subprocess.run(create, stdout=subprocess.DEVNULL, timeout=120, check=True)
+        for path in servers.sockets:
+            info = ["redis-cli", "-s", path, "CLUSTER", "INFO"]
+            eventually(lambda info=info: b"cluster_state:ok" in subprocess.check_output(info))
+        yield servers
+    finally:
+        servers.close()
 
 
 @pytest.fixture(scope="session")

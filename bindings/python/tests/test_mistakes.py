@@ -1,6 +1,13 @@
 """Code that looks right must work, fail or warn. Code that is right must not warn."""
 
 import asyncio
+import concurrent.futures
+import contextlib
+import math
+import pickle
+import sys
+import threading
+from datetime import timedelta
 from urllib.parse import urlparse
 
 import pytest
@@ -99,3 +106,84 @@ def test_errors_show_no_password():
         with pytest.raises((TypeError, ValueError)) as error:
             quorumlock.connect(wrong)
         assert "hunter2" not in str(error.value) + repr(error.value.__cause__)
+
+
+def test_a_mutex_that_is_never_acquired_warns(locks, name):
+    with pytest.warns(RuntimeWarning, match="did not acquire the lock") as caught:
+        locks.lock(name)
+        if locks.rlock(name):
+            assert len(caught) == 2
+        lock = locks.lock(name, 10000)  # As in redlock-py.
+        assert lock
+        del lock
+    assert [warning.filename for warning in caught] == [__file__] * 3
+
+
+def test_an_optional_mutex_does_not_warn(locks, name, recwarn):
+    mutex, unused = locks.lock(name), locks.lock(name)
+    with mutex or contextlib.nullcontext():
+        assert mutex and mutex.locked
+    assert not mutex.locked and unused.locked() is False
+    del mutex, unused
+    assert not recwarn.list
+
+
+def test_a_refusal_that_nothing_checks_warns(locks, name):
+    with locks.acquire(name), pytest.warns(RuntimeWarning, match="nothing checks") as caught:
+        locks.try_acquire(name)
+        locks.lock(name).acquire(timeout=0.05)
+        assert not locks.try_acquire(name) and not locks.lock(name).acquire(False)
+    assert [warning.filename for warning in caught] == [__file__] * 2
+
+
+def test_waiting_for_your_own_mutex_warns(locks, name):
+    mutex = locks.lock(name)
+    with mutex, pytest.raises(RuntimeWarning, match="rlock"), mutex:  # Warnings are errors here.
+        pass
+
+
+def test_a_wait_that_blocks_the_event_loop_warns(locks, name):
+    async def main():
+        with locks.acquire(name, wait=30), locks.acquire(name, wait=None):
+            pass
+
+    with pytest.raises(RuntimeWarning, match="async with"):
+        asyncio.run(main())
+    locks.acquire(name, wait=30).get().release()
+
+
+def test_a_decorator_notices_work_that_it_does_not_cover(locks, name):
+    @locks.locked(name)
+    @contextlib.contextmanager
+    def session():
+        yield
+
+    with pytest.raises(TypeError, match="contextmanager"), session():
+        pass
+    with pytest.warns(RuntimeWarning, match="future"):
+        locks.locked(name, wait=30)(concurrent.futures.Future)()
+
+    def task():
+        pass
+
+    task.apply_async = task
+    with pytest.warns(RuntimeWarning, match="below @task"):
+        locks.locked(name)(task)
+
+
+def test_errors_name_the_right_call(locks, name):
+    with locks.acquire(name) as lock, pytest.raises(TypeError, match="hand_over"):
+        pickle.dumps(lock)
+    with pytest.raises(TypeError, match="never waits"):
+        locks.try_acquire(name, wait=5)
+
+
+@pytest.mark.parametrize("huge", [math.inf, sys.maxsize, threading.TIMEOUT_MAX, timedelta.max])
+def test_a_huge_time_means_forever(locks, name, huge):
+    with locks.acquire(name, wait=huge, max_hold=huge) as lock:
+        assert lock.held()
+
+
+def test_a_deadline_that_has_just_passed_does_not_mean_forever(locks, name):
+    with pytest.raises(quorumlock.InvalidArgument, match="negative"):
+        locks.acquire(name, wait=-0.001).get()

@@ -9,12 +9,15 @@ import pytest
 import quorumlock
 
 
-def test_an_acl_for_the_prefix_is_enough(new_servers):
+@pytest.mark.parametrize("kind, copies", [("new_servers", 3), ("cluster", 1)])
+def test_an_acl_for_the_prefix_is_enough(request, kind, copies):
+    new_servers = request.getfixturevalue(kind)
     everywhere = range(3)
     new_servers.command(everywhere, "ACL", "SETUSER", "default", "resetkeys", "~app:*")
     with quorumlock.connect(new_servers.uris, prefix="app:", node_timeout=5) as locks:
         with locks.acquire(["a", "{b}c"]) as several, locks.acquire("d", slots=1) as slot:
-            assert new_servers.command(everywhere, "EXISTS", "app:a", "app:{d}:0") == [":2"] * 3
+            for key in ("app:a", "app:{b}c", "app:{d}:0"):
+                assert new_servers.command(everywhere, "EXISTS", key).count(":1") == copies
             assert several.fence > 0 and slot.name == "{d}:0"
             assert locks.inspect("a").holder == several.token
             with locks.adopt(slot.hand_over()) as adopted:

@@ -58,6 +58,7 @@ __all__ = [
     "Unsupported",
     "connect",
 ]
+_name = ""
 for _name in __all__:
     globals()[_name].__module__ = __name__  # Error messages and help() then show the public name.
 del _name

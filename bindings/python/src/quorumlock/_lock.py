@@ -10,13 +10,13 @@ from collections.abc import Generator, Iterable
 from datetime import timedelta
 from math import ceil
 from numbers import Real
-from types import FrameType, TracebackType
-from typing import Any, Callable, NoReturn, TypeVar, Union, cast
+from types import FrameType
+from typing import Any, Callable, NoReturn, SupportsIndex, TypeVar, Union, cast
 
 from . import _c
 from ._connection import Connection
 from ._errors import InvalidArgument, LockLost, NotHeld, check, error_of
-from ._mistakes import dropped_message, question, warn_if_discarded
+from ._mistakes import dropped_message, question, warn_if_discarded, warn_if_loop_blocked
 
 #: Seconds, or a timedelta.
 Time = Union[float, timedelta]
@@ -179,8 +179,13 @@ class Lock(_c.Unique):
         if caller is not None and not self._entered:
             place = caller.f_lineno if whole_line else caller.f_lasti
             self._seen = (caller.f_code, whole_line, place)
-            self.__class__ = _UnkeptLock
+            self.__class__ = _UnkeptLock  # pyright: ignore[reportAttributeAccessIssue]
         return self
+
+    def __reduce_ex__(self, protocol: SupportsIndex) -> NoReturn:
+        raise TypeError(
+            "a Lock cannot be copied or sent to another process: send the text of hand_over()"
+        )
 
     def __repr__(self) -> str:
         state = f"held for {self.remaining:.1f} s" if self.held() else "not held"
@@ -192,15 +197,10 @@ class Lock(_c.Unique):
         if self._entered:
             raise RuntimeError(f"the lock {self.name!r} is in a `with` block already")
         self._entered = True
-        self.__class__ = Lock
+        self.__class__ = Lock  # pyright: ignore[reportAttributeAccessIssue]
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         if self._given_up:
             return
         held = self.held()
@@ -214,12 +214,7 @@ class Lock(_c.Unique):
         self._watch = CancelOnLoss(self._lock, self._connection)
         return self
 
-    async def __aexit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         ended_by_loss = self._watch is not None and self._watch.end(error)
         self._watch = None
         if isinstance(error, GeneratorExit):
@@ -227,10 +222,10 @@ class Lock(_c.Unique):
         release: _c.Ticket | None = None
         if not self._given_up:
             held = self.held()
-            release = _c.release(self._lock)
-            await self._connection.wait_async(release)
+            release = ticket = _c.release(self._lock)
+            await self._connection.wait_async(ticket)
             if error is None:
-                self._check_end(held, release)
+                self._check_end(held, ticket)
         if ended_by_loss:
             raise self._loss(release) from error
 
@@ -323,12 +318,12 @@ class Acquire(_c.Unique):
         self._names: tuple[str, ...] = tuple(name) if self._several else (cast(str, name),)
         self._options = options
         self._connect = connect
-        self.__class__ = UnusedAcquire
+        self.__class__ = UnusedAcquire  # pyright: ignore[reportAttributeAccessIssue]
 
     def _start(self) -> tuple[Connection, _c.Ticket]:
         if type(self) is Acquire:
             raise RuntimeError("this acquire() was used before: call locks.acquire() for each lock")
-        self.__class__ = Acquire
+        self.__class__ = Acquire  # pyright: ignore[reportAttributeAccessIssue]
         connection = self._connect()
         connection.log.follow()
         if self._handover is not None:
@@ -354,11 +349,13 @@ class Acquire(_c.Unique):
         """Blocks until you hold the lock, and returns it."""
         lock = self._get()
         if caller := sys._getframe().f_back:
-            warn_if_discarded(caller, lock.name)
+            warn_if_discarded(caller, dropped_message, lock.name)
         return lock
 
     def _get(self) -> Lock:
         connection, ticket = self._start()
+        if self._options.wait and asyncio._get_running_loop() is not None:
+            warn_if_loop_blocked(connection, ticket, ", ".join(self._names))
         connection.wait(ticket)
         return self._take(ticket, connection)
 
@@ -372,7 +369,7 @@ class Acquire(_c.Unique):
         return lock._warn_if_dropped(sys._getframe().f_back)
 
     def __bool__(self) -> NoReturn:
-        self.__class__ = Acquire
+        self.__class__ = Acquire  # pyright: ignore[reportAttributeAccessIssue]
         raise TypeError(
             "acquire() has not acquired the lock yet, so it is neither true nor false: use it in a "
             "`with` block, or use try_acquire() or lock().acquire()"
@@ -382,24 +379,14 @@ class Acquire(_c.Unique):
         self._lock = self._get()
         return self._lock.__enter__()
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         self._lock.__exit__(kind, error, trace)
 
     async def __aenter__(self) -> Lock:
         self._lock = await self._get_async()
         return await self._lock.__aenter__()
 
-    async def __aexit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         await self._lock.__aexit__(kind, error, trace)
 
 

@@ -9,6 +9,9 @@ from collections.abc import AsyncGenerator, Awaitable, Coroutine, Generator
 from types import CodeType, FrameType, MethodType
 from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
+from . import _c
+from ._connection import Connection
+
 F = TypeVar("F", bound=Callable[..., Any])
 
 _POP_TOP = dis.opmap["POP_TOP"]
@@ -22,7 +25,41 @@ def dropped_message(name: str) -> str:
     )
 
 
-def warn_if_discarded(caller: FrameType, name: str) -> None:
+def refused_message(name: str) -> str:
+    return (
+        f"another client holds the lock {name!r}, and nothing checks the result: "
+        "your code goes on without the lock"
+    )
+
+
+def unused_mutex_message(name: str) -> str:
+    return (
+        f"lock({name!r}) did not acquire the lock: "
+        "use it in a `with` block, or call acquire() on the result"
+    )
+
+
+def warn_caller(message: str) -> None:
+    """Warns at the line that has called into this package."""
+    level, frame = 1, inspect.currentframe()
+    while frame is not None and frame.f_globals.get("__package__") == __package__:
+        level, frame = level + 1, frame.f_back
+    warnings.warn(message, RuntimeWarning, stacklevel=level)
+
+
+def warn_if_loop_blocked(connection: Connection, ticket: _c.Ticket, name: str) -> None:
+    """For a blocking wait in a coroutine. The holder may be a task that now cannot run."""
+    connection.wait(ticket, 1000)
+    if _c.result(ticket) != _c.PENDING:
+        return
+    try:
+        warn_caller(f"the wait for the lock {name!r} blocks the event loop: use `async with`")
+    except BaseException:
+        ticket.free()
+        raise
+
+
+def warn_if_discarded(caller: FrameType, message: Callable[[str], str], name: str) -> None:
     """Warns, once for each line, that `caller` ignores the result of the call that it is in."""
     code, at = caller.f_code.co_code, caller.f_lasti + 2
     while at < len(code) and code[at] == 0:  # The cache of the call.
@@ -32,7 +69,7 @@ def warn_if_discarded(caller: FrameType, name: str) -> None:
     _reported.add((caller.f_code, at))
     # Not warn(), which `-W error` turns into an exception: waiting for a turn this way is valid.
     warnings.showwarning(
-        RuntimeWarning(dropped_message(name)),
+        RuntimeWarning(message(name)),
         RuntimeWarning,
         caller.f_code.co_filename,
         caller.f_lineno,
@@ -57,6 +94,8 @@ def check_has_run(result: object, advice: str) -> None:
         raise TypeError(f"the function returned an awaitable: {advice}")
     if isinstance(result, (Generator, AsyncGenerator)):
         raise TypeError("the function returned a generator, which would run after the release")
+    if type(result).__module__ == "contextlib" and hasattr(result, "gen"):
+        raise TypeError("a @contextmanager would run after the release: acquire the lock inside it")
 
 
 class _Answer:

@@ -4,16 +4,26 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import sys
 import threading
+import warnings
+from concurrent.futures import Future
 from inspect import iscoroutinefunction
-from types import TracebackType
 from typing import Any, Callable, NoReturn, TypeVar, cast
 
 from . import _c, _green
 from ._connection import Connection
 from ._errors import Contended, InvalidArgument, LockLost, NotHeld, TimedOut, check
 from ._lock import Acquire, Lock, Time, text, typed
-from ._mistakes import check_has_run, check_runs_when_called, question
+from ._mistakes import (
+    check_has_run,
+    check_runs_when_called,
+    question,
+    refused_message,
+    unused_mutex_message,
+    warn_caller,
+    warn_if_discarded,
+)
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -22,6 +32,17 @@ def _owner() -> object:
     """The task, greenlet or thread that is running."""
     task = asyncio.current_task() if asyncio._get_running_loop() else None
     return task or _green.current() or threading.current_thread()
+
+
+class _Reminder:
+    """Warns of a Mutex that was used as a condition, and is deleted without an acquire."""
+
+    def __init__(self, name: str) -> None:
+        self._message, self.due = unused_mutex_message(name), True
+
+    def __del__(self) -> None:
+        if self.due:
+            warnings.warn(self._message, RuntimeWarning, stacklevel=2)
 
 
 class Mutex(_c.Unique):
@@ -42,6 +63,8 @@ class Mutex(_c.Unique):
         self.name = name
         self._reentrant, self._start, self._connect = reentrant, start, connect
         self._last_owner: object = None
+        self._used = False
+        self._reminder: _Reminder | None = None
 
     def acquire(self, blocking: bool = True, timeout: Time = -1) -> bool:
         """Returns True when you hold the lock, or False if another client still holds it after
@@ -52,6 +75,8 @@ class Mutex(_c.Unique):
         try:
             self._take(wait)
         except (Contended, TimedOut):
+            if caller := sys._getframe().f_back:
+                warn_if_discarded(caller, refused_message, self.name)
             return False
         return True
 
@@ -61,6 +86,7 @@ class Mutex(_c.Unique):
         if last:
             lock.__exit__(None, None, None)
 
+    @question
     def locked(self) -> bool:
         """Asks the servers whether any client holds the lock."""
         connection = self._connect()
@@ -82,41 +108,44 @@ class Mutex(_c.Unique):
             raise NotHeld(f"the lock {self.name!r} is not held: call acquire() first")
         return cast(Lock, locks[-1])
 
+    def __bool__(self) -> bool:
+        """True, as a threading.Lock is. In redlock-py, `if dlm.lock(name, ttl):` has the lock."""
+        if not self._used and self._reminder is None:
+            self._reminder = _Reminder(self.name)
+        return True
+
     def __enter__(self) -> Lock:
         return self._take(None)
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         lock, last = self._pop()
         if last:
             lock.__exit__(kind, error, trace)
 
     async def __aenter__(self) -> Lock:
-        lock = self._again()
+        lock = self._again(waits_forever=True)
         return self._push(await self._start(None).__aenter__() if lock is None else lock)
 
-    async def __aexit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         lock, last = self._pop()
         if last:
             await lock.__aexit__(kind, error, trace)
 
     def _take(self, wait: Time | None) -> Lock:
-        lock = self._again()
+        lock = self._again(waits_forever=wait is None)
         return self._push(self._start(wait).__enter__() if lock is None else lock)
 
-    def _again(self) -> Lock | None:
+    def _again(self, waits_forever: bool) -> Lock | None:
         """The Lock that a re-entrant acquire shares."""
-        locks = self._connect().holds.get((self.name, _owner())) if self._reentrant else None
+        self._used = True
+        if self._reminder is not None:
+            self._reminder.due = False
+        locks = self._connect().holds.get((self.name, _owner()))
         if locks is None:
+            return None
+        if not self._reentrant:
+            if waits_forever and locks[-1].held():
+                warn_caller(f"you hold the lock {self.name!r} and now wait for it: use rlock()")
             return None
         if not locks[-1].held():
             raise LockLost(f"the lock {self.name!r} was lost: another client may hold it now")
@@ -154,6 +183,8 @@ class Decorator:
         if more or keywords or (callable(self._name) and not callable(function)):
             raise TypeError('locked() needs the name of the lock: @locks.locked("orders")')
         check_runs_when_called(function)
+        if hasattr(function, "apply_async"):
+            warn_caller("a worker runs this task without the lock: put @locked below @task")
         return self._wrap(cast(F, function))
 
     def _wrap(self, function: F) -> F:
@@ -172,6 +203,8 @@ class Decorator:
             with start(arguments, keywords):
                 result = function(*arguments, **keywords)
                 check_has_run(result, "decorate an `async def` function")
+                if isinstance(result, Future) and not result.done():
+                    warn_caller("the lock is released before the returned future is done")
                 return result
 
         return cast(F, in_asyncio if iscoroutinefunction(function) else blocking)

@@ -10,7 +10,7 @@ from datetime import timedelta
 from inspect import iscoroutinefunction
 from math import inf
 from numbers import Real
-from typing import Any, Callable, NamedTuple, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Callable, NamedTuple, TypedDict, TypeVar, Union, cast
 
 from . import _c, _jobs
 from ._connection import Connection
@@ -19,10 +19,37 @@ from ._errors import Contended, InvalidArgument, LockError, check
 from ._jobs import JobHistory, Run
 from ._lock import Acquire, Lock, Time, ms, text, typed
 from ._log import logger
-from ._mistakes import check_runs_when_called
+from ._mistakes import (
+    check_runs_when_called,
+    refused_message,
+    unused_mutex_message,
+    warn_if_discarded,
+)
 from ._mutex import Decorator, Mutex
 
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
 F = TypeVar("F", bound=Callable[..., Any])
+_Job = Union[Callable[[], object], Callable[[Lock], object]]
+
+
+class _TryOptions(TypedDict, total=False):
+    renew: bool
+    max_hold: Time | None
+    slots: int
+    shared: bool
+    fence: bool
+    renew_every: Time | None
+
+
+class _OnceOptions(TypedDict, total=False):
+    ttl: Time
+    wait: Time | None
+    max_hold: Time | None
+    fence: bool
+    run_key: str | None
+    again: bool
 
 
 class Inspection(NamedTuple):
@@ -167,60 +194,31 @@ class LockService(_c.Unique):
         return Acquire(name, options, self._connect)
 
     def try_acquire(
-        self,
-        name: str | Iterable[str],
-        ttl: Time = 30,
-        *,
-        renew: bool = True,
-        max_hold: Time | None = None,
-        slots: int = 0,
-        shared: bool = False,
-        fence: bool = True,
-        renew_every: Time | None = None,
+        self, name: str | Iterable[str], ttl: Time = 30, **options: Unpack[_TryOptions]
     ) -> Lock | None:
-        """Like acquire(...).get(), but does not wait, and returns None while another client holds
-        the lock. Keep the Lock: deleting it releases the lock."""
-        start = self.acquire(
-            name,
-            ttl,
-            renew=renew,
-            max_hold=max_hold,
-            slots=slots,
-            shared=shared,
-            fence=fence,
-            renew_every=renew_every,
-        )
+        """Like acquire(...).get(), with the same options, but does not wait, and returns None while
+        another client holds the lock. Keep the Lock: deleting it releases the lock."""
+        start, caller = self._try(name, ttl, options), sys._getframe().f_back
         try:
-            return start._get()._warn_if_dropped(sys._getframe().f_back)
+            return start._get()._warn_if_dropped(caller)
         except Contended:
+            if caller is not None:
+                warn_if_discarded(caller, refused_message, ", ".join(start._names))
             return None
 
     async def atry_acquire(
-        self,
-        name: str | Iterable[str],
-        ttl: Time = 30,
-        *,
-        renew: bool = True,
-        max_hold: Time | None = None,
-        slots: int = 0,
-        shared: bool = False,
-        fence: bool = True,
-        renew_every: Time | None = None,
+        self, name: str | Iterable[str], ttl: Time = 30, **options: Unpack[_TryOptions]
     ) -> Lock | None:
-        start = self.acquire(
-            name,
-            ttl,
-            renew=renew,
-            max_hold=max_hold,
-            slots=slots,
-            shared=shared,
-            fence=fence,
-            renew_every=renew_every,
-        )
+        start = self._try(name, ttl, options)
         try:
             return (await start._get_async())._warn_if_dropped(sys._getframe().f_back)
         except Contended:
             return None
+
+    def _try(self, name: str | Iterable[str], ttl: Time, options: _TryOptions) -> Acquire:
+        if "wait" in options:
+            raise TypeError("try_acquire() never waits: to wait, pass `wait` to acquire()")
+        return self.acquire(name, ttl, **options)
 
     def adopt(
         self, handover: str, ttl: Time = 30, *, renew: bool = True, max_hold: Time | None = None
@@ -249,7 +247,10 @@ class LockService(_c.Unique):
         def start(wait: Time | None) -> Acquire:
             return self.acquire(name, ttl, wait, max_hold=max_hold)
 
-        return Mutex(name, reentrant, start, self._connect)
+        mutex = Mutex(name, reentrant, start, self._connect)
+        if (method := sys._getframe().f_back) and method.f_back:
+            warn_if_discarded(method.f_back, unused_mutex_message, name)
+        return mutex
 
     def locked(
         self,
@@ -319,25 +320,17 @@ class LockService(_c.Unique):
         """
         if iscoroutinefunction(function):
             raise TypeError("function must not be a coroutine function: use aonce()")
-        options = _acquire_options(ttl, wait, True, max_hold, fence=fence)
-        connection, turn = self._begin(job, period, function, options, run_key, again)
+        connection, turn = self._begin(
+            job, period, function, ttl, wait, max_hold, fence, run_key=run_key, again=again
+        )
         return _jobs.run(connection, turn, job, function)
 
     async def aonce(
-        self,
-        job: str,
-        period: Time,
-        function: Callable[[], object] | Callable[[Lock], object],
-        *,
-        ttl: Time = 30,
-        wait: Time | None = timedelta(hours=24),
-        max_hold: Time | None = None,
-        fence: bool = True,
-        run_key: str | None = None,
-        again: bool = False,
+        self, job: str, period: Time, function: _Job, **options: Unpack[_OnceOptions]
     ) -> Run:
-        options = _acquire_options(ttl, wait, True, max_hold, fence=fence)
-        connection, turn = self._begin(job, period, function, options, run_key, again)
+        """once() for asyncio, with the same options."""
+        defaults = LockService.once.__kwdefaults__ or {}
+        connection, turn = self._begin(job, period, function, **{**defaults, **options})
         return await _jobs.run_async(connection, turn, job, function)
 
     def _begin(
@@ -345,10 +338,14 @@ class LockService(_c.Unique):
         job: str,
         period: Time,
         function: object,
-        options: _c.AcquireOptions,
+        ttl: Time,
+        wait: Time | None,
+        max_hold: Time | None,
+        fence: bool,
         run_key: str | None,
         again: bool,
     ) -> tuple[Connection, _c.Ticket]:
+        options = _acquire_options(ttl, wait, True, max_hold, fence=fence)
         check_runs_when_called(function)
         options.run_key = None if run_key is None else text("run_key", run_key)
         options.again = bool(typed("again", again, bool, int))
