@@ -57,6 +57,10 @@ function checkRunsWhenCalled(work, what) {
   if (types.isGeneratorFunction(work)) refuse(`${what} cannot take a generator: it would run after the release`)
 }
 
+function checkNoFunction(work, what, advice) {
+  if (typeof work === 'function') refuse(`${what} does not call a function: ${advice}`)
+}
+
 function text(value, what) {
   if (typeof value !== 'string') refuse(`${what} must be a string, not ${shown(value)}`)
   if (value.includes('\0')) refuse(`${what} must not contain a null character`)
@@ -70,7 +74,7 @@ function time(value, what, least = 1) {
     refuse(`${what} must be a number of milliseconds, not ${shown(value)}`)
   }
   if (value < least) refuse(`${what} must be at least ${least} ms, not ${value}`, RangeError)
-  return value === Infinity ? year : Math.ceil(value)
+  return value === Infinity ? year : Math.min(Math.ceil(value), Number.MAX_SAFE_INTEGER)
 }
 
 function check(options, known, what = 'the options must be') {
@@ -184,6 +188,22 @@ native.onForgotten((name) => warnOnce('QUORUMLOCK_FORGOTTEN',
   `The lock "${name}" was neither released nor kept in a variable that is still used. It ends ` +
   'with its ttl. Is an "await" missing? Use using() or "await using", or call release().'))
 
+/** `result`: what a function returned while it had the lock `name`. */
+function warnIfUnfinished(result, name) {
+  const promises = Array.isArray(result) && types.isPromise(result[0])
+  if (!promises && !types.isGeneratorObject(result)) return
+  warnOnce('QUORUMLOCK_UNFINISHED', `The lock "${name}" is released before your work has finished: ` +
+    (promises ? 'the function returned an array of promises. Use Promise.all().' : 'the function returned a generator.'))
+}
+
+/** A listener for a misspelt event would never be called. */
+function warnOfOtherEvents(emitter, known) {
+  emitter.on('newListener', (event) => {
+    if (typeof event !== 'string' || [...known, 'error', 'newListener', 'removeListener'].includes(event)) return
+    warnOnce('QUORUMLOCK_IGNORED', `There is no event "${event}"; there are ${known.join(', ')}.`, `event ${event}`)
+  })
+}
+
 // A promise is always true, so `if (locks.tryAcquire(name))` enters without the lock. Both `await`
 // and then() read `constructor`, which shows that somebody wants the result.
 const use = Symbol('use')
@@ -254,6 +274,9 @@ class Lock {
     return this.#loss.signal
   }
 
+  /** The function of redlock's using() gets a signal where ours gets the lock. */
+  get aborted() { return !this.held }
+
   /** While this waits, the lock is not garbage. */
   async #watch() {
     try {
@@ -318,15 +341,27 @@ class Election extends EventEmitter {
   #released
   #ended
   #asked = false
+  #announce = null // Set while no listener knows of the current term.
 
   constructor(service, name, ttl) {
     super()
     this.name = name
+    warnOfOtherEvents(this, ['elected', 'lost'])
+    this.on('newListener', (event) => {
+      if (event !== 'elected') return
+      this.#asked = true
+      process.nextTick(() => this.#announce?.())
+    })
     const keepAlive = setInterval(() => {}, 3600_000)
     this.#ended = this.#takePart(service, ttl).catch((error) => {
       if (this.#resigned.signal.aborted || error?.code === 'closed') return
       process.nextTick(() => this.emit('error', error))
-    }).finally(() => clearInterval(keepAlive))
+    }).finally(() => {
+      clearInterval(keepAlive)
+      if (this.#asked || this.listenerCount('error') > 0) return
+      warnOnce('QUORUMLOCK_ELECTION', `Nothing has checked whether this process leads "${name}". ` +
+        'Listen for the event "elected", or ask `leads`.')
+    })
   }
 
   get leads() {
@@ -337,7 +372,7 @@ class Election extends EventEmitter {
   /** `await` reads this. It does not wait until the process leads, although it looks so. */
   get then() {
     setImmediate(() => {
-      if (this.#asked || this.#resigned.signal.aborted || this.listenerCount('elected') > 0) return
+      if (this.#asked || this.#resigned.signal.aborted) return
       warnOnce('QUORUMLOCK_ELECTION', `"await" does not wait until this process leads "${this.name}". ` +
         'Listen for the event "elected", or ask `leads`.')
     })
@@ -357,11 +392,16 @@ class Election extends EventEmitter {
       const term = this.#term = new AbortController()
       try {
         if (!signal.aborted) {
-          this.emit('elected', lock.fence, term.signal)
+          this.#announce = () => {
+            if (!lock.held || term.signal.aborted || this.listenerCount('elected') === 0) return
+            this.#announce = null
+            this.emit('elected', lock.fence, term.signal)
+          }
+          this.#announce()
           await lost
         }
       } finally {
-        this.#lock = null
+        this.#lock = this.#announce = null
         term.abort()
         this.#released ??= lock.release().catch(() => {})
       }
@@ -393,6 +433,7 @@ class Locks extends EventEmitter {
 
   constructor(uris = process.env.QUORUMLOCK_NODES ?? '', options = {}) {
     super()
+    warnOfOtherEvents(this, eventKinds)
     if (Array.isArray(uris)) uris = uris.map((uri) => uriText(uri, 'a URI')).join()
     const pending = []
     const deliver = (...results) => {
@@ -421,7 +462,8 @@ class Locks extends EventEmitter {
     if (event.kind === 'lost') warnOnce('QUORUMLOCK_LOST', event.message)
   }
 
-  acquire(name, options = {}) {
+  acquire(name, options = {}, work = undefined) {
+    checkNoFunction(work, 'acquire()', 'use using()')
     return watched(this.#acquire(name, options), name)
   }
 
@@ -447,7 +489,8 @@ class Locks extends EventEmitter {
     return new Lock(service, value(await done(service, slot, signal), names), names)
   }
 
-  adopt(handover, options = {}) {
+  adopt(handover, options = {}, work = undefined) {
+    checkNoFunction(work, 'adopt()', 'it returns the lock')
     return watched(this.#adopt(handover, options), 'a lock that was handed over')
   }
 
@@ -462,7 +505,8 @@ class Locks extends EventEmitter {
     return new Lock(service, handle, names)
   }
 
-  tryAcquire(name, options = {}) {
+  tryAcquire(name, options = {}, work = undefined) {
+    checkNoFunction(work, 'tryAcquire()', 'use using()')
     return watched(this.#tryAcquire(name, options), name)
   }
 
@@ -479,7 +523,7 @@ class Locks extends EventEmitter {
   }
 
   async using(name, options, work) {
-    if (typeof options === 'function') [options, work] = [{}, options]
+    if (typeof options === 'function') [options, work] = [work ?? {}, options]
     checkRunsWhenCalled(work, 'using()')
     const { renew = true } = check(options, forAcquire)
     const lock = await this.#acquire(name, { ...options, renew })
@@ -490,6 +534,7 @@ class Locks extends EventEmitter {
       await lock.release().catch(() => {})
       throw error
     }
+    warnIfUnfinished(result, lock.name)
     await lock[asyncDispose]()
     return result
   }
@@ -516,7 +561,7 @@ class Locks extends EventEmitter {
     try {
       try {
         // `report(day = today)` does not ask for the lock.
-        await (job.length > 0 ? job(lock) : job())
+        warnIfUnfinished(await (job.length > 0 ? job(lock) : job()), name)
       } catch (error) {
         await done(service, native.endJob(service.handle, slot, 0)).catch(() => {})
         throw error
@@ -532,7 +577,8 @@ class Locks extends EventEmitter {
     return value(await done(service, native.jobHistory(service.handle, text(name, 'the name'))), name)
   }
 
-  elect(name, options = {}) {
+  elect(name, options = {}, work = undefined) {
+    checkNoFunction(work, 'elect()', 'listen for the event "elected"')
     return new Election(this.#service, text(name, 'the name'), time(check(options, ['ttl']).ttl, 'ttl', 10))
   }
 

@@ -326,6 +326,45 @@ test('awaiting an election warns, because it does not wait for the lead', async 
   assert.match(stderr, /does not wait until this process leads "a"/)
 })
 
+test('work that goes on after the release, and events that do not exist, warn', async () => {
+  const cases = {
+    "await locks.using('a', () => [1, 2].map(async (n) => n))": /Promise\.all/,
+    "await locks.once('a', 60_000, () => (function* () {})())": /returned a generator/,
+    "locks.elect('a').on('leader', () => {})": /no event "leader"/,
+    "locks.on('loss', () => {})": /no event "loss"/,
+    "if (locks.elect('a')) console.log('leading')": /Nothing has checked whether this process leads "a"/,
+    "await locks.using('a', () => Promise.all([1])); locks.on('error', () => {}).elect('a').on('elected', () => {})": /^$/,
+  }
+  for (const [code, words] of Object.entries(cases)) {
+    const { stderr } = await run(`const locks = connect('memory:', { nodeTimeout: 20_000 }); ${code}; await locks.close()`)
+    assert.match(stderr, words, code)
+  }
+})
+
+test('a listener that comes late still finds out that the process leads', async () => {
+  const election = locks.elect('late')
+  await eventually(() => election.leads)
+  const terms = []
+  election.on('elected', (term) => terms.push(term))
+  await once(election, 'elected')
+  election.on('elected', assert.fail)
+  await locks.nodes()
+  assert.deepEqual(terms, [election.term])
+  await election.resign()
+})
+
+test('the habits of other libraries work or are refused', async () => {
+  assert(await locks.using('habits', (lock) => lock.remaining, { ttl: 20_000 }) <= 20_000)
+  const signal = await locks.using('habits', (lock) => assert.equal(lock.aborted, false) ?? lock)
+  assert.equal(signal.aborted, true)
+  for (const method of ['acquire', 'tryAcquire', 'adopt', 'elect']) {
+    assert.throws(() => locks[method]('habits', {}, () => {}), /does not call a function/)
+  }
+  for (const huge of [Number.MAX_SAFE_INTEGER, Number.MAX_VALUE, Infinity]) {
+    assert(await locks.using('habits', { wait: huge, renew: { maxHold: huge } }, (lock) => lock.held))
+  }
+})
+
 test('options and functions that cannot work are refused', async () => {
   await assert.rejects(locks.acquire('a', { shared: 'false' }), /shared must be true or false/)
   await assert.rejects(locks.using('a', async function* () {}), /generator/)
