@@ -7,6 +7,7 @@ import math
 import pickle
 import sys
 import threading
+import types
 from datetime import timedelta
 from urllib.parse import urlparse
 
@@ -169,6 +170,22 @@ def test_a_decorator_notices_work_that_it_does_not_cover(locks, name):
     task.apply_async = task
     with pytest.warns(RuntimeWarning, match="below @task"):
         locks.locked(name)(task)
+
+
+def test_a_decorator_above_a_route_warns(locks, name):
+    app = types.SimpleNamespace(route=lambda path: lambda function: function)
+
+    @app.route("/right")
+    @locks.locked(name)
+    def right():
+        pass
+
+    with pytest.warns(RuntimeWarning, match=r"below @app.route\(\)"):
+
+        @locks.locked(name)
+        @app.route("/wrong")
+        def wrong():
+            pass
 
 
 def test_errors_name_the_right_call(locks, name):

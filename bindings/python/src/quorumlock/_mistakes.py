@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import dis
 import inspect
+import linecache
+import re
 import warnings
 from collections.abc import AsyncGenerator, Awaitable, Coroutine, Generator
 from types import CodeType, FrameType, MethodType
@@ -15,6 +17,8 @@ from ._connection import Connection
 F = TypeVar("F", bound=Callable[..., Any])
 
 _POP_TOP = dis.opmap["POP_TOP"]
+# Decorators with which Flask, FastAPI and schedulers keep a function, and return it unchanged.
+_REGISTERS = re.compile(r"@\w[\w.]*\.(route|get|post|put|patch|delete|websocket|scheduled_job)\(")
 _reported: set[tuple[CodeType, int]] = set()
 
 
@@ -84,6 +88,21 @@ def check_runs_when_called(function: object) -> None:
         )
     if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
         raise TypeError("a generator would run after the release: acquire the lock inside it")
+
+
+def warn_if_registered(function: object) -> None:
+    """For @locked above a decorator that has already handed the bare function to a framework."""
+    if hasattr(function, "apply_async"):
+        warn_caller("a worker runs this task without the lock: put @locked below @task")
+    if not inspect.isfunction(function):
+        return
+    code, below = function.__code__, False
+    for line in map(str.lstrip, linecache.getlines(code.co_filename)[code.co_firstlineno - 1 :]):
+        if line.startswith(("def ", "async def ")) or code.co_name == "<lambda>":
+            return
+        if below and (found := _REGISTERS.match(line)):
+            warn_caller(f"this function is called without the lock: put @locked below {found[0]})")
+        below = below or (line.startswith("@") and "locked(" in line)
 
 
 def check_has_run(result: object, advice: str) -> None:

@@ -23,6 +23,7 @@ from ._mistakes import (
     unused_mutex_message,
     warn_caller,
     warn_if_discarded,
+    warn_if_registered,
 )
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -183,8 +184,7 @@ class Decorator:
         if more or keywords or (callable(self._name) and not callable(function)):
             raise TypeError('locked() needs the name of the lock: @locks.locked("orders")')
         check_runs_when_called(function)
-        if hasattr(function, "apply_async"):
-            warn_caller("a worker runs this task without the lock: put @locked below @task")
+        warn_if_registered(function)
         return self._wrap(cast(F, function))
 
     def _wrap(self, function: F) -> F:
