@@ -42,7 +42,7 @@ if(EXISTS ${cli_main})
     quorumlock_program(quorumlock_cli SOURCES ${cli_main} LIBRARIES ${cli_libraries})
     set_target_properties(quorumlock_cli PROPERTIES OUTPUT_NAME quorumlock)
     find_program(QUORUMLOCK_PYTHON python3)
-    if(QUORUMLOCK_PYTHON AND NOT QUORUMLOCK_SANITIZE)
+    if(QUORUMLOCK_PYTHON AND NOT QUORUMLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
         add_custom_command(TARGET quorumlock_cli POST_BUILD VERBATIM
             COMMAND ${QUORUMLOCK_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/help_pages
                     $<TARGET_FILE:quorumlock_cli> ${PROJECT_BINARY_DIR}/pages)

@@ -1,0 +1,105 @@
+"""Plays the steps of bindings/scenarios.json through the C interface of a library in another process."""
+
+import ctypes
+import struct
+import subprocess
+
+#: An emulator needs time for the first handshake.
+PATIENT = 60_000
+
+
+class Client:
+    def __init__(self, command, uris, node_timeout=5000, env=None):
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=env)
+        self.locks = {}
+        layout = "N8qdNiPPiP"  # ql_service_options
+        options = struct.pack(layout, struct.calcsize(layout), 0, node_timeout, PATIENT, *[0] * 12)
+        self.service = self.call("ql_open", uris, options, 0)
+        assert self.service
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, failure, *_):
+        if failure:
+            self.process.kill()
+        else:
+            self.call("ql_service_free", self.service)
+        self.process.communicate()
+        assert failure or self.process.returncode == 0
+
+    def ask(self, function, *arguments):
+        encoded = [each.encode() if isinstance(each, str) else each for each in arguments]
+        print(function, *(f"x{each.hex()}" if isinstance(each, bytes) else each for each in encoded),
+              file=self.process.stdin, flush=True)
+        answer = self.process.stdout.readline()
+        assert answer, f"the process died in {function}: {self.process.wait()}"
+        return answer
+
+    def call(self, function, *arguments):
+        return int(self.ask(function, *arguments))
+
+    def number(self, function, *arguments):
+        """For functions that return an int."""
+        return ctypes.c_int(self.call(function, *arguments)).value
+
+    def text(self, function, *arguments):
+        return bytes.fromhex(self.ask("text", self.call(function, *arguments))).decode()
+
+    def wait(self, ticket, limit=2 * PATIENT):
+        assert self.number("ql_wait", ticket, limit) == 1
+        self.message = self.text("ql_message", ticket)
+        return self.text("ql_code_name", self.number("ql_result", ticket))
+
+    def acquire(self, name, ttl=0, wait=0, renew=False, slots=0, shared=False, **rest):
+        layout = "NqqiqqiiiPi0q"  # ql_acquire_options
+        options = struct.pack(layout, struct.calcsize(layout), ttl, wait, renew, 0, 0, 0, slots, shared, 0, 0)
+        if isinstance(name, list):
+            names = struct.pack(f"{len(name)}P", *(self.call("strdup", each) for each in name))
+            ticket = self.call("ql_acquire_all", self.service, names, len(name), options)
+        else:
+            ticket = self.call("ql_acquire", self.service, name, options)
+        outcome = self.wait(ticket)
+        self.locks[rest.get("as")] = self.call("ql_take_lock", ticket)
+        return outcome
+
+    def fences(self, lock, count):
+        present = [self.call("ql_fence_at", self.locks[lock], i) > 0 for i in range(count + 1)]
+        return "ok" if present == [True] * count + [False] else present
+
+    def held(self, lock):
+        return self.number("ql_held", self.locks[lock]) == 1
+
+    def extend(self, lock, ttl):
+        return self.wait(self.call("ql_extend", self.locks[lock], ttl))
+
+    def release(self, lock):
+        return self.wait(self.call("ql_release", self.locks[lock]))
+
+    def lost(self, lock, within):
+        return "ok" if self.wait(self.call("ql_lost", self.locks[lock]), within) == "lost" else "not lost"
+
+    def grows(self, locks):
+        fences = [self.call("ql_fence", self.locks[lock]) for lock in locks]
+        return "ok" if fences == sorted(set(fences) - {0}) else fences
+
+    def inspect(self, name, holder):
+        ticket = self.call("ql_inspect", self.service, name)
+        assert self.wait(ticket) == "ok"
+        found = self.text("pointer", self.call("ql_inspection_of", ticket))
+        return "ok" if found == (self.text("ql_token", self.locks[holder]) if holder else "") else found
+
+    def token(self, name, lock):
+        return self.wait(self.call("ql_release_token", self.service, name, self.call("ql_token", self.locks[lock])))
+
+    def once(self, job, period, succeeds):
+        ticket = self.call("ql_once", self.service, job, period, 0)
+        if (outcome := self.wait(ticket)) != "ok":
+            return outcome
+        if not self.number("ql_must_run", ticket):
+            return "skipped"
+        outcome = self.wait(self.call("ql_end_job", ticket, int(succeeds)))
+        return "ran" if outcome == "ok" else outcome
+
+    def close(self):
+        return self.wait(self.call("ql_close", self.service))

@@ -1,0 +1,56 @@
+"""Writes the names, versions and licences of all that is linked into a package."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from pathlib import Path
+
+import debian
+from cache import ROOT, run
+from toolchain import ZIG, zig
+
+Part = tuple[str, str, str, Path]  #: Name, version, SPDX identifier, licence text.
+
+
+def found(pattern: str, text: str) -> str:
+    return str(re.findall(pattern, text)[0])
+
+
+def from_source(name: str, package: str, spdx: str, text: str) -> Part:
+    source = debian.source(package)
+    return name, source.version, spdx, source.files / text
+
+
+def from_headers(name: str, package: str, spdx: str) -> Part:
+    return name, run("dpkg-query", "-W", "-f", "${Version}", package), spdx, Path("/usr/share/doc", package, "copyright")
+
+
+def parts() -> list[Part]:
+    runtime = zig() / "lib"
+    llvm = found(r"clang version (\S+)", run(zig() / "zig", "clang", "--version"))
+    musl = found(r'"(.*)"', (runtime / "libc/musl/src/internal/version.h").read_text())
+    report = ROOT / "tools/cli/report"
+    uplot = found(r"\(v([\d.]+)\)", (report / "uPlot.iife.min.js").read_text())
+    return [
+        from_source("OpenSSL", "openssl", "Apache-2.0", "LICENSE.txt"),
+        from_source("libuv", "libuv1", "MIT", "debian/copyright"),
+        from_source("hiredis", "hiredis", "BSD-3-Clause", "COPYING"),
+        from_headers("nlohmann-json", "nlohmann-json3-dev", "MIT"),
+        *((name, llvm, "Apache-2.0 WITH LLVM-exception", runtime / name / "LICENSE.TXT")
+          for name in ("libcxx", "libcxxabi", "libunwind")),
+        ("zig-runtime", ZIG, "MIT", zig() / "LICENSE"),
+        ("musl", musl, "MIT", runtime / "libc/musl/COPYRIGHT"),
+        from_headers("CLI11", "libcli11-dev", "BSD-3-Clause"),
+        ("uPlot", uplot, "MIT", report / "uPlot.LICENSE"),
+    ]
+
+
+def write(to: Path) -> None:
+    shutil.rmtree(to, ignore_errors=True)
+    to.mkdir(parents=True)
+    lines = ["These binaries contain the following. musl, CLI11 and uPlot are only in the command.", ""]
+    for name, version, spdx, text in parts():
+        shutil.copyfile(text, to / f"LICENSE.{name}")
+        lines.append(f"{name} {version}: {spdx}")
+    (to / "CONTENTS").write_text("\n".join(lines) + "\n")
