@@ -136,6 +136,54 @@ TEST_F(CliBench, results_are_files_that_can_be_compared) {
     EXPECT_THAT(unwritable.err, HasSubstr("--html: "));
 }
 
+TEST_F(CliBench, every_cycle_locks_a_new_name_unless_names_are_reused) {
+    const auto new_counters = [&](std::vector<std::string> args) {
+        const auto counters = [&] {
+            int all = 0;
+            for (int i = 0; i < kNodes; ++i) all += count(i, "quorumlock:fence:*");
+            return all;
+        };
+        const int before = counters();
+        args.insert(args.begin(),
+                    {"bench", "--cycles", "20", "--warmup", "0", "--nodes", joined(uris())});
+        EXPECT_EQ(cli(args).how, "exit code 0");
+        return counters() - before;
+    };
+    constexpr int kOnAMajority = 60;
+    EXPECT_GE(new_counters({}), kOnAMajority);
+    EXPECT_GE(new_counters({"--workers", "2"}), kOnAMajority);
+    EXPECT_GE(new_counters({"--rate", "1000"}), kOnAMajority);
+    EXPECT_LE(new_counters({"--reuse-names"}), kNodes);
+}
+
+TEST_F(CliBench, the_default_workload_is_the_call_in_the_readme) {
+    const auto said = cli({"bench", "--cycles", "5", "--json", "--nodes", "memory:"}).json();
+    EXPECT_EQ(said["mode"], "threads");
+    EXPECT_EQ(said["options"]["names"], "new");
+    EXPECT_EQ(said["options"]["wait"], "5s");
+    EXPECT_EQ(said["options"]["fence"], true);
+}
+
+TEST_F(CliBench, compare_warns_of_different_workloads) {
+    const TempDir dir;
+    const std::string old_run = dir.file("old.json"), new_run = dir.file("new.json");
+    auto run = cli({"bench", "--seconds", "1", "--workers", "1", "--reuse-names", "--json",
+                    "--nodes", "memory:"})
+                   .json();
+    std::ofstream(new_run) << run;
+    run["options"].erase("names");  // As versions before 0.4.0 wrote it.
+    std::ofstream(old_run) << run;
+    const auto same = cli({"bench", "compare", "--json", old_run, new_run}).json();
+    EXPECT_EQ(same["same_workload"], true);
+    EXPECT_EQ(same["notes"].size(), 0);
+
+    std::ofstream(new_run) << cli({"bench", "--seconds", "1", "--json", "--nodes", "memory:"}).out;
+    EXPECT_THAT(cli({"bench", "compare", old_run, new_run}).out,
+                HasSubstr("different workloads; repeat NEW with the options of OLD, including "
+                          "--reuse-names --workers 1\n"));
+    EXPECT_EQ(cli({"bench", "compare", "--json", new_run, old_run}).json()["same_workload"], false);
+}
+
 TEST_F(CliBench, a_rising_rate_ends_where_latency_breaks) {
     const CliEnd end = cli({"bench", "--rate", "100..400", "--seconds", "0.3", "--warmup", "10",
                             "--max-p99", "1ns", "--nodes", joined(uris())});
@@ -193,7 +241,8 @@ TEST_F(CliBench, an_interrupted_run_gives_its_locks_back) {
 }
 
 TEST_F(CliBench, it_ends_when_the_quorum_is_gone) {
-    Process bench(cli_argv({"bench", "--seconds", "600", "--json", "--nodes", joined(uris())}),
+    Process bench(cli_argv({"bench", "--seconds", "600", "--wait", "1s", "--json", "--nodes",
+                            joined(uris())}),
                   cli_options());
     ASSERT_TRUE(eventually([&] { return server(0).dbsize() != "0"; }));
     for (int i = 0; i < 3; ++i) server(i).kill9();

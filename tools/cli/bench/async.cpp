@@ -26,7 +26,7 @@ class AsyncBench final : public CycleWorker::Events {
   public:
     explicit AsyncBench(const BenchRun& run) : run_(run), plan_(run.plan) {
         for (int i = 0; i < plan_.workers; ++i) {
-            workers_.push_back(std::make_unique<CycleWorker>(run_, *this, plan_.resource(i)));
+            workers_.push_back(std::make_unique<CycleWorker>(run_, *this, plan_.names(i)));
         }
     }
 

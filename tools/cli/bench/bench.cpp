@@ -2,14 +2,16 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <chrono>
 #include <csignal>
 #include <fstream>
 #include <memory>
-#include <random>
 
 #include <nlohmann/json.hpp>
 
+#include "lib/env/random.h"
 #include "lib/service/service_state.h"
 #include "tools/cli/bench/compare.h"
 #include "tools/cli/bench/document.h"
@@ -36,7 +38,7 @@ namespace {
 struct BenchFlags {
     BenchPlan plan;
     std::string ttl = "30s";
-    std::string wait = "30s";
+    std::string wait;
     std::string hold_time = "0s";
     std::string rate, max_p99 = "0";
     std::string html, hdr;
@@ -63,10 +65,10 @@ void end_at_signals(BenchWindow& window) {
     }
 }
 
-/// Opens a service and checks that a quorum of its nodes is ready. Each run has names of its own,
-/// so their fencing counters are kept for the shortest time. `servers` may be null.
+/// Opens a service and checks that a quorum of its nodes is ready. A run leaves a fencing counter
+/// for each name, so a configured `fence_retention` does not apply. `servers` may be null.
 Result<LockService> open(Settings settings, ServerWatch* servers) {
-    settings.service.fence_retention = 2 * settings.service.max_ttl;
+    settings.service.fence_retention = Nanos{0};
     detail::NodeWatch watch;
     if (servers != nullptr) {
         watch = [servers](std::unique_ptr<nodes::Node> node, env::Env& env) {
@@ -111,7 +113,9 @@ BenchReport run_service(const Context& context, const Settings& settings, const 
     if (plan.hold > 0) {
         if (auto taken = held.take_warm(); !taken) return failed(context, taken.error(), window);
     }
-    BenchErrors errors(window);
+    // An acquire that has waited in vain for a quorum has already tried many times.
+    const bool waits = plan.acquire.wait > Nanos{0} && !plan.contended;
+    BenchErrors errors(window, waits ? 1 : BenchErrors::kMostOutages);
     std::atomic<std::uint64_t> ended{0};
     BenchReport report;
     {
@@ -208,6 +212,8 @@ void print_people(const BenchReport& report, BenchRecord& record) {
 }
 
 constexpr const char* kBenchFooter =
+    "By default, one thread acquires and releases a new name in each cycle. Each name leaves a\n"
+    "fencing counter on the servers for a few minutes.\n"
     "Prints text. --json prints all numbers and the conditions of the run as one JSON object,\n"
     "which `quorumlock bench compare` reads.\n"
     "Exit codes: 0 done; 69 no quorum, or some cycles failed; 128+n ended by signal n.";
@@ -231,8 +237,8 @@ CLI::Option* add_holding_and_files(CLI::App* verb, BenchFlags* flags) {
         ->excludes(renew);
     verb->add_option("--ttl", flags->ttl, "lease of every lock")->capture_default_str();
     verb->add_option("--wait", flags->wait,
-                     "with --contended or --renew: how long an acquire waits")
-        ->capture_default_str();
+                     "how long an acquire waits [5s; with --contended or --renew: 30s; with --rate "
+                     "or --reuse-names: 0]");
     return renew;
 }
 
@@ -273,6 +279,16 @@ int run_cycles(const Context& context, const Settings& settings, const BenchPlan
     return end_bench(context, report.errors);
 }
 
+/// std::random_device would make a static build need glibc 2.36.
+std::string run_id() {
+    std::array<std::uint8_t, 4> random{};
+    const auto id = env::fill_random(random) ? std::bit_cast<std::uint32_t>(random)
+                                             : static_cast<std::uint32_t>(bench_now());
+    char text[9];
+    std::snprintf(text, sizeof text, "%08x", id);
+    return text;
+}
+
 int run_bench(const Context& context, BenchFlags flags) {
     BenchPlan& plan = flags.plan;
     auto settings = context.settings();
@@ -305,21 +321,37 @@ int run_bench(const Context& context, BenchFlags flags) {
     ResultFile html(flags.html), hdr(flags.hdr);
     if (auto good = html.check("--html"); !good) return context.fail("bench", good.error());
     if (auto good = hdr.check("--hdr"); !good) return context.fail("bench", good.error());
-    char run[9];
-    std::snprintf(run, sizeof run, "%08x", std::random_device{}());
-    plan.run = run;
+    plan.run = run_id();
     plan.acquire.ttl = *ttl;
     plan.acquire.fence = context.fence;
-    if (plan.contended) plan.acquire.wait = *wait;
+    plan.acquire.wait = *wait;
     BenchWindow& window = BenchWindow::make_shared(plan.processes, plan.seconds, plan.cycles);
     end_at_signals(window);
     if (flags.renew) {
         plan.acquire.renew = true;
-        plan.acquire.wait = *wait;
         return run_renewed_plan(context, *settings, plan, window);
     }
 
     return run_cycles(context, *settings, plan, window, html, hdr);
+}
+
+/// Fills in the defaults that depend on other options. Without options, the workload is the call in
+/// the README: a blocking acquire of a new name that may wait for 5 s.
+void choose_workload(const CLI::App& verb, BenchFlags& flags) {
+    BenchPlan& plan = flags.plan;
+    const auto given = [&verb](const char* option) { return verb.count(option) > 0; };
+    const bool paced = given("--rate");
+    if (plan.contended) plan.reuse_names = true;
+    if (!given("--workers") && !given("--threads")) {
+        if (paced) plan.workers = 1024;
+        if (!paced && !plan.contended) plan.threads = 1;
+    }
+    if (!given("--wait")) {
+        flags.wait = plan.contended || flags.renew ? "30s" : paced || plan.reuse_names ? "0" : "5s";
+    }
+    if (given("--warmup")) return;
+    if (given("--hold-time")) plan.warmup = 20;
+    if (!given("--cycles") || paced) plan.warmup_seconds = std::max(0.1, plan.seconds);
 }
 
 }  // namespace
@@ -332,10 +364,10 @@ void add_bench(CLI::App& app, Context& context) {
     auto* workers =
         verb->add_option(
                 "--workers", plan.workers,
-                "how many asynchronous cycles run at a time [1]; with --rate: at most [1024]")
+                "use callbacks, with this many cycles at a time; with --rate: at most [1024]")
             ->check(CLI::Range(1, 65536));
     auto* threads =
-        verb->add_option("--threads", plan.threads, "use blocking threads instead, this many")
+        verb->add_option("--threads", plan.threads, "use this many blocking threads [1]")
             ->check(CLI::Range(1, 4096))
             ->excludes(workers);
     auto* cycles =
@@ -360,26 +392,23 @@ void add_bench(CLI::App& app, Context& context) {
     auto* contended = verb->add_flag("--contended", plan.contended,
                                      "use one resource for all, so that they wait for each other")
                           ->excludes(rate);
+    verb->add_flag("--reuse-names", plan.reuse_names,
+                   "each worker locks one name again and again, instead of a new one each time");
     verb->add_option("--processes", plan.processes, "with --contended: how many processes")
         ->check(CLI::Range(1, 256));
-    auto* hold_time =
-        verb->add_option(
-                "--hold-time", flags->hold_time,
-                "with --contended: how long each worker keeps the lock; workers are then threads")
-            ->capture_default_str();
+    verb->add_option(
+            "--hold-time", flags->hold_time,
+            "with --contended: how long each worker keeps the lock; workers are then threads")
+        ->capture_default_str();
     add_holding_and_files(verb, flags.get())->excludes(workers, threads, cycles, rate, contended);
-    auto* warmup = verb->add_option("--warmup", plan.warmup,
-                                    "cycles that each process runs before the count starts [500; "
-                                    "with --hold-time: 20; but no longer than --seconds]");
+    verb->add_option("--warmup", plan.warmup,
+                     "cycles that each process runs before the count starts [500; "
+                     "with --hold-time: 20; but no longer than --seconds]");
     add_bench_compare(*verb, context);
     verb->footer(kBenchFooter);
-    verb->callback([&context, flags, verb, workers, cycles, rate, hold_time, warmup] {
+    verb->callback([&context, flags, verb] {
         if (!verb->get_subcommands().empty()) return;
-        if (rate->count() > 0 && workers->count() == 0) flags->plan.workers = 1024;
-        if (hold_time->count() > 0 && warmup->count() == 0) flags->plan.warmup = 20;
-        if (warmup->count() == 0 && (cycles->count() == 0 || rate->count() > 0)) {
-            flags->plan.warmup_seconds = std::max(0.1, flags->plan.seconds);
-        }
+        choose_workload(*verb, *flags);
         context.action = [&context, flags] { return run_bench(context, *flags); };
     });
 }

@@ -80,6 +80,32 @@ Result<ordered_json> read_document(const std::string& name) {
     return parse_json(name, *bytes);
 }
 
+ordered_json options_of(const ordered_json& run) {
+    ordered_json options = run.value("options", ordered_json::object());
+    if (!options.is_object()) options = ordered_json::object();
+    options.emplace("names", "reused");  // Versions before 0.4.0 have only this workload.
+    return options;
+}
+
+/// Empty if both runs measure the same workload.
+std::string workload_warning(const ordered_json& before, const ordered_json& after) {
+    const ordered_json old_options = options_of(before);
+    const ordered_json new_options = options_of(after);
+    const auto differ = [&](const char* name) {
+        return old_options.value(name, ordered_json()) != new_options.value(name, ordered_json());
+    };
+    const auto workload = {"names",   "workers", "threads",   "processes", "contended", "rate",
+                           "rate_to", "hold",    "hold_time", "wait",      "fence"};
+    if (std::none_of(workload.begin(), workload.end(), differ)) return "";
+    const std::string warning =
+        "OLD and NEW measure different workloads; repeat NEW with the options of OLD";
+    if (!differ("names") || old_options["names"] != "reused") return warning;
+    const bool needs_workers =
+        differ("threads") && old_options.value("threads", ordered_json()) == 0;
+    const std::string workers = one_line(old_options.value("workers", ordered_json(1)).dump());
+    return warning + ", including --reuse-names" + (needs_workers ? " --workers " + workers : "");
+}
+
 /// Differences that make the comparison unfair.
 std::vector<std::string> notes_on(const ordered_json& before, const ordered_json& after) {
     std::vector<std::string> notes;
@@ -90,10 +116,6 @@ std::vector<std::string> notes_on(const ordered_json& before, const ordered_json
         }
     };
     const ordered_json none = ordered_json::object();
-    const auto options_of = [&none](const ordered_json& run) {
-        const ordered_json options = run.value("options", none);
-        return options.is_object() ? options : none;
-    };
     const ordered_json old_options = options_of(before);
     const ordered_json new_options = options_of(after);
     for (const auto& [name, value] : old_options.items()) {
@@ -168,10 +190,16 @@ int run_compare(const Context& context, const CompareFlags& flags) {
         object["differences"].push_back(difference_json(difference));
     }
     object["slower"] = slower;
+    const std::string warning = workload_warning(documents[0], documents[1]);
+    object["same_workload"] = warning.empty();
     std::string text = table_text(rows);
     for (const std::string& note : notes) text += "the runs differ in " + note + "\n";
     text += "NEW is " + std::string(slower ? "" : "not certainly ") +
             "slower than OLD by more than " + number + " %\n";
+    if (!warning.empty()) {
+        object["warning"] = warning;
+        text += "warning: " + warning + "\n";
+    }
     const bool printed = context.json ? print_json(object) : print_text(text);
     if (!printed) return context.not_written(verb);
     return slower ? 1 : kOk;

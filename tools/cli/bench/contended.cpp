@@ -42,7 +42,7 @@ class ContendedBench final : public CycleWorker::Events {
         } else {
             active_ = plan_.workers;
             for (int i = 0; i < plan_.workers; ++i) {
-                workers.push_back(std::make_unique<CycleWorker>(run_, *this, plan_.resource(i)));
+                workers.push_back(std::make_unique<CycleWorker>(run_, *this, plan_.names(i)));
                 workers.back()->start(bench_now(), true);
             }
         }
@@ -103,7 +103,7 @@ class ContendedBench final : public CycleWorker::Events {
     }
 
     void work() {
-        const std::string resource = plan_.resource(0);
+        const std::string resource(plan_.names(0).next());
         CycleTimes times{.ended = bench_now()};
         bool well = false;
         do {

@@ -75,6 +75,7 @@ ordered_json options_json(const BenchPlan& plan, const ServiceOptions& service) 
             {"threads", plan.threads},
             {"processes", plan.processes},
             {"contended", plan.contended},
+            {"names", plan.reuse_names ? "reused" : "new"},
             {"cycles", plan.cycles},
             {"seconds", plan.cycles > 0 ? 0 : plan.seconds},
             {"rate", plan.rate},

@@ -14,7 +14,7 @@ class PacedBench final : public CycleWorker::Events {
   public:
     explicit PacedBench(const BenchRun& run) : run_(run), plan_(run.plan) {
         for (int i = 0; i < plan_.workers; ++i) {
-            workers_.push_back(std::make_unique<CycleWorker>(run_, *this, plan_.resource(i)));
+            workers_.push_back(std::make_unique<CycleWorker>(run_, *this, plan_.names(i)));
             free_.push_back(workers_.back().get());
         }
     }

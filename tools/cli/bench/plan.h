@@ -12,6 +12,7 @@
 
 #include <quorumlock/lock_service.h>
 
+#include "tools/cli/bench/names.h"
 #include "tools/cli/bench/record.h"
 #include "tools/cli/bench/report.h"
 #include "tools/cli/bench/servers.h"
@@ -31,14 +32,16 @@ struct BenchPlan {
     double rate_to = 0;          ///< Above 0: the rate rises from `rate` to this: run_ramp().
     Nanos max_p99{0};            ///< A rising rate ends at this p99; 0: at ten times the first.
     bool contended = false;      ///< All wait for the same resource: run_contended().
+    bool reuse_names = false;    ///< Each worker keeps one name. Always true with `contended`.
     int processes = 1;           ///< Only with `contended`.
     Nanos hold_time{0};          ///< How long each cycle keeps the lock; only with `contended`.
     std::uint64_t hold = 0;      ///< Locks held during the whole run.
     std::string run;             ///< Part of every name, so that two runs don't disturb each other.
     AcquireOptions acquire;
 
-    std::string resource(int worker) const {
-        return "bench:" + run + ":" + (contended ? "contended" : std::to_string(worker));
+    BenchNames names(int worker) const {
+        return {"bench:" + run + ":" + (contended ? "contended" : std::to_string(worker)),
+                reuse_names};
     }
     /// When a warm-up that begins now ends at the latest.
     std::int64_t warmup_end(std::int64_t now) const {
@@ -55,20 +58,21 @@ inline std::int64_t bench_now() noexcept {
 }
 
 /// The first few errors, for people, and the number of all errors. Without a quorum every cycle
-/// fails at once, so the run ends after kMostOutages of these errors. Any thread.
+/// fails at once, so the run ends after `max_outages` of these errors. Any thread.
 class BenchErrors {
   public:
     static constexpr std::size_t kKept = 5;
     static constexpr std::size_t kMostOutages = 100;
 
-    explicit BenchErrors(BenchWindow& window) : window_(window) {}
+    explicit BenchErrors(BenchWindow& window, std::size_t max_outages = kMostOutages)
+        : window_(window), max_outages_(max_outages) {}
 
     void add(const Error& error) {
         const std::lock_guard guard(mutex_);
         ++count_;
         const bool outage =
             error.code() == Errc::no_quorum || error.code() == Errc::rejected_by_server;
-        if (outage && ++outages_ == kMostOutages) window_.end(bench_now());
+        if (outage && ++outages_ == max_outages_) window_.end(bench_now());
         if (kept_.size() < kKept) kept_.push_back(error);
     }
     void add(const char* what) { add(Error(Errc::lost, what)); }
@@ -83,6 +87,7 @@ class BenchErrors {
 
   private:
     BenchWindow& window_;
+    const std::size_t max_outages_;
     mutable std::mutex mutex_;
     std::uint64_t count_ = 0, outages_ = 0;
     std::vector<Error> kept_;

@@ -22,6 +22,8 @@ constexpr std::uint64_t kTimesTheFirst = 10;
 RampStep run_step(const BenchRun& run, double rate, BenchReport& sum) {
     BenchPlan plan = run.plan;
     plan.rate = rate;
+    // Each step numbers its names from 0.
+    if (!plan.reuse_names) plan.run += "." + std::to_string(sum.cycles);
     BenchRecord record;
     record.began = run.record.began;
     BenchErrors errors(run.window);

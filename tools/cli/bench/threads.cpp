@@ -1,5 +1,6 @@
 // K threads, each blocked in get() for its acquire and for its release.
 #include <barrier>
+#include <string_view>
 #include <thread>
 
 #include "tools/cli/bench/plan.h"
@@ -42,7 +43,7 @@ class ThreadsBench {
     }
 
     void work(int index) {
-        const std::string resource = plan_.resource(index);
+        BenchNames names = plan_.names(index);
         BenchRecord record;
         CycleTimes times;
         std::uint64_t cycles = 0;
@@ -50,14 +51,14 @@ class ThreadsBench {
         const std::int64_t last = plan_.warmup_end(bench_now());
         for (std::uint64_t i = 0; i < share; ++i) {
             if (run_.window.is_over(bench_now()) || bench_now() >= last) break;
-            cycle(resource, times);
+            cycle(names.next(), times);
         }
         warm_.arrive_and_wait();
         record.began = counted_from_;
         times.ended = bench_now();
         while (more(times.ended)) {
             times.started = times.ended;
-            const bool well = cycle(resource, times);
+            const bool well = cycle(names.next(), times);
             times.ended = bench_now();
             if (!well) continue;
             ++cycles;
@@ -75,7 +76,7 @@ class ThreadsBench {
         return begun_.fetch_add(1, std::memory_order_relaxed) - warm_begun_ < plan_.cycles;
     }
 
-    bool cycle(const std::string& resource, CycleTimes& times) {
+    bool cycle(std::string_view resource, CycleTimes& times) {
         run_.progress.fetch_add(1, std::memory_order_relaxed);
         auto lock = run_.service.acquire(resource, plan_.acquire).get();
         if (!lock) {

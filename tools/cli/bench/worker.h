@@ -2,7 +2,6 @@
 #pragma once
 
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "tools/cli/bench/plan.h"
@@ -21,14 +20,14 @@ class CycleWorker {
         ~Events() = default;
     };
 
-    CycleWorker(const BenchRun& run, Events& events, std::string resource)
-        : run_(run), events_(events), resource_(std::move(resource)) {}
+    CycleWorker(const BenchRun& run, Events& events, BenchNames names)
+        : run_(run), events_(events), names_(std::move(names)) {}
 
     /// `is_counted` is stored in `counted` for the listener.
     void start(std::int64_t timed_from, bool is_counted) {
         times.started = timed_from;
         counted = is_counted;
-        run_.service.acquire(resource_, run_.plan.acquire).then([this](Result<Lock> result) {
+        run_.service.acquire(names_.next(), run_.plan.acquire).then([this](Result<Lock> result) {
             acquired(std::move(result));
         });
     }
@@ -57,7 +56,7 @@ class CycleWorker {
 
     const BenchRun& run_;
     Events& events_;
-    std::string resource_;
+    BenchNames names_;
     std::optional<Lock> lock_;
 };
 
