@@ -5,6 +5,8 @@ if(floor_sources)
     quorumlock_program(quorumlock_floor SOURCES ${floor_sources} LIBRARIES ${wire_libraries})
 endif()
 
+quorumlock_program(quorumlock_delay SOURCES delay.cpp floor_socket.cpp)
+
 file(GLOB alloc_count_sources CONFIGURE_DEPENDS alloc_count*.cpp)
 if(alloc_count_sources)
     quorumlock_program(quorumlock_alloc_count SOURCES ${alloc_count_sources}

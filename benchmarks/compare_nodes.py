@@ -92,6 +92,12 @@ class Servers:
             counts.append(count)
         return counts
 
+    def delete_counters(self):
+        """Deletes the fencing counters of a run, so that they don't expire during the next one."""
+        script = "for _, key in ipairs(redis.call('KEYS', '*fence:*')) do redis.call('DEL', key) end return 0"
+        for port in self.ports:
+            ask(port, "EVAL", '"%s"' % script, "0")
+
     def freeze(self, index):
         self.processes[index].send_signal(signal.SIGSTOP)
 

@@ -1,5 +1,5 @@
 // quorumlock_floor: the lower limit for an acquire+release cycle on N Redis nodes, to compare the
-// library with. Same commands, same quorum, no library.
+// library with. It sends the cheapest correct protocol, and handles no failures.
 #include <CLI/CLI.hpp>
 #include <cstdio>
 
@@ -28,7 +28,9 @@ int main(int argc, char** argv) {
     app.add_option("--in-a-row", options.in_a_row, "print the latency of this many cycles in a row")
         ->check(CLI::Range(1, 65536))
         ->capture_default_str();
-    app.add_flag("--fence", options.fence, "acquire by the library's script, which counts");
+    app.add_flag("--fence,!--no-fence", options.fence, "get a fencing token with each lock [yes]");
+    app.add_flag("--reuse-names", options.reuse_names,
+                 "each worker locks one name again and again");
     app.add_flag("--json", json, "print one JSON object");
     try {
         app.parse(argc, argv);

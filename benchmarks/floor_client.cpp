@@ -6,12 +6,13 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
+#include <chrono>
 #include <cstdio>
 #include <cstring>
 #include <ctime>
 
 #include "benchmarks/floor_socket.h"
-#include "lib/nodes/redis/redis_commands.h"
 
 namespace quorumlock::benchmarks {
 
@@ -36,17 +37,19 @@ void write_hex(char* out, std::uint64_t value) {
     for (int i = 0; i < 16; ++i, value >>= 4) out[i] = kDigits[value & 15];
 }
 
-std::string bulk(const std::string& text) {
-    return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
-}
-
-std::string evalsha(int words, const std::string& sha, int keys) {
-    return "*" + std::to_string(words) + "\r\n" + bulk("EVALSHA") + bulk(sha) +
-           bulk(std::to_string(keys));
-}
-
-/// In the format that the library sends, so that the server does the same work.
-std::string wall_clock_s() { return std::to_string(time(nullptr)); }
+/// Replies with the fencing token, or 0. A counter that exists goes before the proposal, so tokens
+/// grow as long as the clients' clocks differ by less than its lifetime.
+constexpr std::string_view kTakeAndPropose = R"(
+local lock, counter, owner, proposal = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
+if redis.call('SET', lock, owner, 'NX', 'PX', '30000') then
+    local is_new = redis.call('SET', counter, proposal, 'NX', 'PX', '120000')
+    return is_new and tonumber(proposal) or redis.call('INCR', counter)
+end
+return 0)";
+constexpr std::string_view kDeleteIfOwned =
+    "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('DEL', KEYS[1]) or 0";
+constexpr std::string_view kAccepts =
+    "return type(redis.pcall(unpack(ARGV))) == 'number' and 1 or 0";
 
 }  // namespace
 
@@ -57,15 +60,10 @@ FloorClient::FloorClient(FloorOptions options) : options_(std::move(options)) {
     // Names as long as those of `quorumlock bench`, and like them unique to this run.
     char run[9];
     std::snprintf(run, sizeof run, "%08x", static_cast<unsigned>(next_random(random_)));
-    workers_.resize(static_cast<std::size_t>(options_.workers));
-    for (std::size_t i = 0; i < workers_.size(); ++i) {
-        const std::string name = "bench:" + std::string(run) + ":" + std::to_string(i);
-        const std::string counter = nodes::counter_key(name);
-        Worker& worker = workers_[i];
+    for (int i = 0; i < options_.workers; ++i) {
+        const std::string stem = "bench:" + std::string(run) + ":" + std::to_string(i);
+        Worker& worker = workers_.emplace_back(cli::BenchNames(stem, options_.reuse_names));
         worker.started.resize(static_cast<std::size_t>(options_.in_a_row));
-        worker.release_keys = bulk(name) + "$32\r\n";
-        worker.acquire_keys = options_.fence ? bulk(name) + bulk(counter) + "$32\r\n"  //
-                                             : worker.release_keys;
     }
 }
 
@@ -77,13 +75,17 @@ FloorClient::~FloorClient() {
 void FloorClient::connect() {
     epoll_ = epoll_create1(EPOLL_CLOEXEC);
     connections_.resize(options_.nodes.size());
-    std::string acquire_sha, release_sha;
     for (std::size_t i = 0; i < connections_.size(); ++i) {
         auto& connection = connections_[i];
         connection.fd = connect_node(options_.nodes[i]);
-        // The library's own scripts, so that the servers do the same work.
-        acquire_sha = ask_blocking(connection.fd, {"SCRIPT", "LOAD", nodes::kAcquireScript});
-        release_sha = ask_blocking(connection.fd, {"SCRIPT", "LOAD", nodes::kReleaseScript});
+        const int fd = connection.fd;
+        acquire_sha_ = ask_blocking(fd, {"SCRIPT", "LOAD", kTakeAndPropose});
+        release_sha_ = ask_blocking(fd, {"SCRIPT", "LOAD", kDeleteIfOwned});
+        if (ask_blocking(fd, {"EVAL", kAccepts, "0", "DELEX", "bench:", "IFEQ", "-"}) == "1") {
+            connection.release = Release::delex;
+        } else if (ask_blocking(fd, {"EVAL", kAccepts, "0", "DELIFEQ", "bench:", "-"}) == "1") {
+            connection.release = Release::delifeq;
+        }
         make_non_blocking(connection.fd);
         // A node may fall far behind, so the queue grows if necessary.
         connection.ring.resize(1024);
@@ -92,14 +94,35 @@ void FloorClient::connect() {
         event.data.u64 = i;
         epoll_ctl(epoll_, EPOLL_CTL_ADD, connection.fd, &event);
     }
-    if (options_.fence) {
-        acquire_head_ = evalsha(9, acquire_sha, 2);
-        acquire_tail_ = "\r\n" + bulk("30000") + bulk("7200000") + bulk(wall_clock_s());
-    } else {
-        acquire_head_ = "*6\r\n" + bulk("SET");
-        acquire_tail_ = "\r\n" + bulk("NX") + bulk("PX") + bulk("30000");
+}
+
+void FloorClient::encode_acquire(const Worker& worker) {
+    const std::string_view owner(worker.token.data(), worker.token.size());
+    request_.clear();
+    if (!options_.fence) {
+        return append_command(request_, {"SET", worker.name, owner, "NX", "PX", "30000"});
     }
-    release_head_ = evalsha(5, release_sha, 1);
+    counter_.assign("floor:fence:{").append(worker.name).append("}");
+    const auto wall_clock = std::chrono::system_clock::now().time_since_epoch();
+    char digits[20];
+    const std::string_view proposal(digits, std::to_chars(digits, digits + sizeof digits,
+                                                          wall_clock / std::chrono::microseconds(1))
+                                                .ptr);
+    append_command(request_,
+                   {"EVALSHA", acquire_sha_, "2", worker.name, counter_, owner, proposal});
+}
+
+void FloorClient::encode_release(const Worker& worker, Release release) {
+    const std::string_view owner(worker.token.data(), worker.token.size());
+    request_.clear();
+    switch (release) {
+        case Release::script:
+            return append_command(request_, {"EVALSHA", release_sha_, "1", worker.name, owner});
+        case Release::delex:
+            return append_command(request_, {"DELEX", worker.name, "IFEQ", owner});
+        case Release::delifeq:
+            return append_command(request_, {"DELIFEQ", worker.name, owner});
+    }
 }
 
 void FloorClient::start_cycle(std::uint32_t index, std::int64_t now) {
@@ -109,6 +132,7 @@ void FloorClient::start_cycle(std::uint32_t index, std::int64_t now) {
     worker.releasing = false;
     worker.started[worker.begun++ % worker.started.size()] = now;
     ++begun_;
+    worker.name = worker.names.next();
     write_hex(worker.token.data(), next_random(random_));
     write_hex(worker.token.data() + 16, next_random(random_));
     ask_all(index);
@@ -118,12 +142,14 @@ void FloorClient::ask_all(std::uint32_t index) {
     auto& worker = workers_[index];
     ++worker.turn;
     worker.yes = worker.answered = 0;
+    if (!worker.releasing) encode_acquire(worker);
+    const Connection* previous = nullptr;
     for (auto& connection : connections_) {
-        auto& out = connection.out;
-        out += worker.releasing ? release_head_ : acquire_head_;
-        out += worker.releasing ? worker.release_keys : worker.acquire_keys;
-        out.append(worker.token.data(), worker.token.size());
-        out += worker.releasing ? std::string_view("\r\n") : std::string_view(acquire_tail_);
+        if (worker.releasing && (previous == nullptr || previous->release != connection.release)) {
+            encode_release(worker, connection.release);
+        }
+        previous = &connection;
+        connection.out += request_;
         if (connection.tail - connection.head == connection.ring.size()) {
             std::vector<Expected> larger(connection.ring.size() * 2);
             const std::size_t count = connection.ring.size();
@@ -196,23 +222,6 @@ void FloorClient::begin_counting(std::int64_t now) {
     cpu_from_ = cli::process_cpu_us();
 }
 
-/// A reply is one line (+OK, $-1, :1, :0 or an error), or three lines (*2, then :1 or :0, then a
-/// number).
-void FloorClient::on_line(Connection& connection, const char* line) {
-    const bool yes = line[0] == '+' || (line[0] == ':' && line[1] == '1');
-    if (line[0] == '*') {
-        connection.lines_left = 2;
-    } else if (connection.lines_left == 2) {
-        connection.granted = yes;
-        connection.lines_left = 1;
-    } else if (connection.lines_left == 1) {
-        connection.lines_left = 0;
-        on_reply(connection, connection.granted);
-    } else {
-        on_reply(connection, yes);
-    }
-}
-
 void FloorClient::receive(Connection& connection) {
     char buffer[65536];
     const ssize_t got = recv(connection.fd, buffer, sizeof(buffer), 0);
@@ -230,7 +239,8 @@ void FloorClient::receive(Connection& connection) {
         const auto* end =
             static_cast<const char*>(std::memchr(bytes.data() + at, '\n', bytes.size() - at));
         if (end == nullptr) break;
-        on_line(connection, bytes.data() + at);
+        // Every reply is one line. +OK and a number above 0 mean yes.
+        on_reply(connection, bytes[at] == '+' || (bytes[at] == ':' && bytes[at + 1] != '0'));
         at = static_cast<std::size_t>(end - bytes.data()) + 1;
     }
     const std::string rest(bytes.substr(at));

@@ -1,12 +1,18 @@
 // The least a client can do for one acquire+release cycle on N Redis nodes: raw sockets, epoll,
 // one write per node per turn, one recv per readable node, no timers, no error recovery.
+//
+// An acquire is one script that takes the lock and stores the fencing token that the client
+// proposes. A release is the cheapest conditional delete that the server has.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
+#include "tools/cli/bench/names.h"
 #include "tools/cli/bench/report.h"
 
 namespace quorumlock::benchmarks {
@@ -17,7 +23,8 @@ struct FloorOptions {
     std::uint64_t cycles = 0;        ///< 0: as many as fit in `seconds`.
     double seconds = 2;
     std::uint64_t warmup = 500;  ///< Cycles before the counting starts.
-    bool fence = false;          ///< Acquire with the library's script instead of SET.
+    bool fence = true;           ///< If false, an acquire is a plain SET.
+    bool reuse_names = false;    ///< Each worker keeps one name.
     /// The latency reported is that of this many successive cycles of one worker. That is how long
     /// a client waits at this position in a wait queue.
     int in_a_row = 1;
@@ -41,17 +48,20 @@ class FloorClient {
         std::uint32_t worker = 0;
         std::uint32_t turn = 0;
     };
+    enum class Release { script, delex, delifeq };
     struct Connection {
         int fd = -1;
         std::string out;
         std::string in;
-        int lines_left = 0;          ///< Of a script's reply, which is an array of two numbers.
-        bool granted = false;        ///< The first number was 1.
+        Release release = Release::script;
         std::vector<Expected> ring;  ///< A queue; its size is a power of two.
         std::size_t head = 0, tail = 0;
     };
     struct Worker {
-        std::string acquire_keys, release_keys;  ///< The request up to the token.
+        explicit Worker(cli::BenchNames its_names) : names(std::move(its_names)) {}
+
+        cli::BenchNames names;
+        std::string_view name;  ///< Of this cycle.
         std::array<char, 32> token{};
         std::uint32_t turn = 0;
         bool releasing = false;
@@ -63,7 +73,8 @@ class FloorClient {
 
     void start_cycle(std::uint32_t index, std::int64_t now);
     void ask_all(std::uint32_t index);
-    void on_line(Connection& connection, const char* line);
+    void encode_acquire(const Worker& worker);
+    void encode_release(const Worker& worker, Release release);
     void on_reply(Connection& connection, bool yes);
     void step_done(std::uint32_t index, bool won);
     void cycle_done(std::uint32_t index, bool won);
@@ -79,7 +90,8 @@ class FloorClient {
     int quorum_ = 1;
     std::vector<Connection> connections_;
     std::vector<Worker> workers_;
-    std::string acquire_head_, acquire_tail_, release_head_;
+    std::string acquire_sha_, release_sha_;
+    std::string request_, counter_;  ///< Buffers for encoding.
     std::uint64_t random_ = 0;
     int active_ = 0;
     bool counting_ = false;

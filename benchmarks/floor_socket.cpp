@@ -49,7 +49,7 @@ int connect_tcp(const std::string& node, const std::string& host, const std::str
 }  // namespace
 
 void fail(const std::string& why) {
-    std::fprintf(stderr, "quorumlock_floor: %s\n", why.c_str());
+    std::fprintf(stderr, "%s: %s\n", program_invocation_short_name, why.c_str());
     std::exit(69);
 }
 

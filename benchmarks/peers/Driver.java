@@ -7,6 +7,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.redisson.Redisson;
 import org.redisson.RedissonRedLock;
@@ -30,10 +31,12 @@ class Driver {
         }
     }
 
-    static String work(int worker, RLock lock, long start, double seconds, int hold) throws InterruptedException {
+    static String work(int worker, IntFunction<RLock> locks, long start, double seconds, int hold)
+            throws InterruptedException {
         StringBuilder lines = new StringBuilder();
         long wanted = 0;
-        while (now(start) < seconds * 1e6) {
+        for (int cycle = 0; now(start) < seconds * 1e6; cycle++) {
+            RLock lock = locks.apply(cycle);
             try {
                 lock.lock();
             } catch (RuntimeException error) {
@@ -74,14 +77,15 @@ class Driver {
             int workers = requests.nextInt();
             double seconds = Double.parseDouble(requests.next());
             int hold = requests.nextInt();
+            boolean newNames = requests.nextInt() == 1;
             List<Callable<String>> work = new ArrayList<>();
             long start = System.nanoTime();
             for (int i = 0; i < workers; i++) {
                 int worker = i;
                 String own = hold > 0 ? name : name + i;
-                RLock lock = new RedissonRedLock(
-                        clients.stream().map(client -> client.getLock(own)).toArray(RLock[]::new));
-                work.add(() -> work(worker, lock, start, seconds, hold));
+                IntFunction<RLock> locks = cycle -> new RedissonRedLock(clients.stream()
+                        .map(client -> client.getLock(newNames ? own + ":" + cycle : own)).toArray(RLock[]::new));
+                work.add(() -> work(worker, locks, start, seconds, hold));
             }
             for (Future<String> lines : threads.invokeAll(work)) System.out.print(lines.get());
             System.out.println("done");

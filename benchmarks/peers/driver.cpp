@@ -15,18 +15,20 @@ struct Request {
     int workers = 0;
     double seconds = 0;
     int hold_ms = 0;
+    bool new_names = false;
 };
 
 struct Worker {
     std::vector<std::array<long, 4>> locks;
     std::vector<std::string> errors;
 
-    void run(LockService& service, const std::string& name, const Request& request,
+    void run(LockService& service, const std::string& stem, const Request& request,
              Clock::time_point start) {
         auto now = [&] { return long((Clock::now() - start) / 1us); };
         const long end = long(request.seconds * 1e6);
-        for (long wanted = 0; now() < end;) {
-            auto lock = service.acquire(name, {.wait = 30s}).get();
+        for (long wanted = 0, cycle = 0; now() < end; ++cycle) {
+            const std::string name = request.new_names ? stem + ':' + std::to_string(cycle) : stem;
+            auto lock = service.acquire(name, {.ttl = 30s, .wait = 5s}).get();
             if (!lock) {
                 errors.push_back(lock.error().message());
                 continue;
@@ -47,7 +49,8 @@ int main(int count, char** arguments) {
     if (!service) return std::cerr << service.error() << '\n', 1;
     std::cout << "ready" << std::endl;
     Request request;
-    while (std::cin >> request.name >> request.workers >> request.seconds >> request.hold_ms) {
+    while (std::cin >> request.name >> request.workers >> request.seconds >> request.hold_ms >>
+           request.new_names) {
         std::vector<Worker> workers(request.workers);
         {
             std::vector<std::jthread> threads;

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bsm/redislock"
 	"github.com/go-redsync/redsync/v4"
 	"github.com/go-redsync/redsync/v4/redis"
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
@@ -20,8 +21,10 @@ import (
 
 type lock struct{ acquire, release func() error }
 
-// Makes the lock of a worker, which waits for it for so long at most.
-type newLock func(name string, worker int, wait time.Duration) lock
+type newLock func(name string) lock
+
+// Prepares a worker, which waits for a lock for so long at most.
+type newWorker func(worker int, wait time.Duration) newLock
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -32,30 +35,48 @@ func must[T any](value T, err error) T {
 }
 
 // By default go-redis waits 5 s for a reply, and tries three more times.
-func useRedsync(uris []string, limit time.Duration) newLock {
+func connect(uri string, limit time.Duration) *goredislib.Client {
+	options := must(goredislib.ParseURL(uri))
+	options.ReadTimeout, options.MaxRetries = limit, -1
+	return goredislib.NewClient(options)
+}
+
+func useRedsync(uris []string, limit time.Duration) newWorker {
 	var pools []redis.Pool
 	for _, uri := range uris {
-		options := must(goredislib.ParseURL(uri))
-		options.ReadTimeout, options.MaxRetries = limit, -1
-		pools = append(pools, goredis.NewPool(goredislib.NewClient(options)))
+		pools = append(pools, goredis.NewPool(connect(uri, limit)))
 	}
 	rs := redsync.New(pools...)
-	return func(name string, _ int, _ time.Duration) lock {
-		mutex := rs.NewMutex(name)
-		return lock{mutex.Lock, func() error { _, err := mutex.Unlock(); return err }}
+	return func(int, time.Duration) newLock {
+		return func(name string) lock {
+			mutex := rs.NewMutex(name)
+			return lock{mutex.Lock, func() error { _, err := mutex.Unlock(); return err }}
+		}
+	}
+}
+
+func useRedislock(uris []string, limit time.Duration) newWorker {
+	locker, ctx := redislock.New(connect(uris[0], limit)), context.Background()
+	return func(int, time.Duration) newLock {
+		return func(name string) lock {
+			var held *redislock.Lock
+			return lock{
+				func() (err error) { held, err = locker.Obtain(ctx, name, 10*time.Second, nil); return },
+				func() error { return held.Release(ctx) }}
+		}
 	}
 }
 
 // Contenders need sessions of their own. Requests need a deadline: without one, those to a frozen
 // member wait until it goes on.
-func useEtcd(uris []string, limit time.Duration) newLock {
+func useEtcd(uris []string, limit time.Duration) newWorker {
 	client := must(clientv3.New(clientv3.Config{Endpoints: uris, DialTimeout: 5 * time.Second}))
 	sessions := map[int]*concurrency.Session{}
-	return func(name string, worker int, wait time.Duration) lock {
+	return func(worker int, wait time.Duration) newLock {
 		if sessions[worker] == nil {
 			sessions[worker] = must(concurrency.NewSession(client))
 		}
-		mutex := concurrency.NewMutex(sessions[worker], name)
+		session := sessions[worker]
 		within := func(limit time.Duration, request func(context.Context) error) func() error {
 			return func() error {
 				ctx, cancel := context.WithTimeout(context.Background(), limit)
@@ -63,14 +84,18 @@ func useEtcd(uris []string, limit time.Duration) newLock {
 				return request(ctx)
 			}
 		}
-		return lock{within(wait, mutex.Lock), within(limit, mutex.Unlock)}
+		return func(name string) lock {
+			mutex := concurrency.NewMutex(session, name)
+			return lock{within(wait, mutex.Lock), within(limit, mutex.Unlock)}
+		}
 	}
 }
 
-func work(worker int, mine lock, end, hold time.Duration, start time.Time) string {
+func work(worker int, next func() lock, end, hold time.Duration, start time.Time) string {
 	var lines strings.Builder
 	fail := func(err error) { fmt.Fprintf(&lines, "error %s\n", strings.Split(err.Error(), "\n")[0]) }
 	for wanted := time.Duration(0); time.Since(start) < end; {
+		mine := next()
 		if err := mine.acquire(); err != nil {
 			fail(err)
 			continue
@@ -91,23 +116,30 @@ func work(worker int, mine lock, end, hold time.Duration, start time.Time) strin
 
 func main() {
 	limit := time.Duration(must(strconv.Atoi(os.Args[2]))) * time.Millisecond
-	libraries := map[string]func([]string, time.Duration) newLock{
-		"redsync": useRedsync, "etcd": useEtcd}
-	makeLock := libraries[os.Args[1]](os.Args[3:], limit)
+	libraries := map[string]func([]string, time.Duration) newWorker{
+		"redsync": useRedsync, "redislock": useRedislock, "etcd": useEtcd}
+	prepare := libraries[os.Args[1]](os.Args[3:], limit)
 	fmt.Println("ready")
 	for {
 		var name string
-		var workers, holdMs int
+		var workers, holdMs, newNames int
 		var seconds float64
-		if _, err := fmt.Scan(&name, &workers, &seconds, &holdMs); err != nil {
+		if _, err := fmt.Scan(&name, &workers, &seconds, &holdMs, &newNames); err != nil {
 			return
 		}
-		locks := make([]lock, workers)
+		locks := make([]func() lock, workers)
 		for i := range locks {
+			stem, wait, cycle := name+strconv.Itoa(i), limit, 0
 			if holdMs > 0 {
-				locks[i] = makeLock(name, i, 30*time.Second)
-			} else {
-				locks[i] = makeLock(name+strconv.Itoa(i), i, limit)
+				stem, wait = name, 30*time.Second
+			}
+			lockOf := prepare(i, wait)
+			locks[i] = func() lock {
+				if newNames == 0 {
+					return lockOf(stem)
+				}
+				cycle++
+				return lockOf(stem + ":" + strconv.Itoa(cycle))
 			}
 		}
 		results := make([]string, workers)

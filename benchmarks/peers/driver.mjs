@@ -11,63 +11,61 @@ async function clients() {
   return uris.map((uri) => new Redis(uri, { commandTimeout: Number(limit) }))
 }
 
-// Each returns a function that makes a lock: { acquire, release }.
+// Each returns a function that calls `body` while it holds the lock `name`.
 const libraries = {
   async quorumlock() {
     const locks = (await import('quorumlock')).connect(uris)
-    return (name) => {
-      let lock
-      return {
-        acquire: async () => { lock = await locks.acquire(name, { wait: 30_000 }) },
-        release: () => lock.release(),
-      }
-    }
+    return (name, body) => locks.using(name, { wait: 5_000 }, body)
   },
   async redlock() {
     const Redlock = (await import('redlock')).default
     const redlock = new Redlock(await clients())
-    return (name) => {
-      let lock
-      return {
-        acquire: async () => { lock = await redlock.lock(name, 10_000) },
-        release: () => lock.unlock(),
-      }
+    return async (name, body) => {
+      const lock = await redlock.lock(name, 10_000)
+      await body()
+      await lock.unlock()
     }
   },
   async 'redis-semaphore'() {
-    const { RedlockMutex } = (await import('redis-semaphore')).default
+    const { Mutex, RedlockMutex } = (await import('redis-semaphore')).default
     const servers = await clients()
-    return (name) => new RedlockMutex(servers, name)
+    return async (name, body) => {
+      const mutex = servers.length === 1 ? new Mutex(servers[0], name) : new RedlockMutex(servers, name)
+      await mutex.acquire()
+      await body()
+      await mutex.release()
+    }
   },
 }
 
-async function work(worker, lock, start, { seconds, hold }, lines) {
+async function work(worker, stem, start, { seconds, hold, newNames }, lines) {
   const now = () => Math.round((performance.now() - start) * 1000)
-  for (let wanted = 0; now() < seconds * 1e6;) {
+  for (let wanted = 0, cycle = 0; now() < seconds * 1e6; cycle++) {
+    let held, left
     try {
-      await lock.acquire()
+      await withLock(newNames ? `${stem}:${cycle}` : stem, async () => {
+        held = now()
+        if (hold) await sleep(hold)
+        left = now()
+      })
     } catch (error) {
       lines.push(`error ${error.message.split('\n')[0]}`)
-      continue
+      if (left === undefined) continue
     }
-    const held = now()
-    if (hold) await sleep(hold)
-    const left = now()
-    await lock.release().catch((error) => lines.push(`error ${error.message.split('\n')[0]}`))
     const ended = now()
     lines.push(`lock ${worker} ${wanted} ${held} ${left} ${ended}`)
     wanted = ended
   }
 }
 
-const newLock = await libraries[library]()
+const withLock = await libraries[library]()
 console.log('ready')
 for await (const line of createInterface({ input: process.stdin })) {
-  const [name, workers, seconds, hold] = line.split(' ').map((word, i) => (i ? Number(word) : word))
+  const [name, workers, seconds, hold, newNames] = line.split(' ').map((word, i) => (i ? Number(word) : word))
   const lines = []
   const start = performance.now()
   await Promise.all(Array.from({ length: workers }, (_, i) =>
-    work(i, newLock(hold ? name : name + i), start, { seconds, hold }, lines)))
+    work(i, hold ? name : name + i, start, { seconds, hold, newNames }, lines)))
   console.log([...lines, 'done'].join('\n'))
 }
 process.exit()

@@ -1,5 +1,7 @@
 """Runs a lock library for Python as `peers` asks; its beginning says how."""
 
+import contextlib
+import itertools
 import sys
 import threading
 import time
@@ -9,12 +11,7 @@ def quorumlock(uris, _limit):
     import quorumlock
 
     locks = quorumlock.connect(uris)
-
-    def new_lock(name):
-        held = []
-        return (lambda: held.append(locks.acquire(name, wait=30).get())), (lambda: held.pop().release())
-
-    return new_lock
+    return lambda name: locks.acquire(name, wait=5)
 
 
 def clients(uris, limit):
@@ -32,16 +29,13 @@ def redlock_py(uris, limit):
 
     manager = redlock.Redlock(clients(uris, limit))
 
+    @contextlib.contextmanager
     def new_lock(name):
-        held = []
-
-        def acquire():
-            lock = manager.lock(name, 10000)
-            if not lock:
-                raise TimeoutError("gave up after 3 tries")
-            held.append(lock)
-
-        return acquire, lambda: manager.unlock(held.pop())
+        lock = manager.lock(name, 10000)
+        if not lock:
+            raise TimeoutError("gave up after 3 tries")
+        yield
+        manager.unlock(lock)
 
     return new_lock
 
@@ -50,48 +44,52 @@ def pottery(uris, limit):
     import pottery
 
     masters = set(clients(uris, limit))
-
-    def new_lock(name):
-        lock = pottery.Redlock(key=name, masters=masters)
-        return lock.acquire, lock.release
-
-    return new_lock
+    return lambda name: pottery.Redlock(key=name, masters=masters)
 
 
-def work(acquire, release, start, seconds, hold, locks, errors):
+def redis_py(uris, limit):
+    (client,) = clients(uris, limit)
+    return lambda name: client.lock(name, timeout=10)
+
+
+def work(new_lock, names, start, seconds, hold, locks, errors):
     wanted = 0.0
     while time.perf_counter() - start < seconds:
+        left = None
         try:
-            acquire()
+            with new_lock(next(names)):
+                held = time.perf_counter() - start
+                if hold:
+                    time.sleep(hold)
+                left = time.perf_counter() - start
         except Exception as error:
             errors.append(error)
-            continue
-        held = time.perf_counter() - start
-        if hold:
-            time.sleep(hold)
-        left = time.perf_counter() - start
-        try:
-            release()
-        except Exception as error:
-            errors.append(error)
+            if left is None:
+                continue
         ended = time.perf_counter() - start
         locks.append((wanted, held, left, ended))
         wanted = ended
 
 
+def names_of(stem, new_names):
+    return (f"{stem}:{cycle}" for cycle in itertools.count()) if new_names else itertools.repeat(stem)
+
+
 def main():
     library, limit, uris = sys.argv[1], float(sys.argv[2]) / 1000, sys.argv[3:]
-    new_lock = {"quorumlock": quorumlock, "redlock-py": redlock_py, "pottery": pottery}[library](uris, limit)
+    libraries = {"quorumlock": quorumlock, "redlock-py": redlock_py, "pottery": pottery, "redis": redis_py}
+    new_lock = libraries[library](uris, limit)
     print("ready", flush=True)
     for line in sys.stdin:
-        name, workers, seconds, hold_ms = line.split()
+        name, workers, seconds, hold_ms, new_names = line.split()
         hold = int(hold_ms) / 1000
         locks = [[] for _ in range(int(workers))]
         errors = []
         start = time.perf_counter()
         threads = [
             threading.Thread(target=work, args=(
-                *new_lock(name if hold else f"{name}{i}"), start, float(seconds), hold, mine, errors))
+                new_lock, names_of(name if hold else f"{name}{i}", new_names == "1"), start, float(seconds), hold,
+                mine, errors))
             for i, mine in enumerate(locks)
         ]
         for thread in threads:

@@ -5,15 +5,23 @@ use std::time::{Duration, Instant};
 
 async fn work(
     locks: LockManager,
-    name: String,
+    stem: String,
     worker: usize,
     start: Instant,
     end: f64,
     hold: u64,
+    new_names: bool,
 ) -> String {
     let mut lines = String::new();
     let mut wanted = 0;
+    let mut cycle = 0;
     while start.elapsed().as_secs_f64() < end {
+        cycle += 1;
+        let name = if new_names {
+            format!("{stem}:{cycle}")
+        } else {
+            stem.clone()
+        };
         let guard = match locks.acquire(name.as_str(), Duration::from_secs(10)).await {
             Ok(guard) => guard,
             Err(error) => {
@@ -44,6 +52,7 @@ async fn main() {
         let words: Vec<&str> = line.split(' ').collect();
         let end: f64 = words[2].parse().unwrap();
         let hold: u64 = words[3].parse().unwrap();
+        let new_names = words[4] == "1";
         let start = Instant::now();
         let tasks: Vec<_> = (0..words[1].parse().unwrap())
             .map(|i| {
@@ -52,7 +61,7 @@ async fn main() {
                 } else {
                     format!("{}{i}", words[0])
                 };
-                tokio::spawn(work(locks.clone(), name, i, start, end, hold))
+                tokio::spawn(work(locks.clone(), name, i, start, end, hold, new_names))
             })
             .collect();
         for task in tasks {

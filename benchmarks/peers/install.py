@@ -1,6 +1,8 @@
 """Installs lock libraries from their registries, and builds the driver of each language."""
 
+import hashlib
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -21,20 +23,20 @@ LANGUAGES = {
             tr -d '"' > versions""", ["./driver"]),
     "python": (["driver.py"], """
         python3 -m venv .
-        bin/pip install -q --disable-pip-version-check redlock-py pottery "$BUILD"/python/*.whl
+        bin/pip install -q --disable-pip-version-check redlock-py pottery redis "$BUILD"/python/*.whl
         bin/pip list --format freeze > versions""", ["bin/python", "driver.py"]),
     "node": (["driver.mjs"], """
         echo '{}' > package.json
         npm install --silent --no-audit --no-fund redlock redis-semaphore ioredis "$BUILD"/node/*.tgz
         npm ls > versions""", ["node", "driver.mjs"]),
     "go": (["driver.go"], """
-        go mod init peers
+        [ -e go.mod ] || go mod init peers
         go get github.com/go-redsync/redsync/v4@latest github.com/redis/go-redis/v9@latest \
-            go.etcd.io/etcd/client/v3@latest
+            github.com/bsm/redislock@latest go.etcd.io/etcd/client/v3@latest
         go build -o driver driver.go
         go version -m driver > versions""", ["./driver"]),
     "rust": (["driver.rs"], """
-        cargo init -q --vcs none --name driver  # finds driver.rs
+        [ -e Cargo.toml ] || cargo init -q --vcs none --name driver  # finds driver.rs
         cargo add -q rslock --features tokio-comp
         cargo add -q tokio --features full
         cargo build -q --release
@@ -50,27 +52,33 @@ LANGUAGES = {
 }
 
 
-def inputs(language, build):
-    """Files whose change asks for a new installation."""
-    names = [os.path.join(HERE, name) for name in LANGUAGES[language][0]]
-    ours = {"cpp": "release/libquorumlock.a", "python": "python", "node": "node"}.get(language)
-    return names + ([os.path.join(build, ours)] if ours else [])
+# Language -> what it needs of quorumlock's build.
+OURS = {"cpp": "release/libquorumlock.a", "python": "python/*.whl", "node": "node/*.tgz"}
+
+
+def fingerprint(language, build):
+    """Changes when a new installation is needed. It is the same in every checkout."""
+    files, script, _ = LANGUAGES[language]
+    ours = sorted(pathlib.Path(build).glob(OURS[language])) if language in OURS else []
+    if language in OURS and not ours:
+        raise RunFailed("%s is missing; build quorumlock first" % os.path.join(build, OURS[language]))
+    contents = [path.read_bytes() for path in [pathlib.Path(HERE, name) for name in files] + ours]
+    return hashlib.sha256(script.encode() + b"".join(contents)).hexdigest()
 
 
 def install(language, build, folder):
     """The command that starts the driver. Does nothing if it is there already."""
     files, script, command = LANGUAGES[language]
-    versions = os.path.join(folder, "versions")
-    missing = [name for name in inputs(language, build) if not os.path.exists(name)]
-    if missing:
-        raise RunFailed("%s is missing; build quorumlock first" % missing[0])
-    if not os.path.exists(versions) or os.path.getmtime(versions) < max(
-            (os.path.getmtime(name) for name in inputs(language, build)), default=0):
-        shutil.rmtree(folder, ignore_errors=True)
-        os.makedirs(folder)
+    stamp, wanted = pathlib.Path(folder, "installed"), fingerprint(language, build)
+    if not stamp.exists() or stamp.read_text() != wanted:
+        if language in OURS:  # pip and npm would keep an older build of the same version.
+            shutil.rmtree(folder, ignore_errors=True)
+        os.makedirs(folder, exist_ok=True)
+        stamp.unlink(missing_ok=True)
         for name in files:
             shutil.copy(os.path.join(HERE, name), folder)
         run(script, folder, dict(os.environ, BUILD=build, ROOT=os.path.dirname(build)))
+        stamp.write_text(wanted)
     return [os.path.join(folder, command[0])] + command[1:] if "/" in command[0] else command
 
 

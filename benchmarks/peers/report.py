@@ -4,6 +4,8 @@ import collections
 import math
 import statistics
 
+import tables
+
 
 def summary(processes, workload, client_cpu, server_cpu):
     """The figures of one turn, from what each process has printed. Times are in microseconds."""
@@ -47,11 +49,31 @@ def summary(processes, workload, client_cpu, server_cpu):
     }
 
 
+def round_trips(processes, counted, delay):
+    """The figures of a turn with one worker, in which the proxy has counted so many round trips."""
+    acquires = sorted(int(line[3]) - int(line[2]) for lines in processes for line in lines if line[0] == "lock")
+    if not acquires:
+        return {}
+    per_lock = counted / len(acquires)
+    # Two lower bounds. An acquire that is faster than two delays had only one round trip. And a lock
+    # needs at least two, so each acquire that needs more adds to the count.
+    fast = sum(time < 2 * delay for time in acquires) / len(acquires)
+    return {"acquire": acquires[len(acquires) // 2], "round_trips": per_lock,
+            "one_trip": min(1, max(fast, 3 - per_lock))}
+
+
 # Name -> whether more is better, and the columns: title, workload, metric, and its unit. Rows are in
 # the order of the first column.
 TABLES = {
     "one": (False, [("µs to acquire and release", "one", "p50", 1), ("99 % take less than", "one", "p99", 1)]),
     "many": (True, [("locks/s", "many", "rate", 1)]),
+    "reused": (False, [("µs to acquire and release", "reused", "p50", 1), ("99 % take less than", "reused", "p99", 1),
+                       ("32 workers, locks/s", "reused-many", "rate", 1)]),
+    "delay": (False, [("µs to acquire", "delay", "acquire", 1), ("with the release", "delay", "p50", 1),
+                      ("round trips for both", "delay", "round_trips", 1),
+                      ("acquires with one round trip, at least %", "delay", "one_trip", 0.01)]),
+    "single": (False, [("µs to acquire and release", "single", "p50", 1), ("99 % take less than", "single", "p99", 1),
+                       ("32 workers, locks/s", "single-many", "rate", 1)]),
     "cpu": (False, [("client, µs", "many", "client_cpu", 1), ("servers, µs", "many", "server_cpu", 1),
                     ("client, one at a time", "one", "client_cpu", 1),
                     ("servers, one at a time", "one", "server_cpu", 1)]),
@@ -69,27 +91,30 @@ OURS = "quorumlock"
 def number(value):
     if value == math.inf:
         return "none"
+    if 98 < value < 100:  # A share of 98.6 % must not look like 99.
+        return "%.1f" % value
     return "%.1f" % value if value < 10 and value != int(value) else "{:,.0f}".format(value)
 
 
 def rows(results, table):
     """The libraries, best first, each with the values of all rounds for each column."""
     more, columns = TABLES[table]
-    found = [(name, [sorted(turn[metric] / unit for turn in results.get((workload, name), []))
+    found = [(name, [sorted(turn[metric] / unit for turn in results.get((workload, name), []) if metric in turn)
                      for _, workload, metric, unit in columns])
              for name in dict.fromkeys(name for _, name in results)]
-    found = [(name, cells) for name, cells in found if all(cells)]
+    found = [(name, cells) for name, cells in found if cells[0]]
     return sorted(found, key=lambda row: statistics.median(row[1][0]) * (-1 if more else 1))
 
 
 def markdown(results, table):
     first, *others = [title for title, *_ in TABLES[table][1]]
-    lines = [["", first, "all rounds", *others], ["---"] * (len(others) + 3)]
+    lines = []
     for name, cells in rows(results, table):
-        median, *medians = [number(statistics.median(values)) for values in cells]
+        median, *medians = [number(statistics.median(values)) if values else "" for values in cells]
         spread = "%s to %s" % (number(cells[0][0]), number(cells[0][-1]))
         lines.append(["**%s**" % name if OURS in name else name, median, spread, *medians])
-    return "\n".join(["| %s |" % " | ".join(line) for line in lines] + failures(results, table))
+    head = ["", first, "all %d rounds" % len(cells[0]), *others]
+    return "\n".join([tables.markdown(head, lines)] + failures(results, table))
 
 
 def failures(results, table):
@@ -115,22 +140,10 @@ def picture(results, table):
              '<rect width="760" height="%d" rx="10" fill="#f6f8fa"/>' % height,
              '<text x="20" y="28" font-size="16" font-weight="bold">%s</text>' % PICTURES[table]]
     for i, (name, value) in enumerate(bars):
-        ours, y, width = OURS in name, 44 + 26 * i, max(2, 440 * value / longest)
-        parts += ['<text x="205" y="%d" text-anchor="end"%s>%s</text>' % (
+        ours, y, width = OURS in name, 44 + 26 * i, max(2, 420 * value / longest)
+        parts += ['<text x="235" y="%d" text-anchor="end"%s>%s</text>' % (
                       y + 14, ' font-weight="bold"' if ours else "", name),
-                  '<rect x="215" y="%d" width="%.0f" height="18" rx="3" fill="%s"/>' % (
+                  '<rect x="245" y="%d" width="%.0f" height="18" rx="3" fill="%s"/>' % (
                       y, width, "#1a7f37" if ours else "#8c959f"),
-                  '<text x="%.0f" y="%d">%s</text>' % (222 + width, y + 14, number(value))]
+                  '<text x="%.0f" y="%d">%s</text>' % (252 + width, y + 14, number(value))]
     return "\n".join(parts + ["</svg>", ""])
-
-
-def replace_parts(page, parts):
-    """Puts each text between the markers of its name."""
-    for name, text in parts.items():
-        begin, end = "<!-- begin %s -->\n" % name, "<!-- end %s -->" % name
-        head, _, rest = page.partition(begin)
-        _, found, tail = rest.partition(end)
-        if not found:
-            raise ValueError("the page has no markers for `%s`" % name)
-        page = head + begin + text + "\n" + end + tail
-    return page

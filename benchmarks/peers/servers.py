@@ -1,11 +1,11 @@
-"""The servers that `peers` measures with: five of Redis, three of etcd."""
+"""The servers that `peers` measures with: Redis, Redis behind a network delay, and etcd."""
 
 import os
 import subprocess
 import time
 import urllib.request
 
-from compare_nodes import Servers, free_port
+from compare_nodes import RunFailed, Servers, free_port
 
 
 def cpu_seconds(processes):
@@ -14,12 +14,44 @@ def cpu_seconds(processes):
 
 
 class Redis(Servers):
-    def __init__(self):
-        super().__init__(5)
-
     def minority(self):
         """The server to freeze."""
         return 4
+
+
+class DelayedRedis(Redis):
+    """Five servers behind quorumlock_delay, which also counts the round trips."""
+
+    def __init__(self, program, microseconds):
+        self.microseconds = microseconds
+        self.proxy = None
+        super().__init__(5)
+        try:
+            self.proxy = subprocess.Popen([program, str(microseconds), *super().uris()], text=True,
+                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            self.proxy_ports = self._line().split()
+        except BaseException:
+            self.close()
+            raise
+
+    def _line(self):
+        line = self.proxy.stdout.readline()
+        if not line:
+            raise RunFailed("quorumlock_delay has exited")
+        return line
+
+    def uris(self):
+        return ["redis://127.0.0.1:" + port for port in self.proxy_ports]
+
+    def round_trips(self):
+        print(file=self.proxy.stdin, flush=True)
+        return int(self._line())
+
+    def close(self):
+        if self.proxy:
+            self.proxy.kill()
+            self.proxy.wait()
+        super().close()
 
 
 class Etcd(Servers):
@@ -52,6 +84,9 @@ class Etcd(Servers):
 
     def uris(self):
         return ["http://127.0.0.1:%d" % port for port in self.ports]
+
+    def delete_counters(self):
+        """etcd has none."""
 
     def minority(self):
         """A member that does not lead."""

@@ -24,6 +24,7 @@ def main():
         threading.Timer(0.3, servers.freeze, [2]).start()
         threading.Timer(0.9, servers.thaw, [2]).start()
         code = floor.wait()
+        servers.delete_counters()
         left = [ask(port, "DBSIZE") for port in servers.ports]
     finally:
         servers.close()
