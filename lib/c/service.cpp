@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include <quorumlock/detail/own_callbacks.h>
 #include <quorumlock/election.h>
 #include <quorumlock/handover.h>
 #include <quorumlock/telemetry/prometheus.h>
@@ -225,6 +226,7 @@ ql_service* ql_open(const char* uris, const ql_service_options* options, ql_erro
             std::make_shared<Observers>(std::vector<std::shared_ptr<Observer>>{metrics, events});
         auto locks = LockService::open(text(uris), *std::move(all));
         if (!locks) return fail(locks.error());
+        desk->runner = detail::run_callbacks_in_callers(*locks);
         return new ql_service{*std::move(locks), std::move(desk), std::move(events),
                               std::move(metrics)};
     } catch (const std::exception& out_of_memory) {

@@ -1,7 +1,7 @@
 #include "lib/c/ticket.h"
 
 #include <algorithm>
-#include <cstdio>
+#include <chrono>
 #include <utility>
 
 #include <quorumlock/version.h>
@@ -14,9 +14,10 @@ using namespace quorumlock;
 
 namespace quorumlock::c {
 
-void print_warning(std::string_view text) noexcept {
-    (void)std::fprintf(stderr, "quorumlock: warning: %.*s\n", static_cast<int>(text.size()),
-                       text.data());
+/// Never blocks, because the thread may be on the loop.
+void print_warning(std::string_view text) noexcept try {
+    env::warn_on_stderr(text);
+} catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the warning is dropped.
 }
 
 Desk::Desk(bool warns) : warns_(warns) { (void)ready_.open(); }
@@ -52,6 +53,11 @@ ql_ticket* Desk::next() noexcept {
 
 void Desk::warn(std::string_view mistake) noexcept {
     if (!forked() && warns_.exchange(false)) print_warning(mistake);
+}
+
+void Desk::hurry() const noexcept {
+    if (forked()) return;
+    if (const auto its = runner.lock()) its->take_back();
 }
 
 void Desk::set_readable(bool readable) noexcept {
@@ -114,12 +120,18 @@ void ql_ticket_free(ql_ticket* ticket) {
 
 int ql_wait(ql_ticket* ticket, int64_t timeout) {
     if (ticket->desk->forked()) return 1;
-    auto guard = ticket->desk->lock();
     const auto is_done = [ticket] { return ticket->done(); };
+    const auto end = std::chrono::steady_clock::now() + clamped<std::chrono::milliseconds>(timeout);
+    // Turning the loop has no time limit of its own, and may take a few milliseconds.
+    if (timeout >= 0 && timeout < 10) {
+        ticket->desk->hurry();
+    } else if (const auto runner = ticket->desk->runner.lock(); runner && !is_done()) {
+        runner->take_turns(is_done);
+    }
+    auto guard = ticket->desk->lock();
     if (timeout < 0) {
         ticket->changed.wait(guard, is_done);
-    } else if (!ticket->changed.wait_for(guard, clamped<std::chrono::milliseconds>(timeout),
-                                         is_done)) {
+    } else if (!ticket->changed.wait_until(guard, end, is_done)) {
         return 0;
     }
     ticket->seen_done = true;
@@ -127,6 +139,7 @@ int ql_wait(ql_ticket* ticket, int64_t timeout) {
 }
 
 int ql_ticket_fd(ql_ticket* ticket) {
+    ticket->desk->hurry();
     const auto guard = ticket->desk->lock();
     if (ticket->ready.fd() < 0 && ticket->ready.open() == 0) {
         if (ticket->done() || ticket->desk->forked()) ticket->ready.raise();
@@ -139,6 +152,7 @@ void ql_cancel(ql_ticket* ticket) {
 }
 
 void ql_enqueue(ql_ticket* ticket, void* tag) {
+    ticket->desk->hurry();
     const auto guard = ticket->desk->lock();
     if (std::exchange(ticket->enqueued, true)) return;
     ticket->tag = tag;
@@ -219,7 +233,10 @@ void ql_ticket::keep(JobHistory read) {
 }
 
 ql_code ql_result(const ql_ticket* ticket) {
-    if (!ticket->done()) return ticket->desk->forked() ? QL_CLOSED : QL_PENDING;
+    if (!ticket->done()) {
+        ticket->desk->hurry();
+        return ticket->desk->forked() ? QL_CLOSED : QL_PENDING;
+    }
     ticket->seen_done = true;
     if (ticket->code != QL_OK) ticket->mark_read();
     return ticket->code;

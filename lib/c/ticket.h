@@ -20,6 +20,7 @@
 
 #include "lib/base/list.h"
 #include "lib/env/os/os.h"
+#include "lib/env/runner.h"
 #include "lib/env/system.h"
 
 namespace quorumlock::c {
@@ -49,6 +50,10 @@ class Desk {
     /// Prints the first mistake of the caller that may make code run without its lock.
     void warn(std::string_view mistake) noexcept;
 
+    /// The caller needs a result, and does not block for it. Not under the mutex.
+    void hurry() const noexcept;
+
+    std::weak_ptr<env::Runner> runner;     ///< Of the service. Set before the first ticket is made.
     std::atomic<int> unread_acquires = 0;  ///< Tickets whose `unread` is set.
 
   private:

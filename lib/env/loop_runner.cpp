@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/env/caller_guard.h"
 
 namespace quorumlock::env {
 
@@ -71,7 +72,7 @@ void LoopRunner::stop(std::shared_ptr<void> owner) {
     // The callback thread may be waiting for a spare thread, so that one waits for nobody.
     const bool spare = urgent_->on_spare_thread();
     {
-        const Lock lock(mutex_);
+        Lock lock(mutex_);
         if (stops_) return;
         stops_ = true;
         owner_ = owner;
@@ -79,7 +80,7 @@ void LoopRunner::stop(std::shared_ptr<void> owner) {
             if (spare || thread.get_id() == self) last_ = owner;
         }
         changed_.notify_all();
-        if (polling_) env_->wake();
+        end_loan(lock);
     }
     for (std::thread& thread : threads_) {
         if (spare || thread.get_id() == self) {
@@ -98,6 +99,13 @@ bool LoopRunner::on_callback_thread() const noexcept {
 }
 
 void LoopRunner::run_in_loop(Task& task) {
+    // The caller probably waits next, so don't wake a thread of ours to send the commands.
+    bool queued = false;
+    borrow([&](Lock&) {
+        inbox_.push(task);
+        queued = true;
+    });
+    if (queued) return;
     Lock lock(mutex_);
     if (!ended_) return queue(task, inbox_, lock);
     inbox_.push(task);
@@ -115,10 +123,80 @@ void LoopRunner::run_later(Task& task) {
 void LoopRunner::queue(Task& task, TaskQueue& where, Lock& lock) {
     where.push(task);
     if (idle_ && on_loop_ == std::this_thread::get_id()) env_->keep_alive(true);
+    if (is_borrower()) return lock.unlock();
+    end_loan(lock);
+}
+
+// ---- lending the loop ----
+
+/// Makes sure that a thread of ours takes a turn soon. Unlocks `lock`.
+void LoopRunner::end_loan(Lock& lock) {
+    const bool returned = lent_ && lent_.exchange(false) && !borrowed_;
     const bool wake = std::exchange(polling_, false);
     lock.unlock();
+    if (returned) returned_.notify_all();
     if (wake) env_->wake();
 }
+
+/// Calls use(lock) with this thread on the loop, if the loop is lent and nobody else has it.
+template <class F>
+void LoopRunner::borrow(F use) {
+    if (!lent_ || on_callback_thread() || !CallerGuard::has_room()) return;
+    const CallerGuard guard;
+    Lock lock(mutex_);
+    if (!lent_ || borrowed_) return;
+    borrowed_ = true;
+    on_loop_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+    use(lock);
+    // An undo must not wait for the next call, because it keeps others from the lock.
+    if (catch_up(lock)) lent_ = false;
+    finish_turn(lock);
+    if (has_work()) lent_ = false;
+    on_loop_.store({}, std::memory_order_relaxed);
+    borrowed_ = false;
+    if (lent_) return;
+    lock.unlock();
+    returned_.notify_all();
+}
+
+void LoopRunner::take_turns(const std::function<bool()>& done) {
+    borrow([&](Lock& lock) {
+        bool turned = false;
+        for (;;) {
+            if (callers_call_back_) run_callbacks(lock);
+            if (done() || !lent_ || (!has_work() && lends_when_())) break;
+            turn(lock);
+            finish_turn(lock);
+            turned = true;
+        }
+        if (turned && done()) ++served_;  // Only a turn fires the timers.
+    });
+    if (done()) return;
+    sleepers_.fetch_add(1, std::memory_order_relaxed);
+    take_back();
+}
+
+void LoopRunner::take_back() {
+    if (!lent_) return;
+    Lock lock(mutex_);
+    end_loan(lock);
+}
+
+void LoopRunner::expect_callback() {
+    if (!callers_call_back_) take_back();
+}
+
+/// Takes the loop back unless a call ends within the period. The caller may be doing something
+/// else, or it waits for long and its signals must not stay blocked.
+void LoopRunner::watch_loan(Lock& lock) {
+    const std::uint64_t before = served_;
+    if (returned_.wait_for(lock, loan_period_, [this] { return !lent_ && !borrowed_; })) return;
+    if (served_ != before) return;
+    end_loan(lock);
+    lock.lock();
+}
+
+// ---- waiting and callbacks ----
 
 bool LoopRunner::wait(Signal& signal) {
     if (signal.is_set()) return true;
@@ -146,6 +224,42 @@ void LoopRunner::call_back(Task& task) {
 void LoopRunner::call_back_urgently(Task& task) {
     if (callers_loop_) return call_back(task);
     if (urgent_->add(task)) call_back(*urgent_);
+    take_back();
+}
+
+// ---- turns ----
+
+void LoopRunner::after_turn(Task& task) {
+    if (!in_turn_) return task.run();
+    after_turn_.push(task);
+}
+
+void LoopRunner::turn(Lock& lock) {
+    lock.unlock();
+    in_turn_ = true;
+    env_->turn(true);
+    in_turn_ = false;
+    lock.lock();
+}
+
+/// Returns true if the loop needs a turn at once.
+bool LoopRunner::catch_up(Lock& lock) {
+    bool more = true;
+    lock.unlock();
+    in_turn_ = true;
+    env_->guarded([&] { more = env_->catch_up(); });
+    in_turn_ = false;
+    lock.lock();
+    return more;
+}
+
+void LoopRunner::finish_turn(Lock& lock) {
+    if (after_turn_.empty()) return;
+    TaskQueue batch;  // A caller may be on the loop as soon as the mutex is unlocked.
+    after_turn_.move_to(batch);
+    lock.unlock();
+    while (Task* const task = batch.pop()) task->run();
+    lock.lock();
 }
 
 void LoopRunner::before_wait() {
@@ -179,7 +293,8 @@ void LoopRunner::run_all(TaskQueue& queue, Lock& lock) {
 bool LoopRunner::about_to_wait() {
     const Lock lock(mutex_);
     if (idle_) env_->keep_alive(has_work() || !callbacks_.empty() || !idle_());
-    if (has_work() || stops_ || (!callbacks_.empty() && !calling_)) return true;
+    if (has_work() || stops_ || !after_turn_.empty() || (borrowed_ && !lent_)) return true;
+    if (!callbacks_.empty() && !calling_ && (!borrowed_ || callers_call_back_)) return true;
     // A caller may run the loop until a callback has run. So return from this turn after callbacks.
     if (std::exchange(called_back_, false)) return true;
     polling_ = true;
@@ -196,7 +311,7 @@ void LoopRunner::run_callbacks(Lock& lock) {
     if (callbacks_.empty() || calling_) return;
     calling_ = true;
     ++calls_;
-    if (std::exchange(resting_, false)) changed_.notify_all();
+    if (!is_borrower() && std::exchange(resting_, false)) changed_.notify_all();
     in_callbacks_.store(std::this_thread::get_id(), std::memory_order_relaxed);
     do {
         TaskQueue batch;
@@ -216,15 +331,20 @@ void LoopRunner::work(std::size_t self) {
     while (!stops_) {
         if (turner_ != self) {
             stand_by(self, lock);
-            continue;
+        } else if (lent_ || borrowed_) {
+            watch_loan(lock);
+            if (turner_ == self && !(borrowed_ && callers_call_back_)) run_callbacks(lock);
+        } else {
+            on_loop_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+            turn(lock);
+            // Before the caller wakes, so that its next call finds the loop lent.
+            consider_lending(lock);
+            finish_turn(lock);
+            run_callbacks(lock);
         }
-        on_loop_.store(std::this_thread::get_id(), std::memory_order_relaxed);
-        lock.unlock();
-        env_->turn(true);
-        lock.lock();
-        run_callbacks(lock);
     }
     if (turner_ == self) {
+        returned_.wait(lock, [this] { return !borrowed_; });
         on_loop_ = std::thread::id{};
         ended_ = true;
         lock.unlock();
@@ -238,6 +358,13 @@ void LoopRunner::work(std::size_t self) {
     lock.unlock();
     drain();
     // Destroying `last` may destroy this runner, so use no member from here on.
+}
+
+/// Lends the loop if exactly one caller has waited. Several share their writes through our thread.
+void LoopRunner::consider_lending(Lock& lock) {
+    const auto idle = [this] { return !stops_ && !has_work() && lends_when_(); };
+    if (!lends_when_ || !idle() || sleepers_.exchange(0, std::memory_order_relaxed) != 1) return;
+    lent_ = !catch_up(lock) && idle();
 }
 
 /// Takes over the loop if callbacks keep it waiting for too long.

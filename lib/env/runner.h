@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <ctime>
+#include <functional>
 
 #include "lib/env/env.h"
 #include "lib/env/os/os.h"
@@ -74,6 +75,20 @@ class Runner {
     /// Like call_back(), but a callback that blocks does not hold up this one. So it may run on
     /// another thread, and it must not use the service. On the loop.
     virtual void call_back_urgently(Task& task) { call_back(task); }
+    /// Runs the task on this thread when the current turn is over. On the loop.
+    virtual void after_turn(Task& task) { task.run(); }
+
+    // A runner may lend its loop to callers that block. It needs to know who waits, and how.
+    /// This thread is about to block until done(), which the loop makes true. It may turn the loop
+    /// for a moment instead. Wait as usual afterwards.
+    virtual void take_turns(const std::function<bool()>& /*done*/) {}
+    /// Somebody needs a result and does not call take_turns(). Any thread.
+    virtual void take_back() {}
+    /// The same for a result that goes to a callback.
+    virtual void expect_callback() {}
+    /// Lets take_turns() run the callbacks. Only for a service whose callbacks are all ours.
+    virtual void let_callers_call_back() {}
+
     /// True on a thread that runs callbacks, and on the loop.
     virtual bool on_callback_thread() const noexcept = 0;
     /// True in a forked child of the process that made the runner. Nothing runs there.

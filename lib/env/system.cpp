@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "lib/env/caller_guard.h"
 #include "lib/env/os/os.h"
 #include "lib/env/socket.h"
 
@@ -99,16 +99,7 @@ void warn_on_stderr(std::string_view text) {
 }
 
 std::thread start_thread(const char* name, std::function<void()> run) {
-    struct Restore {
-        ~Restore() { pthread_sigmask(SIG_SETMASK, &mask, nullptr); }
-        sigset_t mask{};
-    } before;
-    sigset_t blocked;
-    sigfillset(&blocked);
-    for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT}) {
-        sigdelset(&blocked, fault);
-    }
-    pthread_sigmask(SIG_SETMASK, &blocked, &before.mask);  // A new thread inherits the mask.
+    const SignalsBlocked blocked;  // A new thread inherits the mask.
     std::thread thread(std::move(run));
     os::name_thread(thread.native_handle(), name);
     return thread;

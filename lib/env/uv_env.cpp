@@ -138,14 +138,14 @@ void UvEnv::on_wake() {
     for (UvLookup* const lookup : lookups) lookup->look();
 }
 
-void UvEnv::before_wait() {
+bool UvEnv::catch_up() {
     new_event();
     events_.before_wait();
     tasks_.run(kTasksPerTurn);
     handshakes.run(2);
     flush();
     random_left_ = 0;
-    if (closing_) return;
+    if (closing_) return false;
     bool stay_awake = !handshakes.empty() || !tasks_.empty();
     const Instant next = timers_.not_before();
     if (next < wakes_at_) {  // Often it is still set to an earlier time that no longer matters.
@@ -156,6 +156,12 @@ void UvEnv::before_wait() {
             wakes_at_ = next;
         }
     }
+    return stay_awake;
+}
+
+void UvEnv::before_wait() {
+    bool stay_awake = catch_up();
+    if (closing_) return;
     if (events_.about_to_wait()) stay_awake = true;
     waiting_ = true;
     if (stay_awake) uv_idle_start(&idle_, [](uv_idle_t*) {});

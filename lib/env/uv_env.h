@@ -64,6 +64,9 @@ class UvEnv final : public Env {
     void turn(bool wait);
     /// Hands all buffered bytes to the kernel now, without a turn.
     void flush();
+    /// Does what a turn does before it waits: runs the tasks, sends their bytes and sets the alarm.
+    /// Returns true if there is more to do at once.
+    bool catch_up();
     /// Ends the wait of the current turn, or makes a caller's loop take a turn. Any thread, any
     /// time before close_handles().
     void wake() noexcept { uv_async_send(&async_); }

@@ -91,7 +91,24 @@ bool OperationState::block() {
         signal_.wait();
         return true;
     }
-    return service_->runner().wait(signal_);
+    env::Runner& runner = service_->runner();
+    if (verb == Verb::custom) {
+        runner.take_back();
+    } else {
+        runner.take_turns([this] { return done(); });
+    }
+    return done() || runner.wait(signal_);
+}
+
+void OperationState::wait_for_loop() {
+    service_->runner().take_back();
+    signal_.wait();
+}
+
+bool OperationState::poll() const noexcept {
+    if (done() || orphaned()) return true;
+    if (service_ != nullptr) service_->runner().take_back();
+    return false;
 }
 
 bool OperationState::must_not_block() const noexcept {
@@ -111,6 +128,7 @@ void OperationState::map(Continuation f) {
 
 void OperationState::attach(Continuation continuation) {
     if (orphaned()) return continuation(*this);
+    if (service_ != nullptr) service_->runner().expect_callback();
     continuation_ = std::move(continuation);
     Phase expected = Phase::open;
     if (!phase_.compare_exchange_strong(expected, Phase::continued, std::memory_order_acq_rel)) {
@@ -154,9 +172,16 @@ void OperationState::finish() {
         return now == Phase::continued ? Phase::queued : Phase::gone;
     });
     QL_CHECK(before < Phase::done);
-    if (before == Phase::open) signal_.set();
+    if (before == Phase::open) {
+        return verb == Verb::custom ? wake() : service_->runner().after_turn(wake_task_);
+    }
     if (before == Phase::continued) queue_callback();
     if (before == Phase::left) result_.emplace<std::monostate>();
+    drop_reference();
+}
+
+void OperationState::wake() {
+    signal_.set();
     drop_reference();
 }
 
@@ -193,7 +218,7 @@ void OperationState::on_timer() { service_->core().on_operation_timer(*this); }
 
 // ---- what the public Operation calls ----
 
-bool is_done(const OperationState& state) noexcept { return state.done() || state.orphaned(); }
+bool is_done(const OperationState& state) noexcept { return state.poll(); }
 bool block(OperationState& state) { return state.block(); }
 void attach(OperationState& state, Continuation f) { state.attach(std::move(f)); }
 

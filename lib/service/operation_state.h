@@ -66,7 +66,9 @@ class OperationState final : public ListHook<OperationState> {
     bool orphaned() const noexcept;
     bool block();
     /// Blocks even on the callback thread. Only for what the loop does without callbacks.
-    void wait_for_loop() noexcept { signal_.wait(); }
+    void wait_for_loop();
+    /// Like done(), for a consumer that does not block.
+    bool poll() const noexcept;
     bool must_not_block() const noexcept;
     void attach(Continuation continuation);
     /// Drops the consumer's reference. Also called if a waiting coroutine is destroyed.
@@ -175,6 +177,7 @@ class OperationState final : public ListHook<OperationState> {
     void start();
     void cancel();
     void on_timer();
+    void wake();
     void call_back();
     void queue_callback();
     void run_maps() {
@@ -196,6 +199,7 @@ class OperationState final : public ListHook<OperationState> {
     env::TimerOf<&OperationState::on_timer> timer_{*this};
     env::TaskOf<&OperationState::start> start_task_{*this};
     env::TaskOf<&OperationState::cancel> cancel_task_{*this};
+    env::TaskOf<&OperationState::wake> wake_task_{*this};
     env::TaskOf<&OperationState::call_back> callback_task_{*this};
 };
 

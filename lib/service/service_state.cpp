@@ -1,5 +1,7 @@
 #include "lib/service/service_state.h"
 
+#include <quorumlock/detail/own_callbacks.h>
+
 #include "lib/env/loop_runner.h"
 #include "lib/service/survey.h"
 
@@ -30,10 +32,19 @@ std::atomic<bool> idle_loops_end{false};
 
 bool let_idle_loops_end() noexcept { return idle_loops_end = true; }
 
+std::weak_ptr<env::Runner> run_callbacks_in_callers(const LockService& service) noexcept {
+    const std::shared_ptr<ServiceState> state = ServiceState::of(service);
+    state->runner().let_callers_call_back();
+    return std::shared_ptr<env::Runner>(state, &state->runner());
+}
+
 void ServiceState::open() {
     core_.open();
     if (idle_loops_end && loop_runner_ != nullptr && loop_runner_->in_callers_loop())
         loop_runner_->let_loop_end_when([this] { return core_.idle(); });
+    // Users' own nodes are their code, which never runs on a caller's thread.
+    if (loop_runner_ != nullptr && !node_loop_)
+        loop_runner_->lend_loop_when([this] { return core_.idle(); });
     if (loop_runner_ != nullptr) loop_runner_->start([this] { core_.on_out_of_memory(); });
 }
 

@@ -24,6 +24,8 @@ using namespace std::chrono_literals;
 using nodes::Ask;
 using nodes::Reply;
 
+thread_local int steps_on_this_thread = 0;
+
 /// A remote server. It replies from its own threads, in any order, and sometimes too late.
 class FarNode final : public nodes::SimpleNode {
   public:
@@ -31,6 +33,7 @@ class FarNode final : public nodes::SimpleNode {
         : SimpleNode(std::move(its), "far", "far away") {}
 
     void perform(const Ask& ask, Reply reply) override {
+        ++steps_on_this_thread;
         std::thread([keys = keys_, step = ask.step, resource = std::string(ask.resource),
                      token = std::string(ask.token != nullptr ? ask.token->view() : ""),
                      reply = std::move(reply)]() mutable {
@@ -71,6 +74,15 @@ ServiceOptions over(std::vector<nodes::NodeFactory> factories) {
     ServiceOptions options = patient();
     options.nodes = std::move(factories);
     return options;
+}
+
+TEST(OwnNodesThread, is_never_that_of_a_caller) {
+    auto locks = LockService::open(std::vector<std::string>{}, over({far()})).value();
+    const int before = steps_on_this_thread;
+    for (int i = 0; i < 50; ++i) {
+        EXPECT_TRUE(is_ok(locks.acquire("a").get().value().release().get()));
+    }
+    EXPECT_EQ(steps_on_this_thread, before);
 }
 
 TEST(own_nodes, answers_come_from_other_threads) {
