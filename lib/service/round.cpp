@@ -1,5 +1,6 @@
 #include "lib/service/round.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -83,6 +84,10 @@ void Rounds::give_back(Pool<Kind>& pool, Kind& round) {
     if (!round.open_.empty() || round.timer_.armed()) round.give_up(false);
     std::exchange(round.lease_, nullptr)->round = nullptr;
     pool.give_back(round);
+}
+
+Nanos Rounds::counter_retention(Nanos ttl) const noexcept {
+    return std::max(settings_.options.fence_retention, ttl);
 }
 
 std::string_view Rounds::note() {
@@ -262,6 +267,7 @@ void Attempt::apply(AcquireDecision decision) {
     decided_ = true;
     if (decision != AcquireDecision::acquired) return events_->on_not_acquired(*this);
     lease_->grant(machine_.validity_end(), machine_.fence());
+    lease_->counter_end = started_ + rounds_.counter_retention(lease_->ttl);
     if (fence_) raise();
     events_->on_acquired(*lease_);
 }
@@ -376,6 +382,7 @@ void Extension::apply(ExtendDecision decision) {
     if (decision == ExtendDecision::extended) {
         lease_->extend(machine_.validity_end(), machine_.votes().yes);
         repair(machine_.votes().no);
+        keep_counter();
     }
     events_->on_extended(*this);
 }
@@ -398,6 +405,24 @@ void Extension::repair(NodeSet nodes) {
         repair_tickets_[i] = rounds_.node(node).ask(question, *this, kRepairTag + i);
         repairing_.add(node);
     });
+}
+
+/// Rule F8: a RAISE to the lock's own number renews the counter. Nobody waits for it, and renewals
+/// take precedence.
+void Extension::keep_counter() {
+    Lease& lease = *lease_;
+    const bool due = lease.fence() != 0 && lease.validity_end() > lease.counter_end;
+    const auto is_busy = [](const auto& node) { return node->has_long_backlog(); };
+    if (!due || lease.hold() != Hold::held || std::ranges::all_of(rounds_.nodes_, is_busy)) return;
+    lease.counter_end = started_ + 2 * rounds_.counter_retention(lease.ttl);
+    const nodes::Ask question{.step = Step::raise,
+                              .resource = lease.resource(),
+                              .token = &lease.token(),
+                              .ttl = lease.ttl,
+                              .counter = lease.fence()};
+    for (const auto& node : rounds_.nodes_) {
+        if (node->ready() && !is_busy(node)) (void)node->ask(question, nodes::nobody(), 0);
+    }
 }
 
 void Extension::on_repair_answer(int node, const nodes::Answer& answer) {

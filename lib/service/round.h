@@ -160,6 +160,7 @@ class Extension final : public Round {
     void apply(protocol::ExtendDecision decision);
     Nanos whole_ttl() const;
     void repair(NodeSet nodes);
+    void keep_counter();
     void on_repair_answer(int node, const nodes::Answer& answer);
     void set_renewal(bool renewal) noexcept;
     void end() override;
@@ -235,6 +236,8 @@ class Rounds {
     void on_node_changed(int index);
     /// The note for a lock that is acquired now (nodes::Ask::note).
     std::string_view note();
+    /// Rule F4: how long a counter lasts at least after a grant, and twice that after a RAISE.
+    Nanos counter_retention(Nanos ttl) const noexcept;
     std::size_t pooled_bytes() const noexcept {
         return attempts_.bytes() + extensions_.bytes() + releases_.bytes();
     }

@@ -48,7 +48,7 @@ def main():
         return 1 if os.environ.get("CI") else 77
     path = f"{folder}{os.pathsep}{os.environ['PATH']}"
     # Some of these packages cannot speak TLS.
-    chosen = "Redis/*-*tls*" if full else "Redis/*/redis_x3"
+    chosen = "Deletion.*:" + ("Redis/*-*tls*" if full else "Redis/*/redis_x3")
     return subprocess.run([program, "--gtest_brief=1", f"--gtest_filter={chosen}"],
                           env={**os.environ, "PATH": path}, check=False).returncode
 

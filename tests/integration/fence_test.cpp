@@ -73,12 +73,34 @@ TEST(Fences, need_a_second_round_only_where_the_counters_stand_apart) {
     EXPECT_EQ(scripts_of_an_acquire("r", now + 1), 3) << "the one that is behind is raised";
     EXPECT_EQ(scripts_of_an_acquire("r", now + 2), 2);
     EXPECT_EQ(scripts_of_an_acquire("r", now + 3), 2);
-    // An absent counter starts at its server's clock, so the counters differ at first.
-    long first = 0;
-    for (int i = 0; i < 20; ++i) first += scripts_of_an_acquire("fresh" + std::to_string(i), 0);
-    EXPECT_GT(first, 2 * 20);
-    for (int i = 0; i < 20; ++i) {
-        EXPECT_EQ(scripts_of_an_acquire("fresh" + std::to_string(i), 0), 2) << i;
+}
+
+// Rule F7. A busy machine may delay any question beyond its proposal, but not every one.
+TEST(Fences, a_new_name_needs_no_second_round) {
+    const auto servers = start_servers(2);
+    LockService service = open_service(uris_of(servers));
+    int in_one_round = 0;
+    for (int i = 0; i < 1000 && in_one_round < 20; ++i) {
+        const long before = scripts_run(servers);
+        auto lock = service.try_acquire("fresh" + std::to_string(i), {.ttl = 30s}).get();
+        ASSERT_TRUE(is_ok(lock));
+        if (scripts_run(servers) - before == 2) ++in_one_round;
+        ASSERT_TRUE(is_ok(lock->release().get()));
+    }
+    EXPECT_EQ(in_one_round, 20);
+}
+
+// Rule F4
+TEST(Fences, a_name_leaves_its_counter_for_two_minutes) {
+    const auto servers = start_servers(3);
+    LockService service = open_service(uris_of(servers));
+    auto lock = service.try_acquire("r").get();
+    ASSERT_TRUE(is_ok(lock));
+    for (const auto& server : servers) {
+        ASSERT_TRUE(eventually([&] { return server->command({"EXISTS", kCounter}) == "1"; }));
+        const long life_ms = std::stol(server->command({"PTTL", kCounter}));
+        EXPECT_GT(life_ms, 0);
+        EXPECT_LT(life_ms, 125'000);
     }
 }
 

@@ -77,6 +77,9 @@ const Wrong kWrong[] = {
     {"F4_counters_end_with_their_locks",
      9,
      {.counters_end_with_locks = true, .start = Start::at_one}},
+    {"F7_takes_a_proposal_below_a_lost_counter",
+     9,
+     {.proposals = {2, 2}, .loses_data = true, .checks_proposals = false}},
     {"H1_sets_the_counter", 19, {.attempts = 3, .repairs = true, .repair = Repair::sets_it}},
     // Stragglers are off: they don't matter here, and that leaves a quarter of the states.
     {"H1_starts_a_lost_counter",

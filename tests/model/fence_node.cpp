@@ -25,11 +25,18 @@ FenceWorld::Number FenceWorld::start_of(const Node& node, Step step) const {
     return static_cast<Number>(node.ever + (above ? 1 : 0));
 }
 
+/// F7. The node's clock decides whether it does.
+bool FenceWorld::may_take_proposal(const Node& node, std::size_t a) const {
+    const Number known = rules_.checks_proposals ? std::max(node.counter, node.ever) : node.counter;
+    return rules_.proposals[a] > known;
+}
+
 /// F1.
 void FenceWorld::acquire(Node& node, std::size_t a, Step step) {
     begin(a);
     const bool absent = node.counter == 0;
-    set_counter(node, absent ? start_of(node, step) : static_cast<Number>(node.counter + 1));
+    const auto own = absent ? start_of(node, step) : static_cast<Number>(node.counter + 1);
+    set_counter(node, step == Step::acquire_proposed ? rules_.proposals[a] : own);
     node.token = token_of(a);
     Cell& cell = node.cells[a];
     ++cell.times_granted;

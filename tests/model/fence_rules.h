@@ -6,6 +6,9 @@
 //   exists and is at most m. A client that needs the RAISE waits for the reply.
 // - F3: An absent counter starts above every value that it ever had.
 // - F4: After success, granted nodes below the fence are raised too. Counters outlive locks.
+// - F7: A counter may start, or start again, at the attempt's proposal, if that is above every
+// value
+//   that it ever had.
 // - H1: A REPAIR does not change the counter.
 #pragma once
 
@@ -37,6 +40,8 @@ struct FenceRules {
     std::uint8_t attempts = 2;
     /// At the start. 0: absent, and never had a value.
     std::array<std::uint8_t, kNodes> counters{};
+    /// The number that each attempt proposes to all nodes. 0: none, like an older client.
+    std::array<std::uint8_t, kMostAttempts> proposals{};
 
     // What may happen, besides messages that are lost, delayed or reordered, and locks that end.
     bool delivers_twice = false;           ///< An ACQUIRE twice, others any number of times.
@@ -65,6 +70,7 @@ struct FenceRules {
     bool token_reused = false;                   ///< The second attempt has the token of the first.
     Start start = Start::above_all_ever_held;    // F3
     Repair repair = Repair::leaves_the_counter;  // H1
+    bool checks_proposals = true;                // F7
 };
 
 }  // namespace quorumlock::model

@@ -55,6 +55,20 @@ TEST(Fences, F4_counters_that_end_with_their_locks_start_above_what_they_held) {
     expect_holds<FenceWorld>(FenceRules{.counters_end_with_locks = true}, 29502);
 }
 
+/// Equal, growing and falling proposals, and a client without one. Each node may take or ignore
+/// them.
+TEST(Fences, F7_attempts_propose_any_number) {
+    expect_holds<FenceWorld>(FenceRules{.proposals = {2, 2}}, 1001);
+    expect_holds<FenceWorld>(FenceRules{.proposals = {2, 4}}, 1002);
+    expect_holds<FenceWorld>(FenceRules{.proposals = {3, 2}}, 1003);
+    expect_holds<FenceWorld>(FenceRules{.proposals = {2, 0}}, 1004);
+    expect_holds<FenceWorld>(FenceRules{.proposals = {0, 2}}, 1005);
+}
+
+TEST(Fences, F7_attempts_propose_and_nodes_lose_their_data) {
+    expect_holds<FenceWorld>(FenceRules{.proposals = {2, 3}, .loses_data = true}, 1006);
+}
+
 /// If there is a counter, max(counter, m) does no harm, and no good.
 TEST(Fences, H1_a_repair_may_raise_a_counter_that_is_there) {
     expect_holds<FenceWorld>(FenceRules{.repairs = true, .repair = FenceRules::Repair::raises_it},

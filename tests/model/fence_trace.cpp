@@ -22,6 +22,7 @@ std::string FenceWorld::describe(Move move) const {
     switch (what.step) {
         case Step::acquire:
         case Step::acquire_far_above:
+        case Step::acquire_proposed:
             return node + " grants ACQUIRE of " + who + counted;
         case Step::raise:
             return node + " does RAISE" + number + " of " + who + counted;

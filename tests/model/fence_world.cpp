@@ -61,6 +61,7 @@ void FenceWorld::add_moves(std::vector<Move>& moves, std::size_t n, std::size_t 
     };
     if (cell.times_granted < times() && node.token == 0 && may_begin(a)) {
         add(Step::acquire);
+        if (may_take_proposal(node, a)) add(Step::acquire_proposed);
         const bool chooses =
             rules_.starts_jump && rules_.start == FenceRules::Start::above_all_ever_held;
         if (chooses && node.counter == 0 && node.ever != 0 &&
@@ -108,6 +109,7 @@ void FenceWorld::do_step(What what) {
     switch (what.step) {
         case Step::acquire:
         case Step::acquire_far_above:
+        case Step::acquire_proposed:
             return acquire(node, what.attempt, what.step);
         case Step::hear_granted:
             return hear_granted(node, what.attempt, what.number);

@@ -1,5 +1,5 @@
-// The model of rules F1 to F4 (fence_rules.h): nodes with counters, clients that ask for a fence,
-// and a network that loses, delays and reorders messages.
+// The model of rules F1 to F4 and F7 (fence_rules.h): nodes with counters, clients that ask for a
+// fence, and a network that loses, delays and reorders messages.
 //
 // What is left out, and why that hides no fault:
 // - A message that is never delivered is a lost one, and a client that does nothing more has given
@@ -78,6 +78,7 @@ class FenceWorld {
     enum class Step : std::uint8_t {
         acquire,            // a node grants it
         acquire_far_above,  // likewise, with a counter that starts above those of all nodes
+        acquire_proposed,   // likewise, with the attempt's proposal
         hear_granted,
         raise,
         hear_raised,
@@ -109,6 +110,7 @@ class FenceWorld {
 
     // Steps of a node (fence_node.cpp).
     bool can_raise(const Node& node, std::size_t a, Number m) const;
+    bool may_take_proposal(const Node& node, std::size_t a) const;
     Number start_of(const Node& node, Step step) const;
     void acquire(Node& node, std::size_t a, Step step);
     void raise(Node& node, std::size_t a, Number m);

@@ -55,6 +55,31 @@ KeyValue split_value(std::string_view value) noexcept {
                  : KeyValue{value.substr(0, 64), {}};
 }
 
+Proposal RedisCommands::propose(std::uint64_t question, const ServerClock& clock, Instant now) {
+    if (!proposes_ || !clock.is_reliable()) return {};
+    const std::int64_t number = counter_start_.propose(question, now);
+    const Nanos expected = std::chrono::microseconds(number) - clock.to_server(now);
+    return {number, std::max(expected, Nanos{0}) + clock.lead()};
+}
+
+/// Calls write() with the arguments of scripts/parts/count.lua.
+template <class Write>
+auto RedisCommands::with_counting(const VoteCommand& command, const Write& write) const {
+    using resp::Decimal;
+    const Proposal& proposal = command.proposal;
+    // Rule F4: the counter expires only after the clock has passed the proposal.
+    const Decimal life(whole_ms(counter_life(command.ttl) + proposal.max_lead));
+    const Decimal wall(command.counter), from(counts_from_);
+    const std::string_view judges = command.judges ? "1" : "0";
+    if (proposal.number > 0) {
+        return write(life.view(), wall.view(), judges, from.view(), Decimal(proposal.number).view(),
+                     Decimal(in_us(proposal.max_lead)).view());
+    }
+    if (counts_from_ > 0) return write(life.view(), wall.view(), judges, from.view());
+    if (command.judges) return write(life.view(), wall.view(), judges);
+    return write(life.view(), wall.view());
+}
+
 std::string_view RedisCommands::compose(const VoteCommand& command) {
     if (command.token->shared() && !command.alone) {
         write_shared(command);
@@ -66,6 +91,10 @@ std::string_view RedisCommands::compose(const VoteCommand& command) {
     };
     const std::string_view resource = command.resource;
     std::string_view token = command.token->view();
+    if (command.deletion == Deletion::delex)
+        return resp::write_command(room_, "DELEX", resource, "IFEQ", token);
+    if (command.deletion == Deletion::delifeq)
+        return resp::write_command(room_, "DELIFEQ", resource, token);
     if (command.step == Step::release)
         return run(kReleaseScript, kReleaseSha, "1", resource, token);
     if (!command.note.empty()) token = value_.assign(token).append(" ").append(command.note);
@@ -78,21 +107,18 @@ std::string_view RedisCommands::compose(const VoteCommand& command) {
             return run(kAcquireScript, kAcquireSha, "1", resource, token, ttl);
         return resp::write_command(room_, "SET", resource, token, "NX", "PX", ttl);
     }
-    const resp::Decimal counter(command.counter);
     counter_key_ = prefix_;
     append_key(counter_key_, kCounterPrefix, resource);
     if (command.step == Step::raise) {
-        return run(kRaiseScript, kRaiseSha, "2", resource, counter_key_, token, counter.view(),
-                   life_);
+        return run(kRaiseScript, kRaiseSha, "2", resource, counter_key_, token,
+                   resp::Decimal(command.counter).view(),
+                   resp::Decimal(whole_ms(counter_life(command.ttl))).view());
     }
     QL_CHECK(command.step == Step::acquire);
-    const auto count = [&](const auto&... rest) {
-        return run(kAcquireScript, kAcquireSha, "2", resource, counter_key_, token, ttl, life_,
-                   counter.view(), rest...);
-    };
-    if (counts_from_ > 0)
-        return count(command.judges ? "1" : "0", resp::Decimal(counts_from_).view());
-    return command.judges ? count("1") : count();
+    return with_counting(command, [&](const auto&... counting) {
+        return run(kAcquireScript, kAcquireSha, "2", resource, counter_key_, token, ttl,
+                   counting...);
+    });
 }
 
 std::string readers_key(std::string_view resource) { return key_beside(kReadersPrefix, resource); }
@@ -102,7 +128,6 @@ void RedisCommands::write_shared(const VoteCommand& command) {
     const std::string_view key = command.resource, token = command.token->view();
     const std::string readers = prefix_ + readers_key(key),
                       ttl = std::to_string(whole_ms(command.ttl));
-    const std::string counter = std::to_string(command.counter);
     const auto run = [&](std::string_view text, std::string_view sha, const auto&... rest) {
         room_ = resp::command(
             {command.by_text ? "EVAL" : "EVALSHA", command.by_text ? text : sha, rest...});
@@ -113,7 +138,8 @@ void RedisCommands::write_shared(const VoteCommand& command) {
         return run(kSharedScript, kSharedSha, "2", key, readers, token, ttl);
     if (command.step == Step::raise)
         return run(kRaiseSharedScript, kRaiseSharedSha, "2", key, prefix_ + counter_key(key), token,
-                   counter, life_);
+                   std::to_string(command.counter),
+                   std::to_string(whole_ms(counter_life(command.ttl))));
     value_.assign(token)
         .append(command.note.empty() ? " readers" : " readers ")
         .append(command.note);
@@ -126,9 +152,7 @@ void RedisCommands::write_shared(const VoteCommand& command) {
             prefix_ + writer_key(key), value_, ttl, counting...);
     };
     if (!command.fence) return acquire();
-    if (counts_from_ > 0)
-        return acquire(life_, counter, command.judges ? "1" : "0", std::to_string(counts_from_));
-    return command.judges ? acquire(life_, counter, "1") : acquire(life_, counter);
+    with_counting(command, acquire);
 }
 
 }  // namespace quorumlock::nodes

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 #include <quorumlock/time.h>
 #include <quorumlock/token.h>
 
+#include "lib/nodes/redis/counter_start.h"
 #include "lib/nodes/redis/redis_scripts.h"
 #include "lib/resp/writer.h"
 
@@ -44,6 +46,15 @@ std::string promotion_key(const NodeOptions& options);
 /// Whole milliseconds, rounded up: a lease must not end on the server before it ends here.
 std::int64_t whole_ms(Nanos ttl) noexcept;
 
+/// How a lock is released. The numbers are the replies of scripts/find_delete.lua. Rule R5.
+enum class Deletion : std::uint8_t { script, delex, delifeq };
+
+/// Where a fencing counter should start. Rule F7.
+struct Proposal {
+    std::int64_t number = 0;  ///< 0: at the server's clock.
+    Nanos max_lead{0};        ///< The server ignores a number that is further ahead of its clock.
+};
+
 /// One ACQUIRE, RAISE, EXTEND, REPAIR or RELEASE.
 struct VoteCommand {
     Step step = Step::release;
@@ -59,17 +70,19 @@ struct VoteCommand {
     std::string_view note{};  ///< acquire, repair: stored with the token. May be empty.
     /// A reader's extend or release: name only the lock's key, as a writer does. Rule C5.
     bool alone = false;
+    Proposal proposal{};                   ///< acquire with a fence.
+    Deletion deletion = Deletion::script;  ///< A writer's release.
 };
 
 /// Composes these commands. The nodes of a service share one object; see count_from().
 class RedisCommands {
   public:
-    /// `retention`: a counter outlives its last use by at least this time. Rule F4.
-    explicit RedisCommands(Nanos retention, std::string prefix = {})
-        : prefix_(std::move(prefix)),
-          counter_life_(2 * retention),
-          life_(std::to_string(whole_ms(counter_life_))) {}
-    Nanos counter_life() const noexcept { return counter_life_; }
+    /// `retention`: a counter outlives its last use by at least this time (rule F4). `nodes`: how
+    /// many the service has.
+    explicit RedisCommands(Nanos retention, std::string prefix = {}, std::size_t nodes = 1)
+        : prefix_(std::move(prefix)), retention_(retention), proposes_(nodes > 1) {}
+    /// For a lock with this TTL.
+    Nanos counter_life(Nanos ttl = {}) const noexcept { return 2 * std::max(retention_, ttl); }
     /// ServiceOptions::prefix. Resources begin with it already. All other keys need it in front.
     const std::string& prefix() const noexcept { return prefix_; }
 
@@ -78,15 +91,22 @@ class RedisCommands {
     /// to all servers, because they get the same bytes.
     void count_from(std::int64_t us) noexcept { counts_from_ = std::max(counts_from_, us); }
 
+    CounterStart& counter_start() noexcept { return counter_start_; }
+    /// The proposal for the server with this clock. A single node needs none.
+    Proposal propose(std::uint64_t question, const ServerClock& clock, Instant now);
+
     /// The result is valid until the next call.
     std::string_view compose(const VoteCommand& command);
 
   private:
     void write_shared(const VoteCommand& command);
+    template <class Write>
+    auto with_counting(const VoteCommand& command, const Write& write) const;
 
     const std::string prefix_;
-    const Nanos counter_life_;
-    const std::string life_;  ///< counter_life_ in ms.
+    const Nanos retention_;
+    const bool proposes_;
+    CounterStart counter_start_;
     std::int64_t counts_from_ = 0;
     std::string room_;
     std::string value_;  ///< Token and note.

@@ -1,5 +1,8 @@
 #include "lib/nodes/redis/redis_handshake.h"
 
+#include <charconv>
+#include <utility>
+
 #include "lib/base/bounds.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -53,14 +56,21 @@ std::string wrong_mode(std::string_view info, std::string_view place) {
     return {};
 }
 
-bool new_enough(std::string_view version) {
+namespace {
+
+/// Returns nullopt if the version cannot be read.
+std::optional<bool> is_at_least(std::string_view version, std::pair<int, int> least) {
     int major = 0, minor = 0;
     const char* const end = version.data() + version.size();
     const auto [dot, bad] = std::from_chars(version.data(), end, major);
-    if (bad != std::errc()) return true;
+    if (bad != std::errc()) return std::nullopt;
     if (dot != end && *dot == '.') std::from_chars(dot + 1, end, minor);
-    return major > 6 || (major == 6 && minor >= 2);
+    return std::pair(major, minor) >= least;
 }
+
+}  // namespace
+
+bool new_enough(std::string_view version) { return is_at_least(version, {6, 2}).value_or(true); }
 
 std::string_view hidden_fields(const ServerInfo& server) noexcept {
     if (server.run_id.empty()) return "run_id";
@@ -170,6 +180,8 @@ bool RedisHandshake::take_server(std::string_view info) {
     server_.version = one_line(redis);
     server_.uptime_s = uptime_seconds(info);
     server_.wall_us = info_number(info, "server_time_usec", 0);
+    server_.deletes_if_equal =
+        is_at_least(redis, {8, 4}).value_or(false) || is_at_least(valkey, {9, 0}).value_or(false);
     if (!valkey.empty()) server_.version += " (valkey " + one_line(valkey) + ")";
     if (const std::string wrong = wrong_mode(info, place_); !wrong.empty() && !in_cluster_) {
         return fail(CauseClass::not_primary, wrong);

@@ -59,6 +59,7 @@ struct ServerInfo {
     std::int64_t wall_us = 0;             ///< Its wall clock. 0: not known.
     std::string eviction_policy;          ///< Empty: not known.
     bool loads_scripts = true;            ///< False: SCRIPT LOAD is refused, so scripts go by EVAL.
+    bool deletes_if_equal = false;        ///< By its version, it has DELEX or DELIFEQ.
     std::optional<std::string> record{};  ///< The restart record. Null: it cannot be read.
     std::string note;                     ///< A problem that does not keep the server from voting.
 };

@@ -52,9 +52,14 @@ RedisNode::RedisNode(NodeUri uri, const NodeOptions& options, env::Env& env)
       silence_(connector_.uri(), limit_, env, alarm_),
       undos_(env, undo_alarm_),
       wakeups_(connector_.uri(), options_.client_name, limit_, env, *this),
-      sender_(*commands_, connector_, pipeline_, silence_, wakeups_, clock_, env) {}
+      sender_(*commands_, connector_, pipeline_, silence_, wakeups_, clock_, env) {
+    commands_->counter_start().add(clock_);
+}
 
-RedisNode::~RedisNode() { env_.unpost(later_); }
+RedisNode::~RedisNode() {
+    commands_->counter_start().remove(clock_);
+    env_.unpost(later_);
+}
 
 // ---- the connection ----
 
@@ -72,7 +77,7 @@ Verdict RedisNode::on_candidate(const Candidate& candidate) {
         return {.refused = {CauseClass::rejected,
                             "does not report " + std::string(identity.hidden) + kUnguarded}};
     }
-    clock_.set(server);
+    clock_.set(server, connector_.round_trip());
     if (server.wall_us > 0) identity.clock_ahead = clock_.ahead();
     commands_->count_from(
         clock_.first_sure_count(server, candidate.promoted_at, commands_->counter_life()));
@@ -147,6 +152,7 @@ void RedisNode::on_ready(Former former) {
 
 void RedisNode::on_attempt_failed(const Cause& cause) {
     settled_ = true;
+    clock_.forget();
     refuse_waiting(cause);
     if (!connector_.closed()) notify();
 }
@@ -223,6 +229,7 @@ void RedisNode::close() {
     if (connector_.closed()) return;
     if (connector_.ready()) lost_sent_ = session().sent();
     connector_.close();
+    clock_.forget();
     reopening_ = false;
     settled_ = true;
     silence_.stop();
@@ -327,6 +334,8 @@ void RedisNode::on_reply(const resp::Value& reply) {
     const Outstanding& entry = pipeline_.front();
     if (entry.chore >= Chore::caching) return on_subscription_reply(reply);
     if (entry.chore == Chore::record) return on_record(reply);
+    if (entry.chore == Chore::deletion) return on_deletion_reply(reply);
+    if (entry.is.scriptless && released_by_script_instead(reply)) return;
     if (refused) return on_error_reply(reply.text);
     if (entry.chore == Chore::history && reply.type == Type::string) {
         return on_history(reply.text);
@@ -337,12 +346,43 @@ void RedisNode::on_reply(const resp::Value& reply) {
         connector_.note_round_trip(silence_.quiet_since() - sender_.last_asked());
         return finish({});
     }
-    const auto answer = entry.has_token() ? vote_in(reply, entry, quarantined_,
+    const auto answer = entry.has_token() ? vote_in(read_clock(reply), entry, quarantined_,
                                                     wakeups_.notifies(entry.subscription))
                                           : data_in(reply, entry, quarantined_, clock_, text_);
     if (!answer) return on_bad_reply();
     if (entry.must_be_done()) undos_.answered(entry);
     finish(*answer);
+}
+
+/// Rule F7. A server that has ignored the proposal replies {its clock}. Returns the reply without
+/// that array.
+const resp::Value& RedisNode::read_clock(const resp::Value& reply) {
+    const Outstanding& entry = pipeline_.front();
+    if (!entry.is.fence) return reply;
+    const Instant asked{Nanos(entry.counter)};
+    if (entry.to != nullptr) clock_.note_trip(env_.event_now() - asked);
+    if (!reply.is_array_of({Type::integer})) return reply;
+    clock_.correct(reply.elements[0].integer / 1000, asked);
+    return reply.elements[0];
+}
+
+/// Rule R5. Locks are released by script without it, so any other reply is ignored.
+void RedisNode::on_deletion_reply(const resp::Value& reply) {
+    if (reply.type == Type::integer && reply.integer == 1) sender_.set_deletion(Deletion::delex);
+    if (reply.type == Type::integer && reply.integer == 2) sender_.set_deletion(Deletion::delifeq);
+    finish({});
+}
+
+/// Rule R5. If DELEX or DELIFEQ has deleted nothing, the script decides: the key may have a note.
+bool RedisNode::released_by_script_instead(const resp::Value& reply) {
+    if (reply.type == Type::error) {
+        const ErrorMeaning& meaning = classify(reply.text);
+        if (!meaning.forbidden() && meaning.what != ServerError::other) return false;
+        sender_.set_deletion(Deletion::script);
+    } else if (reply.type != Type::integer || reply.integer != 0) {
+        return false;
+    }
+    return sender_.repeat_by_text();
 }
 
 /// Rule G1. A server that was a replica in the meantime has no vote, so all later replies are

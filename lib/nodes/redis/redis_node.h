@@ -56,7 +56,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void set_quarantine(std::string_view run_id, Instant until) override;
     void update_record(std::span<const RecordEntry> entries) override;
     void reconnect() override { connector_.skip_pause(); }
-    void trust_clock(bool trust) override { sender_.trust_clock(trust); }
+    void trust_clock(bool trust) override { clock_.trust(trust); }
     Ticket ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) override {
         return ask_by({}, ask, to, tag);
     }
@@ -117,6 +117,9 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void on_reply(const resp::Value& reply) override;
     void on_error_reply(std::string_view text);
     void on_bad_reply();
+    void on_deletion_reply(const resp::Value& reply);
+    bool released_by_script_instead(const resp::Value& reply);
+    const resp::Value& read_clock(const resp::Value& reply);
     void on_history(std::string_view info);
     void on_record(const resp::Value& reply);
     void spare_undo(const Token& token);

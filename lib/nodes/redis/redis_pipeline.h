@@ -24,6 +24,7 @@ enum class Chore : std::uint8_t {
     ping,
     history,   ///< INFO: was the server a replica in the meantime? Rule G1.
     record,    ///< Updates the restart record. Rules G3 and G4.
+    deletion,  ///< Can a lock be released without a script? Rule R5.
     caching,   ///< Subscribes the next acquire. Rule W1.
     tracking,  ///< Sent once for each second connection.
 };
@@ -34,7 +35,7 @@ struct alignas(64) Outstanding {
     Ticket ticket = 0;           ///< A repetition by EVAL keeps it.
     std::uint64_t end = 0;       ///< Where the command ends in the connection's bytes. Rule N3.
     Nanos ttl{0};
-    /// raise: the new value. acquire with a fence: this machine's wall clock in s.
+    /// raise: the new value. acquire with a fence, read_mark: the instant when it was sent.
     std::int64_t counter = 0;
     std::uint32_t tag = 0;
     std::uint32_t heard = 0;         ///< RedisSession::heard() when it was written.
@@ -44,7 +45,7 @@ struct alignas(64) Outstanding {
     struct {
         bool fence = false;         ///< acquire: count, and reply with the counter.
         bool reports_more = false;  ///< An acquire by script, or any step of a reader.
-        bool judging = false;       ///< See VoteCommand::judges.
+        bool scriptless = false;    ///< A release by DELEX or DELIFEQ.
         bool needless = false;      ///< An undo whose acquire was certainly not applied.
         bool moved = false;         ///< Sent again, so its place does not follow from its ticket.
         bool alone = false;         ///< See VoteCommand::alone.

@@ -13,6 +13,7 @@ extern const std::string_view kAcquireScript, kAcquireSha;
 extern const std::string_view kRaiseScript, kRaiseSha;
 extern const std::string_view kExtendScript, kExtendSha;
 extern const std::string_view kReleaseScript, kReleaseSha;
+extern const std::string_view kFindDeleteScript;
 extern const std::string_view kInspectScript;
 
 extern const std::string_view kAcquireSharedScript, kAcquireSharedSha;

@@ -34,15 +34,17 @@ Outstanding& RedisSender::ask_for_vote(const Ask& ask, bool alone) {
     entry.is.reports_more =
         shared || (step == Step::acquire && (ask.fence || subscribes || ask.want_remaining));
     if (subscribes) entry.subscription = wakeups_.subscription();
+    if (!ask.note.empty()) writes_notes_ = true;
+    Proposal proposal;
     if (ask.fence) {
         entry.is.fence = true;
-        entry.is.judging = !clock_trusted_;
-        entry.counter = clock_.own_seconds();
+        entry.counter = env_.event_now().time_since_epoch().count();
+        proposal = commands_.propose(ask.number, clock_, env_.event_now());
     }
     // The handshake does not load the readers' script, so its text is sent once. After
     // NOSCRIPT, the command would be repeated without the note.
     const bool by_text = shared && step == Step::acquire && !std::exchange(shares_, true);
-    write_vote(entry, ask.resource, ask.note, by_text);
+    write_vote(entry, ask.resource, ask.note, by_text, proposal);
     return entry;
 }
 
@@ -68,7 +70,9 @@ Outstanding& RedisSender::ask_without_vote(const Ask& ask) {
 
 Outstanding& RedisSender::release(std::string_view resource, const Token& token, Nanos ttl,
                                   bool alone) {
+    const Deletion deletion = choose_deletion(resource, token);
     Outstanding& entry = push(Step::release);
+    entry.is.scriptless = deletion != Deletion::script;
     entry.token = token;
     entry.ttl = ttl;
     entry.counter = 0;
@@ -77,8 +81,20 @@ Outstanding& RedisSender::release(std::string_view resource, const Token& token,
     write(entry, commands_.compose({.by_text = !connector_.server().loads_scripts,
                                     .resource = resource,
                                     .token = &token,
-                                    .alone = alone}));
+                                    .alone = alone,
+                                    .deletion = deletion}));
     return entry;
+}
+
+/// Rule R5. DELEX and DELIFEQ compare the whole value, so they miss a key that has a note. After
+/// ASKING, the script that follows a miss would be redirected.
+Deletion RedisSender::choose_deletion(std::string_view resource, const Token& token) {
+    if (writes_notes_ || token.shared() || asked_for_import_) return Deletion::script;
+    if (!deletion_ && connector_.ready() && connector_.server().deletes_if_equal) {
+        deletion_ = Deletion::script;  // until the reply
+        write(push(Chore::deletion), {"EVAL", kFindDeleteScript, "0", resource});
+    }
+    return deletion_.value_or(Deletion::script);
 }
 
 /// Rule N9: after NOSCRIPT, nothing has run. A release is always repeated. Any other script is
@@ -99,6 +115,7 @@ bool RedisSender::repeat_by_text() {
     Outstanding& entry = pipeline_.push_again(earlier);
     if (earlier.subscription != 0) entry.subscription = wakeups_.subscription();
     entry.heard = session().heard();
+    entry.is.scriptless = false;
     ++commands_sent_;
     write_vote(entry, earlier.resource.view(), {}, true);  // the note was not kept
     return true;
@@ -132,6 +149,7 @@ void RedisSender::update_record(std::span<const RecordEntry> entries) {
 void RedisSender::asking() {
     ask_history();  // Now, so that INFO does not come between ASKING and the command.
     write(push(Chore::ping), "*1\r\n$6\r\nASKING\r\n");
+    asked_for_import_ = true;
 }
 
 void RedisSender::track(std::int64_t client_id) {
@@ -155,6 +173,7 @@ Outstanding& RedisSender::push(Step step) {
         silence_.expect_reply();
     }
     ++commands_sent_;
+    asked_for_import_ = false;
     Outstanding& entry = pipeline_.push(step);
     entry.heard = session().heard();
     return entry;
@@ -181,21 +200,23 @@ void RedisSender::write(Outstanding& entry, std::initializer_list<std::string_vi
 }
 
 void RedisSender::write_vote(Outstanding& entry, std::string_view resource, std::string_view note,
-                             bool by_text) {
+                             bool by_text, Proposal proposal) {
     // Kept to repeat the command by text, or to undo it on another connection.
     const bool by_script = entry.is.reports_more || !entry.sets_key();
     if (by_script) entry.resource.assign(resource);
-    write(entry, commands_.compose({.step = entry.step,
-                                    .by_text = by_text || !connector_.server().loads_scripts,
-                                    .fence = entry.is.fence,
-                                    .reports_more = entry.is.reports_more,
-                                    .judges = entry.is.judging,
-                                    .resource = resource,
-                                    .token = &entry.token,
-                                    .ttl = entry.ttl,
-                                    .counter = entry.counter,
-                                    .note = note,
-                                    .alone = entry.is.alone}));
+    write(entry,
+          commands_.compose({.step = entry.step,
+                             .by_text = by_text || !connector_.server().loads_scripts,
+                             .fence = entry.is.fence,
+                             .reports_more = entry.is.reports_more,
+                             .judges = !clock_.trusted(),
+                             .resource = resource,
+                             .token = &entry.token,
+                             .ttl = entry.ttl,
+                             .counter = entry.is.fence ? clock_.own_seconds() : entry.counter,
+                             .note = note,
+                             .alone = entry.is.alone,
+                             .proposal = proposal}));
 }
 
 /// Sends the commands that have waited for this connection, except those that nobody waits for any

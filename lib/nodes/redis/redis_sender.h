@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -42,6 +43,8 @@ class RedisSender {
     /// A step without a token.
     Outstanding& ask_without_vote(const Ask& ask);
     Outstanding& release(std::string_view resource, const Token& token, Nanos ttl, bool alone);
+    /// Rule R5: how the next releases on this connection are sent.
+    void set_deletion(Deletion deletion) noexcept { deletion_ = deletion; }
     /// After NOSCRIPT: sends the oldest command again. Returns false if that is not allowed.
     bool repeat_by_text();
 
@@ -58,10 +61,9 @@ class RedisSender {
     void reset() {
         written_ = 0;
         waiting_.clear();
+        deletion_.reset();
     }
 
-    /// See Node::trust_clock().
-    void trust_clock(bool trust) noexcept { clock_trusted_ = trust; }
     /// When the last handshake, ping or INFO was sent.
     Instant last_asked() const noexcept { return std::max(asked_at_, connector_.greeted_at()); }
     /// See NodeStatus::commands.
@@ -72,8 +74,9 @@ class RedisSender {
     Outstanding& push(Chore chore);
     void write(Outstanding& entry, std::string_view bytes);
     void write(Outstanding& entry, std::initializer_list<std::string_view> words);
-    void write_vote(Outstanding& entry, std::string_view resource, std::string_view note = {},
-                    bool by_text = false);
+    void write_vote(Outstanding& entry, std::string_view resource, std::string_view note,
+                    bool by_text, Proposal proposal = {});
+    Deletion choose_deletion(std::string_view resource, const Token& token);
     void write_caching();
     void ask_history();
     RedisSession& session() noexcept { return connector_.session(); }
@@ -91,7 +94,9 @@ class RedisSender {
     std::uint64_t commands_sent_ = 0;
     Instant asked_at_{};
     bool shares_ = false;  ///< The text of a reader's ACQUIRE was sent on this connection.
-    bool clock_trusted_ = false;
+    bool writes_notes_ = false;
+    bool asked_for_import_ = false;     ///< The last command was ASKING.
+    std::optional<Deletion> deletion_;  ///< Null: not asked on this connection.
 };
 
 }  // namespace quorumlock::nodes

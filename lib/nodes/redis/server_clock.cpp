@@ -7,7 +7,9 @@
 
 namespace quorumlock::nodes {
 
-void ServerClock::set(const ServerInfo& server) {
+void ServerClock::set(const ServerInfo& server, Nanos round_trip) {
+    known_ = true;
+    trip_ = round_trip;
     read_own();
     server_base_ = own_base_;
     if (server.wall_us <= 0) return;
@@ -29,6 +31,11 @@ std::int64_t ServerClock::own_seconds() const noexcept {
     return std::max<std::int64_t>(std::chrono::floor<std::chrono::seconds>(wall).count(), 0);
 }
 
+bool ServerClock::is_reliable() const noexcept {
+    constexpr Nanos kMaxClockError = std::chrono::seconds(10);
+    return known_ && (trusted_ || std::chrono::abs(server_base_ - own_base_) <= kMaxClockError);
+}
+
 std::int64_t ServerClock::first_sure_count(const ServerInfo& server,
                                            std::optional<Instant> promoted_at,
                                            Nanos counter_life) const {
@@ -45,7 +52,7 @@ std::int64_t ServerClock::first_sure_count(const ServerInfo& server,
         if (server.uptime_s < 0 || up >= counter_life) return 0;
         sure -= up;
     }
-    return sure.count() / 1000;
+    return in_us(sure);
 }
 
 }  // namespace quorumlock::nodes

@@ -1,7 +1,9 @@
 // Converts between the time of the loop and two wall clocks: this machine's and one server's. Rules
-// F3 and F5.
+// F3, F5 and F7.
 #pragma once
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 
@@ -12,17 +14,29 @@
 
 namespace quorumlock::nodes {
 
+/// Fencing counters count in microseconds.
+constexpr std::int64_t in_us(Nanos time) noexcept { return time.count() / 1000; }
+
 class ServerClock {
   public:
+    static constexpr Nanos kMaxLead = std::chrono::seconds(1);
+
     /// `env` must outlive the clock.
     explicit ServerClock(env::Env& env) : env_(env) {}
 
     /// Call it after each handshake. A server that hides its clock is taken to have this machine's.
-    void set(const ServerInfo& server);
+    void set(const ServerInfo& server, Nanos round_trip);
+    /// The connection has ended, so nothing corrects the conversion any more.
+    void forget() noexcept { known_ = false; }
+    /// See Node::trust_clock().
+    void trust(bool trust) noexcept { trusted_ = trust; }
+    bool trusted() const noexcept { return trusted_; }
     /// Rule O3: the server's clock showed `ms` at some instant between `asked` and now. Clocks
     /// drift apart while a connection lasts, so this corrects the conversion as far as that proves
     /// it wrong.
     void correct(std::int64_t ms, Instant asked);
+    /// An acquire was answered after this time.
+    void note_trip(Nanos took) noexcept { trip_ += (took - trip_) / 8; }
     /// Reads this machine's wall clock again.
     void read_own();
 
@@ -34,6 +48,13 @@ class ServerClock {
     /// Rule F5: this machine's wall clock as it was last read, plus the time since then. So setting
     /// the clock does not make every server look wrong.
     std::int64_t own_seconds() const noexcept;
+    /// Rule F7: the server is connected, and rule F5 lets it start counters.
+    bool is_reliable() const noexcept;
+    /// Rule F7: how far the server's clock may be past to_server() when a command arrives. One
+    /// round trip covers the way there and the error of the conversion. The rest is a margin.
+    Nanos lead() const noexcept {
+        return std::min(2 * trip_ + std::chrono::milliseconds(2), kMaxLead);
+    }
     /// Rule F3: counters below this may lack the last counts. In us of the server's clock.
     std::int64_t first_sure_count(const ServerInfo& server, std::optional<Instant> promoted_at,
                                   Nanos counter_life) const;
@@ -43,6 +64,9 @@ class ServerClock {
     std::optional<Nanos> ahead_;
     Nanos server_base_{0};  ///< The server's wall clock minus event_now().
     Nanos own_base_{0};     ///< This machine's wall clock minus event_now().
+    Nanos trip_{0};         ///< The average round trip.
+    bool known_ = false;
+    bool trusted_ = false;
 };
 
 }  // namespace quorumlock::nodes

@@ -6,6 +6,15 @@
 
 namespace quorumlock::sim {
 
+namespace {
+
+std::string counter_at(int node, int resource, std::int64_t number) {
+    return "server " + std::to_string(node) + " has the counter of r" + std::to_string(resource) +
+           " at " + std::to_string(number);
+}
+
+}  // namespace
+
 Fences::Fences(const Ledger& ledger, Verdict& verdict)
     : verdict_(verdict), granted_(ledger.plan().resources.size()) {
     for (std::size_t i = 0; i < granted_.size(); ++i) {
@@ -27,6 +36,7 @@ void Fences::granted(const SimProcess& process, const Lock& lock, int resource,
         process.name() + " with token " + std::string(lock.token().substr(0, 6));
     auto& numbers = granted_[static_cast<std::size_t>(resource)];
     const auto [found, fresh] = numbers.emplace(fence, lock.token().substr(0, 6));
+    for (auto& [where, counter] : counters_) check_start(counter, where.first, where.second);
     if (rewound_.contains(resource)) return;
     if (!fresh) {
         verdict_.report("fences", who + " was granted the number " + std::to_string(fence) +
@@ -45,42 +55,56 @@ void Fences::key_set(SimServer& server, std::string_view key, std::string_view v
     std::int64_t number = 0;
     std::from_chars(value.data(), value.data() + value.size(), number);
     Counter& counter = counters_[{server.index(), resource}];
-    const std::string what =
-        server.name() + " has the counter of r" + std::to_string(resource) + " at ";
-    const bool starts = !counter.there || counter.counted_from_nothing;
-    // The script increments the counter first, and then sees that it is new.
-    counter.counted_from_nothing = !counter.there && number == 1;
-    counter.there = true;
-    if (counter.counted_from_nothing) return;
-    if (starts) {
-        if (number != server.wall()) {
-            verdict_.report("fences", what + std::to_string(number) +
-                                          ", but a counter starts at its clock, " +
-                                          std::to_string(server.wall()));
-        }
-        if (number <= counter.most) rewound_.insert(resource);
-    } else if (number < counter.value) {
-        verdict_.report("fences", what + std::to_string(number) + ", down from " +
+    const bool replaces_first =
+        counter.created_at == server.wall() && (counter.value == 1 || number == server.wall());
+    if (!counter.there || replaces_first) {
+        counter.there = true;
+        counter.created_at = server.wall();
+        counter.value = number;
+        return;
+    }
+    check_start(counter, server.index(), resource);
+    if (number < counter.value) {
+        verdict_.report("fences", counter_at(server.index(), resource, number) + ", down from " +
                                       std::to_string(counter.value));
     }
     counter.value = number;
     counter.most = std::max(counter.most, number);
 }
 
+void Fences::check_start(Counter& counter, int node, int resource) {
+    if (!counter.created_at) return;
+    if (counter.value < *counter.created_at) {
+        verdict_.report("fences", counter_at(node, resource, counter.value) +
+                                      ", but a counter never starts below its clock, " +
+                                      std::to_string(*counter.created_at));
+    }
+    if (counter.value <= counter.most) rewound_.insert(resource);
+    counter.most = std::max(counter.most, counter.value);
+    counter.created_at.reset();
+}
+
 void Fences::key_loaded(SimServer& server, std::string_view key, std::string_view value) {
     const auto found = keys_.find(key);
     if (found == keys_.end()) return;
     Counter& counter = counters_[{server.index(), found->second}];
+    check_start(counter, server.index(), found->second);
     counter.there = true;
     std::from_chars(value.data(), value.data() + value.size(), counter.value);
     if (counter.value < counter.most) rewound_.insert(found->second);
 }
 
-void Fences::key_gone(SimServer& server, std::string_view key) {
+void Fences::key_gone(SimServer& server, std::string_view key, bool expired) {
     const auto found = keys_.find(key);
     if (found == keys_.end()) return;
     Counter& counter = counters_[{server.index(), found->second}];
-    counter.there = counter.counted_from_nothing = false;
+    if (counter.created_at == server.wall()) counter.created_at.reset();
+    check_start(counter, server.index(), found->second);
+    if (expired && counter.value >= server.wall()) {
+        verdict_.report("fences", counter_at(server.index(), found->second, counter.value) +
+                                      ", and it expires before its clock has passed that");
+    }
+    counter.there = false;
 }
 
 }  // namespace quorumlock::sim

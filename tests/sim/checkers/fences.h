@@ -1,7 +1,7 @@
 // Rule (l): fencing numbers.
 //
-// - An absent counter starts at the server's clock. Otherwise a counter goes up by one, or to the
-//   number of a RAISE, and never down (rules F1 to F3).
+// - An absent counter starts at the server's clock, or ahead of it. Otherwise a counter never goes
+//   down (rules F1 to F3, F7). It expires only after the clock has passed it (rule F4).
 // - No two grants of a resource have the same number, and a grant that was requested after another
 //   was returned has a larger one (rules F1, F2). This holds as long as counters last. If a server
 //   loses a counter and starts it no higher than it once was, because of its clock, the resource is
@@ -11,6 +11,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -33,7 +34,7 @@ class Fences {
 
     void key_set(SimServer& server, std::string_view key, std::string_view value);
     void key_loaded(SimServer& server, std::string_view key, std::string_view value);
-    void key_gone(SimServer& server, std::string_view key);
+    void key_gone(SimServer& server, std::string_view key, bool expired);
 
     /// The number of resources of which a counter has started too low.
     int rewound() const noexcept { return static_cast<int>(rewound_.size()); }
@@ -41,9 +42,12 @@ class Fences {
   private:
     struct Counter {
         bool there = false;
-        bool counted_from_nothing = false;  ///< It is at 1, within the script that creates it.
+        /// Set while the first number is unchecked: the script that has created the counter at this
+        /// time may still replace or delete it.
+        std::optional<WallMicros> created_at{};
         std::int64_t value = 0, most = 0;
     };
+    void check_start(Counter& counter, int node, int resource);
 
     Verdict& verdict_;
     /// A counter's key -> its resource.

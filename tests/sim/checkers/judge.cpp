@@ -87,7 +87,7 @@ void Judge::on_key_loaded(SimServer& server, std::string_view key, std::string_v
 
 void Judge::on_key_gone(SimServer& server, Link* link, std::string_view key, std::string_view value,
                         Gone why) {
-    if (why != Gone::overwritten) fences.key_gone(server, key);
+    if (why != Gone::overwritten) fences.key_gone(server, key, why == Gone::expired);
     if (Attempt* const changed = commands.key_gone(server, link, key, value, why)) {
         exclusion.votes_changed(*changed);
     }

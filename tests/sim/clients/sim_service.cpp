@@ -1,9 +1,11 @@
 #include "tests/sim/clients/sim_service.h"
 
 #include <algorithm>
+#include <memory>
 
 #include "lib/base/check.h"
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/redis_commands.h"
 #include "lib/service/servers.h"
 
 namespace quorumlock::sim {
@@ -46,13 +48,14 @@ std::string SimService::uri(std::size_t i) const {
 void SimService::open() {
     QL_CHECK(!locks_);
     auto settings = detail::check_options(plan_.options);
-    const nodes::NodeOptions node_options{plan_.options.connect_timeout,
-                                          plan_.options.max_backlog,
-                                          plan_.options.client_name,
-                                          settings->options.fence_retention,
-                                          {},
-                                          plan_.options.restart_guard == RestartGuard::strict,
-                                          detail::record_key_for(plan_.options, node_count())};
+    const nodes::NodeOptions node_options{
+        plan_.options.connect_timeout,
+        plan_.options.max_backlog,
+        plan_.options.client_name,
+        settings->options.fence_retention,
+        std::make_shared<nodes::RedisCommands>(settings->options.fence_retention, "", node_count()),
+        plan_.options.restart_guard == RestartGuard::strict,
+        detail::record_key_for(plan_.options, node_count())};
     detail::ServiceState::Nodes nodes;
     for (std::size_t i = 0; i < node_count(); ++i) {
         auto parsed = nodes::parse_node_uri(uri(i));

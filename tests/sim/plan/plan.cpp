@@ -108,8 +108,7 @@ ServiceOptions draw_options(const Plan& plan, Random& random) {
 /// Options that should make no difference to the checkers.
 void draw_rest(ServiceOptions& options, Random& random) {
     if (random.chance(1, 4)) {
-        const Nanos least = std::max<Nanos>(2 * options.max_ttl, std::chrono::minutes(10));
-        options.fence_retention = random.chance(1, 4) ? limits::kMaxWait : least;
+        options.fence_retention = random.chance(1, 4) ? limits::kMaxWait : 2 * options.max_ttl;
     }
     if (random.chance(1, 4)) options.client_name = options.label = std::string(64, 'x');
     if (random.chance(1, 32)) options.observer = std::make_shared<Observer>();

@@ -384,27 +384,5 @@ TEST(RedisPromotion, the_record_names_the_promotion_and_reports_its_age) {
     EXPECT_EQ(age(second.c_str()), 0) << "written by a clock that was ahead";
 }
 
-// Rule F4. The second half of a counter's life is only for counters that are no longer used.
-TEST(RedisCounter, a_counter_is_prolonged_where_its_number_is_old) {
-    RedisServer server;
-    const auto wall = std::chrono::system_clock::now().time_since_epoch();
-    const std::int64_t now = std::chrono::duration_cast<std::chrono::microseconds>(wall).count();
-    const auto acquire_at = [&](std::int64_t counter) {
-        server.command({"SET", "c", std::to_string(counter), "PX", "500000"});
-        server.command({"DEL", "r"});
-        return std::stol(
-            server.command({"EVAL", std::string(kAcquireScript), "2", "r", "c", "token", "10000",
-                            "2000000", std::to_string(now / 1'000'000)}));
-    };
-    const auto lives = [&] { return std::stol(server.command({"PTTL", "c"})); };
-    constexpr std::int64_t kSecond = 1'000'000;
-    EXPECT_EQ(acquire_at(now - 900 * kSecond), now - 900 * kSecond + 1);
-    EXPECT_LE(lives(), 500'000) << "young";
-    EXPECT_GE(acquire_at(now - 1100 * kSecond), now) << "old";
-    EXPECT_GT(lives(), 1'900'000);
-    EXPECT_EQ(acquire_at(now + 3600 * kSecond), now + 3600 * kSecond + 1);
-    EXPECT_GT(lives(), 1'900'000) << "ahead of the clock, it does not show its age";
-}
-
 }  // namespace
 }  // namespace quorumlock::nodes

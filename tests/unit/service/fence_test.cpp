@@ -62,6 +62,20 @@ TEST_F(ServiceFence, a_late_grant_is_raised_after_the_answer) {
     EXPECT_EQ(node(2).count("raise"), 1u) << "one round trip again";
 }
 
+TEST_F(ServiceFence, a_renewed_lock_renews_its_counter_before_it_expires) {
+    // Rule F8
+    open({6, 6, 6});
+    auto lock = world->after(0s, world->locks->try_acquire("r", {.ttl = 30s, .renew = true}));
+    ASSERT_TRUE(lock);
+    world->env.advance(25s);
+    EXPECT_EQ(node(0).count("raise"), 0u);
+    world->env.advance(30s);
+    EXPECT_EQ(node(0).count("raise"), 1u) << "the counter may expire after a minute";
+    world->env.advance(100s);
+    EXPECT_EQ(node(0).count("raise"), 2u) << "and two minutes after a RAISE";
+    EXPECT_EQ(node(0).counters["r"], 7);
+}
+
 TEST_F(ServiceFence, an_unresponsive_raise_has_a_time_limit_of_its_own_and_is_undone) {
     open({4, 9, 6});
     node(2).mode = Mode::fail;

@@ -5,7 +5,7 @@
 -- ARGV[1]  the owner token, or the token, a space and a note
 -- ARGV[2]  the TTL in ms
 --
--- Granted: replies with the counter's new number, or OK without a counter.
+-- Granted: replies with the counter's new number (see parts/count.lua), or OK without a counter.
 -- Refused: replies with {0, the holder's remaining ms, the holder's note or '', the holder's token}.
 --#include take
 

@@ -13,7 +13,7 @@ if failed(value) then return value end
 if is_shared(value) then
     -- Another reader may have counted further since. That is just as good.
     local stored = redis.pcall('GET', counter)
-    if type(stored) == 'string' and (tonumber(stored) or 0) >= tonumber(target) then return DONE end
+    if type(stored) == 'string' and (tonumber(stored) or 0) > tonumber(target) then return DONE end
 elseif not value or token_of(value) ~= token then
     return ABSENT
 end
