@@ -28,11 +28,9 @@ Nanos in_force(const ServiceOptions& options) {
     return settings ? settings->options.fence_retention : Nanos{-1};
 }
 
-TEST(FenceRetention, is_an_hour_unless_twice_max_ttl_is_more) {
-    EXPECT_EQ(in_force({}), 1h);
-    EXPECT_EQ(in_force(retaining(0s, 30min)), 1h);
-    EXPECT_EQ(in_force(retaining(0s, 30min + 1ms)), 1h + 2ms);
-    EXPECT_EQ(in_force(retaining(0s, 24h)), 48h);
+TEST(FenceRetention, is_a_minute_whatever_max_ttl_is) {
+    EXPECT_EQ(in_force({}), 1min);
+    EXPECT_EQ(in_force(retaining(0s, 24h)), 1min);
 }
 
 TEST(FenceRetention, may_be_from_twice_max_ttl_to_a_year) {
