@@ -47,6 +47,10 @@ TEST(FullFences, H1_three_attempts_repair_and_raise_counters_that_are_there) {
     expect_holds<FenceWorld>(rules, 15809965);
 }
 
+TEST(FullFences, F7_attempts_propose_and_nodes_lose_their_data) {
+    expect_holds<FenceWorld>(FenceRules{.proposals = {2, 3}, .loses_data = true}, 1035539);
+}
+
 TEST(FullLeases, three_attempts_extend_and_all_nodes_restart) {
     expect_holds<LeaseWorld>(LeaseRules{.attempts = 3, .extensions = 4, .restarts = 3}, 6099676);
 }
