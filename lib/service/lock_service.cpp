@@ -154,7 +154,8 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
         options.max_backlog,
         options.client_name,
         checked->options.fence_retention,
-        std::make_shared<nodes::RedisCommands>(checked->options.fence_retention, options.prefix),
+        std::make_shared<nodes::RedisCommands>(checked->options.fence_retention, options.prefix,
+                                               parsed->size() + options.nodes.size()),
         checked->options.restart_guard == RestartGuard::strict,
         detail::record_key_for(options, parsed->size() + options.nodes.size()),
         guards};

@@ -12,7 +12,6 @@ namespace quorumlock::detail {
 
 namespace {
 
-using std::chrono::hours;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
@@ -97,9 +96,7 @@ Result<Settings> check_options(const ServiceOptions& o) {
         return bad("client_name must be up to 64 printable ASCII characters without spaces");
     }
     Settings settings{o, static_cast<std::uint32_t>(std::lround(o.drift_factor * 1e6))};
-    if (o.fence_retention == Nanos{0}) {
-        settings.options.fence_retention = std::max<Nanos>(hours(1), 2 * o.max_ttl);
-    }
+    if (o.fence_retention == Nanos{0}) settings.options.fence_retention = std::chrono::minutes(1);
     return settings;
 }
 

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "lib/base/bounds.h"
+#include "lib/nodes/redis/redis_handshake.h"
 
 namespace quorumlock::nodes {
 

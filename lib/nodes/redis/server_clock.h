@@ -10,9 +10,10 @@
 #include <quorumlock/time.h>
 
 #include "lib/env/env.h"
-#include "lib/nodes/redis/redis_handshake.h"
 
 namespace quorumlock::nodes {
+
+struct ServerInfo;
 
 /// Fencing counters count in microseconds.
 constexpr std::int64_t in_us(Nanos time) noexcept { return time.count() / 1000; }
