@@ -21,7 +21,7 @@ export interface ConnectOptions {
   minValidity?: number
   /** [1000] How long close() may take. */
   drainTimeout?: number
-  /** [an hour] How long the servers remember the fencing number of a lock that nobody uses. */
+  /** [a minute] How long the servers remember the fencing number of a lock that nobody uses. */
   fenceRetention?: number
   /**
    * ['automatic'] A server that restarts may have lost its locks. It grants none until these have

@@ -12,7 +12,7 @@
 namespace quorumlock::nodes {
 namespace {
 
-class RedisCounter : public ::testing::Test {
+class CounterScript : public ::testing::Test {
   protected:
     static constexpr std::int64_t kSecond = 1'000'000, kHour = 3600 * kSecond;
 
@@ -22,9 +22,10 @@ class RedisCounter : public ::testing::Test {
     /// Returns the counter afterwards. `proposal`: the number and its largest lead, or nothing.
     std::int64_t acquire(const std::vector<std::int64_t>& proposal = {}) {
         server.command({"DEL", "r"});
-        std::vector<std::string> words{
-            "EVAL",    std::string(kAcquireScript),   "2", "r", "c", "token", "1000000",
-            "2000000", std::to_string(now / kSecond), "0", "0"};
+        const std::string script = "local reply = (function() " + std::string(kAcquireScript) +
+                                   " end)() return type(reply) == 'table' and -reply[1] or reply";
+        std::vector<std::string> words{"EVAL", script, "2", "r", "c", "token"};
+        words.insert(words.end(), {"1000000", "2000000", std::to_string(now / kSecond), "0", "0"});
         for (const std::int64_t number : proposal) words.push_back(std::to_string(number));
         reply = server.command(words);
         return std::stol(server.command({"GET", "c"}));
@@ -35,11 +36,11 @@ class RedisCounter : public ::testing::Test {
     const std::int64_t now = std::chrono::duration_cast<std::chrono::microseconds>(
                                  std::chrono::system_clock::now().time_since_epoch())
                                  .count();
-    std::string reply;
+    std::string reply;  ///< Negative if the number came in an array.
 };
 
 // The second half of a counter's life is only for counters that are no longer used.
-TEST_F(RedisCounter, a_counter_is_prolonged_where_its_number_is_old) {
+TEST_F(CounterScript, a_counter_is_prolonged_where_its_number_is_old) {
     store(now - 50 * kSecond);
     EXPECT_EQ(acquire(), now - 50 * kSecond + 1);
     EXPECT_LE(life_ms(), 500'000) << "young";
@@ -48,13 +49,13 @@ TEST_F(RedisCounter, a_counter_is_prolonged_where_its_number_is_old) {
     EXPECT_GT(life_ms(), 1'900'000);
 }
 
-TEST_F(RedisCounter, a_counter_ahead_of_the_clock_lasts_until_the_clock_has_passed_it) {
+TEST_F(CounterScript, a_counter_ahead_of_the_clock_lasts_until_the_clock_has_passed_it) {
     store(now + kHour);
     EXPECT_EQ(acquire(), now + kHour + 1);
     EXPECT_GT(life_ms(), 5'000'000);
 }
 
-TEST_F(RedisCounter, a_raised_counter_lasts_until_the_clock_has_passed_it) {
+TEST_F(CounterScript, a_raised_counter_lasts_until_the_clock_has_passed_it) {
     acquire();
     EXPECT_EQ(server.command({"EVAL", std::string(kRaiseScript), "2", "r", "c", "token",
                               std::to_string(now + kHour), "2000000"}),
@@ -62,7 +63,7 @@ TEST_F(RedisCounter, a_raised_counter_lasts_until_the_clock_has_passed_it) {
     EXPECT_GT(life_ms(), 5'000'000);
 }
 
-TEST_F(RedisCounter, a_new_or_old_counter_starts_at_the_proposal) {
+TEST_F(CounterScript, a_new_or_old_counter_starts_at_the_proposal) {
     EXPECT_EQ(acquire({now + kHour, kHour}), now + kHour);
     EXPECT_EQ(reply, std::to_string(now + kHour));
     EXPECT_GT(life_ms(), 1'900'000);
@@ -70,19 +71,18 @@ TEST_F(RedisCounter, a_new_or_old_counter_starts_at_the_proposal) {
     EXPECT_EQ(acquire({now + kHour, kHour}), now + kHour);
 }
 
-TEST_F(RedisCounter, a_young_counter_ignores_the_proposal) {
+TEST_F(CounterScript, a_young_counter_ignores_the_proposal) {
     store(now);
     EXPECT_EQ(acquire({now + kHour, kHour}), now + 1);
 }
 
-TEST_F(RedisCounter, a_proposal_behind_the_clock_is_ignored) {
+TEST_F(CounterScript, a_proposal_behind_the_clock_is_ignored) {
     const std::int64_t counter = acquire({now - kSecond, kHour});
     EXPECT_GE(counter, now);
-    EXPECT_NE(reply.find(std::to_string(counter)), std::string::npos);
-    EXPECT_NE(reply, std::to_string(counter)) << "an array shows the client the clock";
+    EXPECT_EQ(reply, std::to_string(-counter)) << "an array shows the client the clock";
 }
 
-TEST_F(RedisCounter, a_proposal_too_far_ahead_is_ignored) {
+TEST_F(CounterScript, a_proposal_too_far_ahead_is_ignored) {
     EXPECT_LT(acquire({now + 2 * kHour, kHour}), now + kHour);
 }
 
