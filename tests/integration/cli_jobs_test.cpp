@@ -114,7 +114,9 @@ TEST_F(CliJobs, needs_a_quorum_and_says_what_a_user_without_scan_can_do) {
     EXPECT_EQ(refused.how, "exit code 69");
     EXPECT_THAT(refused.err, HasSubstr("needs +scan"));
     EXPECT_EQ(call({"jobs", "j", "--check"}).how, "exit code 0");
-    EXPECT_EQ(call({"jobs", "j", "--forget"}).how, "exit code 69");
+    const CliEnd forget = call({"jobs", "j", "--forget"});
+    EXPECT_EQ(forget.how, "exit code 69");
+    EXPECT_THAT(forget.err, HasSubstr("deleting them needs +scan"));
 }
 
 TEST_F(CliJobs, doctor_warns_if_no_server_saves_the_records) {

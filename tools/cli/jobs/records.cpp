@@ -44,6 +44,11 @@ void add_obstacles(const Error& error, std::vector<NodeReport>& obstacles) {
     }
 }
 
+bool any_refused(const std::vector<NodeReport>& nodes) {
+    return std::ranges::any_of(
+        nodes, [](const NodeReport& node) { return node.kind == CauseClass::rejected; });
+}
+
 }  // namespace
 
 Result<std::set<std::string>> find_jobs(const Settings& settings) {
@@ -55,8 +60,7 @@ Result<std::set<std::string>> find_jobs(const Settings& settings) {
     if (!failed) return std::move(failed).error();
     const std::size_t all = settings.nodes.size(), answered = all - failed->size();
     if (answered >= quorum_of(all)) return jobs;
-    const bool refused = std::ranges::any_of(
-        *failed, [](const NodeReport& node) { return node.kind == CauseClass::rejected; });
+    const bool refused = any_refused(*failed);
     const Error error = too_few(answered, all, "were searched", *std::move(failed));
     return refused ? with_advice(error, "finding jobs needs +scan; without it, name them") : error;
 }
@@ -117,7 +121,9 @@ Result<std::set<std::string>> forget_jobs(const Settings& settings,
     });
     if (!failed) return std::move(failed).error();
     if (failed->empty()) return found;
-    return Error(Errc::no_quorum, "some servers still have the records; try again when all reply",
+    const std::string advice =
+        any_refused(*failed) ? "deleting them needs +scan and +del" : "try again when all reply";
+    return Error(Errc::no_quorum, "some servers still have the records; " + advice,
                  *std::move(failed));
 }
 
