@@ -27,7 +27,7 @@ export interface ConnectOptions {
    * ['automatic'] A server that restarts may have lost its locks. It grants none until these have
    * ended: always with 'strict', except at a first start with 'automatic', and never with 'off'.
    */
-  restartGuard?: 'automatic' | 'strict' | 'off'
+  restartGuard?: 'auto' | 'automatic' | 'strict' | 'off'
   /** Others see who holds a lock: this text, the host and the process id. */
   label?: string
   /** All keys on the servers begin with it, such as 'app:'. Clients that share locks need the same prefix. */

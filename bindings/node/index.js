@@ -112,7 +112,7 @@ function serviceOptions(options) {
   const { restartGuard = 'automatic', label = '', clientName = 'quorumlock', driftFactor = 0.01,
     maxBacklog = 1024, prefix = '', debug = false, ...times } = check(options, forConnect)
   for (const name in times) times[name] = time(times[name], name, name === 'minValidity' ? 0 : 1)
-  const guard = restartGuards.indexOf(restartGuard)
+  const guard = restartGuards.indexOf(restartGuard === 'auto' ? 'automatic' : restartGuard)
   if (guard < 0) refuse(`restartGuard must be one of ${restartGuards.join(', ')}`)
   if (typeof driftFactor !== 'number') refuse(`driftFactor must be a number, not ${shown(driftFactor)}`)
   if (!Number.isInteger(maxBacklog) || maxBacklog < 1) {
@@ -434,6 +434,8 @@ class Locks extends EventEmitter {
   constructor(uris = process.env.QUORUMLOCK_NODES ?? '', options = {}) {
     super()
     warnOfOtherEvents(this, eventKinds)
+    // This would mean QUORUMLOCK_NODES.
+    if (Array.isArray(uris) && uris.length === 1 && uris[0] === '') refuse('the only URI in the list is empty')
     if (Array.isArray(uris)) uris = uris.map((uri) => uriText(uri, 'a URI')).join()
     const pending = []
     const deliver = (...results) => {

@@ -281,6 +281,8 @@ test('wrong arguments are refused, and the message names them', async () => {
   await refused(() => connect('http://host'), /http/)
   await refused(() => connect(servers.uris, { timeout: 5 }), /"timeout".*nodeTimeout/)
   await refused(() => connect(servers.uris, { restartGuard: 'on' }), /restartGuard/)
+  await connect('memory:', { restartGuard: 'auto' }).close()
+  await refused(() => connect(['']), /is empty/)
   await refused(() => locks.acquire(5), /string, not 5/)
   await refused(() => locks.acquire(['a', 5]), /string, not 5/)
   await refused(() => locks.acquire(['a', 'b'], { slots: 2 }), /slots.*single name/)

@@ -149,25 +149,24 @@ std::optional<Error> foreign_key(LockService& service, const std::string& name) 
 void add_acquire(CLI::App& app, Context& context) {
     auto flags = std::make_shared<AcquireFlags>();
     CLI::App* verb = app.add_subcommand(
-        "acquire",
-        "Take a lock, print it as one JSON object, and leave it held until its ttl ends");
+        "acquire", "Take a lock, print it as one JSON object, and leave it held until it expires");
     verb->add_option("RESOURCE", flags->resource, "what to lock, 1..4096 bytes")->required();
-    verb->add_option("--ttl", flags->ttl, "how long the lock is held, 10ms..max-ttl [30s]");
+    verb->add_option("--ttl", flags->ttl, "how long the lock is held, 10ms..max-ttl [30s]")
+        ->type_name("DURATION");
     verb->add_option("--wait", flags->wait,
-                     "how long to wait while another holder has the lock, or forever [0]");
+                     "how long to wait while another holder has the lock, or forever [0]")
+        ->type_name("DURATION");
     verb->add_flag("--shared", flags->shared,
                    "for a reader: readers share the lock, and a client without it has it alone");
     verb->add_flag("--only-token", flags->only_token,
-                   "print only the token, for a script: TOKEN=$(quorumlock acquire NAME "
+                   "print only the owner token, for a script: TOKEN=$(quorumlock acquire NAME "
                    "--only-token) || exit");
     verb->footer(
         "Prints {\"resource\", \"token\", \"fence\" if there is one, \"validity_ms\", \"nodes\"}.\n"
         "A name or token that is not UTF-8 is printed as base64 in \"resource_base64\".\n"
         "Nothing renews the lock: see `extend`, or `run`, which holds it as long as a command "
         "runs.");
-    verb->callback([&context, flags] {
-        context.action = [&context, flags] { return run_acquire(context, *flags); };
-    });
+    set_action(*verb, context, [&context, flags] { return run_acquire(context, *flags); });
 }
 
 }  // namespace quorumlock::cli
