@@ -15,6 +15,8 @@ namespace {
 constexpr std::size_t kMaxQueuedEvents = 1024;
 /// A server that fails now and then is reported at most once in this time.
 constexpr Nanos kServerReportPause = std::chrono::minutes(1);
+/// In an outage, each lock tries to renew up to a hundred times. Each loss is still reported.
+constexpr Nanos kRenewalReportPause = std::chrono::seconds(10);
 
 LogOptions log_options(ql_event_mode mode) {
     if (mode == QL_EVENTS_DEBUG) return {.least = LogLevel::debug, .lines_per_second = 1000};
@@ -91,6 +93,10 @@ void Events::on_acquire(const AcquireEvent& event) { calls_.on_acquire(event); }
 void Events::on_release(const ReleaseEvent& event) { calls_.on_release(event); }
 void Events::on_break(const BreakEvent& event) { background_.on_break(event); }
 void Events::on_extend(const ExtendEvent& event) {
+    if (event.renewal && event.error && mode_ != QL_EVENTS_DEBUG) {
+        if (renewal_reported_ && event.at - *renewal_reported_ < kRenewalReportPause) return;
+        renewal_reported_ = event.at;
+    }
     (event.renewal ? background_ : calls_).on_extend(event);
 }
 

@@ -56,6 +56,7 @@ class Events final : public Observer {
     LoggingObserver background_;  ///< Renewals and breaks.
     std::set<std::string, std::less<>> warnings_;
     std::map<std::string, Server, std::less<>> servers_;
+    std::optional<Instant> renewal_reported_;  ///< When a failed renewal was last reported.
     bool printed_a_loss_ = false;
 
     std::mutex mutex_;  // guards all below

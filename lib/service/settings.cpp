@@ -151,9 +151,7 @@ std::optional<Error> check_ttl(Nanos ttl, const Settings& settings) {
     const bool too_long = ttl > limits::kMinTtl || means_forever(ttl);
     return bad("ttl is " + given_text(ttl) + "; it must be within 10 ms .. " +
                text_of(settings.options.max_ttl) + " (max_ttl)" +
-               (too_long ? "; a lock that is renewed can be held for longer, or raise max_ttl for "
-                           "all clients of these servers"
-                         : ""));
+               (too_long ? "; renew the lock, or raise max_ttl for all clients" : ""));
 }
 
 std::optional<Error> check_extend(Nanos ttl, const Settings& settings) {

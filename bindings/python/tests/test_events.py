@@ -36,6 +36,15 @@ def test_a_loss_is_logged_while_the_program_makes_no_call(locks, servers, name, 
     assert not lock.held()
 
 
+def test_an_outage_does_not_flood_the_log(new_servers, caplog):
+    with quorumlock.connect(new_servers.uris, node_timeout=5) as locks:
+        lock = locks.acquire("a", ttl=2, wait=30).get()
+        new_servers.kill(1, 2)
+        assert lock.wait_lost(30)
+        eventually(lambda: logged(caplog, "lost"))
+    assert caplog.text.count("renewal a:") <= 2
+
+
 def test_a_dead_server_is_logged_once(new_servers, caplog):
     with quorumlock.connect(new_servers.uris, node_timeout=5) as locks:
         locks.nodes()

@@ -40,10 +40,11 @@ TEST_F(RedisNodeFence, an_acquire_asks_for_the_counter_and_reports_it) {
     env.run();
     EXPECT_EQ(redis.take()[0],
               "1: ACQUIRE r quorumlock:fence:{r} " + word('a') + " 10000 14400000 " + wall());
-    redis.reply(":41\r\n*2\r\n:0\r\n:77\r\n*2\r\n:0\r\n:-1\r\n-OOM x\r\n");
+    redis.reply(":41\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n*2\r\n:0\r\n:-1\r\n-OOM x\r\n");
     EXPECT_THAT(take_outcomes(),
                 ElementsAre(Heard{1, NodeVote::granted, 0, CauseClass::none, "", 41},
-                            Heard{2, NodeVote::refused, 77}, Heard{3, NodeVote::refused, -1},
+                            Heard{2, NodeVote::refused, 77},
+                            Heard{3, NodeVote::refused, -1, CauseClass::wrong_data},
                             Heard{4, NodeVote::failed, 0, CauseClass::no_space}));
 }
 

@@ -34,10 +34,11 @@ TEST_F(RedisNodeSteps, a_refusal_reports_the_holders_remaining_time_where_asked)
     env.run();
     const std::string line = "1: ACQUIRE r " + word('a') + " 1000";
     EXPECT_THAT(redis.take(), ElementsAre(line, line, line));
-    redis.reply("*2\r\n:0\r\n:4321\r\n*2\r\n:0\r\n:-1\r\n+OK\r\n");
-    EXPECT_THAT(take_heard(),
-                ElementsAre(Heard{1, NodeVote::refused, 4321}, Heard{2, NodeVote::refused, -1},
-                            Heard{3, NodeVote::granted, 0}));
+    redis.reply("*3\r\n:0\r\n:4321\r\n$0\r\n\r\n*2\r\n:0\r\n:-1\r\n+OK\r\n");
+    EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::refused, 4321},
+                                          Heard{2, NodeVote::refused, -1, CauseClass::wrong_data,
+                                                "the key is not a string"},
+                                          Heard{3, NodeVote::granted, 0}));
 }
 
 TEST_F(RedisNodeSteps, extend_says_extended_absent_or_taken) {

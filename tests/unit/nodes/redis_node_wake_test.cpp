@@ -74,7 +74,7 @@ class RedisNodeWake : public RedisNodeTest {
         (void)redis.take();
         acquire_subscribed('a', true);
         EXPECT_THAT(redis.take(), SizeIs(1)) << "not subscribed";
-        feed(0, "*2\r\n:0\r\n:77\r\n");
+        feed(0, "*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
         env.connections[0]->close();  // a new connection tries again, without another notice
         env.advance(s(1));
         ASSERT_THAT(env.connections, SizeIs(4));
@@ -152,7 +152,7 @@ TEST_F(RedisNodeWake, a_fenced_acquire_subscribes_in_the_same_write) {
     ASSERT_THAT(seen, SizeIs(2));
     EXPECT_EQ(seen[0], "1: CLIENT CACHING YES");
     EXPECT_THAT(seen[1], HasSubstr("1: ACQUIRE r "));
-    feed(0, "+OK\r\n*2\r\n:0\r\n:77\r\n");
+    feed(0, "+OK\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
     EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::refused, 77}));
     EXPECT_THAT(subscribed, ElementsAre(true));
 }
@@ -165,7 +165,7 @@ TEST_F(RedisNodeWake, an_acquire_without_fence_is_subscribed_by_the_script) {
     ASSERT_THAT(seen, SizeIs(2));
     EXPECT_EQ(seen[0], "1: CLIENT CACHING YES");
     EXPECT_THAT(seen[1], HasSubstr("1: ACQUIRE r "));
-    feed(0, "+OK\r\n*2\r\n:0\r\n:77\r\n");
+    feed(0, "+OK\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
     EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::refused, 77}));
     EXPECT_THAT(subscribed, ElementsAre(true));
 }
@@ -178,7 +178,7 @@ TEST_F(RedisNodeWake, before_tracking_is_on_nothing_is_subscribed) {
     (void)redis.take();
     acquire_subscribed('a', true);
     EXPECT_THAT(redis.take(), SizeIs(1));
-    feed(0, "+OK\r\n*2\r\n:0\r\n:77\r\n");  // the reply to TRACKING, then the refusal
+    feed(0, "+OK\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n");  // the reply to TRACKING, then the refusal
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
@@ -191,7 +191,7 @@ TEST_F(RedisNodeWake, subscribes_again_after_noscript) {
     ASSERT_THAT(seen, SizeIs(2));
     EXPECT_EQ(seen[0], "1: CLIENT CACHING YES");
     EXPECT_THAT(seen[1], HasSubstr("1: ACQUIRE_TEXT r "));
-    feed(0, "+OK\r\n*2\r\n:0\r\n:5\r\n");
+    feed(0, "+OK\r\n*3\r\n:0\r\n:5\r\n$0\r\n\r\n");
     EXPECT_THAT(subscribed, ElementsAre(true));
 }
 
@@ -214,14 +214,14 @@ TEST_F(RedisNodeWake, reports_a_late_grant_since_no_notification_follows_it) {
 TEST_F(RedisNodeWake, is_not_subscribed_where_arming_was_refused) {
     watch();
     acquire_subscribed('a', true);
-    feed(0, "-ERR no\r\n*2\r\n:0\r\n:77\r\n");
+    feed(0, "-ERR no\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
 TEST_F(RedisNodeWake, a_server_that_was_busy_is_asked_to_report_changes_again) {
     watch();
     acquire_subscribed('a', true);
-    feed(0, "-BUSY Redis is busy running a script.\r\n*2\r\n:0\r\n:77\r\n");
+    feed(0, "-BUSY Redis is busy running a script.\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
     EXPECT_THAT(subscribed, ElementsAre(false));
     EXPECT_THAT(woken, ElementsAre("")) << "earlier subscribers are no longer notified";
     env.advance(s(1));
@@ -240,14 +240,14 @@ TEST_F(RedisNodeWake, a_server_that_was_busy_is_asked_to_report_changes_again) {
 TEST_F(RedisNodeWake, a_permission_that_is_taken_away_later_is_reported) {
     watch();
     acquire_subscribed('a', true);
-    feed(0, std::string(kForbidden) + "*2\r\n:0\r\n:77\r\n");
+    feed(0, std::string(kForbidden) + "*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
     expect_given_up();
 }
 
 TEST_F(RedisNodeWake, nothing_is_subscribed_where_arming_was_refused) {
     watch();
     acquire_subscribed('a', false);
-    feed(0, "-ERR no\r\n*2\r\n:0\r\n:77\r\n");
+    feed(0, "-ERR no\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
     EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::refused, 77}));
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
@@ -261,7 +261,7 @@ TEST_F(RedisNodeWake, reports_the_keys_in_a_message_but_not_counters) {
 TEST_F(RedisNodeWake, a_refusal_after_tracking_was_forbidden_is_not_subscribed) {
     watch();
     acquire_subscribed('a', true);
-    feed(0, std::string(kForbidden) + "*2\r\n:0\r\n:77\r\n");
+    feed(0, std::string(kForbidden) + "*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
@@ -284,7 +284,7 @@ TEST_F(RedisNodeWake, a_lost_second_connection_notifies_all_waiters_and_is_opene
     EXPECT_THAT(woken, ElementsAre(""));
     acquire_subscribed('a', true);
     EXPECT_THAT(redis.take(), SizeIs(1)) << "nothing can be subscribed";
-    feed(0, "*2\r\n:0\r\n:77\r\n");
+    feed(0, "*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
     env.advance(s(1));
     ASSERT_THAT(env.connections, SizeIs(3));
     answer_subscribe(2);
@@ -297,7 +297,7 @@ TEST_F(RedisNodeWake, what_was_subscribed_by_a_lost_connection_is_not_subscribed
     acquire_subscribed('a', true);
     env.connections[1]->close();
     env.run();
-    feed(0, "+OK\r\n*2\r\n:0\r\n:77\r\n");
+    feed(0, "+OK\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
@@ -307,7 +307,8 @@ TEST_F(RedisNodeWake, what_was_subscribed_by_an_earlier_subscription_is_not_subs
     env.connections[1]->close();
     env.advance(s(1));
     answer_subscribe(2);
-    feed(0, "+OK\r\n*2\r\n:0\r\n:77\r\n+OK\r\n");  // the replies to the acquire and to TRACKING
+    feed(0, "+OK\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n+OK\r\n");  // the replies to the acquire and to
+                                                             // TRACKING
     EXPECT_THAT(subscribed, ElementsAre(false));
 }
 
@@ -376,7 +377,7 @@ TEST_F(RedisNodeWake, as_many_notifications_as_were_subscribed_are_not_a_flood) 
     watch();
     for (int i = 0; i < 1500; ++i) {
         acquire_subscribed('a', true);
-        feed(0, "+OK\r\n*2\r\n:0\r\n:77\r\n");
+        feed(0, "+OK\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
         feed(1, message(keys({"r"})) + message(keys({"quorumlock:fence:{r}"})));
     }
     EXPECT_THAT(woken, SizeIs(1500));

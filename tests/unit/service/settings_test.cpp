@@ -59,8 +59,7 @@ TEST(Ttl, beyond_max_ttl_the_error_names_renewal) {
     ASSERT_TRUE(longer);
     EXPECT_EQ(longer->message(),
               "ttl is 86400 s; it must be within 10 ms .. 60 s (max_ttl); "
-              "a lock that is renewed can be held for longer, or raise max_ttl for all clients of "
-              "these servers");
+              "renew the lock, or raise max_ttl for all clients");
     EXPECT_THAT(check_acquire({.ttl = 1ms}, settings)->message(), Not(HasSubstr("renew")));
 }
 

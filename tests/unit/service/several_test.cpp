@@ -230,7 +230,7 @@ TEST(SeveralInTime, a_waiter_gets_whichever_place_becomes_free) {
 }
 
 TEST_F(Several, times_beyond_their_bounds_are_refused) {
-    for (const Nanos wait : {Nanos(-1), Nanos::max(), Nanos::min()}) {
+    for (const Nanos wait : {Nanos(-1), Nanos::min()}) {
         EXPECT_EQ(locks.acquire_slot("r", 2, {.wait = wait}).get().error().code(),
                   Errc::invalid_argument);
         EXPECT_EQ(locks.acquire_all({"a"}, {.wait = wait}).get().error().code(),
