@@ -65,8 +65,13 @@ def package(pattern: str) -> pathlib.Path:
 
 
 def clone() -> pathlib.Path:
+    """A repository of one commit. It is not shallow, because pip's partial clone of a shallow one forks without end."""
     run("git", "init", "--quiet", "--initial-branch=main", "clone")
-    run("git", "-C", "clone", "pull", "--quiet", "--depth=1", ROOT, "HEAD")
+    run("git", "-C", ROOT, "archive", "--output", pathlib.Path("sources.tar").resolve(), "HEAD")
+    run("tar", "-xf", "sources.tar", "-C", "clone")
+    run("git", "-C", "clone", "add", "--force", ".")
+    run("git", "-C", "clone", "-c", "user.name=test", "-c", "user.email=test@quorumlock.invalid",
+        "commit", "--quiet", "--no-gpg-sign", "--message=Sources")
     return pathlib.Path("clone").resolve()
 
 
