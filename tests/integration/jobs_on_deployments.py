@@ -64,7 +64,7 @@ def check_records(machines: Machines) -> None:
 
 def check(command: str, kind: type) -> None:
     with tempfile.TemporaryDirectory() as directory:
-        servers = kind(directory, defaults=True)
+        servers = kind(directory)
         try:
             machines = Machines(command, servers.uri, directory)
             machines.run_all_once()
