@@ -69,6 +69,9 @@ constexpr Row kRows[] = {
     // A command in a script has found the cluster down, or its slot gone.
     {"ERR Script attempted to access a ", {E::cluster, C::busy, false, ""}},
     {"ERR Script attempted to execute a ", {E::cluster, C::busy, false, ""}},
+    {"ERR Unable to execute command", {E::cluster, C::busy, false, ""}},
+    {"Lua script attempted to access a ", {E::cluster, C::busy, false, ""}},  // 6.2
+    {"Lua script attempted to execute a ", {E::cluster, C::busy, false, ""}},
     {"WRONGTYPE",
      {E::wrongtype, C::wrong_data, true, "the key is not a lock; use another resource name"}},
     {"QLCLOCK",
@@ -90,7 +93,7 @@ constexpr Row kRows[] = {
     {"ERR Unknown command called from",
      {E::unknown_command, C::rejected, true, kRename}},  // Valkey
     {"ERR The user executing the script can't", {E::noperm, C::rejected, true, kAllow}},
-    {"The user executing the script can't", {E::noperm, C::rejected, true, kAllow}},
+    {"The user executing the script ", {E::noperm, C::rejected, true, kAllow}},
     {"ERR ACL failure in script", {E::noperm, C::rejected, true, kAllow}},  // since 7.2
     {"ERR unknown subcommand", {E::unknown_command, C::rejected, true, kPassCommand}},
     {"ERR Unknown subcommand", {E::unknown_command, C::rejected, true, kPassCommand}},  // 6.2
@@ -115,20 +118,23 @@ const ErrorMeaning* find(std::string_view text) noexcept {
     return nullptr;
 }
 
-/// The server says whether it has refused a key, a channel or a command. It does not always name
-/// a command in a script.
+/// The server does not always name a command in a script.
 std::string permission_advice(std::string_view text) {
-    const auto has = [&](std::string_view word) { return text.find(word) != text.npos; };
-    constexpr std::string_view kBeforeCommand = "to run the '";
-    if (has(kBeforeCommand)) {
-        const std::string_view rest =
-            text.substr(text.find(kBeforeCommand) + kBeforeCommand.size());
-        return "allow this user +" + one_line(cut(rest, '\'').before);
+    switch (denied_by(text)) {
+        case Denied::key:
+            return std::string(kAllowKeys);
+        case Denied::channel:
+            return "allow this user &__redis__:invalidate";
+        case Denied::other:
+            return "allow this user to access it";
+        default:
+            break;
     }
-    if (!has(" access ")) return std::string(kAllow);
-    if (has(" key")) return std::string(kAllowKeys);
-    return has(" channel") ? "allow this user &__redis__:invalidate"
-                           : "allow this user to access it";
+    constexpr std::string_view kBeforeCommand = "to run the '";
+    const auto at = text.find(kBeforeCommand);
+    if (at == text.npos) return std::string(kAllow);
+    return "allow this user +" +
+           one_line(cut(text.substr(at + kBeforeCommand.size()), '\'').before);
 }
 
 }  // namespace
@@ -149,6 +155,18 @@ const ErrorMeaning& classify(std::string_view text) noexcept {
         }
     }
     return kOther;
+}
+
+/// Since 7.2 the reply may quote the names of the user and the key, which can contain any word.
+Denied denied_by(std::string_view text) noexcept {
+    if (classify(text).what != ServerError::noperm) return Denied::nothing;
+    auto at = text.find("permissions to access ");
+    if (at == text.npos) at = text.find("can't access ");
+    if (at == text.npos) return Denied::command;
+    std::string_view what = text.substr(at);
+    if (const auto name_end = what.rfind("' "); name_end != what.npos) what.remove_prefix(name_end);
+    if (what.find(" key") != what.npos) return Denied::key;
+    return what.find(" channel") != what.npos ? Denied::channel : Denied::other;
 }
 
 std::string one_line(std::string_view text) {

@@ -49,6 +49,11 @@ struct ErrorMeaning {
 /// `text`: the error reply without its leading '-'.
 const ErrorMeaning& classify(std::string_view text) noexcept;
 
+/// What an ACL has refused.
+enum class Denied : std::uint8_t { nothing, command, key, channel, other };
+/// `nothing` for any reply that is not ServerError::noperm.
+Denied denied_by(std::string_view text) noexcept;
+
 /// The server's message, followed by our advice. Arguments that the server repeats are cut off,
 /// because they may contain a password or a token. The message is one line of at most 500 bytes.
 Cause cause_of(std::string_view text);

@@ -282,6 +282,18 @@ TEST(DoctorFindings, files_are_judged_where_the_server_is_not_reached) {
     EXPECT_EQ(not_in_order(judge(nodes, {}), 0), "error login, error certificate");
 }
 
+TEST(DoctorFindings, advice_for_a_server_out_of_reach_rests_on_facts_and_not_on_words) {
+    std::vector<DoctorNode> nodes{server("a"), server("/tmp/quorumlock-cluster-0/1.sock"),
+                                  server("c")};
+    for (DoctorNode& node : nodes) node.redis->failed = {CauseClass::unreachable, "why"};
+    nodes[0].redis->out_of_files = true;
+    nodes[2].redis->failed.text = "too many open files in /quorumlock-cluster-0";
+    const auto findings = judge(nodes, {});
+    EXPECT_THAT(findings.at(0).advice, HasSubstr("ulimit -n"));
+    EXPECT_THAT(findings.at(1).advice, HasSubstr("cluster up"));
+    EXPECT_THAT(findings.at(2).advice, HasSubstr("fix the network"));
+}
+
 TEST(DoctorFindings, whatever_is_not_in_order_says_what_to_do) {
     std::vector<DoctorNode> nodes{server("a"), server("a", "20"), server("c"),
                                   server("d"), server("e"),       server("f")};

@@ -89,6 +89,15 @@ constexpr Case kMeanings[] = {
      false},
     {"ERR Script attempted to access nonexistent global variable 'a'", ServerError::other,
      CauseClass::broken, false},
+    {"ERR Error running script (call to f_0123): @user_script:6: @user_script: 6: Lua script "
+     "attempted to access a non local key in a cluster node",
+     ServerError::cluster, CauseClass::busy, false},
+    {"@user_script: 6: Lua script attempted to execute a command while the cluster is down",
+     ServerError::cluster, CauseClass::busy, false},
+    {"ERR Unable to execute command 'get' in script because undeclared keys were accessed",
+     ServerError::cluster, CauseClass::busy, false},
+    {"@user_script: 2: The user executing the script is lacking the permissions for the command",
+     ServerError::noperm, CauseClass::rejected, true},
     {"ERR syntax error", ServerError::other, CauseClass::broken, false},
     {"", ServerError::other, CauseClass::broken, false},
     {"ASKING", ServerError::other, CauseClass::broken, false},
@@ -115,6 +124,22 @@ TEST(RedisErrors, advice_names_the_permission_that_is_missing) {
     for (const auto& [error, advice] : cases) {
         EXPECT_NE(cause_of(error).text.find(advice), std::string::npos) << cause_of(error).text;
     }
+}
+
+TEST(RedisErrors, names_of_users_and_keys_do_not_change_what_was_denied) {
+    const std::pair<std::string_view, Denied> cases[] = {
+        {"NOPERM User valkey has no permissions to run the 'incr' command", Denied::command},
+        {"ERR ACL failure in script: User key-channel has no permissions to run the 'get' command "
+         "script: 0123, on @user_script:2.",
+         Denied::command},
+        {"NOPERM User keys has no permissions to access the 'a key' channel", Denied::channel},
+        {"NOPERM User a has no permissions to access the 'a channel' key", Denied::key},
+        {"NOPERM this user has no permissions to access one of the keys used", Denied::key},
+        {"ERR The user executing the script can't access at least one of the keys", Denied::key},
+        {"NOPERM No permissions to access a channel", Denied::channel},
+        {"NOPERM User valkey has no permissions to access database 2", Denied::other},
+        {"WRONGTYPE Operation against a key holding the wrong kind of value", Denied::nothing}};
+    for (const auto& [error, denied] : cases) EXPECT_EQ(denied_by(error), denied) << error;
 }
 
 TEST(RedisErrors, a_redirection_without_a_host_keeps_the_current_one) {

@@ -25,12 +25,13 @@ std::string advice_for(CauseClass kind) {
     }
 }
 
-void judge_unreached(int index, const Cause& cause, const DoctorTerms& terms,
+void judge_unreached(int index, const DoctorNode& node, const DoctorTerms& terms,
                      std::vector<Finding>& findings) {
+    const Cause& cause = node.redis->failed;
     const bool login = cause.kind == CauseClass::rejected;
-    const bool for_trials = terms.for_trials || cause.text.find(kClusterName) != std::string::npos;
+    const bool for_trials = terms.for_trials || node.label.find(kClusterName) != std::string::npos;
     std::string advice = advice_for(cause.kind);
-    if (cause.text.find("too many open files") != std::string::npos) {
+    if (node.redis->out_of_files) {
         advice = "this process may not open more files: raise its limit (ulimit -n)";
     } else if (for_trials) {
         advice = "start it again: quorumlock cluster up (with your --dir, if you gave one)";
@@ -64,7 +65,7 @@ void judge_other(int index, const DoctorNode& node, std::vector<Finding>& findin
 void judge_redis(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                  std::vector<Finding>& findings) {
     if (node.redis->failed.kind != CauseClass::none) {
-        return judge_unreached(index, node.redis->failed, terms, findings);
+        return judge_unreached(index, node, terms, findings);
     }
     judge_server(index, node, terms, alone, findings);
     if (node.kind == "cluster" || node.redis->wrong_mode(node.label).empty()) {

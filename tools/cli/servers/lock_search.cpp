@@ -154,9 +154,7 @@ void LockSearch::on_answer(std::size_t index, const resp::Value& reply) {
     if (reply.type == resp::Type::error) {
         const ServerError what = classify(reply.text).what;
         const bool is_guess = batch_ == Batch::trial && trying_[index].may_be_denied;
-        if (is_guess && what == ServerError::noperm && reply.text.find("key") != reply.text.npos) {
-            return;
-        }
+        if (is_guess && denied_by(reply.text) == Denied::key) return;
         // It is not a string, or it has moved to another member of a cluster.
         if (what != ServerError::wrongtype && what != ServerError::moved) return refuse(reply);
     }

@@ -1,6 +1,10 @@
 #include "tools/cli/servers/redis_checkup.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <charconv>
 #include <utility>
 
@@ -72,13 +76,20 @@ void RedisCheckup::start() {
     questions_.start();
 }
 
+void RedisCheckup::on_failed(const Cause& cause) {
+    if (cause.kind == CauseClass::unreachable) {
+        const int spare = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
+        facts_.out_of_files = spare < 0 && errno == EMFILE;
+        if (spare >= 0) ::close(spare);
+    }
+    end(cause);
+}
+
 void RedisCheckup::on_connected() {
     open_.clear();
     const RedisSession& session = questions_.session();
     const NodeUri& uri = questions_.uri();
-    const std::string where = session.where();
-    const auto looked_up = where.rfind(", ");
-    facts_.address = looked_up == std::string::npos ? uri.host : where.substr(looked_up + 2);
+    facts_.address = session.by_name() ? session.address() : uri.host;
     if (uri.kind == NodeUri::Kind::redis_unix) facts_.address = uri.path;
     if (const env::TlsServer* const tls = session.tls().get()) {
         facts_.certificates = tls->certificates();
@@ -177,8 +188,7 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
         case Part::resource:
         case Part::counter:
         case Part::place:
-            if (classify(reply.text).what == ServerError::noperm &&
-                reply.text.find("key") != std::string_view::npos) {
+            if (denied_by(reply.text) == Denied::key) {
                 (question.part == Part::counter ? facts_.counter_refused
                  : question.part == Part::place ? facts_.place_refused
                                                 : facts_.resource_refused) = one_line(reply.text);
@@ -240,11 +250,11 @@ void RedisCheckup::take_right(Right right, const resp::Value& reply) {
     switch (unknown ? ServerError::unknown_command : meaning.what) {
         case ServerError::noperm:
             // The server checks the command before its keys.
-            if (reply.text.find("key") != std::string_view::npos) {
+            if (denied_by(reply.text) == Denied::key) {
                 // This user may have rights only on the counters of its own locks. --resource
                 // checks those.
                 if (options_.resource.empty()) facts_.counter_refused = one_line(reply.text);
-            } else if (reply.text.find("channel") != std::string_view::npos) {
+            } else if (denied_by(reply.text) == Denied::channel) {
                 facts_.channel_refused = one_line(reply.text);
             } else {
                 facts_.refused[static_cast<std::size_t>(right)] = one_line(reply.text);

@@ -72,7 +72,7 @@ class RedisCheckup final : private QuestionEvents {
     void on_connected() override;
     void on_answer(std::size_t index, const resp::Value& reply) override;
     void on_batch_answered() override;
-    void on_failed(const Cause& cause) override { end(cause); }
+    void on_failed(const Cause& cause) override;
 
     void ask(Question question, std::initializer_list<std::string_view> words);
     void ask_first();
