@@ -236,11 +236,19 @@ def check_arrows(tree):
                           f"<{target}> belongs to the service; lib/{layer} lies below it")
 
 
+def reaches_nodes(tree: Tree, header: str, seen: frozenset[str] = frozenset()) -> bool:
+    if header.startswith("lib/nodes/"):
+        return True
+    if not header.startswith(KNOWS_NODES) or header not in tree.files or header in seen:
+        return False
+    return any(reaches_nodes(tree, target, seen | {header}) for _, _, target in includes(tree, header))
+
+
 def check_command(tree):
     for name in tree.cxx("tools/"):
         for number, _, target in includes(tree, name):
-            if target.startswith("lib/nodes/") and not name.startswith(KNOWS_NODES):
-                tree.find(name, number, "arrows", f"only {KNOWS_NODES} includes lib/nodes")
+            if not name.startswith(KNOWS_NODES) and reaches_nodes(tree, target):
+                tree.find(name, number, "arrows", f"only {KNOWS_NODES} includes lib/nodes, also through its headers")
 
 
 def check_sizes(tree):

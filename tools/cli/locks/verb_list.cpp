@@ -21,8 +21,7 @@
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/own_loop.h"
 #include "tools/cli/locks/held_locks.h"
-#include "tools/cli/servers/lock_search.h"
-#include "tools/cli/servers/uris.h"
+#include "tools/cli/servers/lock_searches.h"
 #include "tools/cli/verbs.h"
 
 namespace quorumlock::cli {
@@ -44,22 +43,17 @@ struct ListTerms {
     bool json = false;
 };
 
-/// Searches all servers at the same time.
-class LockList final : private nodes::LockSearch::Events {
+/// Prints the locks that the searches find, once or at an interval.
+class LockList {
   public:
     explicit LockList(ListTerms terms) : terms_(std::move(terms)) {}
 
     /// Returns when all servers have been searched or have failed. With an interval, returns when
     /// stdout can no longer be written.
-    Result<void> run(std::vector<nodes::NodeUri> uris) {
+    Result<void> run(const std::vector<std::string>& uris) {
         if (auto opened = loop_.open(); !opened) return opened;
-        nodes::LockSearch::Events& events = *this;
-        for (std::size_t i = 0; i < uris.size(); ++i) {
-            searches_.push_back(std::make_unique<nodes::LockSearch>(
-                std::move(uris[i]), i, terms_.search, found_, loop_.env(), events));
-            searches_.back()->find_names();
-            searches_.back()->start();
-        }
+        count_ = uris.size();
+        if (auto started = searches_.start(uris, loop_.env()); !started) return started;
         if (terms_.interval > Nanos{0}) {
             loop_.env().arm(next_, loop_.env().event_now() + terms_.interval);
             loop_.run();
@@ -73,17 +67,17 @@ class LockList final : private nodes::LockSearch::Events {
     /// Reports on the nodes that did not answer.
     std::vector<NodeReport> unresponsive() const {
         std::vector<NodeReport> all;
-        for (const auto& each : searches_) {
-            if (each->cause().kind == CauseClass::none) continue;
-            all.push_back({each->label(), NodeVote::failed, each->cause().text});
+        for (const auto& each : searches_.servers()) {
+            if (each.cause.kind == CauseClass::none) continue;
+            all.push_back({each.label, NodeVote::failed, each.cause.text});
         }
         return all;
     }
     Result<void> need_answers() const {
         std::vector<NodeReport> missing = unresponsive();
-        const std::size_t answered = searches_.size() - missing.size();
-        if (answered >= quorum_of(searches_.size())) return {};
-        return too_few(answered, searches_.size(), "answered", std::move(missing));
+        const std::size_t answered = count_ - missing.size();
+        if (answered >= quorum_of(count_)) return {};
+        return too_few(answered, count_, "answered", std::move(missing));
     }
 
     /// Prints everything that is known now. Returns false if stdout cannot be written.
@@ -98,18 +92,7 @@ class LockList final : private nodes::LockSearch::Events {
     }
 
   private:
-    bool busy() const {
-        return std::any_of(searches_.begin(), searches_.end(),
-                           [](const auto& each) { return each->busy(); });
-    }
-
-    void on_search_idle() override {
-        if (busy()) return;
-        // Also ask each server for the names that the others have found.
-        if (!std::exchange(read_, true)) {
-            for (const auto& each : searches_) each->read_keys();
-            if (busy()) return;
-        }
+    void on_idle() {
         if (terms_.interval == Nanos{0}) {
             loop_.end();
         } else if (!shown_) {
@@ -125,10 +108,7 @@ class LockList final : private nodes::LockSearch::Events {
         const Instant now = loop_.env().event_now();
         std::erase_if(found_.by_name,
                       [&](const auto& each) { return now - each.second.seen > kRemembered; });
-        for (const auto& each : searches_) {
-            each->read_keys();
-            each->find_names();
-        }
+        searches_.refresh();
         loop_.env().arm(next_, now + terms_.interval);
     }
 
@@ -166,7 +146,7 @@ class LockList final : private nodes::LockSearch::Events {
 
     std::string table_of(const std::vector<HeldLock>& locks, std::size_t most) const {
         if (locks.empty()) return "no locks found\n";
-        return locks_table(locks, most, searches_.size(), unresponsive().size());
+        return locks_table(locks, most, count_, unresponsive().size());
     }
 
     /// Notes for people, besides the table.
@@ -180,23 +160,22 @@ class LockList final : private nodes::LockSearch::Events {
             all.push_back(one_line(node.node) + " has no vote: " + one_line(node.cause));
         }
         if (auto enough = need_answers(); !enough) all.push_back(enough.error().message());
-        const bool searching =
-            std::any_of(searches_.begin(), searches_.end(), [](const auto& each) {
-                return each->cause().kind == CauseClass::none && !each->searched();
-            });
+        const bool searching = std::ranges::any_of(searches_.servers(), [](const auto& each) {
+            return each.cause.kind == CauseClass::none && !each.searched;
+        });
         if (searching) all.emplace_back("still searching for locks");
         return all;
     }
 
     ordered_json json_of(const std::vector<HeldLock>& locks) const {
-        ordered_json object{{"answered", searches_.size() - unresponsive().size()},
-                            {"quorum", quorum_of(searches_.size())},
+        ordered_json object{{"answered", count_ - unresponsive().size()},
+                            {"quorum", quorum_of(count_)},
                             {"locks", locks_json(locks, terms_.limit)},
                             {"more", locks.size() - std::min(locks.size(), terms_.limit)}};
-        for (const auto& each : searches_) {
-            const bool answered = each->cause().kind == CauseClass::none;
-            ordered_json node{{"node", each->label()}, {"answered", answered}};
-            if (!answered) node["cause"] = one_line(each->cause().text);
+        for (const auto& each : searches_.servers()) {
+            const bool answered = each.cause.kind == CauseClass::none;
+            ordered_json node{{"node", each.label}, {"answered", answered}};
+            if (!answered) node["cause"] = one_line(each.cause.text);
             object["nodes"].push_back(std::move(node));
         }
         return object;
@@ -205,9 +184,10 @@ class LockList final : private nodes::LockSearch::Events {
     const ListTerms terms_;
     OwnLoop loop_;
     nodes::FoundLocks found_;
-    std::vector<std::unique_ptr<nodes::LockSearch>> searches_;
+    LockSearches searches_{terms_.search, found_, [this] { on_idle(); }};
+    std::size_t count_ = 0;  ///< Of servers.
     env::TimerOf<&LockList::show> next_{*this};
-    bool read_ = false, shown_ = false;
+    bool shown_ = false;
     std::size_t lines_ = 0;  ///< In the last frame.
 };
 
@@ -250,13 +230,10 @@ int run_list(const Context& context, ListFlags flags) {
     if (!checked) return context.fail("list", checked.error());
     auto terms = terms_of(flags, settings->service);
     if (!terms) return context.fail("list", terms.error());
-    auto uris = searchable_servers(settings->nodes);
-    if (!uris) return context.fail("list", uris.error());
-    terms->search.nodes = uris->size();
     terms->json = context.json;
     const bool live = terms->search.live;
     LockList list(*std::move(terms));
-    if (auto ran = list.run(*std::move(uris)); !ran) return context.fail("list", ran.error());
+    if (auto ran = list.run(settings->nodes); !ran) return context.fail("list", ran.error());
     if (live) return context.not_written("list");
     if (auto enough = list.need_answers(); !enough) return context.fail("list", enough.error());
     return list.print_once() ? kOk : context.not_written("list");

@@ -15,6 +15,7 @@
 
 #include <quorumlock/observer.h>
 
+#include "lib/service/first_start_notice.h"
 #include "lib/service/service_state.h"
 #include "tools/cli/cluster/server.h"
 #include "tools/cli/common/durations.h"
@@ -23,6 +24,7 @@
 #include "tools/cli/doctor/findings.h"
 #include "tools/cli/jobs/records.h"
 #include "tools/cli/locks/node_text.h"
+#include "tools/cli/servers/uris.h"
 #include "tools/cli/verbs.h"
 
 namespace quorumlock::cli {
@@ -41,15 +43,12 @@ struct NodesFlags {
 class Notices final : public Observer {
   public:
     void on_notice(const NoticeEvent& event) override {
-        if (event.resource.find("(verify=none)") != event.resource.npos)
-            return;  // reported by all verbs
-        // Nobody had locks there before.
-        if (for_trials && event.resource.starts_with("all servers that replied have just")) return;
+        if (std::ranges::count(omitted, event.resource) > 0) return;
         lines.push_back(one_line(event.resource));
     }
 
-    bool for_trials = false;         // set this before the service is opened
-    std::vector<std::string> lines;  // read this after the service has ended
+    std::vector<std::string> omitted;  // set this before the service is opened
+    std::vector<std::string> lines;    // read this after the service has ended
 };
 
 /// Warns about sidecars with different app-ids, because they may not exclude each other.
@@ -199,7 +198,9 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
     RestartWait restart(*settings);
     const bool is_strict = settings->service.restart_guard == RestartGuard::strict;
     if (flags.wait_ready) allow_no_recent_start(settings->service);
-    notices->for_trials = are_for_trials(settings->nodes);
+    notices->omitted = warnings_about(settings->nodes);  // Every subcommand prints these.
+    // Nobody had locks on the servers of `cluster up` before.
+    if (are_for_trials(settings->nodes)) notices->omitted.emplace_back(detail::kFirstStartNotice);
     settings->service.observer = std::move(notices);
     auto service = detail::open_watched(std::move(settings->nodes), std::move(settings->service),
                                         nullptr, !is_strict);

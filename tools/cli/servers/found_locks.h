@@ -1,7 +1,8 @@
-// The locks that a search of the servers has found.
+// What a search of the servers looks for, and the locks that it has found.
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -12,6 +13,19 @@
 #include <quorumlock/time.h>
 
 namespace quorumlock::nodes {
+
+struct LockSearchOptions {
+    Nanos time_limit{0};  ///< See RedisQuestions.
+    std::string client_name;
+    std::size_t nodes = 1;   ///< How many searches work together.
+    std::string pattern;     ///< Glob for names. Empty: all.
+    bool every_key = false;  ///< Each search checks every key, and must be allowed to.
+    /// The first search also checks the keys without a counter that this user may read.
+    bool old_locks = false;
+    /// Go on for ever: take little of the server's time, and reconnect after a failure.
+    bool live = false;
+    std::string prefix{};  ///< ServiceOptions::prefix. Patterns and found names are without it.
+};
 
 /// What one server stores under the name of a lock.
 struct LockKey {

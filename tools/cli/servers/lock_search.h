@@ -16,19 +16,6 @@
 
 namespace quorumlock::nodes {
 
-struct LockSearchOptions {
-    Nanos time_limit{0};  ///< See RedisQuestions.
-    std::string client_name;
-    std::size_t nodes = 1;   ///< How many searches work together.
-    std::string pattern;     ///< Glob for names. Empty: all.
-    bool every_key = false;  ///< Each search checks every key, and must be allowed to.
-    /// The first search also checks the keys without a counter that this user may read.
-    bool old_locks = false;
-    /// Go on for ever: take little of the server's time, and reconnect after a failure.
-    bool live = false;
-    std::string prefix{};  ///< ServiceOptions::prefix. Patterns and found names are without it.
-};
-
 /// The locks that may have this fencing counter: "{a}" shares that of "a". Empty if it is not a
 /// counter.
 std::vector<std::string> names_of_counter(std::string_view key);
