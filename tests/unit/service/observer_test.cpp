@@ -199,6 +199,18 @@ TEST_F(Observed, unresponsive_node_is_reported_as_unknown_at_its_time_limit) {
     EXPECT_EQ(recorder_->answers[2], "node2 acquire unknown 500: no reply in time");
 }
 
+TEST_F(Observed, a_refused_renewal_is_reported_in_the_servers_words) {
+    auto lock = world_.after(Nanos{0}, world_.locks->acquire("r", {.ttl = 3s, .renew = true}));
+    (void)reported();
+    recorder_->answers.clear();
+    world_.nodes[0]->mode = Mode::fail;
+    world_.nodes[0]->cause = {CauseClass::no_space, "NOREPLICAS"};
+    world_.env.advance(1s);
+    (void)reported();
+    EXPECT_EQ(std::ranges::count(recorder_->answers, "node0 extend failed 0: NOREPLICAS"), 1)
+        << ::testing::PrintToString(recorder_->answers);
+}
+
 TEST_F(Observed, loss_renewal_and_the_other_ends_of_a_hold) {
     auto lost = world_.try_acquire("lost", 1s);
     world_.env.advance(2s);
