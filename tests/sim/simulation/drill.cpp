@@ -75,8 +75,9 @@ void Drill::acquire(Program& program) {
     program.service->locks()
         .acquire(kContested, options)
         .then([this, &program](Result<Lock> result) {
+            const bool granted = result.has_value();
             if (over_) return;
-            if (result) on_granted(program, *std::move(result));
+            if (granted) on_granted(program, *std::move(result));
             const Time pause = luck.scaled(20 * kMilli, 1'500 * kMilli);
             stage.at(now() + pause, [this, &program] { go_on(program); });
         });
