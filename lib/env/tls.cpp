@@ -81,9 +81,37 @@ std::string place(const char* variable, const char* standard) {
     return set != nullptr ? set : standard;
 }
 
+/// The distribution's file of CA certificates, if OpenSSL's default file is missing: a package has
+/// its own OpenSSL, which was built for another system. Empty if the user has chosen the CAs.
+std::string distribution_bundle() {
+    std::error_code error;
+    if (!place(X509_get_default_cert_file_env(), "").empty() ||
+        !place(X509_get_default_cert_dir_env(), "").empty() ||
+        std::filesystem::exists(X509_get_default_cert_file(), error)) {
+        return {};
+    }
+    for (const char* const path : {
+             "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Arch
+             "/etc/pki/tls/certs/ca-bundle.crt",                   // RHEL, Amazon Linux
+             "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora
+             "/etc/ssl/ca-bundle.pem",                             // SUSE
+             "/etc/ssl/cert.pem",                                  // Alpine, macOS
+         }) {
+        if (std::filesystem::exists(path, error)) return path;
+    }
+    return {};
+}
+
+void add_system_authorities(SSL_CTX* context) {
+    SSL_CTX_set_default_verify_paths(context);
+    const std::string bundle = distribution_bundle();
+    if (!bundle.empty()) SSL_CTX_load_verify_locations(context, bundle.c_str(), nullptr);
+}
+
 std::string system_state() {
     return state_of(place(X509_get_default_cert_file_env(), X509_get_default_cert_file())) + ";" +
-           state_of(place(X509_get_default_cert_dir_env(), X509_get_default_cert_dir()));
+           state_of(place(X509_get_default_cert_dir_env(), X509_get_default_cert_dir())) + ";" +
+           state_of(distribution_bundle());
 }
 
 std::string read(const char* option, const std::string& path, std::string& bytes) {
@@ -212,7 +240,7 @@ std::string fill(SSL_CTX* context, const TlsOptions& options, const TlsFiles& fi
     if (!options.ca.empty()) {
         why = add_authorities(context, options, files);
     } else if (with_system && options.verify != TlsOptions::Verify::none) {
-        SSL_CTX_set_default_verify_paths(context);
+        add_system_authorities(context);
     }
     if (why.empty() && !options.cert.empty()) why = use_certificate(context, options, files);
     if (why.empty() && !options.cert.empty()) why = use_key(context, options, files);
