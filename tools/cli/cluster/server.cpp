@@ -214,7 +214,14 @@ Result<bool> ClusterServer::stop() {
         const Descriptor handle(static_cast<int>(::syscall(SYS_pidfd_open, process, 0)));
         pollfd ended{handle.get(), POLLIN, 0};
         for (const int signal : {SIGTERM, SIGKILL}) {
-            if (handle.get() < 0 || ended.revents != 0 || running() != process) break;
+            if (ended.revents != 0 || running() != process) break;
+            if (handle.get() < 0) {  // Linux before 5.3 has no such descriptors.
+                for (const int each : {signal, SIGCONT}) (void)::kill(process, each);
+                for (int i = 0; i < 500 && running() == process; ++i) {
+                    std::this_thread::sleep_for(milliseconds(10));
+                }
+                continue;
+            }
             for (const int each : {signal, SIGCONT}) {  // A stopped process would not react.
                 (void)::syscall(SYS_pidfd_send_signal, handle.get(), each, nullptr, 0);
             }

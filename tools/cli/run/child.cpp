@@ -38,8 +38,8 @@ std::vector<char*> pointers(const std::vector<std::string>& texts) {
 
 /// Runs between fork and exec. Other threads may hold any lock, so only async-signal-safe calls are
 /// allowed.
-[[noreturn]] void become(const ChildSpec& spec, char* const* command, char* const* environment,
-                         pid_t parent, int report) noexcept {
+[[noreturn]] void become(const ChildSpec& spec, char* const* command, char* const* in_shell,
+                         char* const* environment, pid_t parent, int report) noexcept {
     (void)::setpgid(0, 0);
     (void)::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != parent) ::_exit(128 + SIGKILL);  // The parent died before the prctl().
@@ -49,6 +49,8 @@ std::vector<char*> pointers(const std::vector<std::string>& texts) {
     (void)::signal(SIGCHLD, spec.ignore_sigchld ? SIG_IGN : SIG_DFL);
     (void)::sigprocmask(SIG_SETMASK, &spec.mask, nullptr);
     ::execvpe(command[0], command, environment);
+    // A script without a #! line. glibc passes it to the shell by itself, but musl does not.
+    if (errno == ENOEXEC) ::execve(in_shell[0], in_shell, environment);
     const int error = errno;
     (void)!::write(report, &error, sizeof error);
     ::_exit(error == ENOENT ? 127 : 126);
@@ -65,11 +67,14 @@ Child start_child(const ChildSpec& spec) {
 
     const std::vector<std::string> variables = merged_environment(spec);
     const std::vector<char*> command = pointers(spec.command);
+    std::vector<std::string> shell_words{"/bin/sh", "-c", R"(exec "$0" "$@")"};
+    shell_words.insert(shell_words.end(), spec.command.begin(), spec.command.end());
+    const std::vector<char*> in_shell = pointers(shell_words);
     const std::vector<char*> environment = pointers(variables);
     const pid_t parent = ::getpid();
     child.pid = ::fork();
     if (child.pid == 0) {
-        become(spec, command.data(), environment.data(), parent, report.get());
+        become(spec, command.data(), in_shell.data(), environment.data(), parent, report.get());
     }
     // Both processes do this, so that neither has to wait for the other.
     if (child.pid > 0) (void)::setpgid(child.pid, child.pid);

@@ -5,6 +5,7 @@
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,10 +14,14 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <ctime>
+#include <filesystem>
 #include <sstream>
 #include <string>
+#include <system_error>
 #include <utility>
+#include <vector>
 
 #include "tools/cli/common/own_arguments.h"
 #include "tools/cli/run/processes.h"
@@ -58,6 +63,24 @@ bool receive(int socket, Message& message, int flags = 0) noexcept {
         // next.
     } while (size < 0 && (errno == EINTR || errno == ECONNRESET));
     return size == sizeof message;
+}
+
+/// Closes `first` and all higher descriptors.
+void close_from(int first) {
+#ifdef SYS_close_range  // musl and glibc before 2.34 have no function for it.
+    if (::syscall(SYS_close_range, first, ~0U, 0) == 0) return;
+#endif
+    // Linux before 5.9, or a container that refuses the call. `run` needs /proc anyway.
+    (void)::close(first);  // The listing needs a free descriptor.
+    std::vector<int> open;
+    std::error_code error;
+    for (std::filesystem::directory_iterator at("/proc/self/fd", error), end; !error && at != end;
+         at.increment(error)) {
+        open.push_back(std::atoi(at->path().filename().c_str()));
+    }
+    for (const int descriptor : open) {
+        if (descriptor >= first) (void)::close(descriptor);
+    }
 }
 
 class Guard {
@@ -111,7 +134,7 @@ class Guard {
         const int exec_error = ::fcntl(child_.exec_error.get(), F_DUPFD_CLOEXEC, 10);
         (void)::dup2(socket, 0);
         (void)::dup2(exec_error, 1);
-        (void)::close_range(2, ~0U, 0);
+        close_from(2);
         socket_ = 0;
         child_.exec_error = Descriptor(1);
     }
