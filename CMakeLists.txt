@@ -8,8 +8,10 @@ project(quorumlock VERSION ${version} LANGUAGES CXX
 option(QUORUMLOCK_DAPR "Locks through Dapr sidecars (dapr://)" ON)
 option(QUORUMLOCK_TELEMETRY "Spans to an OpenTelemetry collector (OtlpExporter)" ON)
 # Whoever leaves one out wants a small library, and not what is built around it.
+# Other systems than Linux get only the library.
+string(COMPARE EQUAL "${CMAKE_SYSTEM_NAME}" Linux on_linux)
 set(all_of_it ${PROJECT_IS_TOP_LEVEL})
-if(NOT QUORUMLOCK_DAPR OR NOT QUORUMLOCK_TELEMETRY)
+if(NOT QUORUMLOCK_DAPR OR NOT QUORUMLOCK_TELEMETRY OR NOT on_linux)
     set(all_of_it OFF)
 endif()
 option(QUORUMLOCK_TESTS "Build the tests" ${all_of_it})
@@ -25,6 +27,11 @@ set(QUORUMLOCK_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,und
 option(QUORUMLOCK_COVERAGE "Instrument for gcov" OFF)
 option(QUORUMLOCK_PACKAGES "Let cpack make Debian packages; see tools/package" OFF)
 option(QUORUMLOCK_FUZZ "Build the fuzz targets as fuzzers; clang only" OFF)
+foreach(part TESTS TOOLS BENCHMARKS)
+    if(QUORUMLOCK_${part} AND NOT on_linux)
+        message(FATAL_ERROR "QUORUMLOCK_${part} needs Linux. To build the library, add -DQUORUMLOCK_${part}=OFF")
+    endif()
+endforeach()
 foreach(part TESTS TOOLS EXAMPLES)
     if(QUORUMLOCK_${part} AND NOT QUORUMLOCK_TELEMETRY)
         message(FATAL_ERROR "QUORUMLOCK_${part} needs QUORUMLOCK_TELEMETRY. "
@@ -55,7 +62,7 @@ endif()
 if(NOT QUORUMLOCK_TELEMETRY)
     list(FILTER lib_sources EXCLUDE REGEX "/lib/telemetry/otlp")
 endif()
-if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND NOT QUORUMLOCK_PORTABLE)
+if(on_linux AND NOT QUORUMLOCK_PORTABLE)
     list(FILTER lib_sources EXCLUDE REGEX "/lib/env/os/portable[.]cpp$")
 else()
     list(FILTER lib_sources EXCLUDE REGEX "/lib/env/os/linux[.]cpp$")
@@ -64,7 +71,8 @@ add_library(quorumlock ${lib_sources})
 if(QUORUMLOCK_UNITY)
     # A folder is one unit, so that what runs together is compiled together.
     foreach(source IN LISTS lib_sources)
-        string(REGEX MATCH "/lib/([a-z]+)/" folder ${source})
+        file(RELATIVE_PATH relative ${PROJECT_SOURCE_DIR} ${source})
+        string(REGEX MATCH "^lib/([a-z]+)/" folder ${relative})
         set(group ${CMAKE_MATCH_1})
         string(REGEX REPLACE "^(base|resp)$" "nodes" group ${group})
         string(REGEX REPLACE "^protocol$" "service" group ${group})
@@ -85,7 +93,9 @@ if(QUORUMLOCK_DAPR OR QUORUMLOCK_TELEMETRY)
         $<TARGET_PROPERTY:nlohmann_json::nlohmann_json,INTERFACE_INCLUDE_DIRECTORIES>)
 endif()
 # Nobody replaces single functions of ours at load time: let the compiler inline them all the same.
-target_compile_options(quorumlock PRIVATE -fno-semantic-interposition -fno-plt)
+if(NOT APPLE)
+    target_compile_options(quorumlock PRIVATE -fno-semantic-interposition -fno-plt)
+endif()
 # The layouts of the C++ interface may change with each minor version, so each has a soname of its own.
 set_target_properties(quorumlock PROPERTIES
     POSITION_INDEPENDENT_CODE ON VERSION ${PROJECT_VERSION}
@@ -101,11 +111,13 @@ set_target_properties(quorumlock_testing PROPERTIES EXPORT_NAME testing)
 # link the same objects from an archive.
 get_target_property(library_type quorumlock TYPE)
 if(library_type STREQUAL "SHARED_LIBRARY")
-    set(exports ${CMAKE_CURRENT_SOURCE_DIR}/lib/exports.map)
-    # nodelete: a program may unload a plugin that links this library, while a thread of ours still
-    # looks up a host name.
-    target_link_options(quorumlock PRIVATE LINKER:--version-script=${exports} LINKER:-z,nodelete)
-    set_target_properties(quorumlock PROPERTIES LINK_DEPENDS ${exports})
+    if(NOT APPLE)
+        set(exports ${CMAKE_CURRENT_SOURCE_DIR}/lib/exports.map)
+        # nodelete: a program may unload a plugin that links this library, while a thread of ours still
+        # looks up a host name.
+        target_link_options(quorumlock PRIVATE LINKER:--version-script=${exports} LINKER:-z,nodelete)
+        set_target_properties(quorumlock PROPERTIES LINK_DEPENDS ${exports})
+    endif()
     add_library(quorumlock_internal STATIC EXCLUDE_FROM_ALL $<TARGET_OBJECTS:quorumlock>)
     quorumlock_library_options(quorumlock_internal)
     set_target_properties(quorumlock_internal PROPERTIES LINKER_LANGUAGE CXX)

@@ -1,4 +1,4 @@
-set(wire_libraries PkgConfig::QUORUMLOCK_LIBUV PkgConfig::QUORUMLOCK_HIREDIS)
+set(wire_libraries ${QUORUMLOCK_LIBUV_TARGET} ${QUORUMLOCK_HIREDIS_TARGET})
 
 file(GLOB floor_sources CONFIGURE_DEPENDS floor*.cpp)
 if(floor_sources)

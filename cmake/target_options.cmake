@@ -15,7 +15,24 @@ if(PROJECT_IS_TOP_LEVEL)
     endif()
 endif()
 
+# Undoes options of a parent project or of CXXFLAGS that our code cannot work with. It is a target,
+# because options from linked targets come last, also after those of a parent's link_libraries().
+add_library(quorumlock_overrides INTERFACE)
+if(NOT PROJECT_IS_TOP_LEVEL OR CMAKE_CXX_FLAGS MATCHES "-fno-(exceptions|rtti)")
+    target_compile_options(quorumlock_overrides INTERFACE -fexceptions -frtti)
+endif()
+if(BUILD_SHARED_LIBS)  # lib/exports.map hides what is internal.
+    target_compile_options(quorumlock_overrides INTERFACE -fvisibility=default)
+endif()
+if(NOT PROJECT_IS_TOP_LEVEL AND NOT QUORUMLOCK_WERROR)  # A parent's warnings are for its own code.
+    target_compile_options(quorumlock_overrides INTERFACE -w)
+endif()
+
 function(quorumlock_target_options target)
+    target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:quorumlock_overrides>)
+    # Our own programs include headers of lib, and these include uv.h.
+    target_include_directories(${target} SYSTEM PRIVATE
+        $<TARGET_PROPERTY:${QUORUMLOCK_LIBUV_TARGET},INTERFACE_INCLUDE_DIRECTORIES>)
     target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
     target_compile_features(${target} PRIVATE cxx_std_20)
     set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF)
@@ -60,16 +77,18 @@ endfunction()
 # What the library needs, whether it is the one for users or the one for our own programs.
 function(quorumlock_library_options target)
     quorumlock_target_options(${target})
+    # Our headers come before those that a parent's include_directories() finds.
+    if(NOT PROJECT_IS_TOP_LEVEL)
+        target_include_directories(${target} BEFORE PRIVATE ${PROJECT_BINARY_DIR}/generated ${PROJECT_SOURCE_DIR})
+    endif()
     target_compile_features(${target} PUBLIC cxx_std_20)
     target_include_directories(${target} PUBLIC
         $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
         $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
     target_include_directories(${target} PRIVATE ${PROJECT_BINARY_DIR}/generated)
-    # Our own programs include headers of lib, and these include uv.h.
-    target_include_directories(${target} SYSTEM INTERFACE "$<BUILD_INTERFACE:${QUORUMLOCK_LIBUV_INCLUDE_DIRS}>")
     target_link_libraries(${target}
         PUBLIC Threads::Threads
-        PRIVATE PkgConfig::QUORUMLOCK_HIREDIS PkgConfig::QUORUMLOCK_LIBUV OpenSSL::SSL OpenSSL::Crypto)
+        PRIVATE ${QUORUMLOCK_HIREDIS_TARGET} ${QUORUMLOCK_LIBUV_TARGET} OpenSSL::SSL OpenSSL::Crypto)
 endfunction()
 
 # An executable of ours: quorumlock_program(name SOURCES file... LIBRARIES target...)

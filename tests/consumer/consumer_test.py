@@ -6,6 +6,7 @@ Standard library only. Everything is made below --work, which `install` empties 
 """
 
 import argparse
+import json
 import os
 import pathlib
 import re
@@ -152,11 +153,23 @@ def without_gtest(arguments):
             fail(f"{program} was built without GoogleTest")
 
 
+def check_parents_targets(build: pathlib.Path, *directories: str) -> None:
+    """The library is compiled with these include directories of the parent's targets."""
+    commands = json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))
+    command = next(entry["command"] for entry in commands if "/quorumlock.dir/" in entry["command"])
+    used = set(re.findall(r"\b(?:shared_uv|static_uv|own_json)\b", command))
+    if used != set(directories):
+        fail(f"of the parent's targets, the library uses {used} instead of {directories}")
+
+
 def subdirectory(arguments):
-    """As a shared library and without the parts that need more than hiredis, libuv and OpenSSL."""
+    """As a shared library and without the parts that need more than hiredis, libuv and OpenSSL,
+    below the project of parent.cmake."""
     build = with_cmake(arguments, "subdirectory", f"-DQUORUMLOCK_DIR_TO_EMBED={ROOT}",
-                       "-DBUILD_SHARED_LIBS=ON", *SMALL, *MISSING)
+                       "-DBUILD_SHARED_LIBS=ON", "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON", *SMALL, *MISSING)
     run(build / "without_dapr")
+    run(build / "without_exceptions")
+    check_parents_targets(build, "shared_uv")
     library = build / "quorumlock/libquorumlock.so"
     check_needed(library)
     check_exports(library)
@@ -170,13 +183,20 @@ def subdirectory(arguments):
 
 
 def configure(arguments):
-    """The project itself, by plain cmake: what it needs, and that warnings are no errors."""
+    """The project itself, by plain cmake: what it needs, and that warnings are no errors. Then all of it, static,
+    below the project of parent.cmake."""
     for folder, definitions in (("small", SMALL + MISSING), ("whole", ())):
         build = arguments.work / folder
         run(arguments.cmake, "-S", ROOT, "-B", build, "-G", arguments.generator,
             f"-DCMAKE_CXX_COMPILER={arguments.compiler}", *definitions)
         if "QUORUMLOCK_WERROR:BOOL=OFF" not in (build / "CMakeCache.txt").read_text():
             fail("warnings are errors in a build without a preset")
+    build = arguments.work / "embedded"
+    run(arguments.cmake, "-S", ROOT / "tests/consumer", "-B", build, "-G", arguments.generator,
+        f"-DCMAKE_CXX_COMPILER={arguments.compiler}", f"-DQUORUMLOCK_DIR_TO_EMBED={ROOT}",
+        f"-DREADME_PROGRAM={ROOT / 'tests/consumer/without_dapr.cpp'}", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON",
+        "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON")
+    check_parents_targets(build, "static_uv", "own_json")
 
 
 # What the pages' shell commands print. They are pasted as they stand, each page into a shell of its own.

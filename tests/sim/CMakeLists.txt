@@ -23,7 +23,7 @@ foreach(source IN LISTS world_sources)
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
 endforeach()
 target_link_libraries(quorumlock_sim_world
-    PUBLIC quorumlock_sim_redis PkgConfig::QUORUMLOCK_LIBUV)
+    PUBLIC quorumlock_sim_redis ${QUORUMLOCK_LIBUV_TARGET})
 
 file(GLOB sim_main_sources CONFIGURE_DEPENDS main/*.cpp)
 if(sim_main_sources)
