@@ -6,7 +6,7 @@ add_compile_definitions(QUORUMLOCK_NO_MISTAKE_WARNINGS)
 
 pkg_check_modules(QUORUMLOCK_SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.25)  # window functions
 set(test_libraries GTest::gmock GTest::gtest PkgConfig::QUORUMLOCK_SQLITE
-    PkgConfig::QUORUMLOCK_LIBUV PkgConfig::QUORUMLOCK_HIREDIS OpenSSL::SSL OpenSSL::Crypto)
+    ${QUORUMLOCK_LIBUV_TARGET} ${QUORUMLOCK_HIREDIS_TARGET} OpenSSL::SSL OpenSSL::Crypto)
 
 # Half of a build's time was the optimisation of tests, which run once. Not for models and the
 # simulation, which run long.
@@ -91,6 +91,17 @@ if(NOT QUORUMLOCK_SANITIZE)
     quorumlock_tests(model TIMEOUT 600)
 endif()
 quorumlock_tests(conformance TIMEOUT 120)
+# Under the address sanitizer, the conformance tests run on the portable implementation of lib/env/os.
+# Its object comes before the archive, so the linker leaves out the one for Linux.
+if(QUORUMLOCK_PORTABLE)
+    set_property(SOURCE unit/env/clock_test.cpp APPEND PROPERTY COMPILE_DEFINITIONS QUORUMLOCK_PORTABLE)
+else()
+    add_library(quorumlock_portable OBJECT EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/lib/env/os/portable.cpp)
+    quorumlock_library_options(quorumlock_portable)
+    if(QUORUMLOCK_SANITIZE MATCHES "address")
+        target_sources(conformance_tests PRIVATE $<TARGET_OBJECTS:quorumlock_portable>)
+    endif()
+endif()
 # One of many processes that contend for locks.
 quorumlock_program(contender SOURCES contender/contender.cpp LIBRARIES ${test_libraries})
 # A program that ends while its service is open.

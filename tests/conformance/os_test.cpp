@@ -18,6 +18,7 @@
 #include <thread>
 #include <vector>
 
+#include "lib/env/os/alarm.h"
 #include "lib/env/random.h"
 #include "lib/env/runner.h"
 #include "lib/env/system.h"
@@ -53,6 +54,25 @@ TEST(Os, a_flag_is_readable_only_while_it_is_raised) {
         flag.lower();
         EXPECT_FALSE(is_raised(flag));
     }
+}
+
+// A loop that waits with a time limit oversleeps by the length of a suspend.
+TEST(Os, a_loop_with_an_alarm_has_no_long_time_limit) {
+    uv_loop_t loop;
+    ASSERT_EQ(uv_loop_init(&loop), 0);
+    os::Alarm alarm;
+    int rings = 0;
+    ASSERT_EQ(alarm.open(&loop, [](void* count) { ++*static_cast<int*>(count); }), 0);
+    alarm.handle()->data = &rings;
+    alarm.set(BootClock::now() + std::chrono::hours(1));
+    EXPECT_LE(uv_backend_timeout(&loop), 100);  // -1: the kernel's timer wakes it.
+    alarm.set(BootClock::now());
+    while (rings == 0) uv_run(&loop, UV_RUN_ONCE);
+    uv_run(&loop, UV_RUN_NOWAIT);
+    EXPECT_EQ(rings, 1);
+    alarm.close(nullptr);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    EXPECT_EQ(uv_loop_close(&loop), 0);
 }
 
 TEST(Os, no_wake_up_is_lost) {

@@ -64,6 +64,9 @@ TEST_F(ClockTest, now_and_timers_follow_boottime_where_it_runs_ahead_of_monotoni
 // Otherwise a deadline that passed during a suspend would be noticed late. The kernel fires a
 // BOOTTIME timer at once when it resumes, but a MONOTONIC timer only after the rest of its time.
 TEST_F(ClockTest, what_wakes_the_loop_counts_on_boottime) {
+#ifdef QUORUMLOCK_PORTABLE
+    GTEST_SKIP() << "the portable alarm reads the clock again instead";
+#endif
     int timers = 0;
     for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fdinfo")) {
         std::ifstream info(entry.path());

@@ -22,6 +22,7 @@ int in_child_after_cleanup(int (*look)()) {
 }
 
 TEST(OpensslUse, is_refused_once_openssl_has_ended) {
+    if (OPENSSL_VERSION_MAJOR >= 4) GTEST_SKIP() << "OpenSSL 4 frees its data only at exit";
     EXPECT_TRUE(OpensslUse());
     EXPECT_EQ(in_child_after_cleanup([] { return OpensslUse() ? 1 : 0; }), 0);
 }
