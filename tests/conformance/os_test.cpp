@@ -65,7 +65,10 @@ TEST(Os, a_loop_with_an_alarm_has_no_long_time_limit) {
     ASSERT_EQ(alarm.open(&loop, [](void* count) { ++*static_cast<int*>(count); }), 0);
     alarm.handle()->data = &rings;
     alarm.set(BootClock::now() + std::chrono::hours(1));
+    uv_run(&loop, UV_RUN_NOWAIT);  // Before its first turn, a loop reports no time limit.
+    alarm.set(BootClock::now() + std::chrono::hours(1));
     EXPECT_LE(uv_backend_timeout(&loop), 100);  // -1: the kernel's timer wakes it.
+    rings = 0;
     alarm.set(BootClock::now());
     while (rings == 0) uv_run(&loop, UV_RUN_ONCE);
     uv_run(&loop, UV_RUN_NOWAIT);
