@@ -172,7 +172,7 @@ void SimClient::block_in_vain() {
 
 // ---- invalid requests ----
 
-/// Durations at the limits of their type are refused for every option.
+/// Durations at the limits of their type are refused, unless they mean "forever".
 void SimClient::ask_too_much() {
     constexpr std::array<Nanos, 3> kBeyond{Nanos::max(), Nanos::min(), Nanos(-1)};
     const Nanos beyond = luck_.pick(kBeyond);
@@ -181,9 +181,9 @@ void SimClient::ask_too_much() {
     options.ttl = plan_.ttls.front();
     const std::uint64_t which = luck_.below(4);
     if (which == 0) options.ttl = beyond;
-    if (which == 1) options.wait = beyond;
+    if (which == 1) options.wait = std::min(beyond, Nanos(-1));
     if (which == 2) options.renew = Renewal(beyond);
-    if (which == 3) options.renew = Renewal(Nanos(0), beyond);
+    if (which == 3) options.renew = Renewal(Nanos(0), std::min(beyond, Nanos(-1)));
     call("acquire, with a time beyond its bounds", resource_);
     watch_ = watch("wrong acquire", Nanos(kMilli));
     service_.locks().acquire(name(), options).then(guarded([this](const Result<Lock>& result) {

@@ -219,6 +219,10 @@ Plan Plan::draw(std::uint64_t seed) {
     draw_waiting(plan, waiting);
     Random several(seed, Luck::several);
     draw_several(plan, several);
+    for (ProcessPlan& process : plan.processes) {  // max_ttl may have grown since draw_rest().
+        Nanos& retention = process.options.fence_retention;
+        if (retention > Nanos{0}) retention = std::max(retention, 2 * process.options.max_ttl);
+    }
     Random sharing(seed, Luck::sharing);
     if (!plan.dapr && sharing.chance(1, 4)) plan.sharers = sharing.number(2, 6);
     Random faults(seed, Luck::faults);
