@@ -181,7 +181,6 @@ FAILS = [
     'quorumlock run "$N" --once-per 24 -- work',
     'quorumlock run "$N" --once-per 1h --run-key "$UNSET" -- work',
     'quorumlock run "$N" --slots "$UNSET" -- work',
-    'quorumlock run "$N" --prefix "$UNSET" -- work',
     'quorumlock run "$N" --nodes "$QUORUMLOCK_NODES,$QUORUMLOCK_NODES" -- work',
     'quorumlock run "$N" -- --wait 5s work',
     'quorumlock run "$N" -- N=other work',
@@ -194,6 +193,7 @@ FAILS = [
 ]
 WARNS = [
     ('quorumlock acquire "$N"; quorumlock acquire "$N" --conflict-exit-code 0', "held by"),
+    ('quorumlock run "$N" --prefix "$UNSET" -- true', "--prefix is empty"),
     ('quorumlock run "$N" --nodes memory: -- true', "nobody else is kept out"),
     ('QUORUMLOCK_NODES=memory: quorumlock acquire "$N"', "nobody else is kept out"),
 ]

@@ -124,6 +124,11 @@ Result<Settings> Context::settings() const {
     if (!added) return std::move(added).error();
     auto applied = apply_all(all, settings.service);
     if (!applied) return std::move(applied).error();
+    // An empty one only makes sense to override the file.
+    if (service_flags.contains("prefix") && settings.service.prefix.empty() &&
+        !file.service.contains("prefix")) {
+        notice("warning: --prefix is empty, so clients with a prefix are not kept out");
+    }
     auto chosen = choose_nodes(*this, std::move(file.nodes), settings.nodes);
     if (!chosen) return std::move(chosen).error();
     if (auto readable = check_files_of(settings.nodes); !readable) return readable.error();
