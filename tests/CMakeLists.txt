@@ -212,8 +212,20 @@ if(TARGET quorumlock_cli)
     add_test(NAME integration.primary_restarts
              COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/integration/primary_restarts.py
                      $<TARGET_FILE:quorumlock_cli>)
-    set_tests_properties(integration.deployments integration.primary_restarts PROPERTIES
-                         LABELS integration TIMEOUT 300)
+    add_test(NAME integration.jobs_on_deployments
+             COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/integration/jobs_on_deployments.py
+                     $<TARGET_FILE:quorumlock_cli>)
+    set_tests_properties(integration.deployments integration.primary_restarts
+                         integration.jobs_on_deployments PROPERTIES LABELS integration TIMEOUT 300)
+endif()
+
+# promtool is optional, because Debian's package of it also starts a server.
+find_program(PROMTOOL promtool)
+if(PROMTOOL)
+    add_test(NAME integration.alert_rules
+             COMMAND ${PROMTOOL} test rules alerts_test.yml job-alerts_test.yml
+             WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/prometheus)
+    set_tests_properties(integration.alert_rules PROPERTIES LABELS integration TIMEOUT 60)
 endif()
 
 # Files for other programs, read by these; the reader comes from PyPI.
