@@ -2,6 +2,7 @@
 // nodes, uses tokens that may belong to others, locks by name, makes invalid requests, and closes
 // the service. tests/tidy/workload.py names every public call and option that is neither here nor
 // in sim_client.cpp or plan.cpp.
+#include <algorithm>
 #include <array>
 #include <utility>
 
