@@ -167,7 +167,7 @@ TEST(service_handle, a_second_release_says_that_it_is_one) {
     Lock lock = world.try_acquire("r").value();
     ASSERT_TRUE(world.after(Nanos{0}, lock.release()));
     EXPECT_EQ(world.after(Nanos{0}, lock.release()).error().to_string(),
-              "the lock was already released");
+              "r: the lock was already released");
 }
 
 TEST(service_handle, detached_lock_stays_on_the_nodes) {
