@@ -58,8 +58,8 @@ struct Renewal {
     /// The time between two extensions, which is shortened by up to a tenth at random. 1 ms .. half
     /// the ttl. Zero: a third of the validity.
     Nanos every{0};
-    /// The service stops extending this long after the lock was acquired. Zero: never. So is more
-    /// than a year, and the max() of any duration.
+    /// The service stops extending this long after the lock was acquired. Zero, or more than a
+    /// year: never.
     Nanos max_hold{0};
 
     constexpr Renewal() = default;
@@ -74,9 +74,9 @@ struct AcquireOptions {
     /// How long the servers keep the lock unless it is extended. It ends by itself if you crash.
     /// 10 ms .. ServiceOptions::max_ttl.
     Nanos ttl = std::chrono::seconds(30);
-    /// How long to wait while another client holds the lock. Zero: don't wait. More than a year,
-    /// and the max() of any duration, wait for a year. So does exactly minus one unit, such as -1s,
-    /// because that is what seconds::max() becomes in nanoseconds.
+    /// How long to wait while another client holds the lock. Zero: don't wait. More than a year
+    /// means a year, so Nanos::max() waits "forever". The max() of a coarser duration is refused,
+    /// because it overflows to a negative time.
     Nanos wait{0};
     Renewal renew{};
     /// Ask for a fencing number (Lock::fence()). Dapr has none: it is then 0.

@@ -10,10 +10,10 @@ namespace quorumlock {
 template <class T>
 class Pool {
   public:
-    /// Returns an object as it was given back, or a new T(owner).
-    template <class Owner>
-    T& take(Owner&& owner) {
-        if (free_.empty()) return make(owner);
+    /// Returns an object as it was given back, or a new T(arguments...).
+    template <class... Arguments>
+    T& take(Arguments&&... arguments) {
+        if (free_.empty()) return make(arguments...);
         T& object = *free_.back();
         free_.pop_back();
         return object;
@@ -24,9 +24,9 @@ class Pool {
     std::size_t bytes() const noexcept { return bytes_; }
 
   private:
-    template <class Owner>
-    T& make(Owner& owner) {
-        all_.push_back(std::make_unique<T>(owner));
+    template <class... Arguments>
+    T& make(Arguments&... arguments) {
+        all_.push_back(std::make_unique<T>(arguments...));
         free_.reserve(all_.capacity());  // so that give_back() does not allocate
         bytes_ += sizeof(T);
         return *all_.back();

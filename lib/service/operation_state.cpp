@@ -5,13 +5,13 @@
 #include <quorumlock/operation.h>
 
 #include "lib/base/check.h"
-#include "lib/service/core.h"
-#include "lib/service/service_state.h"
+#include "lib/service/errors.h"
+#include "lib/service/marks.h"
 #include "lib/service/survey.h"
 
 namespace quorumlock::detail {
 
-OperationState::OperationState(ServiceState* service) : service_(service) {}
+OperationState::OperationState(OperationHome* service) : service_(service) {}
 OperationState::~OperationState() = default;
 
 OperationState& OperationState::make_done() {
@@ -22,14 +22,13 @@ OperationState& OperationState::make_done() {
 }
 
 OperationState& OperationState::make_sibling() {
-    if (service_ != nullptr)
-        return ServiceState::new_operation(service_->shared_from_this(), Verb::custom);
+    if (service_ != nullptr) return service_->new_custom_operation();
     auto* operation = new OperationState(service_);
     operation->begin(Verb::custom, nullptr);
     return *operation;
 }
 
-void OperationState::begin(Verb asked, std::shared_ptr<ServiceState> keep) {
+void OperationState::begin(Verb asked, std::shared_ptr<OperationHome> keep) {
     verb = asked;
     keep_ = std::move(keep);
     references_.store(2, std::memory_order_relaxed);
@@ -135,7 +134,7 @@ void OperationState::attach(Continuation continuation) {
         QL_CHECK(expected == Phase::done);
         phase_.store(Phase::queued, std::memory_order_release);
         // The callback may run and drop the service before this thread has left the runner.
-        const std::shared_ptr<ServiceState> keep = keep_;
+        const std::shared_ptr<OperationHome> keep = keep_;
         queue_callback();
     }
 }
@@ -207,14 +206,14 @@ void OperationState::ask_to_cancel() {
     service_->runner().run_in_loop(cancel_task_);
 }
 
-void OperationState::start() { service_->core().start(*this); }
+void OperationState::start() { service_->on_start(*this); }
 
 void OperationState::cancel() {
-    service_->core().cancel(*this);
+    service_->on_cancel(*this);
     drop_reference();
 }
 
-void OperationState::on_timer() { service_->core().on_operation_timer(*this); }
+void OperationState::on_timer() { service_->on_timer(*this); }
 
 // ---- what the public Operation calls ----
 

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -22,9 +23,29 @@
 namespace quorumlock::detail {
 
 class Lease;
-class ServiceState;
+class OperationState;
 class Survey;
 struct MarkExchange;
+
+/// What an operation needs from its service. ServiceState implements it.
+class OperationHome {
+  public:
+    env::Runner& runner() const noexcept { return *runner_; }
+    /// Any thread. Returns a new operation that its maker completes.
+    virtual OperationState& new_custom_operation() = 0;
+    /// Any thread. The last reference is gone.
+    virtual void recycle(OperationState& operation) = 0;
+    // On the loop.
+    virtual void on_start(OperationState& operation) = 0;
+    virtual void on_cancel(OperationState& operation) = 0;
+    virtual void on_timer(OperationState& operation) = 0;
+
+  protected:
+    explicit OperationHome(std::unique_ptr<env::Runner> runner) : runner_(std::move(runner)) {}
+    ~OperationHome() = default;
+
+    const std::unique_ptr<env::Runner> runner_;
+};
 
 enum class Verb : std::uint8_t {
     acquire,
@@ -43,7 +64,7 @@ enum class Verb : std::uint8_t {
 class OperationState final : public ListHook<OperationState> {
   public:
     /// `service`: null if it belongs to none.
-    explicit OperationState(ServiceState* service);
+    explicit OperationState(OperationHome* service);
     ~OperationState();
 
     /// Makes an operation that is done from the start and belongs to no service.
@@ -53,7 +74,7 @@ class OperationState final : public ListHook<OperationState> {
     OperationState& make_sibling();
 
     /// Starts an operation from the pool. The consumer and the loop have a reference each.
-    void begin(Verb verb, std::shared_ptr<ServiceState> keep);
+    void begin(Verb verb, std::shared_ptr<OperationHome> keep);
     /// Marks an operation from the pool as done. Call put() before anybody sees it.
     void end_at_once();
     void add_reference() noexcept { references_.fetch_add(1, std::memory_order_relaxed); }
@@ -144,7 +165,7 @@ class OperationState final : public ListHook<OperationState> {
     bool after_idle = false;  ///< No node had voted for a while when the attempt began.
     env::Timer& timer() noexcept { return timer_; }
     env::Task& start_task() noexcept { return start_task_; }
-    std::shared_ptr<ServiceState> take_keep() noexcept { return std::move(keep_); }
+    std::shared_ptr<OperationHome> take_keep() noexcept { return std::move(keep_); }
     void clear();
     /// Completes with an error, as a result of the verb's type.
     void fail(Error error);
@@ -184,8 +205,8 @@ class OperationState final : public ListHook<OperationState> {
         if (map_) std::exchange(map_, {})(*this);
     }
 
-    ServiceState* const service_;  ///< Null: it has no loop and no pool.
-    std::shared_ptr<ServiceState> keep_;
+    OperationHome* const service_;  ///< Null: it has no loop and no pool.
+    std::shared_ptr<OperationHome> keep_;
     std::atomic<Phase> phase_{Phase::open};
     std::atomic<bool> cancel_asked_{false};
     std::atomic<int> references_{0};

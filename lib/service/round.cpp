@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "lib/base/text.h"
-#include "lib/service/context.h"
 #include "lib/service/errors.h"
 #include "lib/service/observations.h"
 
@@ -41,22 +40,6 @@ protocol::Party party_of(const nodes::Answer& answer) {
 
 // ---- the beginning and the end of a round ----
 
-Rounds::Rounds(const Context& context)
-    : env_(context.env()),
-      settings_(context.settings()),
-      nodes_(context.nodes()),
-      all_(context.all_nodes()),
-      observations_(context.observations()),
-      labels_(context.labels()),
-      trips_(settings_, nodes_.size()) {}
-
-/// A node measures its handshake, and the probe that ends a silence.
-void Rounds::on_node_changed(int index) {
-    if (!node(index).ready()) return trips_.set(index, Nanos{0});
-    trips_.set(index, node(index).status().round_trip.value_or(Nanos{0}));
-    last_heard_ = env_.event_now();
-}
-
 /// An earlier extension is used again, because its repairs go on.
 Extension& Rounds::extension(Lease& lease, Extension::Events& events) {
     const bool again = lease.round != nullptr && lease.round->step_ == Step::extend;
@@ -64,7 +47,8 @@ Extension& Rounds::extension(Lease& lease, Extension::Events& events) {
 }
 
 void Rounds::undo(Lease& lease) {
-    lease.may_hold.each([&](int i) { node(i).undo(lease.resource(), lease.token(), lease.ttl); });
+    lease.may_hold.each(
+        [&](int i) { voters_.node(i).undo(lease.resource(), lease.token(), lease.ttl); });
     forget(lease);
 }
 
@@ -73,36 +57,21 @@ void Rounds::forget(Lease& lease) {
     lease.may_hold.clear();
 }
 
-void Rounds::end_if_over(Lease& lease) {
+void Round::end_if_over(Lease& lease) {
     Round* const round = lease.round;
     if (round != nullptr && round->decided_ && (round->open_ | round->repairing_).empty())
         round->end();
 }
 
-template <class Kind>
-void Rounds::give_back(Pool<Kind>& pool, Kind& round) {
-    if (!round.open_.empty() || round.timer_.armed()) round.give_up(false);
-    std::exchange(round.lease_, nullptr)->round = nullptr;
-    pool.give_back(round);
-}
-
-Nanos Rounds::counter_retention(Nanos ttl) const noexcept {
-    return std::max(settings_.options.fence_retention, ttl);
-}
-
-std::string_view Rounds::note() {
-    if (settings_.options.label.empty()) return {};
-    const Nanos second = std::chrono::floor<std::chrono::seconds>(env_.wall_now());
-    if (std::exchange(noted_at_, second) != second) {
-        note_ = holder_note(second, settings_.options.label);
-    }
-    return note_;
+void Round::leave_lease() {
+    if (!open_.empty() || timer_.armed()) give_up(false);
+    std::exchange(lease_, nullptr)->round = nullptr;
 }
 
 // ---- questions and replies ----
 
-Round::Round(Rounds& rounds, Step step)
-    : rounds_(rounds), env_(rounds.env_), step_(step), replies_(rounds.nodes_.size()) {}
+Round::Round(Voters& voters, Step step)
+    : voters_(voters), env_(voters.env), step_(step), replies_(voters.nodes.size()) {}
 
 void Round::ask(const nodes::Ask& question, int node) {
     NodeReply& its = reply(node);
@@ -110,13 +79,13 @@ void Round::ask(const nodes::Ask& question, int node) {
     its.answered = false;
     its.asked = true;
     its.cause.kind = CauseClass::none;
-    its.ticket = rounds_.node(node).ask(question, *this, static_cast<std::uint32_t>(node));
+    its.ticket = voters_.node(node).ask(question, *this, static_cast<std::uint32_t>(node));
     open_.add(node);
 }
 
 /// Rule A4: all nodes at once. They answer in later events, so nothing changes meanwhile.
 void Round::ask(nodes::Ask question, NodeSet to, Nanos time_limit) {
-    question.number = ++rounds_.questions_;
+    question.number = ++voters_.questions;
     decided_ = false;
     to.each([&](int node) { ask(question, node); });
     started_ = env_.event_now();
@@ -129,12 +98,12 @@ NodeVote Round::record(int node, const nodes::Answer& answer, Instant now) {
     its.answered = true;
     its.vote = answer.vote;
     open_.remove(node);
-    if (rounds_.observations_ != nullptr) observe(node, its.step, answer, now);
+    if (voters_.observations != nullptr) observe(node, its.step, answer, now);
     if (open_.empty()) env_.disarm(timer_);
     const NodeVote vote = counted(answer.vote);
     if (vote == NodeVote::granted || vote == NodeVote::refused) {
-        rounds_.trips_.add(node, std::min(now - started_, time_limit_));
-        rounds_.last_heard_ = now;
+        voters_.trips.add(node, std::min(now - started_, time_limit_));
+        voters_.last_heard = now;
     }
     if (vote != NodeVote::granted) keep_details(node, answer);
     return vote;
@@ -155,16 +124,16 @@ void Round::on_timer() {
     // Rule N8: the caller's deadline may be a millisecond away, which says nothing about the nodes.
     give_up(!cut_by_caller() && !impatient_);
     on_time_limit();
-    Rounds::end_if_over(lease);
+    end_if_over(lease);
 }
 
 void Round::give_up(bool unresponsive) {
     env_.disarm(timer_);
     open_.each([&](int node) {
         const NodeReply& its = reply(node);
-        rounds_.node(node).give_up(its.ticket, unresponsive);
+        voters_.node(node).give_up(its.ticket, unresponsive);
         open_.remove(node);
-        if (!unresponsive || rounds_.observations_ == nullptr) return;
+        if (!unresponsive || voters_.observations == nullptr) return;
         const Cause late{CauseClass::unresponsive, "no reply in time"};
         const Cause* const cause = its.cause.kind == CauseClass::none ? &late : &its.cause;
         observe(node, its.step, {.vote = NodeVote::unknown, .cause = cause}, env_.event_now());
@@ -174,19 +143,19 @@ void Round::give_up(bool unresponsive) {
 /// Includes why nodes that have not answered are not connected.
 RoundReport Round::report(const Votes& votes) {
     votes.open.each([&](int i) {
-        if (!rounds_.node(i).ready()) reply(i).cause = rounds_.node(i).status().cause;
+        if (!voters_.node(i).ready()) reply(i).cause = voters_.node(i).status().cause;
     });
-    return {rounds_.labels_, replies_, votes, time_limit_, env_.wall_now()};
+    return {voters_.labels, replies_, votes, time_limit_, env_.wall_now()};
 }
 
 void Round::observe(int node, Step step, const nodes::Answer& answer, Instant now) {
     NodeAnswerEvent event;
     event.duration = now - started_;
-    event.node = rounds_.labels_[static_cast<std::size_t>(node)];
+    event.node = voters_.labels[static_cast<std::size_t>(node)];
     event.step = step;
     event.vote = counted(answer.vote);
     if (event.vote >= NodeVote::failed && answer.cause != nullptr) event.cause = answer.cause->text;
-    rounds_.observations_->add(lease_->resource(), std::move(event));
+    voters_.observations->add(lease_->resource(), std::move(event));
 }
 
 // ---- an attempt ----
@@ -199,8 +168,8 @@ void Attempt::start(const Plan& plan) {
     seeks_holder_ = plan.seeks_holder;
     impatient_ = false;
     // Rule A3: the clock is read before the first byte is handed to any node.
-    machine_.begin(rounds_.count(), env_.event_now(), rounds_.settings_.terms(lease_->ttl), fence_);
-    lease_->may_hold = one_first_ ? NodeSet::only(plan.first) : rounds_.all_;
+    machine_.begin(voters_.count(), env_.event_now(), voters_.settings.terms(lease_->ttl), fence_);
+    lease_->may_hold = one_first_ ? NodeSet::only(plan.first) : voters_.all;
     ask_for_lock(lease_->may_hold, plan.want_remaining, plan.wake, plan.time_limit);
 }
 
@@ -212,7 +181,7 @@ void Attempt::ask_for_lock(NodeSet to, bool want_remaining, bool wake, Nanos tim
          .want_remaining = want_remaining,
          .fence = fence_,
          .wake = wake,
-         .note = rounds_.note()},
+         .note = voters_.note()},
         to, within_deadline(time_limit));
 }
 
@@ -230,7 +199,7 @@ void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     const auto vote = record(node, answer, now);
     if (reply(node).step == Step::raise) {
         apply(machine_.on_raise(node, answer.vote == NodeVote::granted, now));
-        return Rounds::end_if_over(lease);
+        return end_if_over(lease);
     }
     if (vote == NodeVote::refused || vote == NodeVote::failed) lease.may_hold.remove(node);
     if (one_first_) {
@@ -239,17 +208,17 @@ void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     }
     if (vote == NodeVote::granted) lease.add_holder(node);  // also after the decision
     apply(machine_.on_vote(node, vote, now, answer.counter));
-    Rounds::end_if_over(lease);
+    end_if_over(lease);
 }
 
 /// Rule W4. The lease counts from when the first node was asked (rule T3). So asking in two steps
 /// is safe, and only costs validity. The other nodes have their own time limit (rule T5).
 void Attempt::ask_the_others(int first) {
     one_first_ = false;
-    lease_->may_hold = rounds_.all_;
+    lease_->may_hold = voters_.all;
     const Instant started = started_;
-    ask_for_lock(rounds_.all_.minus(NodeSet::only(first)), true, true,
-                 rounds_.time_limit(lease_->ttl));
+    ask_for_lock(voters_.all.minus(NodeSet::only(first)), true, true,
+                 voters_.trips.time_limit(lease_->ttl));
     started_ = started;
 }
 
@@ -267,13 +236,13 @@ void Attempt::apply(AcquireDecision decision) {
     decided_ = true;
     if (decision != AcquireDecision::acquired) return events_->on_not_acquired(*this);
     lease_->grant(machine_.validity_end(), machine_.fence());
-    lease_->counter_end = started_ + rounds_.counter_retention(lease_->ttl);
+    lease_->counter_end = started_ + voters_.counter_retention(lease_->ttl);
     if (fence_) raise();
     events_->on_acquired(*lease_);
 }
 
 protocol::Tally Attempt::tally() const {
-    protocol::Tally tally{rounds_.count(), machine_.votes()};
+    protocol::Tally tally{voters_.count(), machine_.votes()};
     for (std::size_t i = 0; i < replies_.size(); ++i) tally.parties[i] = replies_[i].party;
     return tally;
 }
@@ -306,7 +275,7 @@ void Attempt::raise() {
     to.each([&](int node) {
         machine_.on_raise_asked(node);
         if (decided_) {
-            (void)rounds_.node(node).ask(question, nodes::nobody(), 0);
+            (void)voters_.node(node).ask(question, nodes::nobody(), 0);
         } else {
             ask(question, node);
         }
@@ -318,38 +287,41 @@ void Attempt::raise() {
     env_.arm(timer_, env_.event_now() + time_limit_);
 }
 
-void Attempt::end() { Rounds::give_back(rounds_.attempts_, *this); }
+void Attempt::end() {
+    leave_lease();
+    pool_.give_back(*this);
+}
 
 // ---- an extension ----
 
-Extension::Extension(Rounds& rounds)
-    : Round(rounds, Step::extend), repair_tickets_(replies_.size(), 0) {}
+Extension::Extension(Voters& voters, Pool<Extension>& pool)
+    : Round(voters, Step::extend), pool_(pool), repair_tickets_(replies_.size(), 0) {}
 
 void Extension::start(Nanos ttl, Nanos time_limit, bool renewal) {
     give_up(false);  // Late answers to the extension before must not count for this one.
     set_renewal(renewal);
     const bool bare = lease_->hold() == Hold::none;
     // Rule T3: an extension also counts from before its first byte.
-    machine_.begin(rounds_.count(), env_.event_now(), rounds_.settings_.terms(ttl),
+    machine_.begin(voters_.count(), env_.event_now(), voters_.settings.terms(ttl),
                    bare ? Instant::max() : lease_->validity_end());
     lease_->ttl = std::max(lease_->ttl, ttl);
     ttl_ = ttl;
     // Rule G5: after the quarantine, no attempt can still count a vote that the restart has lost.
     NodeSet(lease_->obstacles).each([&](int node) {
-        if (rounds_.node(node).ready()) lease_->obstacles.remove(node);
+        if (voters_.node(node).ready()) lease_->obstacles.remove(node);
     });
     ask({.step = Step::extend,
          .resource = lease_->resource(),
          .token = &lease_->token(),
          .ttl = bare ? ttl : whole_ttl()},
-        rounds_.all_, time_limit);
+        voters_.all, time_limit);
 }
 
 /// Covers the whole validity, which a shorter extension does not shorten (rule E2). So a node that
 /// missed an earlier, longer extension gets the rest of it.
 Nanos Extension::whole_ttl() const {
     const Nanos left = lease_->validity_end() - env_.event_now();
-    return std::max(ttl_, left + protocol::drift(rounds_.settings_.terms(lease_->ttl)));
+    return std::max(ttl_, left + protocol::drift(voters_.settings.terms(lease_->ttl)));
 }
 
 void Extension::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
@@ -370,7 +342,7 @@ void Extension::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
         if (decided_) repair(NodeSet::only(node));
         apply(machine_.on_vote(node, vote, now));
     }
-    Rounds::end_if_over(lease);
+    end_if_over(lease);
 }
 
 void Extension::on_time_limit() { apply(machine_.on_time_limit(env_.event_now())); }
@@ -393,16 +365,16 @@ void Extension::repair(NodeSet nodes) {
     // token is not held here, and its end is unknown.
     const bool held = decision() == ExtendDecision::extended && lease_->hold() == Hold::held;
     if (!held || env_.event_now() >= lease_->validity_end()) return;
-    (nodes & rounds_.settings_.repairers).minus(repairing_).each([&](int node) {
+    (nodes & voters_.settings.repairers).minus(repairing_).each([&](int node) {
         if (reply(node).vote != NodeVote::absent) return;
         lease_->may_hold.add(node);  // rule A6: it is undone like an acquire
         const nodes::Ask question{.step = Step::repair,
                                   .resource = lease_->resource(),
                                   .token = &lease_->token(),
                                   .ttl = whole_ttl(),
-                                  .note = rounds_.note()};
+                                  .note = voters_.note()};
         const auto i = static_cast<std::uint32_t>(node);
-        repair_tickets_[i] = rounds_.node(node).ask(question, *this, kRepairTag + i);
+        repair_tickets_[i] = voters_.node(node).ask(question, *this, kRepairTag + i);
         repairing_.add(node);
     });
 }
@@ -413,14 +385,14 @@ void Extension::keep_counter() {
     Lease& lease = *lease_;
     const bool due = lease.fence() != 0 && lease.validity_end() > lease.counter_end;
     const auto is_busy = [](const auto& node) { return node->has_long_backlog(); };
-    if (!due || lease.hold() != Hold::held || std::ranges::all_of(rounds_.nodes_, is_busy)) return;
-    lease.counter_end = started_ + 2 * rounds_.counter_retention(lease.ttl);
+    if (!due || lease.hold() != Hold::held || std::ranges::all_of(voters_.nodes, is_busy)) return;
+    lease.counter_end = started_ + 2 * voters_.counter_retention(lease.ttl);
     const nodes::Ask question{.step = Step::raise,
                               .resource = lease.resource(),
                               .token = &lease.token(),
                               .ttl = lease.ttl,
                               .counter = lease.fence()};
-    for (const auto& node : rounds_.nodes_) {
+    for (const auto& node : voters_.nodes) {
         if (node->ready() && !is_busy(node)) (void)node->ask(question, nodes::nobody(), 0);
     }
 }
@@ -428,20 +400,21 @@ void Extension::keep_counter() {
 void Extension::on_repair_answer(int node, const nodes::Answer& answer) {
     repairing_.remove(node);
     if (answer.vote == NodeVote::granted) lease_->add_holder(node);
-    if (rounds_.observations_ != nullptr) observe(node, Step::repair, answer, env_.event_now());
+    if (voters_.observations != nullptr) observe(node, Step::repair, answer, env_.event_now());
 }
 
 void Extension::set_renewal(bool renewal) noexcept {
-    if (std::exchange(renewal_, renewal)) --rounds_.open_renewals_;
-    if (renewal) ++rounds_.open_renewals_;
+    if (std::exchange(renewal_, renewal)) --voters_.open_renewals;
+    if (renewal) ++voters_.open_renewals;
 }
 
 void Extension::end() {
     set_renewal(false);
     std::exchange(repairing_, {}).each([&](int node) {
-        rounds_.node(node).give_up(repair_tickets_[static_cast<std::size_t>(node)], false);
+        voters_.node(node).give_up(repair_tickets_[static_cast<std::size_t>(node)], false);
     });
-    Rounds::give_back(rounds_.extensions_, *this);
+    leave_lease();
+    pool_.give_back(*this);
 }
 
 // ---- a release ----
@@ -449,13 +422,13 @@ void Extension::end() {
 void Release::start(Nanos time_limit) {
     Lease& lease = *lease_;
     // Rule R1: nodes that certainly never held the token are not asked.
-    rounds_.all_.minus(lease.may_hold).each([&](int node) {
+    voters_.all.minus(lease.may_hold).each([&](int node) {
         reply(node).answered = true;
         reply(node).asked = false;
         reply(node).cause.kind = CauseClass::none;
         reply(node).vote = NodeVote::absent;
     });
-    machine_.begin(rounds_.count(), lease.may_hold);
+    machine_.begin(voters_.count(), lease.may_hold);
     ask({.step = Step::release,
          .resource = lease.resource(),
          .token = &lease.token(),
@@ -480,9 +453,12 @@ void Release::apply(ReleaseDecision decision) {
     // Nobody waits for the other answers. The nodes still carry out the release (rule N5).
     give_up(false);
     events_->on_released(*this);
-    Rounds::end_if_over(lease);
+    end_if_over(lease);
 }
 
-void Release::end() { Rounds::give_back(rounds_.releases_, *this); }
+void Release::end() {
+    leave_lease();
+    pool_.give_back(*this);
+}
 
 }  // namespace quorumlock::detail

@@ -8,9 +8,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <memory>
-#include <span>
-#include <string>
+#include <string_view>
 #include <vector>
 
 #include <quorumlock/node.h>
@@ -20,13 +18,10 @@
 #include "lib/protocol/split.h"
 #include "lib/service/errors.h"
 #include "lib/service/lease.h"
-#include "lib/service/round_trips.h"
-#include "lib/service/settings.h"
+#include "lib/service/voters.h"
 
 namespace quorumlock::detail {
 
-class Context;
-class Observations;
 class Rounds;
 
 /// What all kinds share: the open questions, their time limit, and the replies.
@@ -42,7 +37,7 @@ class Round : protected nodes::AnswerEvents {
     }
 
   protected:
-    Round(Rounds& rounds, nodes::Step step);
+    Round(Voters& voters, nodes::Step step);
     ~Round() = default;
 
     /// Asks these nodes, and starts the time limit.
@@ -61,8 +56,12 @@ class Round : protected nodes::AnswerEvents {
     virtual void on_time_limit() = 0;
     /// Gives up what is open, and returns to the pool.
     virtual void end() = 0;
+    /// The part of end() that all kinds share.
+    void leave_lease();
+    /// Ends the lease's round if it is decided and expects no more answers.
+    static void end_if_over(Lease& lease);
 
-    Rounds& rounds_;
+    Voters& voters_;
     env::Env& env_;
     const nodes::Step step_;
     Lease* lease_ = nullptr;  ///< Null while it is in its pool.
@@ -104,7 +103,8 @@ class Attempt final : public Round {
         bool seeks_holder = false;
     };
 
-    explicit Attempt(Rounds& rounds) : Round(rounds, nodes::Step::acquire) {}
+    Attempt(Voters& voters, Pool<Attempt>& pool)
+        : Round(voters, nodes::Step::acquire), pool_(pool) {}
     void start(const Plan& plan);
 
     protocol::AcquireDecision decision() const noexcept { return machine_.decision(); }
@@ -126,6 +126,7 @@ class Attempt final : public Round {
     void end() override;
 
     friend class Rounds;
+    Pool<Attempt>& pool_;
     Events* events_ = nullptr;
     Instant deadline_{};
     bool fence_ = false;
@@ -147,7 +148,7 @@ class Extension final : public Round {
         ~Events() = default;
     };
 
-    explicit Extension(Rounds& rounds);
+    Extension(Voters& voters, Pool<Extension>& pool);
     /// `renewal`: the service itself has asked for it.
     void start(Nanos ttl, Nanos time_limit, bool renewal);
 
@@ -166,6 +167,7 @@ class Extension final : public Round {
     void end() override;
 
     friend class Rounds;
+    Pool<Extension>& pool_;
     Events* events_ = nullptr;
     Nanos ttl_{0};
     bool renewal_ = false;
@@ -184,7 +186,8 @@ class Release final : public Round {
         ~Events() = default;
     };
 
-    explicit Release(Rounds& rounds) : Round(rounds, nodes::Step::release) {}
+    Release(Voters& voters, Pool<Release>& pool)
+        : Round(voters, nodes::Step::release), pool_(pool) {}
     /// May be decided within this call.
     void start(Nanos time_limit);
 
@@ -198,13 +201,14 @@ class Release final : public Round {
     void end() override;
 
     friend class Rounds;
+    Pool<Release>& pool_;
     Events* events_ = nullptr;
     protocol::ReleaseRound machine_;
 };
 
 class Rounds {
   public:
-    explicit Rounds(const Context& context);
+    explicit Rounds(const Context& context) : voters_(context) {}
 
     /// These end the lease's earlier round, and return one that is ready to start. It reports its
     /// decision once. The listener may end the round, and start others.
@@ -224,60 +228,37 @@ class Rounds {
     /// process or of its nodes, many come due together, and must not fill the nodes' backlogs (rule
     /// N7). A decided renewal no longer counts, so a slow node does not hold up the others.
     bool can_renew() const noexcept {
-        return open_renewals_ < std::max<std::size_t>(settings_.options.max_backlog / 2, 1);
+        return voters_.open_renewals <
+               std::max<std::size_t>(voters_.settings.options.max_backlog / 2, 1);
     }
     /// Rule T5. At most `left`.
     Nanos time_limit(Nanos ttl, Nanos left = Nanos::max()) const {
-        return trips_.time_limit(ttl, left);
+        return voters_.trips.time_limit(ttl, left);
     }
-    Nanos round_trip() const noexcept { return trips_.longest(); }
+    Nanos round_trip() const noexcept { return voters_.trips.longest(); }
     /// When a node last voted, or became ready.
-    Instant last_heard() const noexcept { return last_heard_; }
-    void on_node_changed(int index);
-    /// The note for a lock that is acquired now (nodes::Ask::note).
-    std::string_view note();
-    /// Rule F4: how long a counter lasts at least after a grant, and twice that after a RAISE.
-    Nanos counter_retention(Nanos ttl) const noexcept;
+    Instant last_heard() const noexcept { return voters_.last_heard; }
+    void on_node_changed(int index) { voters_.on_node_changed(index); }
+    std::string_view note() { return voters_.note(); }
     std::size_t pooled_bytes() const noexcept {
         return attempts_.bytes() + extensions_.bytes() + releases_.bytes();
     }
 
   private:
-    friend class Round;
-    friend class Attempt;
-    friend class Extension;
-    friend class Release;
-
     template <class Kind>
     Kind& take(Pool<Kind>& pool, Lease& lease, typename Kind::Events& events) {
         if (lease.round != nullptr) lease.round->end();
-        Kind& round = pool.take(*this);
+        Kind& round = pool.take(voters_, pool);
         round.lease_ = &lease;
         round.events_ = &events;
         lease.round = &round;
         return round;
     }
-    template <class Kind>
-    static void give_back(Pool<Kind>& pool, Kind& round);
-    static void end_if_over(Lease& lease);
-    nodes::Node& node(int i) const noexcept { return *nodes_[static_cast<std::size_t>(i)]; }
-    int count() const noexcept { return static_cast<int>(nodes_.size()); }
 
-    env::Env& env_;
-    const Settings& settings_;
-    const std::span<const std::unique_ptr<nodes::Node>> nodes_;
-    const NodeSet all_;
-    Observations* const observations_;
-    const std::vector<std::string>& labels_;
-    RoundTrips trips_;
-    Instant last_heard_{};
+    Voters voters_;
     Pool<Attempt> attempts_;
     Pool<Extension> extensions_;
     Pool<Release> releases_;
-    std::size_t open_renewals_ = 0;
-    std::uint64_t questions_ = 0;  ///< The last nodes::Ask::number.
-    std::string note_;
-    Nanos noted_at_{0};  ///< When note_ was made, in whole seconds.
 };
 
 }  // namespace quorumlock::detail

@@ -10,7 +10,7 @@ namespace quorumlock::detail {
 ServiceState::ServiceState(std::unique_ptr<env::Runner> runner, env::Env& env,
                            env::LoopRunner* loop_runner, Settings settings, Nodes nodes,
                            std::shared_ptr<NodeLoop> node_loop)
-    : runner_(std::move(runner)),
+    : OperationHome(std::move(runner)),
       env_(env),
       loop_runner_(loop_runner),
       node_loop_(std::move(node_loop)),
@@ -63,7 +63,7 @@ OperationState& ServiceState::new_operation(std::shared_ptr<ServiceState> self, 
 void ServiceState::recycle(OperationState& operation) {
     operation.clear();
     // The last reference to this service may be the operation's.
-    const std::shared_ptr<ServiceState> keep = operation.take_keep();
+    const std::shared_ptr<OperationHome> keep = operation.take_keep();
     OperationState* nobody = nullptr;
     if (spare_.compare_exchange_strong(nobody, &operation, std::memory_order_acq_rel)) return;
     const std::lock_guard lock(pool_mutex_);

@@ -33,7 +33,9 @@ Operation<Lock> start_acquire(std::shared_ptr<ServiceState> service, std::string
 Operation<Inspection> start_inspect(std::shared_ptr<ServiceState> service,
                                     std::string_view resource);
 
-class ServiceState final : public std::enable_shared_from_this<ServiceState>, private Front {
+class ServiceState final : public std::enable_shared_from_this<ServiceState>,
+                           public OperationHome,
+                           private Front {
   public:
     using Nodes = std::vector<std::unique_ptr<nodes::Node>>;
 
@@ -44,14 +46,13 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
     ~ServiceState();
 
     void open();
-    env::Runner& runner() noexcept { return *runner_; }
     env::Env& env() noexcept { return env_; }
     Core& core() noexcept { return core_; }
 
     /// Returns a new operation, which keeps `self`. The consumer and the loop have a reference
     /// each.
     static OperationState& new_operation(std::shared_ptr<ServiceState> self, Verb verb);
-    void recycle(OperationState& operation);
+    void recycle(OperationState& operation) override;
     /// Starts an operation on the loop. `fill(operation, settings)` sets its arguments. While the
     /// program exits, a thread may call a service that is being destroyed, so `self` is a copy.
     template <class T, class Fill>
@@ -99,6 +100,12 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
     }
 
   private:
+    OperationState& new_custom_operation() override {
+        return new_operation(shared_from_this(), Verb::custom);
+    }
+    void on_start(OperationState& operation) override { core_.start(operation); }
+    void on_cancel(OperationState& operation) override { core_.cancel(operation); }
+    void on_timer(OperationState& operation) override { core_.on_operation_timer(operation); }
     void on_nodes_closed() override;
     void on_lost(Lease& lease) override;
     std::shared_ptr<ServiceState> share() override { return shared_from_this(); }
@@ -107,7 +114,6 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>, pr
         pooled_bytes_.store(pooled_bytes, std::memory_order_relaxed);
     }
 
-    std::unique_ptr<env::Runner> runner_;
     env::Env& env_;
     env::LoopRunner* loop_runner_;
     std::shared_ptr<NodeLoop> node_loop_;

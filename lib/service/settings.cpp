@@ -51,7 +51,10 @@ std::string given_text(Nanos time) {
 std::optional<Error> check_range(const char* name, Nanos value, Nanos least, Nanos most) {
     if (value >= least && value <= most) return std::nullopt;
     return bad(std::string(name) + " is " + given_text(value) + "; it must be within " +
-               text_of(least) + " .. " + text_of(most));
+               text_of(least) + " .. " + text_of(most) +
+               (most == limits::kMaxWait && is_minus_one_unit(value)
+                    ? " (in C++, use limits::kMaxWait instead of max())"
+                    : ""));
 }
 
 std::optional<Error> check_times(const ServiceOptions& o) {
@@ -74,10 +77,6 @@ std::optional<Error> check_times(const ServiceOptions& o) {
 }
 
 }  // namespace
-
-bool means_forever(Nanos time) noexcept {
-    return time > limits::kMaxWait || (time < Nanos{0} && is_minus_one_unit(time));
-}
 
 Result<Settings> check_options(const ServiceOptions& o) {
     if (auto e = check_times(o)) return *e;
@@ -148,7 +147,7 @@ std::optional<Error> check_resource(std::string_view resource, const Settings& s
 
 std::optional<Error> check_ttl(Nanos ttl, const Settings& settings) {
     if (ttl >= limits::kMinTtl && ttl <= settings.options.max_ttl) return std::nullopt;
-    const bool too_long = ttl > limits::kMinTtl || means_forever(ttl);
+    const bool too_long = ttl > limits::kMinTtl || is_minus_one_unit(ttl);
     return bad("ttl is " + given_text(ttl) + "; it must be within 10 ms .. " +
                text_of(settings.options.max_ttl) + " (max_ttl)" +
                (too_long ? "; renew the lock, or raise max_ttl for all clients" : ""));

@@ -38,14 +38,12 @@ Result<Settings> check_options(const ServiceOptions& options);
 /// Adds what these nodes can do.
 Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::Node>>& nodes);
 
-/// Returns true if `time` is longer than limits::kMaxWait. That includes exactly minus one unit,
-/// because the max() of a coarser duration becomes that when it is converted to Nanos.
-bool means_forever(Nanos time) noexcept;
+/// More than limits::kMaxWait means "forever".
 inline Nanos bounded_wait(Nanos wait) noexcept {
-    return wait != Nanos{0} && means_forever(wait) ? limits::kMaxWait : wait;
+    return wait > limits::kMaxWait ? limits::kMaxWait : wait;
 }
 inline Renewal bounded_renewal(Renewal renew) noexcept {
-    if (renew.max_hold != Nanos{0} && means_forever(renew.max_hold)) renew.max_hold = Nanos{0};
+    if (renew.max_hold > limits::kMaxWait) renew.max_hold = Nanos{0};
     return renew;
 }
 

@@ -89,7 +89,7 @@ AT_RUN_TIME = [
     ('locks.acquire("a").then([](auto) {}); (void)locks.inspect("a").as_future().get();', "never looked at the result"),
     ('Mutex(locks, "a").lock();', "destroyed while it was locked"),
     ('Election leader(locks, "a", {.ttl = 5min}); (void)locks.nodes().as_future().get();', "left an election: a: ttl"),
-    ('auto lock = locks.acquire("a", {.wait = std::chrono::seconds::max()}).get().value();', "^$"),
+    ('std::cerr << locks.acquire("a", {.wait = std::chrono::seconds::max()}).get().error();', "use limits::kMaxWait"),
     ('auto lock = locks.acquire("taken").get(); if (lock) return 1;', "^$"),
     ('auto slot = locks.acquire_slot("taken", 3, {.wait = 20s}).get().value();', "^$"),
 ]

@@ -81,9 +81,7 @@ TEST_F(Explanations, a_ttl_below_min_validity_is_not_blamed_on_the_servers) {
 }
 
 TEST_F(Explanations, a_huge_wait_or_max_hold_means_forever) {
-    // The negative ones are what the max() of milliseconds, seconds, hours and years becomes.
-    for (const Nanos huge :
-         std::vector<Nanos>{Nanos::max(), 24h * 3650, -1ms, -1s, -1h, -std::chrono::years(1)}) {
+    for (const Nanos huge : {Nanos::max(), Nanos(24h * 3650)}) {
         SCOPED_TRACE(huge.count());
         const AcquireOptions options{.ttl = 1s, .wait = huge, .renew = {0s, huge}};
         const auto first = world.try_acquire("a", 3s), second = world.try_acquire("b", 3s);
@@ -97,6 +95,8 @@ TEST_F(Explanations, a_huge_wait_or_max_hold_means_forever) {
         EXPECT_THAT(message(locks.acquire("d", {.ttl = huge})), HasSubstr("renew the lock"));
     }
     EXPECT_THAT(message(locks.acquire("a", {.wait = -2s})), HasSubstr("wait is -2 s"));
+    // This is also what seconds::max() becomes, but a deadline that has passed must not wait.
+    EXPECT_THAT(message(locks.acquire("a", {.wait = -1s})), HasSubstr("use limits::kMaxWait"));
 }
 
 }  // namespace
