@@ -366,6 +366,7 @@ class Election extends EventEmitter {
 
   get leads() {
     this.#asked = true
+    this.#announce = null // The caller knows of this term now.
     return this.#lock?.held ?? false
   }
 

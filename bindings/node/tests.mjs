@@ -345,13 +345,23 @@ test('work that goes on after the release, and events that do not exist, warn', 
 
 test('a listener that comes late still finds out that the process leads', async () => {
   const election = locks.elect('late')
-  await eventually(() => election.leads)
+  while (!(await locks.inspect('late')).holder) await locks.nodes()
+  await locks.inspect('late')
   const terms = []
   election.on('elected', (term) => terms.push(term))
   await once(election, 'elected')
   election.on('elected', assert.fail)
   await locks.nodes()
   assert.deepEqual(terms, [election.term])
+  await election.resign()
+})
+
+test('a program that has asked `leads` does not start its work twice', async () => {
+  const election = locks.elect('asked')
+  await eventually(() => election.leads)
+  election.on('elected', assert.fail)
+  await locks.inspect('asked')
+  assert(election.leads)
   await election.resign()
 })
 

@@ -113,9 +113,9 @@ struct ServiceOptions {
     /// observer. 0 .. 60 s. If only a minority of the servers does not reply, it gets about 0.1 s.
     /// The destructor also waits for your callbacks that run or are queued.
     Nanos drain_timeout = std::chrono::seconds(1);
-    /// How long the servers remember the fencing number of a resource that nobody uses: at least
-    /// this long, or the ttl of its last lock. Give all clients the same value. Twice max_ttl .. 1
-    /// year. Zero: one minute.
+    /// How long the servers remember the fencing number of a resource that nobody uses. Give all
+    /// clients the same value. Twice max_ttl .. 1 year. Zero: one minute, or max_ttl if that is
+    /// more.
     Nanos fence_retention{0};
     RestartGuard restart_guard = RestartGuard::automatic;
     /// How many commands may wait for the reply of one server. Beyond that it counts as not
@@ -137,7 +137,7 @@ struct ServiceOptions {
     /// Gets each warning about the servers once, on the service's callback thread: for example, a
     /// server may evict locks, or a quarantine was waived. Must not throw. Observer::on_notice()
     /// gets them too. If you set neither, they go to stderr, and so does the first lock that is
-    /// lost.
+    /// lost while nobody watches Lock::lost().
     std::function<void(std::string_view text)> on_warning{};
     /// All keys on the servers begin with this, such as "app:". Names are given and reported
     /// without it. Clients that share locks need the same prefix. Up to 256 printable ASCII

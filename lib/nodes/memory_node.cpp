@@ -66,7 +66,7 @@ NodeVote MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
         return NodeVote::refused;
     };
     const auto count = [&](std::int64_t counter) {
-        its.counter_end = now + 2 * std::max(retention_, ask.ttl);  // Rule F4
+        its.counter_end = now + 2 * retention_;  // Rule F4
         return its.counter = counter;
     };
     switch (ask.step) {

@@ -29,7 +29,8 @@ class Front {
     /// The nodes are closed. Call Core::finish_close() when everything else is.
     virtual void on_nodes_closed() = 0;
     /// The lock is lost. Stops the tokens of Lock::lost().
-    virtual void on_lost(Lease& lease) = 0;
+    /// Returns true if the holder watches for that.
+    virtual bool on_lost(Lease& lease) = 0;
     virtual std::shared_ptr<ServiceState> share() = 0;
     /// For ServiceStats: the number of leases in use, and the memory of the loop's pools.
     virtual void on_leases(std::size_t live, std::size_t pooled_bytes) noexcept = 0;

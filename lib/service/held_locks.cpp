@@ -263,8 +263,8 @@ void HeldLocks::lose(Lease& lease, Hold end) {
     env_.disarm(WatchedLease::of(lease));
     observe_hold_end(lease, HoldEnd::lost);
     acquirer_.on_free(lease, context_.all_nodes().minus(lease.may_hold), false);
-    context_.front().on_lost(lease);
-    if (end != Hold::lost) return;
+    const bool watched = context_.front().on_lost(lease);
+    if (end != Hold::lost || watched) return;
     warn_once(lease, lease.renewal.on()
                          ? "was lost, and another client may hold it now"
                          : "has expired or was removed, and another client may hold it now; to "

@@ -80,7 +80,7 @@ class Lease : public ListHook<Lease> {
         token_ = token;
         ttl = renew_ttl = first_ttl;
         fence_ = 0;
-        counter_end = {};
+        counter_end = Instant::max();
         obstacles.clear();
         renewal = {};
         renew_at = protocol::RenewalPlan::kNever;
@@ -118,8 +118,9 @@ class Lease : public ListHook<Lease> {
     Nanos renew_ttl{0};      ///< The ttl of the acquire.
     protocol::RenewalPlan renewal;
     Instant renew_at = protocol::RenewalPlan::kNever;
-    /// The servers keep the fencing counter at least until then. Rule F8.
-    Instant counter_end{};
+    /// The servers keep the fencing counter at least until then (rule F8). max() for an adopted
+    /// lock: no server has confirmed its number, so it must not be written.
+    Instant counter_end = Instant::max();
     NodeSet may_hold;  ///< Granted or unknown, and not yet asked to release.
     /// The key was put back there during a quarantine. It keeps others away, but is not a vote.
     NodeSet obstacles;

@@ -236,7 +236,7 @@ void Attempt::apply(AcquireDecision decision) {
     decided_ = true;
     if (decision != AcquireDecision::acquired) return events_->on_not_acquired(*this);
     lease_->grant(machine_.validity_end(), machine_.fence());
-    lease_->counter_end = started_ + voters_.counter_retention(lease_->ttl);
+    lease_->counter_end = started_ + voters_.settings.options.fence_retention;
     if (fence_) raise();
     events_->on_acquired(*lease_);
 }
@@ -386,7 +386,7 @@ void Extension::keep_counter() {
     const bool due = lease.fence() != 0 && lease.validity_end() > lease.counter_end;
     const auto is_busy = [](const auto& node) { return node->has_long_backlog(); };
     if (!due || lease.hold() != Hold::held || std::ranges::all_of(voters_.nodes, is_busy)) return;
-    lease.counter_end = started_ + 2 * voters_.counter_retention(lease.ttl);
+    lease.counter_end = started_ + 2 * voters_.settings.options.fence_retention;
     const nodes::Ask question{.step = Step::raise,
                               .resource = lease.resource(),
                               .token = &lease.token(),

@@ -98,11 +98,12 @@ std::stop_token ServiceState::lost_token(Lease& lease) {
     return stopped.get_token();
 }
 
-void ServiceState::on_lost(Lease& lease) {
+bool ServiceState::on_lost(Lease& lease) {
     std::unique_lock lock(lost_mutex_);
     LossNotice* const notice = lease.loss_notice.release();
     lock.unlock();
     if (notice != nullptr) runner_->call_back_urgently(*notice);
+    return notice != nullptr;
 }
 
 // ---- the end ----

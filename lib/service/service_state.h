@@ -107,7 +107,7 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     void on_cancel(OperationState& operation) override { core_.cancel(operation); }
     void on_timer(OperationState& operation) override { core_.on_operation_timer(operation); }
     void on_nodes_closed() override;
-    void on_lost(Lease& lease) override;
+    bool on_lost(Lease& lease) override;
     std::shared_ptr<ServiceState> share() override { return shared_from_this(); }
     void on_leases(std::size_t live, std::size_t pooled_bytes) noexcept override {
         live_leases_.store(live, std::memory_order_relaxed);

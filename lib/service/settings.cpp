@@ -95,7 +95,9 @@ Result<Settings> check_options(const ServiceOptions& o) {
         return bad("client_name must be up to 64 printable ASCII characters without spaces");
     }
     Settings settings{o, static_cast<std::uint32_t>(std::lround(o.drift_factor * 1e6))};
-    if (o.fence_retention == Nanos{0}) settings.options.fence_retention = std::chrono::minutes(1);
+    if (o.fence_retention == Nanos{0}) {
+        settings.options.fence_retention = std::max<Nanos>(std::chrono::minutes(1), o.max_ttl);
+    }
     return settings;
 }
 

@@ -1,7 +1,6 @@
 // What all rounds of a service share: the nodes, and what their answers have shown. On the loop.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -33,10 +32,6 @@ class Voters {
     void on_node_changed(int index);
     /// The note for a lock that is acquired now (nodes::Ask::note).
     std::string_view note();
-    /// Rule F4: how long a counter lasts at least after a grant, and twice that after a RAISE.
-    Nanos counter_retention(Nanos ttl) const noexcept {
-        return std::max(settings.options.fence_retention, ttl);
-    }
 
     quorumlock::env::Env& env;
     const Settings& settings;

@@ -65,7 +65,7 @@ void check_options(const ServiceOptions& options) {
     }
     const ServiceOptions& o = settings->options;
     FUZZ_CHECK(o.max_ttl >= limits::kMinTtl && o.max_ttl <= limits::kMaxMaxTtl);
-    FUZZ_CHECK(o.fence_retention > Nanos{0} && o.fence_retention <= limits::kMaxWait);
+    FUZZ_CHECK(o.fence_retention >= o.max_ttl && o.fence_retention <= limits::kMaxWait);
     FUZZ_CHECK(o.retry_delay >= Nanos{0} && o.retry_delay <= o.retry_delay_max);
     FUZZ_CHECK(settings->drift_ppm <= 500'000);
     const Instant now(std::chrono::hours(1));

@@ -85,7 +85,8 @@ AT_RUN_TIME = [
     ('auto own = LockService::open("memory:", {.node_timeout = 20s}).value(); auto lock = own.acquire("a").get();'
      "own = std::move(locks);", "its LockService was destroyed"),
     ('auto lock = locks.acquire("a", {.ttl = 300ms, .wait = 20s}).get();'
-     "while (!lock->lost().stop_requested()) std::this_thread::sleep_for(10ms);", "set the option renew"),
+     "while (lock->held()) std::this_thread::sleep_for(10ms);"
+     '(void)locks.inspect("a").get(); (void)locks.inspect("a").get();', "set the option renew"),
     ('locks.acquire("a").then([](auto) {}); (void)locks.inspect("a").as_future().get();', "never looked at the result"),
     ('Mutex(locks, "a").lock();', "destroyed while it was locked"),
     ('Election leader(locks, "a", {.ttl = 5min}); (void)locks.nodes().as_future().get();', "left an election: a: ttl"),

@@ -68,7 +68,7 @@ auto RedisCommands::with_counting(const VoteCommand& command, const Write& write
     using resp::Decimal;
     const Proposal& proposal = command.proposal;
     // Rule F4: the counter expires only after the clock has passed the proposal.
-    const Decimal life(whole_ms(counter_life(command.ttl) + proposal.max_lead));
+    const Decimal life(whole_ms(counter_life() + proposal.max_lead));
     const Decimal wall(command.counter), from(counts_from_);
     const std::string_view judges = command.judges ? "1" : "0";
     if (proposal.number > 0) {
@@ -112,7 +112,7 @@ std::string_view RedisCommands::compose(const VoteCommand& command) {
     if (command.step == Step::raise) {
         return run(kRaiseScript, kRaiseSha, "2", resource, counter_key_, token,
                    resp::Decimal(command.counter).view(),
-                   resp::Decimal(whole_ms(counter_life(command.ttl))).view());
+                   resp::Decimal(whole_ms(counter_life())).view());
     }
     QL_CHECK(command.step == Step::acquire);
     return with_counting(command, [&](const auto&... counting) {
@@ -138,8 +138,7 @@ void RedisCommands::write_shared(const VoteCommand& command) {
         return run(kSharedScript, kSharedSha, "2", key, readers, token, ttl);
     if (command.step == Step::raise)
         return run(kRaiseSharedScript, kRaiseSharedSha, "2", key, prefix_ + counter_key(key), token,
-                   std::to_string(command.counter),
-                   std::to_string(whole_ms(counter_life(command.ttl))));
+                   std::to_string(command.counter), std::to_string(whole_ms(counter_life())));
     value_.assign(token)
         .append(command.note.empty() ? " readers" : " readers ")
         .append(command.note);

@@ -81,8 +81,7 @@ class RedisCommands {
     /// many the service has.
     explicit RedisCommands(Nanos retention, std::string prefix = {}, std::size_t nodes = 1)
         : prefix_(std::move(prefix)), retention_(retention), proposes_(nodes > 1) {}
-    /// For a lock with this TTL.
-    Nanos counter_life(Nanos ttl = {}) const noexcept { return 2 * std::max(retention_, ttl); }
+    Nanos counter_life() const noexcept { return 2 * retention_; }
     /// ServiceOptions::prefix. Resources begin with it already. All other keys need it in front.
     const std::string& prefix() const noexcept { return prefix_; }
 

@@ -50,6 +50,8 @@ std::int64_t ServerClock::first_sure_count(const ServerInfo& server,
         // counts from now on are certain.
         const Nanos up =
             clamped<std::chrono::seconds>(std::max<std::int64_t>(server.uptime_s - 1, 0));
+        counter_life =
+            std::max<Nanos>(counter_life, std::chrono::hours(2));  // Older clients' default
         if (server.uptime_s < 0 || up >= counter_life) return 0;
         sure -= up;
     }

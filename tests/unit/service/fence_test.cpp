@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <quorumlock/handover.h>
+
 #include "tests/support/service_world.h"
 
 namespace quorumlock::testing {
@@ -74,6 +76,19 @@ TEST_F(ServiceFence, a_renewed_lock_renews_its_counter_before_it_expires) {
     world->env.advance(100s);
     EXPECT_EQ(node(0).count("raise"), 2u) << "and two minutes after a RAISE";
     EXPECT_EQ(node(0).counters["r"], 7);
+}
+
+TEST_F(ServiceFence, an_adopted_lock_writes_no_number) {
+    open({6, 6, 6});
+    auto lock = world->try_acquire("r", 30s);
+    ASSERT_TRUE(lock);
+    const std::string text = hand_over(*lock).value();
+    node(0).counters["r"] = 3;
+    auto adopted = world->after(2s, adopt(*world->locks, text, {.renew = true}));
+    ASSERT_TRUE(adopted) << adopted.error();
+    world->env.advance(5min);
+    EXPECT_TRUE(adopted->held());
+    EXPECT_EQ(node(0).counters["r"], 3) << "a damaged text could name any number";
 }
 
 TEST_F(ServiceFence, an_unresponsive_raise_has_a_time_limit_of_its_own_and_is_undone) {

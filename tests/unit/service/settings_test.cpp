@@ -28,9 +28,10 @@ Nanos in_force(const ServiceOptions& options) {
     return settings ? settings->options.fence_retention : Nanos{-1};
 }
 
-TEST(FenceRetention, is_a_minute_whatever_max_ttl_is) {
+TEST(FenceRetention, is_a_minute_unless_max_ttl_is_more) {
     EXPECT_EQ(in_force({}), 1min);
-    EXPECT_EQ(in_force(retaining(0s, 24h)), 1min);
+    EXPECT_EQ(in_force(retaining(0s, 1s)), 1min);
+    EXPECT_EQ(in_force(retaining(0s, 24h)), 24h);
 }
 
 TEST(FenceRetention, may_be_from_twice_max_ttl_to_a_year) {

@@ -106,7 +106,7 @@ constexpr std::array<ServiceOption, 14> kOptions{{
     {"prefix", "all keys on the servers begin with this, such as app: [none]", prefix},
     {"max-ttl", "the longest TTL that any client uses, 10ms..24h [60s]", max_ttl},
     {"fence-retention",
-     "how long an unused fencing counter is kept; 0: 1m, or the lock's ttl if longer [0]",
+     "how long an unused fencing counter is kept; 0: 1m, or max-ttl if longer [0]",
      fence_retention},
     {"restart-guard", "quarantine restarted servers: auto, strict, off [auto]", restart_guard},
     {"node-timeout", "how long to wait for a server's reply; 0: about TTL/20 [0]", node_timeout},
