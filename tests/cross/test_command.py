@@ -2,6 +2,7 @@
 
 import os
 import platform
+import re
 import subprocess
 import time
 from pathlib import Path
@@ -48,7 +49,7 @@ def test_it_is_static_and_in_the_wheel(binary, site_packages):
 
 
 def test_run_holds_the_lock_and_passes_the_exit_code_on(run_locked, server):
-    script = f'[ "$(redis-cli -s {server.socket} GET job)" = "$QUORUMLOCK_TOKEN" ] && exit 7'
+    script = f'[ "$(redis-cli -s {server.socket} EXISTS job)" = 1 ] && [ "$QUORUMLOCK_FENCE" -gt 0 ] && exit 7'
     assert subprocess.run([*run_locked, "sh", "-c", script], check=False).returncode == 7
     assert server.command("EXISTS", "job") == "0"
 
@@ -89,8 +90,8 @@ def test_an_encrypted_key_is_named_as_such(command, server, certificates, tmp_pa
 def test_a_local_cluster_starts_serves_a_benchmark_and_stops(command, tmp_path_factory):
     directory = tmp_path_factory.mktemp("c")
     try:
-        uris = run(*command, "cluster", "up", "--count", "3", "--dir", directory).strip()
-        assert "p99" in run(*command, "bench", "--nodes", uris, "--duration", "300ms", *PATIENT)
+        [uris] = re.findall(r"NODES=(\S+)", run(*command, "cluster", "up", "--count", "3", "--dir", directory))
+        assert "p99" in run(*command, "bench", "--nodes", uris, "--cycles", "100", *PATIENT)
     finally:
         run(*command, "cluster", "down", "--dir", directory)
     assert not list(directory.glob("*.sock"))

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <charconv>
 #include <cmath>
 #include <cstdint>
+#include <cstdlib>
 #include <iterator>
 #include <limits>
 #include <optional>
@@ -53,10 +55,13 @@ std::string_view take_front(std::string_view& text, std::size_t end) {
 /// Digits with at most one point, which is not at the end. Infinite if it is too large.
 std::optional<long double> decimal_of(std::string_view text) {
     if (text.empty() || text.ends_with('.')) return std::nullopt;
-    long double value = 0;
-    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (parsed.ptr != text.data() + text.size()) return std::nullopt;
-    return parsed.ec == std::errc{} ? value : std::numeric_limits<long double>::infinity();
+    // libc++ has no from_chars() for long double. The command never leaves the "C" locale.
+    const std::string digits(text);
+    char* end = nullptr;
+    errno = 0;
+    const long double value = std::strtold(digits.c_str(), &end);
+    if (end != digits.c_str() + digits.size()) return std::nullopt;
+    return errno == 0 ? value : std::numeric_limits<long double>::infinity();
 }
 
 /// ISO 8601, as ShedLock writes durations: "P1DT12H" becomes "1d12h". An "M" before the "T" means
