@@ -84,10 +84,36 @@ TEST(Fences, a_new_name_needs_no_second_round) {
         const long before = scripts_run(servers);
         auto lock = service.try_acquire("fresh" + std::to_string(i), {.ttl = 30s}).get();
         ASSERT_TRUE(is_ok(lock));
-        if (scripts_run(servers) - before == 2) ++in_one_round;
+        if (scripts_run(servers) - before <= 2) ++in_one_round;
         ASSERT_TRUE(is_ok(lock->release().get()));
     }
     EXPECT_EQ(in_one_round, 20);
+}
+
+// Rule F9. In between, another client uses a name, or still holds it.
+TEST(Fences, new_names_need_no_script_and_known_ones_still_count) {
+    const auto servers = start_servers(2);
+    LockService service = open_service(uris_of(servers)), other = open_service(uris_of(servers));
+    int names = 0;
+    const auto lock_until_no_script_runs = [&] {
+        for (int i = 0; i < 10'000; ++i) {
+            const long before = scripts_run(servers);
+            auto lock = service.try_acquire("fresh" + std::to_string(++names)).get();
+            const bool plain = lock && scripts_run(servers) == before;
+            if (lock) (void)lock->release().get();
+            if (plain) return true;
+        }
+        return false;
+    };
+    auto held = other.try_acquire("r").get();
+    ASSERT_TRUE(is_ok(held));
+    ASSERT_TRUE(lock_until_no_script_runs());
+    EXPECT_TRUE(fails_with(Errc::contended, service.try_acquire("r").get()));
+    ASSERT_TRUE(lock_until_no_script_runs());
+    ASSERT_TRUE(is_ok(held->release().get()));
+    auto next = service.try_acquire("r").get();
+    ASSERT_TRUE(is_ok(next));
+    EXPECT_GT(next->fence(), held->fence());
 }
 
 // Rule F4

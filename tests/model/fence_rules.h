@@ -9,6 +9,7 @@
 // - F7: A counter may start, or start again, at the attempt's proposal, if that is above every
 // value
 //   that it ever had.
+// - F9: An attempt may start an absent counter at its proposal without getting the lock.
 // - H1: A REPAIR does not change the counter.
 #pragma once
 
@@ -49,6 +50,7 @@ struct FenceRules {
     bool loses_counters = false;           ///< A node loses only its counter, as by eviction.
     bool starts_jump = true;               ///< A lost counter may start far above its last value.
     bool repairs = false;                  ///< Holders repair nodes, at any time.
+    bool starts_without_lock = false;      ///< F9.
     bool counters_end_with_locks = false;  ///< F4 broken.
 
     /// A lock lasts until its attempt's validity has ended. After that the attempt gets no fence.

@@ -65,6 +65,11 @@ TEST(Fences, F7_attempts_propose_any_number) {
     expect_holds<FenceWorld>(FenceRules{.proposals = {0, 2}}, 15778);
 }
 
+TEST(Fences, F9_refused_attempts_start_counters) {
+    expect_holds<FenceWorld>(FenceRules{.proposals = {2, 2}, .starts_without_lock = true}, 1001);
+    expect_holds<FenceWorld>(FenceRules{.proposals = {0, 2}, .starts_without_lock = true}, 1002);
+}
+
 /// If there is a counter, max(counter, m) does no harm, and no good.
 TEST(Fences, H1_a_repair_may_raise_a_counter_that_is_there) {
     expect_holds<FenceWorld>(FenceRules{.repairs = true, .repair = FenceRules::Repair::raises_it},

@@ -24,6 +24,8 @@ std::string FenceWorld::describe(Move move) const {
         case Step::acquire_far_above:
         case Step::acquire_proposed:
             return node + " grants ACQUIRE of " + who + counted;
+        case Step::start_without_lock:
+            return node + " refuses " + who + counted;
         case Step::raise:
             return node + " does RAISE" + number + " of " + who + counted;
         case Step::repair:

@@ -69,6 +69,9 @@ void FenceWorld::add_moves(std::vector<Move>& moves, std::size_t n, std::size_t 
             add(Step::acquire_far_above);
         }
     }
+    if (rules_.starts_without_lock && node.counter == 0 && may_take_proposal(node, a)) {
+        add(Step::start_without_lock);
+    }
     for (unsigned m = 1; m < 16; ++m) {
         if ((cell.granted >> m & 1U) != 0) add(Step::hear_granted, m);
         if ((cell.raised >> m & 1U) != 0) add(Step::hear_raised, m);
@@ -111,6 +114,8 @@ void FenceWorld::do_step(What what) {
         case Step::acquire_far_above:
         case Step::acquire_proposed:
             return acquire(node, what.attempt, what.step);
+        case Step::start_without_lock:
+            return set_counter(node, rules_.proposals[what.attempt]);
         case Step::hear_granted:
             return hear_granted(node, what.attempt, what.number);
         case Step::raise:

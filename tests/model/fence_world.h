@@ -1,5 +1,5 @@
-// The model of rules F1 to F4 and F7 (fence_rules.h): nodes with counters, clients that ask for a
-// fence, and a network that loses, delays and reorders messages.
+// The model of rules F1 to F4, F7 and F9 (fence_rules.h): nodes with counters, clients that ask for
+// a fence, and a network that loses, delays and reorders messages.
 //
 // What is left out, and why that hides no fault:
 // - A message that is never delivered is a lost one, and a client that does nothing more has given
@@ -76,9 +76,10 @@ class FenceWorld {
 
   private:
     enum class Step : std::uint8_t {
-        acquire,            // a node grants it
-        acquire_far_above,  // likewise, with a counter that starts above those of all nodes
-        acquire_proposed,   // likewise, with the attempt's proposal
+        acquire,             // a node grants it
+        acquire_far_above,   // likewise, with a counter that starts above those of all nodes
+        acquire_proposed,    // likewise, with the attempt's proposal
+        start_without_lock,  // a refused attempt starts an absent counter
         hear_granted,
         raise,
         hear_raised,

@@ -51,6 +51,11 @@ TEST(FullFences, F7_attempts_propose_and_nodes_lose_their_data) {
     expect_holds<FenceWorld>(FenceRules{.proposals = {2, 3}, .loses_data = true}, 1035539);
 }
 
+TEST(FullFences, F9_refused_attempts_start_counters_that_were_lost) {
+    expect_holds<FenceWorld>(
+        FenceRules{.proposals = {0, 3}, .loses_counters = true, .starts_without_lock = true}, 1003);
+}
+
 TEST(FullLeases, three_attempts_extend_and_all_nodes_restart) {
     expect_holds<LeaseWorld>(LeaseRules{.attempts = 3, .extensions = 4, .restarts = 3}, 6099676);
 }

@@ -1,5 +1,6 @@
 #include "lib/nodes/redis/redis_commands.h"
 
+#include "lib/base/bounds.h"
 #include "lib/base/check.h"
 #include "lib/base/text.h"
 #include "lib/nodes/node_uri.h"
@@ -62,6 +63,22 @@ Proposal RedisCommands::propose(std::uint64_t question, const ServerClock& clock
     return {number, std::max(expected, Nanos{0}) + clock.lead()};
 }
 
+/// A late SET is harmless only if no client's counter has a shorter life. So this is the default,
+/// which no other default is below.
+bool RedisCommands::expects_new_name(const PlainAcquire& history) const noexcept {
+    return retention_ == std::chrono::minutes(1) && history.has_streak(streak_);
+}
+
+/// The expiry is absolute. So if the SET comes after a larger counter has expired, its own counter
+/// has expired too.
+std::string_view RedisCommands::compose_start(std::string_view resource, std::int64_t number) {
+    counter_key_ = prefix_;
+    append_key(counter_key_, kCounterPrefix, resource);
+    return resp::write_command(room_, "SET", counter_key_, resp::Decimal(number).view(), "NX",
+                               "PXAT",
+                               resp::Decimal(number / 1000 + whole_ms(counter_life())).view());
+}
+
 /// Calls write() with the arguments of scripts/parts/count.lua.
 template <class Write>
 auto RedisCommands::with_counting(const VoteCommand& command, const Write& write) const {
@@ -69,13 +86,14 @@ auto RedisCommands::with_counting(const VoteCommand& command, const Write& write
     const Proposal& proposal = command.proposal;
     // Rule F4: the counter expires only after the clock has passed the proposal.
     const Decimal life(whole_ms(counter_life() + proposal.max_lead));
-    const Decimal wall(command.counter), from(counts_from_);
+    const Decimal wall(command.counter), from(command.restarts ? kMaxFence : counts_from_);
     const std::string_view judges = command.judges ? "1" : "0";
     if (proposal.number > 0) {
         return write(life.view(), wall.view(), judges, from.view(), Decimal(proposal.number).view(),
                      Decimal(in_us(proposal.max_lead)).view());
     }
-    if (counts_from_ > 0) return write(life.view(), wall.view(), judges, from.view());
+    if (counts_from_ > 0 || command.restarts)
+        return write(life.view(), wall.view(), judges, from.view());
     if (command.judges) return write(life.view(), wall.view(), judges);
     return write(life.view(), wall.view());
 }

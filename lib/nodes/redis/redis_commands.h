@@ -13,6 +13,7 @@
 #include <quorumlock/token.h>
 
 #include "lib/nodes/redis/counter_start.h"
+#include "lib/nodes/redis/plain_acquire.h"
 #include "lib/nodes/redis/redis_scripts.h"
 #include "lib/resp/writer.h"
 
@@ -70,7 +71,8 @@ struct VoteCommand {
     std::string_view note{};  ///< acquire, repair: stored with the token. May be empty.
     /// A reader's extend or release: name only the lock's key, as a writer does. Rule C5.
     bool alone = false;
-    Proposal proposal{};                   ///< acquire with a fence.
+    Proposal proposal{};    ///< acquire with a fence.
+    bool restarts = false;  ///< acquire with a fence: a counter behind the clock starts again.
     Deletion deletion = Deletion::script;  ///< A writer's release.
 };
 
@@ -78,9 +80,13 @@ struct VoteCommand {
 class RedisCommands {
   public:
     /// `retention`: a counter outlives its last use by at least this time (rule F4). `nodes`: how
-    /// many the service has.
-    explicit RedisCommands(Nanos retention, std::string prefix = {}, std::size_t nodes = 1)
-        : prefix_(std::move(prefix)), retention_(retention), proposes_(nodes > 1) {}
+    /// many the service has. `streak`: see PlainAcquire::kStreak.
+    explicit RedisCommands(Nanos retention, std::string prefix = {}, std::size_t nodes = 1,
+                           int streak = PlainAcquire::kStreak)
+        : prefix_(std::move(prefix)),
+          retention_(retention),
+          proposes_(nodes > 1),
+          streak_(streak) {}
     Nanos counter_life() const noexcept { return 2 * retention_; }
     /// ServiceOptions::prefix. Resources begin with it already. All other keys need it in front.
     const std::string& prefix() const noexcept { return prefix_; }
@@ -94,8 +100,13 @@ class RedisCommands {
     /// The proposal for the server with this clock. A single node needs none.
     Proposal propose(std::uint64_t question, const ServerClock& clock, Instant now);
 
-    /// The result is valid until the next call.
+    /// Rule F9: returns true if a node with this history should acquire without a script.
+    bool expects_new_name(const PlainAcquire& history) const noexcept;
+
+    /// The result of these two is valid until the next call.
     std::string_view compose(const VoteCommand& command);
+    /// Rule F9: the SET that starts the resource's counter at this number.
+    std::string_view compose_start(std::string_view resource, std::int64_t number);
 
   private:
     void write_shared(const VoteCommand& command);
@@ -105,6 +116,7 @@ class RedisCommands {
     const std::string prefix_;
     const Nanos retention_;
     const bool proposes_;
+    const int streak_;
     CounterStart counter_start_;
     std::int64_t counts_from_ = 0;
     std::string room_;

@@ -335,6 +335,7 @@ void RedisNode::on_reply(const resp::Value& reply) {
     if (entry.chore >= Chore::caching) return on_subscription_reply(reply);
     if (entry.chore == Chore::record) return on_record(reply);
     if (entry.chore == Chore::deletion) return on_deletion_reply(reply);
+    if (entry.is.scriptless && entry.step == Step::acquire) return on_plain_acquire_reply(reply);
     if (entry.is.scriptless && released_by_script_instead(reply)) return;
     if (refused) return on_error_reply(reply.text);
     if (entry.chore == Chore::history && reply.type == Type::string) {
@@ -361,9 +362,36 @@ const resp::Value& RedisNode::read_clock(const resp::Value& reply) {
     if (!entry.is.fence) return reply;
     const Instant asked{Nanos(entry.counter)};
     if (entry.to != nullptr) clock_.note_trip(env_.event_now() - asked);
-    if (!reply.is_array_of({Type::integer})) return reply;
+    if (!reply.is_array_of({Type::integer})) {
+        sender_.plain_acquire().note_name(reply.type == Type::integer &&
+                                          reply.integer == entry.proposal);
+        return reply;
+    }
     clock_.correct(reply.elements[0].integer / 1000, asked);
     return reply.elements[0];
+}
+
+/// Rule F9. Unless the name was new and the proposal not behind the clock, the script decides.
+void RedisNode::on_plain_acquire_reply(const resp::Value& reply) {
+    const bool executed = reply.type == Type::status || reply.type == Type::nil;
+    if (demoted_ && executed) return lose(kWasReplica);
+    const auto result = sender_.plain_acquire().on_reply(reply);
+    if (!result) return;
+    Outstanding& entry = pipeline_.front();
+    const Instant asked{Nanos(entry.counter)};
+    if (entry.to != nullptr) clock_.note_trip(env_.event_now() - asked);
+    const bool plausible = clock_.is_plausible(result->clock_us);
+    if (plausible) clock_.correct(result->clock_us / 1000, asked);
+    const bool is_new = result->locked && result->started && plausible;
+    sender_.plain_acquire().note_name(is_new);
+    if (is_new && entry.proposal >= result->clock_us) {
+        return finish({.vote = NodeVote::granted, .counter = entry.proposal});
+    }
+    entry.is.restarts = result->started;
+    entry.is.after_set = result->may_be_locked;
+    if (sender_.repeat_by_text()) return;
+    static const Cause kNotCounted{CauseClass::busy, "gave no fencing token in time"};
+    finish({.vote = NodeVote::unknown, .cause = &kNotCounted});
 }
 
 /// Rule R5. Locks are released by script without it, so any other reply is ignored.
@@ -417,7 +445,7 @@ void RedisNode::on_error_reply(std::string_view text) {
     if (meaning.what == ServerError::clock) clock_.read_own();
     // Rule N4. A read changes nothing, whatever the error.
     const bool reads = entry.step == Step::inspect || entry.step == Step::read_mark;
-    const bool failed = meaning.not_applied || reads;
+    const bool failed = (meaning.not_applied && !entry.is.after_set) || reads;
     if (entry.step == Step::acquire && failed) spare_undo(entry.token);
     if (entry.must_be_done()) {
         // ClusterNode sends these again: to another server, or with one key (rule C5).
@@ -552,7 +580,7 @@ void RedisNode::answer_all(const Cause& cause) {
         if (entry.must_be_done() && !entry.is.needless) {
             undos_.add(entry.resource.view(), entry.token, entry.ttl, entry.plan);
         }
-        const bool withdrawn = entry.end > lost_sent_;
+        const bool withdrawn = entry.end > lost_sent_ && !entry.is.after_set;
         if (withdrawn && entry.step == Step::acquire) spare_undo(entry.token);
         finish({.vote = withdrawn ? NodeVote::failed : NodeVote::unknown, .cause = &cause});
     }

@@ -117,6 +117,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void on_reply(const resp::Value& reply) override;
     void on_error_reply(std::string_view text);
     void on_bad_reply();
+    void on_plain_acquire_reply(const resp::Value& reply);
     void on_deletion_reply(const resp::Value& reply);
     bool released_by_script_instead(const resp::Value& reply);
     const resp::Value& read_clock(const resp::Value& reply);

@@ -21,10 +21,15 @@ constexpr Nanos kHistoryLasts = std::chrono::milliseconds(1);
 Outstanding& RedisSender::ask_for_vote(const Ask& ask, bool alone) {
     const Step step = ask.step;
     QL_CHECK(step != Step::raise || ask.counter > 0);
-    ask_history();
     const bool shared = ask.token->shared();
+    const Proposal proposal =
+        ask.fence ? commands_.propose(ask.number, clock_, env_.event_now()) : Proposal{};
+    // The script that may follow would lack the note, and the ASKING.
+    const bool plain = proposal.number > 0 && !shared && ask.note.empty() && !asked_for_import_ &&
+                       connector_.ready() && commands_.expects_new_name(plain_);
+    ask_history();
     const bool subscribes = ask.wake && wakeups_.tracking();
-    if (subscribes) write_caching();              // In the same write, so it costs no round trip.
+    if (subscribes && !plain) write_caching();    // In the same write, so it costs no round trip.
     if (subscribes && shared) wakeups_.expect();  // A reader's acquire has two more keys.
     Outstanding& entry = push(step);
     entry.ttl = ask.ttl;
@@ -35,17 +40,34 @@ Outstanding& RedisSender::ask_for_vote(const Ask& ask, bool alone) {
         shared || (step == Step::acquire && (ask.fence || subscribes || ask.want_remaining));
     if (subscribes) entry.subscription = wakeups_.subscription();
     if (!ask.note.empty()) writes_notes_ = true;
-    Proposal proposal;
     if (ask.fence) {
         entry.is.fence = true;
         entry.counter = env_.event_now().time_since_epoch().count();
-        proposal = commands_.propose(ask.number, clock_, env_.event_now());
+        entry.proposal = proposal.number;
+    }
+    if (plain) {
+        write_plain_acquire(entry, ask.resource);
+        return entry;
     }
     // The handshake does not load the readers' script, so its text is sent once. After
     // NOSCRIPT, the command would be repeated without the note.
     const bool by_text = shared && step == Step::acquire && !std::exchange(shares_, true);
     write_vote(entry, ask.resource, ask.note, by_text, proposal);
     return entry;
+}
+
+/// Rule F9. The counter follows the lock, so that no other holder comes between them.
+void RedisSender::write_plain_acquire(Outstanding& entry, std::string_view resource) {
+    entry.is.scriptless = true;
+    entry.resource.assign(resource);
+    write(entry, commands_.compose({.step = Step::acquire,
+                                    .resource = resource,
+                                    .token = &entry.token,
+                                    .ttl = entry.ttl}));
+    const std::uint64_t locks_at = entry.end;
+    write(entry, commands_.compose_start(resource, entry.proposal));
+    write(entry, "*1\r\n$4\r\nTIME\r\n");
+    entry.end = locks_at;  // Rule N3: from here on, the lock may have been taken.
 }
 
 Outstanding& RedisSender::ask_without_vote(const Ask& ask) {
@@ -116,6 +138,7 @@ bool RedisSender::repeat_by_text() {
     if (earlier.subscription != 0) entry.subscription = wakeups_.subscription();
     entry.heard = session().heard();
     entry.is.scriptless = false;
+    entry.proposal = 0;
     ++commands_sent_;
     write_vote(entry, earlier.resource.view(), {}, true);  // the note was not kept
     return true;
@@ -216,7 +239,8 @@ void RedisSender::write_vote(Outstanding& entry, std::string_view resource, std:
                              .counter = entry.is.fence ? clock_.own_seconds() : entry.counter,
                              .note = note,
                              .alone = entry.is.alone,
-                             .proposal = proposal}));
+                             .proposal = proposal,
+                             .restarts = entry.is.restarts}));
 }
 
 /// Sends the commands that have waited for this connection, except those that nobody waits for any

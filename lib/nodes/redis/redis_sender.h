@@ -45,7 +45,8 @@ class RedisSender {
     Outstanding& release(std::string_view resource, const Token& token, Nanos ttl, bool alone);
     /// Rule R5: how the next releases on this connection are sent.
     void set_deletion(Deletion deletion) noexcept { deletion_ = deletion; }
-    /// After NOSCRIPT: sends the oldest command again. Returns false if that is not allowed.
+    /// After NOSCRIPT, or a miss without a script: sends the oldest command again. Returns false if
+    /// that is not allowed.
     bool repeat_by_text();
 
     void ping();
@@ -62,8 +63,10 @@ class RedisSender {
         written_ = 0;
         waiting_.clear();
         deletion_.reset();
+        plain_.reset();
     }
 
+    PlainAcquire& plain_acquire() noexcept { return plain_; }
     /// When the last handshake, ping or INFO was sent.
     Instant last_asked() const noexcept { return std::max(asked_at_, connector_.greeted_at()); }
     /// See NodeStatus::commands.
@@ -77,6 +80,7 @@ class RedisSender {
     void write_vote(Outstanding& entry, std::string_view resource, std::string_view note,
                     bool by_text, Proposal proposal = {});
     Deletion choose_deletion(std::string_view resource, const Token& token);
+    void write_plain_acquire(Outstanding& entry, std::string_view resource);
     void write_caching();
     void ask_history();
     RedisSession& session() noexcept { return connector_.session(); }
@@ -94,6 +98,7 @@ class RedisSender {
     std::uint64_t commands_sent_ = 0;
     Instant asked_at_{};
     bool shares_ = false;  ///< The text of a reader's ACQUIRE was sent on this connection.
+    PlainAcquire plain_;
     bool writes_notes_ = false;
     bool asked_for_import_ = false;     ///< The last command was ASKING.
     std::optional<Deletion> deletion_;  ///< Null: not asked on this connection.

@@ -2,11 +2,16 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 
 #include "lib/base/bounds.h"
 #include "lib/nodes/redis/redis_handshake.h"
 
 namespace quorumlock::nodes {
+
+namespace {
+constexpr Nanos kMaxClockError = std::chrono::seconds(10);
+}
 
 void ServerClock::set(const ServerInfo& server, Nanos round_trip) {
     known_ = true;
@@ -32,8 +37,11 @@ std::int64_t ServerClock::own_seconds() const noexcept {
     return std::max<std::int64_t>(std::chrono::floor<std::chrono::seconds>(wall).count(), 0);
 }
 
+bool ServerClock::is_plausible(std::int64_t us) const noexcept {
+    return std::abs(us - in_us(to_server(env_.event_now()))) <= in_us(kMaxClockError);
+}
+
 bool ServerClock::is_reliable() const noexcept {
-    constexpr Nanos kMaxClockError = std::chrono::seconds(10);
     return known_ && (trusted_ || std::chrono::abs(server_base_ - own_base_) <= kMaxClockError);
 }
 

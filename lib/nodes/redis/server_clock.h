@@ -51,6 +51,8 @@ class ServerClock {
     std::int64_t own_seconds() const noexcept;
     /// Rule F7: the server is connected, and rule F5 lets it start counters.
     bool is_reliable() const noexcept;
+    /// Rule F5: returns true if the server's clock can show this now without having been set.
+    bool is_plausible(std::int64_t us) const noexcept;
     /// Rule F7: how far the server's clock may be past to_server() when a command arrives. One
     /// round trip covers the way there and the error of the conversion. The rest is a margin.
     Nanos lead() const noexcept {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "lib/nodes/redis/redis_commands.h"
 #include "tests/sim/checkers/exclusion.h"
@@ -60,6 +61,7 @@ bool Commands::is_ordered(const Attempt& attempt, const SimServer& server) const
 
 void Commands::read_set(SimServer& server, Link& link, std::int64_t written,
                         const std::vector<std::string_view>& words) {
+    if (words[1].starts_with(nodes::kCounterPrefix)) return;  // Fences checks it.
     if (words.size() != 6 || words[3] != "NX" || words[4] != "PX") {
         return verdict_.report("commands", "a SET is not SET resource token NX PX ttl");
     }
@@ -68,6 +70,7 @@ void Commands::read_set(SimServer& server, Link& link, std::int64_t written,
         return read_repair(link, written, *attempt, words[5]);
     }
     read_acquire(server, link, written, words[1], words[2], words[5]);
+    vote_at(*ledger_.find(words[2]), server).plain_set_read = true;
 }
 
 void Commands::read_acquire(SimServer& server, Link& link, std::int64_t written,
@@ -127,6 +130,12 @@ void Commands::read_script(SimServer& server, Link& link, std::int64_t written,
     if (words[1] == nodes::kAcquireSha || words[1] == nodes::kAcquireScript) {
         // The server does not run a script that it does not know. The text may follow (rule N9).
         if (words[0] == "EVALSHA" && !server.redis().has_script(words[1])) return;
+        if (Attempt* const known = ledger_.find(words[token]);
+            known != nullptr && words[2] == "2") {
+            Vote& vote =
+                vote_at(*known, server);  // Rule F9: the script may follow a plain SET once.
+            if (std::exchange(vote.plain_set_read, false)) vote.set_read = false;
+        }
         return read_acquire(server, link, written, words[3], words[token], words[token + 1]);
     }
     if (words[2] == "2") {

@@ -1,8 +1,8 @@
 // Rule (e). This checker sees every command that a server reads, and keeps the ledger up to date.
 //
 // - An ACQUIRE is sent once: each server that can execute it reads its token at most once (rules
-//   N2, N9 and A2). A REPAIR comes only after an EXTEND of its token (rule H1), and is written only
-//   while its lock is held (rule H2).
+//   N2, N9 and A2), or once more by rule F9. A REPAIR comes only after an EXTEND of its token (rule
+//   H1), and is written only while its lock is held (rule H2).
 // - No undo is overtaken: no server executes a SET after it has read a RELEASE of the same token
 //   (rules N5, N6 and N9). If a server refuses CLIENT KILL, or what makes it safe, rule N6 promises
 //   less. The undo is then repeated, and Leftovers checks the result.

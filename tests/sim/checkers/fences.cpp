@@ -16,7 +16,9 @@ std::string counter_at(int node, int resource, std::int64_t number) {
 }  // namespace
 
 Fences::Fences(const Ledger& ledger, Verdict& verdict)
-    : verdict_(verdict), granted_(ledger.plan().resources.size()) {
+    : verdict_(verdict),
+      plain_sets_(ledger.plan().guesses_new_names),
+      granted_(ledger.plan().resources.size()) {
     for (std::size_t i = 0; i < granted_.size(); ++i) {
         const std::string key = nodes::counter_key(ledger.plan().resources[i]);
         keys_.emplace(std::move(key), static_cast<int>(i));
@@ -48,9 +50,10 @@ void Fences::granted(const SimProcess& process, const Lock& lock, int resource,
     }
 }
 
-void Fences::key_set(SimServer& server, std::string_view key, std::string_view value) {
+void Fences::key_set(SimServer& server, std::string_view key, std::string_view value,
+                     WallMicros expires) {
     const auto found = keys_.find(key);
-    if (found == keys_.end()) return;
+    if (found == keys_.end() || expires <= server.wall()) return;
     const int resource = found->second;
     std::int64_t number = 0;
     std::from_chars(value.data(), value.data() + value.size(), number);
@@ -74,7 +77,9 @@ void Fences::key_set(SimServer& server, std::string_view key, std::string_view v
 
 void Fences::check_start(Counter& counter, int node, int resource) {
     if (!counter.created_at) return;
-    if (counter.value < *counter.created_at) {
+    const bool below_expired =
+        counter.value <= counter.expired && *counter.created_at >= counter.expired_at;
+    if (counter.value < *counter.created_at && (!plain_sets_ || below_expired)) {
         verdict_.report("fences", counter_at(node, resource, counter.value) +
                                       ", but a counter never starts below its clock, " +
                                       std::to_string(*counter.created_at));
@@ -100,9 +105,13 @@ void Fences::key_gone(SimServer& server, std::string_view key, bool expired) {
     Counter& counter = counters_[{server.index(), found->second}];
     if (counter.created_at == server.wall()) counter.created_at.reset();
     check_start(counter, server.index(), found->second);
-    if (expired && counter.value >= server.wall()) {
+    if (expired && counter.there && counter.value >= server.wall()) {
         verdict_.report("fences", counter_at(server.index(), found->second, counter.value) +
                                       ", and it expires before its clock has passed that");
+    }
+    if (expired && counter.there) {
+        counter.expired = counter.value;
+        counter.expired_at = server.wall();
     }
     counter.there = false;
 }

@@ -1,7 +1,8 @@
 // Rule (l): fencing numbers.
 //
 // - An absent counter starts at the server's clock, or ahead of it. Otherwise a counter never goes
-//   down (rules F1 to F3, F7). It expires only after the clock has passed it (rule F4).
+//   down (rules F1 to F3, F7). It expires only after the clock has passed it (rule F4). A plain
+//   SET may start it below the clock, but never below a counter that has expired (rule F9).
 // - No two grants of a resource have the same number, and a grant that was requested after another
 //   was returned has a larger one (rules F1, F2). This holds as long as counters last. If a server
 //   loses a counter and starts it no higher than it once was, because of its clock, the resource is
@@ -32,7 +33,8 @@ class Fences {
     /// A client got the lock. `floor`: the highest() when it asked.
     void granted(const SimProcess& process, const Lock& lock, int resource, std::uint64_t floor);
 
-    void key_set(SimServer& server, std::string_view key, std::string_view value);
+    void key_set(SimServer& server, std::string_view key, std::string_view value,
+                 WallMicros expires);
     void key_loaded(SimServer& server, std::string_view key, std::string_view value);
     void key_gone(SimServer& server, std::string_view key, bool expired);
 
@@ -46,10 +48,13 @@ class Fences {
         /// time may still replace or delete it.
         std::optional<WallMicros> created_at{};
         std::int64_t value = 0, most = 0;
+        std::int64_t expired = 0;  ///< The value of the last one that expired.
+        WallMicros expired_at = 0;
     };
     void check_start(Counter& counter, int node, int resource);
 
     Verdict& verdict_;
+    const bool plain_sets_;
     /// A counter's key -> its resource.
     std::map<std::string, int, std::less<>> keys_;
     std::map<std::pair<int, int>, Counter> counters_;            ///< By node and resource.

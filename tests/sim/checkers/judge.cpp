@@ -73,7 +73,7 @@ void Judge::on_command(SimServer& server, Link* link, std::int64_t written,
 
 void Judge::on_key_set(SimServer& server, Link* link, std::string_view key, std::string_view value,
                        WallMicros expires) {
-    fences.key_set(server, key, value);
+    fences.key_set(server, key, value, expires);
     if (Attempt* const changed = commands.key_set(server, link, key, value, expires)) {
         leftovers.on_set(server, *changed);
         exclusion.votes_changed(*changed);

@@ -29,6 +29,7 @@ struct Vote {
     /// The key exists. It may have expired, because a clock may still go back.
     bool there = false;
     bool set_read = false;           ///< An ACQUIRE with this token was read here and could run.
+    bool plain_set_read = false;     ///< That was a plain SET, and no script has followed it.
     bool extend_read = false;        ///< Likewise an EXTEND after it, so a REPAIR may follow.
     bool release_read = false;       ///< Likewise a RELEASE.
     std::uint32_t release_link = 0;  ///< The connection of the last RELEASE.

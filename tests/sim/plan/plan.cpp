@@ -223,6 +223,10 @@ Plan Plan::draw(std::uint64_t seed) {
         Nanos& retention = process.options.fence_retention;
         if (retention > Nanos{0}) retention = std::max(retention, 2 * process.options.max_ttl);
     }
+    plan.guesses_new_names = rest.chance(1, 4);
+    for (ProcessPlan& process : plan.processes) {
+        if (plan.guesses_new_names) process.options.fence_retention = Nanos{0};
+    }
     Random sharing(seed, Luck::sharing);
     if (!plan.dapr && sharing.chance(1, 4)) plan.sharers = sharing.number(2, 6);
     Random faults(seed, Luck::faults);

@@ -68,8 +68,9 @@ struct Plan {
     std::string uri;
     std::vector<ProcessPlan> processes;
     std::vector<ClientPlan> clients;
-    int vendors = 0;  ///< Clients of other vendors.
-    int sharers = 0;  ///< Clients that read and write under the lock kSharedName.
+    int vendors = 0;                 ///< Clients of other vendors.
+    bool guesses_new_names = false;  ///< Every acquire tries rule F9, not only after a streak.
+    int sharers = 0;                 ///< Clients that read and write under the lock kSharedName.
     std::vector<std::string> resources;
     /// All clients use the first `ordinary` resources. The others are for `several`.
     std::size_t ordinary = 0;

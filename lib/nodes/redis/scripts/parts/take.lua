@@ -11,10 +11,13 @@ local function take(lock, counter, value, ttl_ms)
         -- Only a refusal reads the key, because reading subscribes to it (rule W1).
         local held = redis.pcall('GET', lock)
         if type(held) ~= 'string' then return {0, redis.call('PTTL', lock)} end
-        local space = TOKEN_LENGTH + 1
-        local has_note = string.sub(held, space, space) == ' '
-        local note = has_note and string.sub(held, space + 1, MAX_SHOWN) or ''
-        return {0, redis.call('PTTL', lock), note, token_of(held)}
+        -- Rule F9: a plain SET of this attempt may have taken the lock, which is then counted here.
+        if held ~= value or not counter then
+            local space = TOKEN_LENGTH + 1
+            local has_note = string.sub(held, space, space) == ' '
+            local note = has_note and string.sub(held, space + 1, MAX_SHOWN) or ''
+            return {0, redis.call('PTTL', lock), note, token_of(held)}
+        end
     end
     if failed(set) or not counter then return set end
 
