@@ -35,6 +35,7 @@ bool is_ask(std::string_view bytes) {
     std::string_view script = bytes;
     for (int line = 0; line < 4; ++line) script.remove_prefix(script.find('\n') + 1);
     if (script.starts_with(nodes::kRecordScript)) return false;
+    if (script.starts_with(nodes::kCounterPrefix)) return false;  // Part of an ACQUIRE (rule F9).
     const bool shared =
         script.starts_with(nodes::kSharedSha) || script.starts_with(nodes::kSharedScript);
     return !bytes.starts_with(shared ? "*6\r" : "*5\r");
