@@ -66,8 +66,8 @@ TEST(Fences, F7_attempts_propose_any_number) {
 }
 
 TEST(Fences, F9_refused_attempts_start_counters) {
-    expect_holds<FenceWorld>(FenceRules{.proposals = {2, 2}, .starts_without_lock = true}, 1001);
-    expect_holds<FenceWorld>(FenceRules{.proposals = {0, 2}, .starts_without_lock = true}, 1002);
+    expect_holds<FenceWorld>(FenceRules{.proposals = {2, 2}, .starts_without_lock = true}, 151585);
+    expect_holds<FenceWorld>(FenceRules{.proposals = {0, 2}, .starts_without_lock = true}, 86468);
 }
 
 /// If there is a counter, max(counter, m) does no harm, and no good.

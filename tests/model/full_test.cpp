@@ -53,7 +53,8 @@ TEST(FullFences, F7_attempts_propose_and_nodes_lose_their_data) {
 
 TEST(FullFences, F9_refused_attempts_start_counters_that_were_lost) {
     expect_holds<FenceWorld>(
-        FenceRules{.proposals = {0, 3}, .loses_counters = true, .starts_without_lock = true}, 1003);
+        FenceRules{.proposals = {0, 3}, .loses_counters = true, .starts_without_lock = true},
+        17337130);
 }
 
 TEST(FullLeases, three_attempts_extend_and_all_nodes_restart) {
