@@ -17,7 +17,7 @@ TEST(ServerClockTest, follows_the_time_in_the_reply_to_a_read) {
     using namespace std::chrono_literals;
     quorumlock::testing::VirtualEnv env;
     ServerClock clock(env);
-    clock.set({});
+    clock.set({}, {});
     // Returns how long a record has left that ends a minute after the server's time.
     const auto read = [&](Nanos ahead) {
         Outstanding entry;
