@@ -7,6 +7,7 @@
 #include <chrono>
 #include <string>
 
+#include "lib/nodes/redis/redis_handshake.h"
 #include "lib/nodes/redis/redis_replies.h"
 #include "lib/testing/virtual_env.h"
 

@@ -113,7 +113,7 @@ TEST_F(WithLock, reports_that_the_lock_expired_while_the_function_ran) {
         return 7;
     });
     ASSERT_TRUE(fails_with(Errc::lost, value));
-    EXPECT_THAT(value.error().message(), HasSubstr("the lock on r was lost"));
+    EXPECT_THAT(value.error().message(), HasSubstr("r: the lock was lost"));
     EXPECT_TRUE(fails_with(
         Errc::lost, locks_.with_lock("r", {.ttl = 10s}, [&](Lock&) { time_.advance(11s); })));
 }

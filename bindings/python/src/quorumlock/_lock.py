@@ -42,7 +42,10 @@ def ms(name: str, time: Time | None) -> int:
         warnings.warn(f"{name}=True means one second: pass a time", RuntimeWarning, stacklevel=4)
     if isinstance(time, timedelta):
         time = time.total_seconds()
-    return ceil(min(1e12, max(-1e12, typed(name, time, float, Real))) * 1000) or 1
+    seconds = typed(name, time, float, Real)
+    if 2**64 < seconds < float("inf"):
+        raise InvalidArgument(f"{name} is too large; to wait forever, pass math.inf")
+    return ceil(min(1e12, max(-1e12, seconds)) * 1000) or 1
 
 
 def text(name: str, value: str) -> bytes:
