@@ -3,7 +3,8 @@
 #include <quorumlock/named_locks.h>
 #include <quorumlock/task.h>
 
-#if defined(__cpp_exceptions) || defined(__cpp_rtti)
+// The linter compiles this file with its own options.
+#if (defined(__cpp_exceptions) || defined(__cpp_rtti)) && !defined(__clang_analyzer__)
 #error "quorumlock has changed the options of its parent"
 #endif
 

@@ -207,6 +207,7 @@ TEST_F(LentLoop, one_thread_at_a_time_is_on_it_while_callers_come_and_go) {
     int ended = 0;
     int called_back = 0;
     std::vector<std::thread> threads;
+    threads.reserve(kThreads);
     for (int t = 0; t < kThreads; ++t) {
         threads.emplace_back([&, t] {
             for (int i = 0; i < kCalls; ++i) {
