@@ -235,6 +235,7 @@ def paste(page, arguments, environment):
             install_line(arguments, line, folder)
     # What these do, this test has done.
     lines = [line for line in lines if not line.startswith("tools/") and "cmake --install" not in line]
+    lines = [line for line in lines if "/path/to/clone" not in line]  # These take minutes: see tests/install.
     ended = subprocess.run(["bash", "-ec", 'eval "$(quorumlock cluster up --export)"\nset -x\n' + "".join(lines)],
                            cwd=folder, timeout=240, env=environment, capture_output=True, text=True)
     print(ended.stdout, ended.stderr)

@@ -45,6 +45,14 @@ class Acl : public CliDoctor {
         ASSERT_GT(documented_acl().size(), 15U);
         for (int i = 0; i < kServers; ++i) ASSERT_EQ(server(i).command(documented_acl()), "OK");
     }
+    /// An acquire of orders:1 then has to count, and to raise a counter.
+    void set_counters_apart() {
+        const auto soon = std::chrono::system_clock::now().time_since_epoch() + 5s;
+        for (int i = 0; i < kServers; ++i) {
+            const std::string number = std::to_string(soon / 1us + i);
+            ASSERT_EQ(server(i).command({"SET", "quorumlock:fence:{orders:1}", number}), "OK");
+        }
+    }
     void take_away(const std::string& permission) {
         for (int i = 0; i < kServers; ++i) {
             ASSERT_EQ(server(i).command({"ACL", "SETUSER", "locks", "-" + permission.substr(1)}),
@@ -79,9 +87,7 @@ TEST_F(Acl, the_whole_client_needs_no_more_than_is_documented) {
     ASSERT_TRUE(infos) << text_of(infos);
     for (const NodeInfo& node : *infos) EXPECT_EQ(node.cause, "");
 
-    // The counters differ, so one is raised.
-    ASSERT_EQ(server(0).command({"SET", "quorumlock:fence:{orders:1}", "3"}), "OK");
-    ASSERT_EQ(server(1).command({"SET", "quorumlock:fence:{orders:1}", "9"}), "OK");
+    set_counters_apart();
     auto lock = service->acquire("orders:1", {.ttl = 20s}).get();
     ASSERT_TRUE(lock) << text_of(lock);
     EXPECT_GT(lock->fence(), 9U);
@@ -238,6 +244,7 @@ TEST_P(AclLack, is_named_and_leaves_the_documented_lesser_mode) {
     EXPECT_THAT(said(end, "rights", lack.severity, server(0).label()),
                 HasSubstr("lacks " + lack.permission + ":"));
 
+    set_counters_apart();
     const CliEnd taken = with_nodes({"acquire", "orders:1", "--ttl", "20s"});
     EXPECT_EQ(taken.how, "exit code " + std::to_string(lack.acquire)) << taken.err;
     if (lack.acquire != 0) {

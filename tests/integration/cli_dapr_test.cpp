@@ -73,7 +73,7 @@ TEST_F(CliDapr, acquire_and_release_by_token) {
     EXPECT_EQ(cli(with_nodes({"release", "job", token})).how, "exit code 1");
     const CliEnd extended = cli(with_nodes({"extend", "job", token}));
     EXPECT_EQ(extended.how, "exit code 64");
-    EXPECT_EQ(extended.err, "quorumlock: extend: a dapr node cannot extend a lease\n");
+    EXPECT_EQ(extended.err, "quorumlock: extend: job: a dapr node cannot extend a lease\n");
     EXPECT_EQ(cli(with_nodes({"inspect", "job"})).how, "exit code 64");
 }
 

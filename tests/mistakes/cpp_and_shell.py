@@ -140,7 +140,8 @@ class Cpp(unittest.TestCase):
 
     def test_the_program_says_so(self):
         cases = "".join(f"if (argc == {i + 1}) {{ {code} }}\n" for i, (code, _) in enumerate(AT_RUN_TIME))
-        text = PRELUDE + f"""#include <thread>
+        text = PRELUDE + f"""#include <iostream>
+            #include <thread>
             int main(int argc, char**) {{
                 auto locks = LockService::open("memory:", {{.node_timeout = 20s}}).value();
                 const Lock other = locks.acquire("taken").get().value();
