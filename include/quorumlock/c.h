@@ -104,8 +104,9 @@ typedef struct ql_service_options {
     int64_t connect_timeout; /* [1000] How long the first operations wait for the connections. */
     int64_t min_validity;    /* [0] A lock that is valid for less than this is not acquired. */
     int64_t drain_timeout;   /* [1000] How long closing may take. */
-    int64_t fence_retention; /* [60000] How long servers remember the number of an unused lock. */
-    int64_t retry_delay;     /* [10] The first pause of a waiting acquire without notifications, */
+    int64_t
+        fence_retention; /* [a minute] How long servers remember the number of an unused lock. */
+    int64_t retry_delay; /* [10] The first pause of a waiting acquire without notifications, */
     int64_t retry_delay_max; /* [200] and the longest one. */
     double drift_factor;     /* [0.01] By how much the speeds of two clocks may differ. */
     size_t max_backlog;      /* [1024] How many commands may wait for the reply of one server. */

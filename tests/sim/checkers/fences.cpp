@@ -16,9 +16,7 @@ std::string counter_at(int node, int resource, std::int64_t number) {
 }  // namespace
 
 Fences::Fences(const Ledger& ledger, Verdict& verdict)
-    : verdict_(verdict),
-      plain_sets_(ledger.plan().guesses_new_names),
-      granted_(ledger.plan().resources.size()) {
+    : verdict_(verdict), granted_(ledger.plan().resources.size()) {
     for (std::size_t i = 0; i < granted_.size(); ++i) {
         const std::string key = nodes::counter_key(ledger.plan().resources[i]);
         keys_.emplace(std::move(key), static_cast<int>(i));
@@ -63,6 +61,7 @@ void Fences::key_set(SimServer& server, std::string_view key, std::string_view v
     if (!counter.there || replaces_first) {
         counter.there = true;
         counter.created_at = server.wall();
+        counter.by_plain_set = in_plain_set_;
         counter.value = number;
         return;
     }
@@ -79,7 +78,7 @@ void Fences::check_start(Counter& counter, int node, int resource) {
     if (!counter.created_at) return;
     const bool below_expired =
         counter.value <= counter.expired && *counter.created_at >= counter.expired_at;
-    if (counter.value < *counter.created_at && (!plain_sets_ || below_expired)) {
+    if (counter.value < *counter.created_at && (!counter.by_plain_set || below_expired)) {
         verdict_.report("fences", counter_at(node, resource, counter.value) +
                                       ", but a counter never starts below its clock, " +
                                       std::to_string(*counter.created_at));

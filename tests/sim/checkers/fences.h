@@ -33,6 +33,8 @@ class Fences {
     /// A client got the lock. `floor`: the highest() when it asked.
     void granted(const SimProcess& process, const Lock& lock, int resource, std::uint64_t floor);
 
+    /// A server is about to execute this command.
+    void read(std::string_view command) noexcept { in_plain_set_ = command == "SET"; }
     void key_set(SimServer& server, std::string_view key, std::string_view value,
                  WallMicros expires);
     void key_loaded(SimServer& server, std::string_view key, std::string_view value);
@@ -47,6 +49,7 @@ class Fences {
         /// Set while the first number is unchecked: the script that has created the counter at this
         /// time may still replace or delete it.
         std::optional<WallMicros> created_at{};
+        bool by_plain_set = false;
         std::int64_t value = 0, most = 0;
         std::int64_t expired = 0;  ///< The value of the last one that expired.
         WallMicros expired_at = 0;
@@ -54,7 +57,7 @@ class Fences {
     void check_start(Counter& counter, int node, int resource);
 
     Verdict& verdict_;
-    const bool plain_sets_;
+    bool in_plain_set_ = false;
     /// A counter's key -> its resource.
     std::map<std::string, int, std::less<>> keys_;
     std::map<std::pair<int, int>, Counter> counters_;            ///< By node and resource.
