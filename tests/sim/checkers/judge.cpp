@@ -68,6 +68,7 @@ void Judge::on_command(SimServer& server, Link* link, std::int64_t written,
     if (link != nullptr && link->asks == 1) {
         ledger.asked(link->process().index(), link->service, server.index(), world_.now());
     }
+    fences.read(words[0]);
     if (!is_shared(words)) commands.read(server, link, written, words);
 }
 
