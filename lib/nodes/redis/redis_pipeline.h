@@ -43,14 +43,15 @@ struct alignas(64) Outstanding {
     Step step = Step::inspect;  ///< An undo is a release. A chore changes no key, like an inspect.
     Chore chore = Chore::none;
     struct {
-        bool fence = false;         ///< acquire: count, and reply with the counter.
-        bool reports_more = false;  ///< An acquire by script, or any step of a reader.
-        bool scriptless = false;    ///< A release by rule R5, or an acquire by rule F9.
-        bool after_set = false;     ///< An acquire whose plain SET may have taken the lock.
-        bool restarts = false;      ///< See VoteCommand::restarts.
-        bool needless = false;      ///< An undo whose acquire was certainly not applied.
-        bool moved = false;         ///< Sent again, so its place does not follow from its ticket.
-        bool alone = false;         ///< See VoteCommand::alone.
+        bool fence = false;           ///< acquire: count, and reply with the counter.
+        bool reports_more = false;    ///< An acquire by script, or any step of a reader.
+        bool scriptless = false;      ///< A release by rule R5, or an acquire by rule F9.
+        bool after_set = false;       ///< An acquire whose plain SET may have taken the lock.
+        bool repeats_by_sha = false;  ///< It may get NOSCRIPT, although it is a repetition.
+        bool restarts = false;        ///< See VoteCommand::restarts.
+        bool needless = false;        ///< An undo whose acquire was certainly not applied.
+        bool moved = false;           ///< Sent again, so its place does not follow from its ticket.
+        bool alone = false;           ///< See VoteCommand::alone.
     } is{};
     std::int64_t proposal = 0;  ///< acquire with a fence: Proposal::number.
     // Needed to send the command again: by text, or as an undo on another connection.

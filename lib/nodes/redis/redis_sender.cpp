@@ -123,7 +123,7 @@ Deletion RedisSender::choose_deletion(std::string_view resource, const Token& to
 /// repeated only if somebody waits for the answer and no later command with its token was sent.
 bool RedisSender::repeat_by_text() {
     Outstanding& front = pipeline_.front();
-    if (front.is.moved || !front.has_token()) return false;
+    if ((front.is.moved && !front.is.repeats_by_sha) || !front.has_token()) return false;
     if (!front.must_be_done()) {
         if (front.to == nullptr) return false;
         for (std::size_t i = 1; i < pipeline_.size(); ++i) {
@@ -137,10 +137,12 @@ bool RedisSender::repeat_by_text() {
     Outstanding& entry = pipeline_.push_again(earlier);
     if (earlier.subscription != 0) entry.subscription = wakeups_.subscription();
     entry.heard = session().heard();
+    entry.is.repeats_by_sha = earlier.is.scriptless && earlier.step == Step::acquire;  // Rule F9
     entry.is.scriptless = false;
     entry.proposal = 0;
     ++commands_sent_;
-    write_vote(entry, earlier.resource.view(), {}, true);  // the note was not kept
+    write_vote(entry, earlier.resource.view(), {},
+               !entry.is.repeats_by_sha);  // the note was not kept
     return true;
 }
 

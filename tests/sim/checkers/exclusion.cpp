@@ -151,7 +151,10 @@ void Exclusion::check_patience(Belief& belief) {
     for (int node = 0; node < ledger_.nodes(); ++node) {
         const NodePlan& plan = ledger_.plan().nodes[static_cast<std::size_t>(node)];
         const bool sure = !plan.no_kill && !plan.no_info;
-        if (sure && ledger_.there(*belief.attempt, node)) ++there;
+        // A REPAIR may have set the key after this node had answered that it is absent.
+        const Vote& vote = belief.attempt->votes[static_cast<std::size_t>(node)];
+        const bool repaired = vote.extend_read && vote.set_at > belief.begin;
+        if (sure && !repaired && ledger_.there(*belief.attempt, node)) ++there;
     }
     if (there <= ledger_.nodes() - ledger_.plan().quorum()) return;
     verdict_.report("patience", who(belief) + " gave r" + std::to_string(belief.attempt->resource) +

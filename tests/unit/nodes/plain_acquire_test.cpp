@@ -62,7 +62,7 @@ TEST_F(PlainAcquireTest, a_known_name_is_counted_by_the_script_and_ends_the_stre
     acquire_fenced();
     reply(only_locked);
     EXPECT_TRUE(heard.empty());
-    EXPECT_THAT(redis.take(), ElementsAre(StartsWith("1: ACQUIRE_TEXT r")));
+    EXPECT_THAT(redis.take(), ElementsAre(StartsWith("1: ACQUIRE r")));
     redis.reply(":41\r\n");
     EXPECT_THAT(take_outcomes(),
                 ElementsAre(Heard{1, NodeVote::granted, 0, CauseClass::none, "", 41}));
@@ -73,7 +73,7 @@ TEST_F(PlainAcquireTest, a_refusal_is_no_vote_even_if_the_counter_has_started) {
     acquire_fenced();
     reply("$-1\r\n+OK\r\n");
     EXPECT_TRUE(heard.empty());
-    EXPECT_THAT(redis.take(), ElementsAre(StartsWith("1: ACQUIRE_TEXT r")));
+    EXPECT_THAT(redis.take(), ElementsAre(StartsWith("1: ACQUIRE r")));
 }
 
 TEST_F(PlainAcquireTest, a_proposal_behind_the_clock_starts_again) {
@@ -88,6 +88,14 @@ TEST_F(PlainAcquireTest, a_script_that_fails_after_the_set_needs_an_undo) {
     reply(only_locked);
     redis.reply("-LOADING x\r\n");
     EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::busy}));
+}
+
+TEST_F(PlainAcquireTest, the_text_follows_if_the_server_lacks_the_script) {
+    acquire_fenced();
+    reply(only_locked);
+    redis.take();
+    redis.reply("-NOSCRIPT No matching script\r\n");
+    EXPECT_THAT(redis.take(), ElementsAre(StartsWith("1: ACQUIRE_TEXT r")));
 }
 
 TEST_F(PlainAcquireTest, no_script_follows_the_undo) {

@@ -81,6 +81,7 @@ TEST_F(Explanations, a_ttl_below_min_validity_is_not_blamed_on_the_servers) {
 }
 
 TEST_F(Explanations, a_huge_wait_or_max_hold_means_forever) {
+    world.env.advance(1s);  // So that an unbounded deadline would overflow.
     for (const Nanos huge : {Nanos::max(), Nanos(24h * 3650)}) {
         SCOPED_TRACE(huge.count());
         const AcquireOptions options{.ttl = 1s, .wait = huge, .renew = {0s, huge}};

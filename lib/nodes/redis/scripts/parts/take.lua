@@ -22,7 +22,7 @@ local function take(lock, counter, value, ttl_ms)
     if failed(set) or not counter then return set end
 
     local number = count(counter)
-    if not failed(number) then return number end
+    if not failed(number) or not set then return number end
     -- Rule N10: an error says that nothing was written. QLHALF is the only exception.
     local deleted = redis.pcall('DEL', lock)
     if not failed(deleted) then return number end
