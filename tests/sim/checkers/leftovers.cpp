@@ -119,7 +119,14 @@ Time Leftovers::allowed_until(Attempt& attempt, int node, Time since) {
     const SimProcess& client = *known_[static_cast<std::size_t>(attempt.process)].process;
     const Time in_order = ways_.in_order_since(client, attempt.service, node);
     if (in_order == kNever) return kNever;
-    const Time until = std::max(since, in_order) + kUndone;
+    // Rule B1: a release waits while a silent node has a long backlog, until it is unresponsive.
+    const ServiceOptions& options = known_[static_cast<std::size_t>(attempt.process)].options;
+    const auto was_released = [](const Vote& each) { return each.release_read; };
+    const bool may_be_queued =
+        attempt.belief != nullptr && options.max_backlog <= 16 &&
+        std::none_of(attempt.votes.begin(), attempt.votes.end(), was_released);
+    const Time queued = may_be_queued ? std::max(options.connect_timeout.count(), kSecond) : 0;
+    const Time until = std::max(since, in_order) + kUndone + queued;
     const NodePlan& plan = ledger_.plan().nodes[static_cast<std::size_t>(node)];
     if (!plan.no_kill && !plan.no_info) return until;
     const Vote& vote = attempt.votes[static_cast<std::size_t>(node)];
