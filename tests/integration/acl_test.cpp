@@ -1,6 +1,7 @@
 // A client needs only the permissions in the documentation. If one of them is missing, doctor names
 // it, and the rest works as documented.
 #include <algorithm>
+#include <atomic>
 #include <fstream>
 #include <ostream>
 #include <sstream>
@@ -159,6 +160,16 @@ TEST_F(Acl, a_writer_that_may_not_announce_itself_says_so_once) {
     const std::string hint = "does not let a waiting writer announce itself";
     EXPECT_THAT(said, HasSubstr(hint));
     EXPECT_EQ(said.find(hint), said.rfind(hint));
+
+    std::atomic<int> hints = 0;
+    ServiceOptions options = unguarded();
+    options.on_warning = [&](std::string_view text) {
+        hints += text.find(hint) != text.npos ? 1 : 0;
+    };
+    LockService writer = LockService::open(nodes(), options).value();
+    EXPECT_TRUE(eventually(
+        [&] { return !writer.acquire("orders:1", {.wait = 300ms}).get() && hints > 0; }));
+    EXPECT_EQ(hints, 1);
 }
 
 TEST_F(Acl, doctor_notices_a_full_server_without_the_right_to_any_key) {
