@@ -343,7 +343,10 @@ bool RedisConnector::stayed_primary(std::string_view info) {
 bool RedisConnector::lost_a_replica(std::string_view info) {
     if (!sentinels_) return false;
     const std::int64_t replicas = info_number(info, "connected_slaves", 0);
-    if (std::exchange(server_.replicas, replicas) <= replicas) return false;
+    const bool fewer = std::exchange(server_.replicas, replicas) > replicas;
+    const std::optional<std::int64_t> departures = replica_departures(info);
+    const bool left = departures && server_.departures && departures != server_.departures;
+    if (!fewer && !left) return false;
     sentinels_->suspect_failover();
     return true;
 }

@@ -38,6 +38,13 @@ bool was_replica(std::string_view info) {
     return info_field(info, "master_replid2").find_first_not_of('0') != std::string_view::npos;
 }
 
+std::optional<std::int64_t> replica_departures(std::string_view info) {
+    const auto full = parse_number<std::uint32_t>(info_field(info, "sync_full"));
+    const auto partial = parse_number<std::uint32_t>(info_field(info, "sync_partial_ok"));
+    if (!full || !partial) return std::nullopt;
+    return std::int64_t{*full} + *partial - info_number(info, "connected_slaves", 0);
+}
+
 std::string replica_now(std::string_view info) {
     const std::string_view role = info_field(info, "role");
     if (role != "slave" && role != "replica") return {};
@@ -106,7 +113,11 @@ std::string RedisHandshake::begin(const NodeUri& uri, std::string_view password,
     if (!client_name.empty()) say(Part::set_name, {"CLIENT", "SETNAME", client_name});
     say(Part::client_id, {"CLIENT", "ID"});
     say(Part::info_server, {"INFO", "server"});
-    say(Part::info_replication, {"INFO", "replication"});
+    if (uri.by_sentinel()) {
+        say(Part::info_replication, {"INFO"});  // Rule N12. Redis 6.2 takes one section, or all.
+    } else {
+        say(Part::info_replication, {"INFO", "replication"});
+    }
     say(Part::info_memory, {"INFO", "memory"});
     for (const auto script : {kReleaseScript, kExtendScript, kAcquireScript, kRaiseScript}) {
         say(Part::load_script, {"SCRIPT", "LOAD", script});
@@ -199,6 +210,7 @@ bool RedisHandshake::take_replication(std::string_view info) {
     server_.shows_promotions =
         !server_.replication_id.empty() && !info_field(info, "master_replid2").empty();
     server_.replicas = info_number(info, "connected_slaves", 0);
+    server_.departures = replica_departures(info);
     std::string replica = replica_now(info);
     if (replica.empty()) return true;
     server_.role = "replica";

@@ -34,6 +34,10 @@ std::int64_t uptime_seconds(std::string_view info);
 /// forgets it repl-backlog-ttl (an hour by default) after its last replica has left.
 bool was_replica(std::string_view info);
 
+/// INFO replication and stats: how often a replica has left this server, also one that connected
+/// since the last INFO. Null: the stats are missing.
+std::optional<std::int64_t> replica_departures(std::string_view info);
+
 /// INFO replication: an error message if this is a replica. Empty: it is a primary.
 std::string replica_now(std::string_view info);
 
@@ -52,9 +56,10 @@ struct ServerInfo {
     std::string run_id;          ///< Likewise.
     std::int64_t client_id = 0;  ///< Of this connection. 0: not known, so it cannot be killed.
     std::string replication_id;  ///< Changes with a promotion or a first replica. Empty: not known.
-    bool shows_promotions = false;        ///< It reports master_replid and master_replid2.
-    bool was_replica = false;             ///< See was_replica().
-    std::int64_t replicas = 0;            ///< How many are connected to it.
+    bool shows_promotions = false;             ///< It reports master_replid and master_replid2.
+    bool was_replica = false;                  ///< See was_replica().
+    std::int64_t replicas = 0;                 ///< How many are connected to it.
+    std::optional<std::int64_t> departures{};  ///< See replica_departures().
     std::int64_t uptime_s = -1;           ///< In whole seconds, may be one too many. -1: not known.
     std::int64_t wall_us = 0;             ///< Its wall clock. 0: not known.
     std::string eviction_policy;          ///< Empty: not known.

@@ -59,6 +59,12 @@ void add_persistence(const RedisCore& server, InfoText& info) {
     info.line("rdb_last_bgsave_status", server.state.misconf ? "err" : "ok");
 }
 
+void add_stats(const RedisCore& server, InfoText& info) {
+    info.section("Stats");
+    info.line("sync_full", server.state.syncs);
+    info.line("sync_partial_ok", 0);
+}
+
 void add_replication(const RedisCore& server, InfoText& info) {
     info.section("Replication");
     info.line("role", server.state.readonly ? "slave" : "master");
@@ -80,10 +86,8 @@ struct Section {
 };
 
 constexpr Section kSections[] = {
-    {"server", add_server},
-    {"clients", add_clients},
-    {"persistence", add_persistence},
-    {"replication", add_replication},
+    {"server", add_server}, {"clients", add_clients},         {"persistence", add_persistence},
+    {"stats", add_stats},   {"replication", add_replication},
 };
 
 /// Whether the section was requested, by its name or by a name for several sections.

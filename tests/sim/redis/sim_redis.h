@@ -81,6 +81,7 @@ struct SimRedisState {
     std::string password;  ///< empty: no password needed
     std::size_t max_clients = 10000;
     int replicas = 0;                      ///< connected_slaves in INFO
+    int syncs = 0;                         ///< sync_full in INFO
     std::optional<SentinelView> sentinel;  ///< With it, the server has the command SENTINEL.
 };
 

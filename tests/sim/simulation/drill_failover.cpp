@@ -54,7 +54,7 @@ class FailoverDrill {
     SimRedisState& state(int server) { return drill_.server(server).redis().state; }
 
     void set_up() {
-        state(0).replicas = 1;
+        state(0).replicas = state(0).syncs = 1;
         state(1).readonly = true;
         drill_.server(1).sync();
         subscribes_ = luck_.chance(2, 3);
@@ -154,6 +154,7 @@ class FailoverDrill {
         drill_.announce("node " + std::to_string(from) + " becomes a replica");
         state(from).readonly = true;
         state(to).replicas = 1;
+        ++state(to).syncs;
         drill_.server(from).sync();
         for (const auto& link : drill_.stage.network.links()) {
             if (link->node() == from && link->has_client()) link->break_now();

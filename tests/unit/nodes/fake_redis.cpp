@@ -165,6 +165,8 @@ bool FakeRedis::handshake(Session& session, const std::string& line, std::string
         const auto other = run_ids.find(session.address);
         reply = bulk("# Server\r\nredis_version:" + version + "\r\nrun_id:" +
                      (other == run_ids.end() ? run_id : other->second) + "\r\n" + server_lines);
+    } else if (line == "INFO") {
+        reply = bulk("# Stats\r\n" + stats + "# Replication\r\n" + replication);
     } else if (line == "INFO replication") {
         reply = bulk("# Replication\r\n" + replication);
     } else if (begins("SCRIPT LOAD")) {

@@ -24,6 +24,7 @@ class FakeRedis {
     std::string version = "7.0.15";
     std::string server_lines;  ///< more lines of INFO server
     std::string replication = "role:master\r\n";
+    std::string stats;  ///< lines that only the full INFO has
     std::string run_id = "run-1";
     std::map<std::string, std::string> run_ids;  ///< run ids of other servers, by address
     std::int64_t next_id = 7;                    ///< id of the next connection

@@ -97,6 +97,27 @@ TEST_F(RedisNodeSentinel, a_vote_of_a_primary_that_has_just_lost_a_replica_does_
     EXPECT_EQ(voter(), "none");
 }
 
+TEST_F(RedisNodeSentinel, a_replica_that_came_and_went_during_a_pause_is_noticed) {
+    set_replicas(0);
+    redis.stats = "sync_full:0\r\nsync_partial_ok:0\r\n";
+    open();
+    env.advance(s(1));
+    redis.stats = "sync_full:0\r\nsync_partial_ok:1\r\n";
+    acquire('a', 1);
+    env.run();
+    EXPECT_THAT(take_outcomes(),
+                ::testing::ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::broken}));
+}
+
+TEST_F(RedisNodeSentinel, a_replica_that_joins_costs_nothing) {
+    redis.stats = "sync_full:1\r\nsync_partial_ok:0\r\n";
+    open();
+    set_replicas(2);
+    redis.stats = "sync_full:2\r\nsync_partial_ok:0\r\n";
+    env.advance(s(60));
+    EXPECT_EQ(identities.size(), 1U);
+}
+
 TEST_F(RedisNodeSentinel, a_replica_that_stops_costs_only_a_reconnect) {
     open();
     set_replicas(0);
