@@ -56,9 +56,14 @@ KeyValue split_value(std::string_view value) noexcept {
                  : KeyValue{value.substr(0, 64), {}};
 }
 
-Proposal RedisCommands::propose(std::uint64_t question, const ServerClock& clock, Instant now) {
+Proposal RedisCommands::propose(const Ask& ask, const ServerClock& clock, Instant now) {
     if (!proposes_ || !clock.is_reliable()) return {};
-    const std::int64_t number = counter_start_.propose(question, now);
+    // A little less than the age at which count.lua starts a counter again.
+    const Nanos young = std::min<Nanos>(retention_, std::chrono::minutes(1)) - 2 * clock.lead() -
+                        std::chrono::seconds(2);
+    const std::int64_t floor = std::max(in_us(clock.to_server(now) - young), counts_from_);
+    if (streak_ > 0 && young_.is_above(ask.resource, floor)) return {};
+    const std::int64_t number = counter_start_.propose(ask.number, now);
     const Nanos expected = std::chrono::microseconds(number) - clock.to_server(now);
     return {number, std::max(expected, Nanos{0}) + clock.lead()};
 }

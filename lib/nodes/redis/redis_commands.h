@@ -15,6 +15,7 @@
 #include "lib/nodes/redis/counter_start.h"
 #include "lib/nodes/redis/plain_acquire.h"
 #include "lib/nodes/redis/redis_scripts.h"
+#include "lib/nodes/redis/young_counters.h"
 #include "lib/resp/writer.h"
 
 namespace quorumlock::nodes {
@@ -97,8 +98,13 @@ class RedisCommands {
     void count_from(std::int64_t us) noexcept { counts_from_ = std::max(counts_from_, us); }
 
     CounterStart& counter_start() noexcept { return counter_start_; }
-    /// The proposal for the server with this clock. A single node needs none.
-    Proposal propose(std::uint64_t question, const ServerClock& clock, Instant now);
+    /// The proposal for the server with this clock. A single node needs none, nor does a name whose
+    /// counter is young.
+    Proposal propose(const Ask& ask, const ServerClock& clock, Instant now);
+    /// A server has counted a grant.
+    void note_count(std::string_view resource, std::int64_t number) noexcept {
+        young_.note(resource, number);
+    }
 
     /// Rule F9: returns true if a node with this history should acquire without a script.
     bool expects_new_name(const PlainAcquire& history) const noexcept;
@@ -118,6 +124,7 @@ class RedisCommands {
     const bool proposes_;
     const int streak_;
     CounterStart counter_start_;
+    YoungCounters young_;
     std::int64_t counts_from_ = 0;
     std::string room_;
     std::string value_;  ///< Token and note.

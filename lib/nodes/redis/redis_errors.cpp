@@ -64,7 +64,7 @@ constexpr Row kRows[] = {
     {"CLUSTERDOWN", {E::cluster, C::busy, true, "the cluster waits for servers that are missing"}},
     {"CROSSSLOT",
      {E::cluster, C::rejected, true,
-      "a cluster cannot store this lock beside its fencing number; use a name without }"}},
+      "a cluster cannot store this lock beside its fencing token; use a name without }"}},
     {"TRYAGAIN", {E::cluster, C::busy, true, "its slot is moving to another server"}},
     // A command in a script has found the cluster down, or its slot gone.
     {"ERR Script attempted to access a ", {E::cluster, C::busy, false, ""}},
@@ -80,7 +80,7 @@ constexpr Row kRows[] = {
     {"QLFENCE",
      {E::wrongtype, C::wrong_data, true,
       "another program uses the key quorumlock:fence:...; delete it, or acquire without a fencing "
-      "number"}},
+      "token"}},
     {"QLHALF", {E::noperm, C::rejected, false, kAllow}},  // after a write: see kAcquireScript
     {"ERR This instance has cluster support disabled",
      {E::other, C::rejected, true, "write redis:// instead of redis+cluster://"}},

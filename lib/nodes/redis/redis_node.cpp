@@ -363,8 +363,10 @@ const resp::Value& RedisNode::read_clock(const resp::Value& reply) {
     const Instant asked{Nanos(entry.counter)};
     if (entry.to != nullptr) clock_.note_trip(env_.event_now() - asked);
     if (!reply.is_array_of({Type::integer})) {
-        sender_.plain_acquire().note_name(reply.type == Type::integer &&
-                                          reply.integer == entry.proposal);
+        const bool counted = reply.type == Type::integer;
+        const bool is_new = counted && reply.integer == entry.proposal;
+        sender_.plain_acquire().note_name(is_new);
+        if (counted && !is_new) commands_->note_count(entry.resource.view(), reply.integer);
         return reply;
     }
     clock_.correct(reply.elements[0].integer / 1000, asked);
@@ -389,7 +391,7 @@ void RedisNode::on_plain_acquire_reply(const resp::Value& reply) {
     }
     entry.is.restarts = result->started;
     entry.is.after_set = result->may_be_locked;
-    if (sender_.repeat_by_text()) return;
+    if (sender_.repeat_by_script()) return;
     static const Cause kNotCounted{CauseClass::busy, "gave no fencing token in time"};
     finish({.vote = NodeVote::unknown, .cause = &kNotCounted});
 }
@@ -410,7 +412,7 @@ bool RedisNode::released_by_script_instead(const resp::Value& reply) {
     } else if (reply.type != Type::integer || reply.integer != 0) {
         return false;
     }
-    return sender_.repeat_by_text();
+    return sender_.repeat_by_script();
 }
 
 /// Rule G1. A server that was a replica in the meantime has no vote, so all later replies are
@@ -434,7 +436,7 @@ void RedisNode::on_record(const resp::Value& reply) {
 
 void RedisNode::on_error_reply(std::string_view text) {
     const ErrorMeaning& meaning = classify(text);
-    if (meaning.what == ServerError::noscript && sender_.repeat_by_text()) return;
+    if (meaning.what == ServerError::noscript && sender_.repeat_by_script()) return;
     const Outstanding& entry = pipeline_.front();
     refusal_ = refusal_of(text);
     connector_.excuse_failover(refusal_.cause);

@@ -15,6 +15,9 @@ namespace {
 /// primary's data and is promoted in less. The fastest cycle measured took 3.7 ms, with two empty
 /// servers on one machine.
 constexpr Nanos kHistoryLasts = std::chrono::milliseconds(1);
+/// Rule N12. In a longer pause, a replica can connect and be promoted by a Sentinel. Only the full
+/// INFO, which costs more, counts such a visit.
+constexpr Nanos kReplicaCountLasts = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -23,7 +26,7 @@ Outstanding& RedisSender::ask_for_vote(const Ask& ask, bool alone) {
     QL_CHECK(step != Step::raise || ask.counter > 0);
     const bool shared = ask.token->shared();
     const Proposal proposal =
-        ask.fence ? commands_.propose(ask.number, clock_, env_.event_now()) : Proposal{};
+        ask.fence ? commands_.propose(ask, clock_, env_.event_now()) : Proposal{};
     // The script that may follow would lack the note, and the ASKING.
     const bool plain = proposal.number > 0 && !shared && ask.note.empty() && !asked_for_import_ &&
                        connector_.ready() && commands_.expects_new_name(plain_);
@@ -121,7 +124,7 @@ Deletion RedisSender::choose_deletion(std::string_view resource, const Token& to
 
 /// Rule N9: after NOSCRIPT, nothing has run. A release is always repeated. Any other script is
 /// repeated only if somebody waits for the answer and no later command with its token was sent.
-bool RedisSender::repeat_by_text() {
+bool RedisSender::repeat_by_script() {
     Outstanding& front = pipeline_.front();
     if ((front.is.moved && !front.is.repeats_by_sha) || !front.has_token()) return false;
     if (!front.must_be_done()) {
@@ -161,9 +164,12 @@ void RedisSender::ping() {
 /// idle connection instead of a ping. The quarantine begins when the change is noticed.
 void RedisSender::ask_history() {
     const Instant now = env_.event_now();
-    if (now - last_asked() <= kHistoryLasts || connector_.server().replication_id.empty()) return;
+    const Nanos pause = now - last_asked();
+    if (pause <= kHistoryLasts || connector_.server().replication_id.empty()) return;
     asked_at_ = now;
-    write(push(Chore::history), "*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n");
+    const bool full = pause > kReplicaCountLasts && connector_.uri().by_sentinel();
+    write(push(Chore::history),
+          full ? "*1\r\n$4\r\nINFO\r\n" : "*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n");
 }
 
 void RedisSender::update_record(std::span<const RecordEntry> entries) {

@@ -47,7 +47,7 @@ class RedisSender {
     void set_deletion(Deletion deletion) noexcept { deletion_ = deletion; }
     /// After NOSCRIPT, or a miss without a script: sends the oldest command again. Returns false if
     /// that is not allowed.
-    bool repeat_by_text();
+    bool repeat_by_script();
 
     void ping();
     void update_record(std::span<const RecordEntry> entries);

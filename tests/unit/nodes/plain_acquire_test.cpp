@@ -69,6 +69,26 @@ TEST_F(PlainAcquireTest, a_known_name_is_counted_by_the_script_and_ends_the_stre
     EXPECT_THAT(acquire_fenced(), ElementsAre(StartsWith("1: ACQUIRE r")));
 }
 
+TEST_F(PlainAcquireTest, a_name_gets_no_proposal_while_its_counter_is_young) {
+    const auto has_proposal = [this](std::int64_t counted) {
+        const Token mine = token('a');
+        node->ask({.resource = "r", .token = &mine, .ttl = 10s, .fence = true}, *this, 1);
+        env.run();
+        const std::string proposed = " " + std::to_string(in_us(env.wall_now() + 2ms) / 1000);
+        const bool has = redis.take().at(0).find(proposed) != std::string::npos;
+        redis.reply(":" + std::to_string(counted) + "\r\n");
+        return has;
+    };
+    acquire_fenced();
+    reply(only_locked);
+    (void)redis.take();
+    redis.reply(":" + std::to_string(proposal - 5) + "\r\n");
+    env.advance(50s);
+    EXPECT_FALSE(has_proposal(proposal - 4));
+    env.advance(9s);
+    EXPECT_TRUE(has_proposal(proposal - 3));
+}
+
 TEST_F(PlainAcquireTest, a_refusal_is_no_vote_even_if_the_counter_has_started) {
     acquire_fenced();
     reply("$-1\r\n+OK\r\n");

@@ -7,6 +7,6 @@
 --
 -- Granted: replies with the counter's new number (see parts/count.lua), or OK without a counter.
 -- Refused: replies with {0, the holder's remaining ms, the holder's note or '', the holder's token}.
---#include take
 
-return take(KEYS[1], KEYS[2], ARGV[1], ARGV[2])
+local lock, counter, value, ttl_ms = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
+--#include take

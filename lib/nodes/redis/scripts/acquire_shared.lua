@@ -10,7 +10,6 @@
 --#include count
 --#include errors
 --#include readers
---#include take
 --#include value
 
 local lock, readers, announcement = KEYS[1], KEYS[3], KEYS[4]
@@ -54,7 +53,7 @@ if writer_waits and (shared or not held) then
 end
 if not shared then
     if held and not announcement then return false end
-    return take(lock, counter, value, ttl_ms)
+--#include take
 end
 
 local time = redis.pcall('TIME')

@@ -19,25 +19,20 @@ local function count(counter)
     local NOT_A_COUNTER = 'QLFENCE the fencing counter is not a number below 2^53'
     local life_ms, proposal = ARGV[3], ARGV[7]
 
-    -- Most names are new, so the proposal is stored first and checked below.
-    local created = proposal and redis.pcall('SET', counter, proposal, 'NX', 'PX', life_ms)
-    if failed(created) then return created end
-    local number, max_age, unsure = 0, 0, false
-    if not created then
-        number = redis.pcall('INCR', counter)
-        if failed(number) then
-            local foreign = string.find(number.err, 'WRONGTYPE', 1, true) or
-                string.find(number.err, 'not an int', 1, true)
-            return foreign and redis.error_reply(NOT_A_COUNTER) or number
-        end
-        -- The number shows the counter's age. While it is young, INCR is enough.
-        local age = ARGV[4] * SECOND - number
-        max_age = math.min(life_ms * 1000 / 2, 60 * SECOND)
-        unsure = ARGV[6] and number < tonumber(ARGV[6])
-        if age < max_age and age > -2 * MAX_CLOCK_ERROR and not unsure then return number end
-        if number >= MAX_COUNT then return redis.error_reply(NOT_A_COUNTER) end
-        created = number == 1
+    local number = redis.pcall('INCR', counter)
+    if failed(number) then
+        local foreign = string.find(number.err, 'WRONGTYPE', 1, true) or
+            string.find(number.err, 'not an int', 1, true)
+        return foreign and redis.error_reply(NOT_A_COUNTER) or number
     end
+    -- The number shows the counter's age. While it is young, INCR is enough.
+    local age = ARGV[4] * SECOND - number
+    local max_age = life_ms * 1000 / 2
+    if max_age > 60 * SECOND then max_age = 60 * SECOND end
+    local unsure = ARGV[6] and number - ARGV[6] < 0
+    if age < max_age and age > -2 * MAX_CLOCK_ERROR and not unsure then return number end
+    if number >= MAX_COUNT then return redis.error_reply(NOT_A_COUNTER) end
+    local created = number == 1
 
     local time = redis.pcall('TIME')
     if failed(time) then
@@ -47,7 +42,6 @@ local function count(counter)
     local now = time[1] * SECOND + time[2]
     local lead = proposal and proposal - now
     local accepted = lead and lead >= 0 and lead <= tonumber(ARGV[8])
-    if accepted and number == 0 then return now + lead end
 
     local function give_up(why)
         if created then redis.pcall('DEL', counter) end
