@@ -179,7 +179,8 @@ void Commands::read_script(SimServer& server, Link& link, std::int64_t written,
         vote.extend_read = true;
         // After NOSCRIPT the script's text is sent. That is the same extension, begun earlier (rule
         // N9).
-        if (words[0] == "EVALSHA" && renews) renewals_.on_extend(link.process(), *attempt, written);
+        if (words[0] == "EVALSHA" && renews)
+            renewals_.on_extend(link.process(), *attempt, written, vote.there);
         promise_ = promise_of(written, ttl);
     }
     note_unwritten(server, *attempt, ttl);

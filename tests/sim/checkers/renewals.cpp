@@ -22,9 +22,10 @@ void Renewals::granted(const SimProcess& process, Attempt& attempt, const Renewa
     check(process, attempt);
 }
 
-void Renewals::on_extend(const SimProcess& process, Attempt& attempt, std::int64_t written) {
+void Renewals::on_extend(const SimProcess& process, Attempt& attempt, std::int64_t written,
+                         bool has_key) {
     attempt.extended = std::max(attempt.extended, written);
-    check(process, attempt);
+    if (has_key) check(process, attempt);
 }
 
 void Renewals::check(const SimProcess& process, const Attempt& attempt) {
