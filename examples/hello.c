@@ -20,7 +20,7 @@ int main(void) {
     ql_lock *lock = ql_take_lock(asked);
     if (lock == NULL) return fail(ql_message(asked));
     ql_ticket_free(asked);
-    printf("I have the lock, with fencing number %llu\n", (unsigned long long)ql_fence(lock));
+    printf("I have the lock, with fencing token %llu\n", (unsigned long long)ql_fence(lock));
 
     /* Without blocking: the ticket comes back when it is done. */
     ql_acquire_options options = {.size = sizeof options, .wait = 10000};

@@ -21,7 +21,7 @@ export interface ConnectOptions {
   minValidity?: number
   /** [1000] How long close() may take. */
   drainTimeout?: number
-  /** [a minute] How long the servers remember the fencing number of a lock that nobody uses. */
+  /** [a minute] How long the servers remember the fencing token of a lock that nobody uses. */
   fenceRetention?: number
   /**
    * ['automatic'] A server that restarts may have lost its locks. It grants none until these have
@@ -56,7 +56,7 @@ export interface AcquireOptions {
    * acquire(). `every`: the time between two extensions. `maxHold`: stop extending after this time.
    */
   renew?: boolean | { every?: number; maxHold?: number }
-  /** [true] Ask for a fencing number. Without it, the servers have less to do. */
+  /** [true] Ask for a fencing token. Without it, the servers have less to do. */
   fence?: boolean
   /** A semaphore: let this many clients, 1 .. 1000, hold it at a time. See Lock.slot. */
   slots?: number

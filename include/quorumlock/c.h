@@ -180,7 +180,7 @@ typedef struct ql_acquire_options {
     int renew;           /* [0] 1: the service extends the lock as long as you hold it. */
     int64_t renew_every; /* [a third of the ttl] The time between two extensions. Implies renew. */
     int64_t max_hold;    /* [forever] Stop extending after this time. Implies renew. */
-    int no_fence;        /* [0] 1: don't ask for a fencing number. */
+    int no_fence;        /* [0] 1: don't ask for a fencing token. */
     int slots;           /* [0] More than 0: a semaphore with this many places. */
     int shared;          /* [0] 1: for a reader. Readers share the lock; a writer has it alone. */
     /* Only for ql_once(): */

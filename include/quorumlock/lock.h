@@ -53,7 +53,7 @@ class Lock {
     Nanos remaining() const noexcept;
     /// Returns the instant at which the lock ends unless it is extended.
     Instant validity_end() const noexcept;
-    /// Returns the fencing number. Every new holder gets a larger number than the one before.
+    /// Returns the fencing token. Every new holder gets a larger number than the one before.
     /// Readers that hold a lock together may have the same number. 0 if
     /// the nodes keep no such numbers (Dapr) or AcquireOptions::fence was false.
     std::uint64_t fence() const noexcept;

@@ -39,8 +39,9 @@ struct NodeInspection {
     bool present = false;            ///< Somebody holds the lock here.
     std::string token;               ///< The holder's token: any bytes, at most 64.
     std::optional<Nanos> remaining;  ///< What is left of the lease. Empty if it never ends.
-    std::uint64_t fence = 0;  ///< The last fencing number of the resource. 0: none was given.
-    std::string cause;        ///< Why it did not reply.
+    std::uint64_t fence = 0;         ///< The last fencing token of the resource. 0: none was given.
+    std::string cause;               ///< Why it did not reply.
+    CauseClass kind = CauseClass::none;  ///< The kind of `cause`, for programs.
 };
 
 /// The holder of a resource, as the nodes report it.
@@ -207,7 +208,7 @@ class LockService {
     /// If all are taken, waits for up to `options.wait` until any of them is free.
     ///
     /// The place is a lock of its own: Lock::slot() is its number, from 0. Each place has its own
-    /// fencing numbers. Use the same `slots` (1 .. 1000) everywhere. You can raise it at any time;
+    /// fencing tokens. Use the same `slots` (1 .. 1000) everywhere. You can raise it at any time;
     /// if you lower it, more clients may hold a place until the last one with the old number has
     /// ended.
     ///
@@ -218,7 +219,7 @@ class LockService {
                                                std::stop_token stop = {});
     /// Acquires several locks, all or none. They are in the order of `names` (1 .. 100, each one
     /// once). Callers that name them in another order do not block each other for ever. The locks
-    /// are always renewed. Each has a fencing number of its own, and can be lost by itself.
+    /// are always renewed. Each has a fencing token of its own, and can be lost by itself.
     ///
     /// Its steps run on the callback thread, so a callback that blocks delays it. Errors as
     /// acquire(). The message begins with the name that could not be acquired.

@@ -79,7 +79,7 @@ struct AcquireOptions {
     /// because it overflows to a negative time.
     Nanos wait{0};
     Renewal renew{};
-    /// Ask for a fencing number (Lock::fence()). Dapr has none: it is then 0.
+    /// Ask for a fencing token (Lock::fence()). Dapr has none: it is then 0.
     bool fence = true;
     /// A reader's lock: any number of readers can hold it at the same time, but not while a client
     /// without this option, a writer, holds it. Readers don't start while a writer waits. Dapr and
@@ -113,7 +113,7 @@ struct ServiceOptions {
     /// observer. 0 .. 60 s. If only a minority of the servers does not reply, it gets about 0.1 s.
     /// The destructor also waits for your callbacks that run or are queued.
     Nanos drain_timeout = std::chrono::seconds(1);
-    /// How long the servers remember the fencing number of a resource that nobody uses. Give all
+    /// How long the servers remember the fencing token of a resource that nobody uses. Give all
     /// clients the same value. Twice max_ttl .. 1 year. Zero: one minute, or max_ttl if that is
     /// more.
     Nanos fence_retention{0};

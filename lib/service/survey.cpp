@@ -71,6 +71,7 @@ class Inspector final : public Survey {
             NodeInspection& node = found_.nodes.emplace_back();
             node.node = label;
             node.cause = "no answer within the time limit";
+            node.kind = CauseClass::unresponsive;
         }
         const nodes::Ask ask{.step = nodes::Step::inspect, .resource = operation.resource.view()};
         context.all_nodes().each([&](int node) { add_question(node, ask); });
@@ -83,6 +84,7 @@ class Inspector final : public Survey {
         node.present = answer.vote == NodeVote::refused;
         node.answered = node.present || answer.vote == NodeVote::absent;
         node.cause = node.answered ? "" : answer.cause ? answer.cause->text : "no reason given";
+        node.kind = !node.answered && answer.cause ? answer.cause->kind : CauseClass::none;
         if (!node.present) return false;
         node.token = std::string(answer.text);
         notes_[static_cast<std::size_t>(index)] =

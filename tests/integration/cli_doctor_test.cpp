@@ -235,7 +235,7 @@ TEST_F(CliDoctor, a_user_without_one_permission) {
     EXPECT_EQ(end.how, "exit code 2");
     EXPECT_THAT(complaints(end), ElementsAre("rights " + server(0).label()));
     EXPECT_THAT(said(end, "rights", "error", server(0).label()),
-                AllOf(HasSubstr("lacks +incr"), HasSubstr("no fencing numbers")));
+                AllOf(HasSubstr("lacks +incr"), HasSubstr("no fencing tokens")));
     EXPECT_EQ(doctor(uris(), {"--no-fence"}).how, "exit code 0");
 }
 

@@ -18,9 +18,10 @@ GONE = {
               "testing::NodeProbe::transfer"},
     "0.2.0": set(),
     "0.3.0": set(),
+    "0.4.0": set(),
 }
 # Their deprecated fields come last, because 0.2.0 had other fields in those places.
-REORDERED = {"0.1.0": {"nodes::Abilities", "testing::Cannot"}, "0.2.0": set(), "0.3.0": set()}
+REORDERED = {"0.1.0": {"nodes::Abilities", "testing::Cannot"}, "0.2.0": set(), "0.3.0": set(), "0.4.0": set()}
 SCOPES = {"NamespaceDecl", "CXXRecordDecl", "EnumDecl", "ClassTemplateSpecializationDecl"}
 TEMPLATES = {"ClassTemplateDecl", "FunctionTemplateDecl", "TypeAliasTemplateDecl"}
 NAMED = {"FieldDecl", "VarDecl", "CXXMethodDecl", "CXXConversionDecl", "FunctionDecl", "EnumConstantDecl",

@@ -51,7 +51,7 @@ void judge_other(int index, const DoctorNode& node, std::vector<Finding>& findin
     if (node.members.empty()) findings.push_back({index, "reach", Severity::ok, "answers", ""});
     if (node.kind == "dapr") {
         findings.push_back({index, "kind", Severity::note,
-                            "a Dapr sidecar: no fencing numbers, no extension, no quarantine after "
+                            "a Dapr sidecar: no fencing tokens, no extension, no quarantine after "
                             "a restart; doctor cannot check the Redis server that it uses",
                             "run doctor on that Redis server too, with its own URI"});
     }

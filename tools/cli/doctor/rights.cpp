@@ -12,7 +12,7 @@ using nodes::Right;
 
 struct Need {
     Right right;
-    bool fence_only;    ///< Without it locks work, but not fencing numbers.
+    bool fence_only;    ///< Without it locks work, but not fencing tokens.
     Severity severity;  ///< If it is missing.
     const char* follows;
 };
@@ -20,7 +20,7 @@ struct Need {
 constexpr const char* kNoVote = "no lock can be taken here";
 constexpr const char* kNoWake =
     "waiting acquires get no notifications, and poll instead (--retry-delay)";
-constexpr const char* kNoFence = "no fencing numbers: only locks with --no-fence work";
+constexpr const char* kNoFence = "no fencing tokens: only locks with --no-fence work";
 
 constexpr const char* kNoReaders = "readers cannot share a lock (--shared)";
 
@@ -29,7 +29,7 @@ constexpr std::array<Need, nodes::kRights> kNeeds{{
      "probes are refused, and the round trip is not kept up to date"},
     {Right::set, false, Severity::error, kNoVote},
     {Right::get, false, Severity::error,
-     "no lock can be released, extended or inspected here, nor taken with a fencing number"},
+     "no lock can be released, extended or inspected here, nor taken with a fencing token"},
     {Right::incr, true, Severity::error, kNoFence},
     {Right::del, false, Severity::error, "no lock can be released here: each lasts for its ttl"},
     {Right::pttl, false, Severity::error,

@@ -96,7 +96,7 @@ class SetJudge {
             return say(-1, "size", Severity::note,
                        "one server may fail; after that, a lock can have two holders for up to its "
                        "ttl",
-                       "check the fencing number where you write, or use --restart-guard strict");
+                       "check the fencing token where you write, or use --restart-guard strict");
         }
         if (count == 1) {
             return say(-1, "size", Severity::note,

@@ -94,7 +94,7 @@ std::vector<HeldLock> held_locks(const nodes::FoundLocks& found, Instant now, Na
 std::string locks_table(const std::vector<HeldLock>& locks, std::size_t most, std::size_t nodes,
                         std::size_t unresponsive) {
     std::vector<std::vector<std::string>> rows{
-        {"NAME", "HOLDER", "HELD FOR", "TIME LEFT", "VOTES", "LAST FENCING NUMBER"}};
+        {"NAME", "HOLDER", "HELD FOR", "TIME LEFT", "VOTES", "LAST FENCING TOKEN"}};
     for (std::size_t i = 0; i < std::min(most, locks.size()); ++i) {
         const Inspection& seen = locks[i].seen;
         rows.push_back({cell(locks[i].name), or_dash(cell(seen.held_by)),

@@ -132,7 +132,7 @@ std::optional<Error> foreign_key(LockService& service, const std::string& name) 
     const auto seen = service.inspect(name).get();
     if (!seen) return std::nullopt;
     const auto has_type = [](const NodeInspection& node) {
-        return node.cause.starts_with("WRONGTYPE");
+        return node.kind == CauseClass::wrong_data;
     };
     const std::vector<NodeInspection>& nodes = seen->nodes;
     const auto free = std::count_if(nodes.begin(), nodes.end(), [&](const NodeInspection& node) {

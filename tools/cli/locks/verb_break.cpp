@@ -198,7 +198,7 @@ Result<Broken> delete_token(LockService& service, const std::string& resource,
     return not_broken("");  // not reached
 }
 
-/// Takes one fencing number. Systems that check fencing numbers can then be given one that is
+/// Takes one fencing token. Systems that check fencing numbers can then be given one that is
 /// larger than the broken holder's. If somebody holds the lock already, returns that holder's
 /// number.
 Result<std::uint64_t> raise_fence(LockService& service, const std::string& resource,
@@ -283,11 +283,10 @@ int run_break(const Context& context, BreakFlags flags) {
     const auto fence = raise_fence(*service, flags.resource, settings->service);
     if (fence) return report_result(context, flags, *target, *broken, *fence);
     (void)report_result(context, flags, *target, *broken, std::nullopt);
-    return context.fail("break",
-                        Error(fence.error().code(),
-                              "the lock is broken, but no fencing number could be taken: " +
-                                  fence.error().message(),
-                              fence.error().nodes()));
+    return context.fail("break", Error(fence.error().code(),
+                                       "the lock is broken, but no fencing token could be taken: " +
+                                           fence.error().message(),
+                                       fence.error().nodes()));
 }
 
 }  // namespace

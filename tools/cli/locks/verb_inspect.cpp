@@ -97,7 +97,7 @@ std::vector<std::string> row_of(const NodeInspection& node, const std::string& h
 
 std::string table_of(const Inspection& seen) {
     std::vector<std::vector<std::string>> rows{
-        {"NODE", "STATE", "TIME LEFT", "LAST FENCING NUMBER", "CAUSE"}};
+        {"NODE", "STATE", "TIME LEFT", "LAST FENCING TOKEN", "CAUSE"}};
     for (const NodeInspection& node : seen.nodes) rows.push_back(row_of(node, seen.holder));
     return table_text(rows);
 }

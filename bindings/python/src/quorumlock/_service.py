@@ -486,7 +486,7 @@ def connect(
     connect_timeout: [1 s] How long the first operations wait for the connections.
     min_validity: [0] A lock that is valid for less than this is not acquired.
     drain_timeout: [1 s] How long closing may take.
-    fence_retention: [a minute] How long servers remember the fencing number of an unused lock.
+    fence_retention: [a minute] How long servers remember the fencing token of an unused lock.
     drift_factor: [0.01] By how much the speeds of two clocks may differ.
     restart_guard: A server that restarts may have lost its locks. "automatic": it grants none
         until these have ended, except at a first start. "strict": the same without exceptions.
