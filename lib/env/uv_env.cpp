@@ -135,7 +135,7 @@ std::unique_ptr<HttpCall> UvEnv::request(const HttpRequest& request, HttpEvents&
 
 void UvEnv::on_wake() {
     event();
-    for (UvLookup* const lookup : lookups) lookup->look();
+    for (LoopLookup* const lookup : lookups) lookup->look();
 }
 
 bool UvEnv::catch_up() {

@@ -26,7 +26,6 @@ namespace quorumlock::env {
 
 class HttpClient;
 struct NameQuestion;
-class UvLookup;
 
 /// What the loop needs from a stream, with or without TLS. Neither method calls back.
 class LoopStream : public Stream, protected Task {
@@ -34,6 +33,15 @@ class LoopStream : public Stream, protected Task {
     /// Passes the buffered bytes on.
     virtual void flush() = 0;
     /// Closes at once: the loop is going away.
+    virtual void shut() noexcept = 0;
+};
+
+/// What the loop needs from a name look-up. Neither method calls back.
+class LoopLookup : public Lookup, protected Task {
+  public:
+    /// Posts the answer if it is there. Called when the loop was woken.
+    virtual void look() = 0;
+    /// Cancels the look-up: the loop is going away.
     virtual void shut() noexcept = 0;
 };
 
@@ -121,7 +129,7 @@ class UvEnv final : public Env {
     std::shared_ptr<NameQuestion> ask(const std::string& host);
 
     std::vector<LoopStream*> streams;  ///< Closing the loop shuts these, the newest first.
-    std::vector<UvLookup*> lookups;    ///< Closing the loop cancels these.
+    std::vector<LoopLookup*> lookups;  ///< Closing the loop cancels these.
     std::vector<LoopStream*> dirty;    ///< Streams with bytes to send.
     /// Steps of TLS handshakes. Each takes 0.3 ms of arithmetic or more, so a turn runs only two.
     TaskQueue handshakes;

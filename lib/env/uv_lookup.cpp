@@ -8,7 +8,6 @@
 
 #include "lib/env/socket.h"
 #include "lib/env/system.h"
-#include "lib/env/uv_env.h"
 
 namespace quorumlock::env {
 

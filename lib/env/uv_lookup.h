@@ -8,11 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "lib/env/env.h"
+#include "lib/env/uv_env.h"
 
 namespace quorumlock::env {
-
-class UvEnv;
 
 /// One query to the resolver, shared with the thread that runs it. Look-ups of a name that is
 /// already being resolved join its query, so a resolver that hangs costs one thread per name.
@@ -33,15 +31,13 @@ struct NameQuestion {
     UvEnv* env = nullptr;
 };
 
-class UvLookup final : public Lookup, private Task {
+class UvLookup final : public LoopLookup {
   public:
     UvLookup(UvEnv& env, const std::string& host, LookupEvents& events);
     ~UvLookup() override { shut(); }
 
-    /// Cancels the look-up without a callback: the loop is going away.
-    void shut() noexcept;
-    /// Posts the answer if it is there. Called when the loop was woken.
-    void look();
+    void shut() noexcept override;
+    void look() override;
 
   private:
     void run() override;

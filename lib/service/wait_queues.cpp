@@ -46,8 +46,6 @@ void explain_starving(Error& error) {
 WaitQueues::WaitQueues(Context& context, Events& events)
     : context_(context), events_(events), env_(context.env()) {}
 
-void WaitQueue::on_timer() { all_.ask_when_due(*this); }
-
 void WaitQueues::join(OperationState& operation) {
     WaitQueue* queue = find(operation.resource.view(), operation.shared);
     if (queue == nullptr) {
@@ -361,7 +359,8 @@ WaitQueue* WaitQueues::find(std::string_view resource, bool shared) noexcept {
 }
 
 WaitQueue& WaitQueues::make(std::string_view resource, bool shared) {
-    WaitQueue& queue = pool_.take(*this);
+    WaitQueue::Events& self = *this;
+    WaitQueue& queue = pool_.take(self);
     queue.resource.assign(resource);
     queue.last_error.reset();
     queue.shared = shared;

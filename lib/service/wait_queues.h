@@ -27,7 +27,6 @@ class Context;
 class Lease;
 class OperationState;
 class WaitQueue;
-class WaitQueues;
 
 /// An operation's place in a queue.
 class Waiter final : public ListHook<Waiter> {
@@ -40,7 +39,16 @@ class Waiter final : public ListHook<Waiter> {
 /// The acquires that wait for one resource.
 class WaitQueue final : public ListHook<WaitQueue> {
   public:
-    explicit WaitQueue(WaitQueues& all) : all_(all) {}
+    class Events {
+      public:
+        /// The queue's timer has fired.
+        virtual void on_due(WaitQueue& queue) = 0;
+
+      protected:
+        ~Events() = default;
+    };
+
+    explicit WaitQueue(Events& events) : events_(events) {}
 
     OperationState& head() const noexcept { return waiters.first()->operation; }
     env::Timer& timer() noexcept { return timer_; }
@@ -64,15 +72,15 @@ class WaitQueue final : public ListHook<WaitQueue> {
 
   private:
     friend class WaitQueues;
-    void on_timer();
+    void on_timer() { events_.on_due(*this); }
 
-    WaitQueues& all_;
+    Events& events_;
     env::TimerOf<&WaitQueue::on_timer> timer_{*this};
     using Table = std::map<std::pair<std::string_view, bool>, WaitQueue*>;
     Table::node_type entry_;  ///< Its entry while it is not in the table.
 };
 
-class WaitQueues {
+class WaitQueues final : private WaitQueue::Events {
   public:
     class Events {
       public:
@@ -118,8 +126,6 @@ class WaitQueues {
     void on_free(Lease& lease, NodeSet refused, bool released);
 
   private:
-    friend class WaitQueue;
-
     // The table.
     WaitQueue* find(std::string_view resource, bool shared = false) noexcept;
     WaitQueue& make(std::string_view resource, bool shared);
@@ -127,6 +133,7 @@ class WaitQueues {
 
     // When a queue asks the nodes.
     void schedule(WaitQueue& queue);
+    void on_due(WaitQueue& queue) override { ask_when_due(queue); }
     void ask_when_due(WaitQueue& queue);
     void ask_in_turn(WaitQueue& queue);
     void ask(WaitQueue& queue, int first, int turn_left);
