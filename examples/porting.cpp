@@ -35,7 +35,7 @@ std::string take_and_give_back(NamedLocksInterface& locks, std::stop_token stop)
     }
 
     auto released = locks.release("orders:42").get();
-    if (released.has_value() && !*released) answer = "outlived its lease";
+    if (released.has_value() && !*released) answer = "outlived its lock";
     return answer;
 }
 
@@ -46,7 +46,7 @@ Task<std::string> take_and_give_back_async(NamedLocksInterface& locks) {
     if (!*acquired) co_return "another holds it";
     auto released = co_await locks.release("orders:42");
     const bool in_time = released.has_value() && *released;
-    co_return in_time ? "worked" : "outlived its lease";
+    co_return in_time ? "worked" : "outlived its lock";
 }
 
 // await ExecuteWithLockAsync(id, func, expiry)
@@ -55,7 +55,7 @@ std::string execute(NamedLocksInterface& locks) {
     auto total = locks.execute("totals", add_up, 30s);
     if (!total) return total.error().message();    // an outage: f did not run
     if (!total->ran()) return "another holds it";  // contended: f did not run
-    if (!total->held()) return "outlived its lease";
+    if (!total->held()) return "outlived its lock";
     return "total " + std::to_string(total->value());
 }
 

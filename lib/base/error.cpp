@@ -27,7 +27,7 @@ constexpr std::array kCodes{
     CodeText{Errc::no_quorum, "no_quorum", "too few nodes answered"},
     CodeText{Errc::timed_out, "timed_out", "the deadline passed before enough nodes had answered"},
     CodeText{Errc::not_held, "not_held", "the token does not hold the lock"},
-    CodeText{Errc::expired, "expired", "the lease ran out before it could be used"},
+    CodeText{Errc::expired, "expired", "the TTL ran out before it could be used"},
     CodeText{Errc::lost, "lost", "the lock was lost"},
     CodeText{Errc::cancelled, "cancelled", "the operation was cancelled"},
     CodeText{Errc::closed, "closed", "the service is closed, or this is a forked child"},

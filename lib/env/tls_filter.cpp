@@ -68,7 +68,7 @@ std::string_view advice_for(int alert) {
         case SSL_AD_CERTIFICATE_EXPIRED:
             return "the server says that our certificate (cert=) has expired";
         case SSL_AD_UNKNOWN_CA:
-            return "the server does not know the authority of our certificate (cert=)";
+            return "the server does not know the CA of our certificate (cert=)";
         case SSL_AD_PROTOCOL_VERSION:
             return "the server supports no TLS version that quorumlock does (1.2 or newer)";
         case SSL_AD_UNRECOGNIZED_NAME:

@@ -153,7 +153,7 @@ class SlotSearch final : private Acquires, public std::enable_shared_from_this<S
         const std::string which = error_->held_here() ? "this program has one of them" +
                                                             expiry_text(error_->holder_remaining())
                                                       : "one of them: " + error_->message();
-        return {Errc::contended, "all " + std::to_string(slots_) + " places are taken; " + which,
+        return {Errc::contended, "all " + std::to_string(slots_) + " slots are taken; " + which,
                 error_->nodes(), error_->holder_remaining(), error_->held_here()};
     }
 
@@ -285,11 +285,11 @@ Operation<Lock> LockService::acquire_slot(std::string_view name, int slots, Acqu
     };
     if (slots < 1 || slots > detail::kMostSlots)
         return refuse("slots is " + std::to_string(slots) + "; 1 .. 1000 are possible");
-    if (options.shared) return refuse("shared is on: a place is for one client at a time");
+    if (options.shared) return refuse("shared is on: a slot is for one client at a time");
     const std::size_t size = detail::slot_name(name, slots - 1).size();
     if (size > limits::kMaxResourceBytes)
         return refuse("the name is " + std::to_string(size - limits::kMaxResourceBytes) +
-                      " bytes too long for one with places");
+                      " bytes too long for one with slots");
     const detail::ServiceRef service(*this);
     if (!service) return Operation<Lock>::ready(detail::moved_from_error());
     if (auto wrong = service.check_acquire(options)) {

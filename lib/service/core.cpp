@@ -287,7 +287,7 @@ void Core::consider_closed() {
             moment = std::max(moment, 4 * node->status().round_trip.value_or(Nanos{0}));
             lines.push_back({node->label(), NodeVote::unknown,
                              "releases not confirmed: " + std::to_string(pending_undos) +
-                                 "; these locks may stay here until their ttl ends"});
+                                 "; these locks may stay here until they expire"});
         }
     }
     // A minority of the servers keeps nobody from the lock, so it gets only a moment to reply.
@@ -301,7 +301,7 @@ void Core::consider_closed() {
     }
     if (!lines.empty()) {
         left_behind_ = Error(Errc::timed_out,
-                             std::string("closed, but some locks may stay until their ttl ends: ") +
+                             std::string("closed, but some locks may stay until they expire: ") +
                                  (minority ? "a minority of the nodes has not answered, which "
                                              "keeps nobody from these locks"
                                            : "not every node answered within drain_timeout"),

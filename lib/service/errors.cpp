@@ -58,7 +58,7 @@ std::string cause_of(const NodeReply& reply, const RoundReport& report) {
             if (reply.cause.kind == CauseClass::wrong_data) return reply.cause.text;
             if (reply.note == kWriterWaits) return "a writer waits for the lock, and goes first";
             return reply.value > 0
-                       ? "another holder; its lease ends in " +
+                       ? "another holder; it expires in " +
                              short_duration(clamped<std::chrono::milliseconds>(reply.value))
                        : "another holder";
         case NodeVote::failed:
@@ -205,7 +205,7 @@ std::optional<Nanos> holder_remaining(const RoundReport& report) {
 }
 
 std::string expiry_text(std::optional<Nanos> left) {
-    return left ? "; its lease ends in " + short_duration(*left) + " unless it is extended" : "";
+    return left ? "; it expires in " + short_duration(*left) + " unless it is extended" : "";
 }
 
 Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
@@ -271,7 +271,7 @@ Error extend_error(protocol::ExtendDecision decision, const RoundReport& report)
     }
     if (decision == protocol::ExtendDecision::too_late) {
         return {Errc::lost,
-                "the lock is lost: the nodes answered the extension after the lease had ended",
+                "the lock is lost: the nodes answered the extension after it had expired",
                 lines(report)};
     }
     return no_quorum("extended", report.votes.yes.size(), report);
@@ -286,7 +286,7 @@ Error release_error(protocol::ReleaseDecision decision, const RoundReport& repor
             lines(report)};
     }
     Error error = no_quorum("released", report.votes.yes.size(), report);
-    std::string rest = "; the other nodes free the lock when its lease ends";
+    std::string rest = "; the other nodes free the lock when it expires";
     if (ttl > Nanos{0}) {
         rest += ", at the latest " + short_duration(ttl) + " after they are back";
     }

@@ -17,7 +17,7 @@ constexpr int kRetriesPerTtl = 100;
 constexpr Nanos kBetweenReconnects = std::chrono::milliseconds(50);
 
 Error not_held_error(Hold hold) {
-    if (hold == Hold::lost) return {Errc::lost, "the lock is lost: its lease has ended"};
+    if (hold == Hold::lost) return {Errc::lost, "the lock is lost: it has expired"};
     return {Errc::not_held, "the lock was already released"};
 }
 

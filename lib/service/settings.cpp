@@ -157,7 +157,7 @@ std::optional<Error> check_ttl(Nanos ttl, const Settings& settings) {
 
 std::optional<Error> check_extend(Nanos ttl, const Settings& settings) {
     if (settings.abilities.extend) return check_ttl(ttl, settings);
-    return Error(Errc::unsupported, "a " + settings.unable + " node cannot extend a lease");
+    return Error(Errc::unsupported, "a " + settings.unable + " node cannot extend a lock");
 }
 
 std::optional<Error> check_inspect(const Settings& settings) {
@@ -183,7 +183,7 @@ std::optional<Error> check_acquire(const AcquireOptions& options, const Settings
     if (!options.renew.on) return std::nullopt;
     if (!settings.abilities.extend) {
         return Error(Errc::unsupported, "renew is on: a " + settings.unable +
-                                            " node cannot extend a lease; acquire with a ttl that "
+                                            " node cannot extend a lock; acquire with a ttl that "
                                             "is long enough, and without renew");
     }
     if (auto e = check_range("renew.max_hold", bounded_renewal(options.renew).max_hold, Nanos{0},

@@ -130,7 +130,7 @@ void LoggingObserver::on_execute(const ExecuteEvent& event) {
     if (!admits(level, event.at)) return;
     const char* what = event.error  ? errc_name(*event.error)
                        : !event.ran ? "contended"
-                       : outlived   ? "ran, and outlived its lease"
+                       : outlived   ? "ran, and outlived its lock"
                                     : "ran";
     write(level, "execute " + std::string(event.resource) + ending(what, event));
 }

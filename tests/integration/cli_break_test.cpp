@@ -60,7 +60,7 @@ TEST_F(CliBreak, one_line_for_people_that_names_the_holder) {
     EXPECT_EQ(end.how, "exit code 0");
     EXPECT_THAT(end.out,
                 AllOf(HasSubstr("broke the lock a of "), HasSubstr(" (quorumlock) (5 of 5 nodes"),
-                      HasSubstr("; fence "), Not(HasSubstr(token))));
+                      HasSubstr("; fencing token "), Not(HasSubstr(token))));
 }
 
 TEST_F(CliBreak, a_running_holder_notices) {

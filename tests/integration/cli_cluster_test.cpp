@@ -66,7 +66,7 @@ TEST_F(CliCluster, prints_text_for_people) {
     EXPECT_EQ(text("status"),
               "2 servers in " + dir + "\nTo use them in this shell:\n" + line + "\n");
     EXPECT_EQ(text("down"),
-              "ended 2 servers; to start new ones: quorumlock cluster up --dir " + dir + "\n");
+              "stopped 2 servers; to start new ones: quorumlock cluster up --dir " + dir + "\n");
 }
 
 TEST_F(CliCluster, up_twice_leaves_what_runs_alone) {
@@ -87,7 +87,7 @@ TEST_F(CliCluster, every_shell_gets_the_same_list) {
     EXPECT_EQ(cluster("status").json()["export"], made["export"]);
     const CliEnd fewer = up(1);
     EXPECT_EQ(fewer.how, "exit code 64");
-    EXPECT_THAT(fewer.err, HasSubstr("has 2 servers already; end them first: "));
+    EXPECT_THAT(fewer.err, HasSubstr("has 2 servers already; stop them first: "));
     EXPECT_EQ(cluster("up").json()["export"], made["export"]);
     EXPECT_EQ(cluster("status").how, "exit code 0");
 }

@@ -36,7 +36,7 @@ TEST_F(CliDapr, run_holds_the_lock_and_a_second_one_is_contended) {
                   cli_options());
     ASSERT_TRUE(first.wait_for_out("in"));
     EXPECT_EQ(first.err(),
-              "quorumlock: run: these nodes cannot extend a lease: the command must end within 30s "
+              "quorumlock: run: these nodes cannot extend a lock: the command must exit within 30s "
               "(--ttl)\n");
     const CliEnd second = cli(with_nodes({"run", "job", "--", "echo", "no"}));
     EXPECT_EQ(second.how, "exit code 75");
@@ -73,7 +73,7 @@ TEST_F(CliDapr, acquire_and_release_by_token) {
     EXPECT_EQ(cli(with_nodes({"release", "job", token})).how, "exit code 1");
     const CliEnd extended = cli(with_nodes({"extend", "job", token}));
     EXPECT_EQ(extended.how, "exit code 64");
-    EXPECT_EQ(extended.err, "quorumlock: extend: job: a dapr node cannot extend a lease\n");
+    EXPECT_EQ(extended.err, "quorumlock: extend: job: a dapr node cannot extend a lock\n");
     EXPECT_EQ(cli(with_nodes({"inspect", "job"})).how, "exit code 64");
 }
 
@@ -92,7 +92,7 @@ TEST_F(CliDapr, nodes_names_the_application_and_warns_of_a_second_one) {
     EXPECT_EQ(two.how, "exit code 0");
     EXPECT_THAT(two.err,
                 HasSubstr("warning: the sidecars " + sidecar_->label() + " (app-id tests) and " +
-                          another.label() + " (app-id another) do not exclude each other"));
+                          another.label() + " (app-id another) do not respect each other's locks"));
     EXPECT_EQ(cli({"--nodes", both, "nodes", "--json"}).json()["nodes"][1]["app_id"], "another");
 }
 

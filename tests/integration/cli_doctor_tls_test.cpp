@@ -30,7 +30,8 @@ TEST_F(CliDoctorTls, certificates_that_last_are_in_order_and_listed) {
     const CliEnd end = doctor(uris());
     EXPECT_EQ(end.how, "exit code 0") << end.out;
     EXPECT_THAT(complaints(end), IsEmpty());
-    EXPECT_THAT(said(end, "certificate", "ok", servers_[0]->label()), HasSubstr("ends in 90 days"));
+    EXPECT_THAT(said(end, "certificate", "ok", servers_[0]->label()),
+                HasSubstr("expires in 90 days"));
     EXPECT_EQ(of("server", end), "/CN=a test's server 90");
     EXPECT_EQ(of("ca", end), "/CN=ca 90");
     EXPECT_EQ(of("client", end), "");

@@ -132,7 +132,7 @@ TEST_F(CliRunBackground, keeps_the_lock_and_is_named) {
                 cli_options());
     const std::string pid = std::to_string(pid_from(run, "left "));
     ASSERT_TRUE(eventually([&] { return !run.err().empty(); }));
-    EXPECT_THAT(run.err(), HasSubstr("the lock stays held until these end too: "));
+    EXPECT_THAT(run.err(), HasSubstr("the lock stays held until these exit too: "));
     EXPECT_THAT(run.err(), HasSubstr(pid + " (sh)"));
     EXPECT_TRUE(is_locked());
     (void)dir.write("go", "");
@@ -147,7 +147,7 @@ TEST_F(CliRunBackground, goes_on_when_a_signal_has_ended_the_command) {
     const CliEnd end = end_of(run);
     EXPECT_EQ(end.how, "exit code 137");
     EXPECT_EQ(end.out, "done\n");
-    EXPECT_THAT(end.err, HasSubstr("the lock stays held until these end too: "));
+    EXPECT_THAT(end.err, HasSubstr("the lock stays held until these exit too: "));
 }
 
 TEST_F(CliRunBackground, goes_on_without_the_lock_when_asked_to) {
@@ -193,7 +193,7 @@ TEST_F(CliRunBackground, keeps_the_lock_when_it_may_not_be_signalled) {
     }));
     run.signal(SIGTERM);
     ASSERT_TRUE(eventually([&] { return !run.err().empty(); }));
-    EXPECT_EQ(run.err(), "quorumlock: run: cannot end " + std::to_string(pid) +
+    EXPECT_EQ(run.err(), "quorumlock: run: cannot stop " + std::to_string(pid) +
                              " (sleep): still running, so the lock stays held\n");
     EXPECT_TRUE(is_locked());
     ::kill(pid, SIGKILL);

@@ -38,7 +38,7 @@ TEST_F(CliSeveral, as_many_commands_run_as_there_are_places) {
               (std::set<std::string>{"0\n", "1\n"}));
     const CliEnd refused = cli(run({"crawl", "--slots", "2"}, "true"));
     EXPECT_EQ(refused.how, "exit code 75");
-    EXPECT_THAT(refused.err, HasSubstr("crawl: all 2 places are taken; one of them: the lock is "
+    EXPECT_THAT(refused.err, HasSubstr("crawl: all 2 slots are taken; one of them: the lock is "
                                        "held by "));
     auto third = std::make_unique<Process>(
         cli_argv(run({"crawl", "--slots", "2", "--wait", "60s"}, script)), cli_options());

@@ -70,7 +70,7 @@ TEST(CliTerminal, ctrl_c_ends_a_command_without_a_handler) {
 
 TEST(CliTerminal, ctrl_c_ends_what_the_command_left_running) {
     OnTerminal run(run_script("sleep 60 & exit 4"));
-    ASSERT_TRUE(run.shows("the lock stays held until these end too"));
+    ASSERT_TRUE(run.shows("the lock stays held until these exit too"));
     run.type("\x03");
     EXPECT_EQ(run.exit_code(), 4);
 }

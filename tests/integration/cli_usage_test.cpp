@@ -49,7 +49,7 @@ const std::string kLong(5000, 'x');
 INSTANTIATE_TEST_SUITE_P(
     , CliUsage,
     ::testing::Values(
-        Wrong{"no_verb", {}, "no verb"}, Wrong{"unknown_verb", {"grab", "x"}, "grab"},
+        Wrong{"no_verb", {}, "no subcommand"}, Wrong{"unknown_verb", {"grab", "x"}, "grab"},
         Wrong{"no_resource", {"acquire", "--nodes", "memory:"}, "RESOURCE"},
         Wrong{"empty_resource", {"acquire", "", "--nodes", "memory:"}, "1 to 4096 bytes"},
         Wrong{"long_resource", {"acquire", kLong, "--nodes", "memory:"}, "5000 bytes"},
@@ -150,7 +150,7 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{"unknown_global_option",
               {"--bogus", "run", "x", "--nodes", "memory:", "--", "a"},
               "--bogus: there is no such global option"},
-        Wrong{"help_without_dashes", {"help"}, "help: unknown verb; did you mean --help?"},
+        Wrong{"help_without_dashes", {"help"}, "help: unknown subcommand; did you mean --help?"},
         Wrong{"mistyped_option",
               {"run", "x", "--wiat", "5s", "--nodes", "memory:", "--", "a"},
               "--wiat: there is no such option; did you mean --wait?"},

@@ -55,7 +55,7 @@ TEST_F(HolderTest, is_named_to_refused_clients_and_in_an_inspection) {
     ASSERT_FALSE(refused);
     EXPECT_THAT(refused.error().message(),
                 MatchesRegex("a: the lock is held by [^ ]+" + me_ +
-                             ", for [0-9]+ m?s so far; its lease ends in .*"));
+                             ", for [0-9]+ m?s so far; it expires in .*"));
     const auto waited = other.acquire("a", {.wait = 50ms}).get();
     ASSERT_FALSE(waited);
     EXPECT_THAT(waited.error().message(), HasSubstr("held by "));

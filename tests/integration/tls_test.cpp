@@ -236,7 +236,7 @@ TEST_F(TlsTest, client_certificates_and_passwords_are_exchanged_too) {
     EXPECT_EQ(admin.command({"AUTH", "second"}), "OK");
     admin.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
     EXPECT_TRUE(eventually([&] {
-        return info_of(service, server.label()).cause.find("authority of our certificate") !=
+        return info_of(service, server.label()).cause.find("CA of our certificate") !=
                std::string::npos;
     }));
     others.issue("client");

@@ -273,7 +273,7 @@ Ticket DaprNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
     } else if (ask.step != Step::acquire) {
         answer_later(asker, {CauseClass::unsupported,
                              std::string("Dapr's lock API cannot ") +
-                                 (ask.step == Step::extend ? "extend a lease" : "look at a lock")});
+                                 (ask.step == Step::extend ? "extend a lock" : "look at a lock")});
     } else if (!ready()) {
         answer_later(asker, why_not_ready());
     } else if (acquires_.size() >= options_.max_backlog) {

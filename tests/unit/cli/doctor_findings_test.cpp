@@ -248,12 +248,13 @@ TEST(DoctorFindings, a_certificate_that_ends_within_the_days_asked_for) {
         nodes[1].certificates = {certificate(whose, nodes[1].wall + 30 * kDay)};
         EXPECT_EQ(not_in_order(judge(nodes, {}), 1), "");
         EXPECT_THAT(words(judge(nodes, {}), 1, "certificate"),
-                    HasSubstr("ends in 30 days, on 2024-11-03 00:00 UTC"));
+                    HasSubstr("expires in 30 days, on 2024-11-03 00:00 UTC"));
         nodes[1].certificates[0].it.end -= 1s;
         const auto findings = judge(nodes, {});
         EXPECT_EQ(not_in_order(findings, 1), "warning certificate");
-        EXPECT_THAT(words(findings, 1, "certificate"),
-                    AllOf(HasSubstr("/CN=one"), HasSubstr("ends in 29 days, on 2024-11-02 23:59")));
+        EXPECT_THAT(
+            words(findings, 1, "certificate"),
+            AllOf(HasSubstr("/CN=one"), HasSubstr("expires in 29 days, on 2024-11-02 23:59")));
         DoctorTerms sooner;
         sooner.questions.certificate_days = 29;
         EXPECT_EQ(not_in_order(judge(nodes, sooner), 1), "");

@@ -98,7 +98,7 @@ TEST(service_release, too_few_answers_is_no_quorum_and_says_what_remains) {
     auto released = world.after(1s, lock->release());
     ASSERT_FALSE(released);
     EXPECT_EQ(released.error().code(), Errc::no_quorum);
-    EXPECT_NE(released.error().message().find("when its lease ends"), std::string::npos);
+    EXPECT_NE(released.error().message().find("when it expires"), std::string::npos);
 }
 
 TEST(service_release, during_a_renewal_ends_the_renewal) {

@@ -152,7 +152,7 @@ TEST_F(Several, a_refusal_says_how_many_places_there_are) {
     const Lock one = locks.acquire_slot("r", 2).get().value();
     const Lock two = locks.acquire_slot("r", 2).get().value();
     EXPECT_THAT(locks.acquire_slot("r", 2).get().error().message(),
-                ::testing::HasSubstr(": all 2 places are taken; this program has one of them"));
+                ::testing::HasSubstr(": all 2 slots are taken; this program has one of them"));
 }
 
 TEST(SeveralInTime, names_that_are_lost_while_another_is_awaited_are_acquired_again) {

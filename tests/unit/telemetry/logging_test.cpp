@@ -67,7 +67,7 @@ TEST_F(Logging, warns_of_losses_and_of_runs_that_outlived_their_lease) {
     log.on_dropped(7);
     EXPECT_EQ(lines_, (Lines{"warning: hold orders:42: lost after 1.5 ms",
                              "debug: execute orders:42: contended after 1.5 ms",
-                             "warning: execute orders:42: ran, and outlived its lease after 1.5 ms",
+                             "warning: execute orders:42: ran, and outlived its lock after 1.5 ms",
                              "debug: execute orders:42: ran after 1.5 ms",
                              "warning: 7 events were dropped: the observer is too slow"}));
 }

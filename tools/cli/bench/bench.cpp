@@ -235,7 +235,7 @@ CLI::Option* add_holding_and_files(CLI::App* verb, BenchFlags* flags) {
     verb->add_option("--hdr", flags->hdr, "also write an interval log for HdrHistogram's tools")
         ->type_name("FILE")
         ->excludes(renew);
-    verb->add_option("--ttl", flags->ttl, "lease of every lock")->capture_default_str();
+    verb->add_option("--ttl", flags->ttl, "TTL of every lock")->capture_default_str();
     verb->add_option("--wait", flags->wait,
                      "how long an acquire waits [5s; with --contended or --renew: 30s; with --rate "
                      "or --reuse-names: 0]");

@@ -181,7 +181,7 @@ int run_compare(const Context& context, const CompareFlags& flags) {
 
     const std::vector<Difference> differences = compare_runs(runs[0], runs[1]);
     const std::vector<std::string> notes = notes_on(documents[0], documents[1]);
-    std::vector<std::vector<std::string>> rows{{"", "OLD", "NEW", "CHANGE", "98 % SURE", ""}};
+    std::vector<std::vector<std::string>> rows{{"", "OLD", "NEW", "CHANGE", "98 % CI", ""}};
     ordered_json object{{"slower", false}, {"threshold_percent", *threshold}, {"notes", notes}};
     bool slower = false;
     for (const Difference& difference : differences) {

@@ -208,7 +208,7 @@ pid_t ClusterServer::running() const {
 
 Result<bool> ClusterServer::stop() {
     const pid_t process = running();
-    if (process < 0) return cannot("ended", "its process is unknown; find and end it by hand");
+    if (process < 0) return cannot("stopped", "its process is unknown; find and stop it by hand");
     if (process > 0) {
         // The id may belong to another process by now, but the descriptor never does.
         const Descriptor handle(static_cast<int>(::syscall(SYS_pidfd_open, process, 0)));
@@ -228,7 +228,7 @@ Result<bool> ClusterServer::stop() {
             (void)::poll(&ended, 1, 5000);
         }
         if (running() != 0) {
-            return cannot("ended", "process " + std::to_string(process) + " still runs");
+            return cannot("stopped", "process " + std::to_string(process) + " still runs");
         }
     }
     for (const char* extension : {".sock", ".pid", ".log", ".port"}) {

@@ -127,7 +127,7 @@ std::string text_of(const ordered_json& made) {
     std::string text = count_text(running) + " in " + dir;
     if (running < nodes.size()) {
         text += ", and " + std::to_string(nodes.size() - running) +
-                " ended or frozen; to start all: " + command("up", dir);
+                " stopped or frozen; to start all: " + command("up", dir);
     }
     return text + "\nTo use them in this shell:\n" + made["export"].get<std::string>() + "\n";
 }
@@ -157,7 +157,7 @@ int run_up(const Context& context, const ClusterFlags& flags) {
     if (there > count) {
         return context.usage("cluster up",
                              dir->path + " has " + count_text(there) +
-                                 " already; end them first: " + command("down", dir->path));
+                                 " already; stop them first: " + command("down", dir->path));
     }
     if (flags.port + count - 1 > 65535) {
         (void)::rmdir(dir->path.c_str());  // Only if it is empty.
@@ -178,7 +178,7 @@ int run_up(const Context& context, const ClusterFlags& flags) {
         } else if (server.port() != port) {
             result = Error(Errc::invalid_argument,
                            server.uri() + " runs already, without port " + std::to_string(port) +
-                               "; end it first: " + command("down", dir->path));
+                               "; stop it first: " + command("down", dir->path));
         }
         if (result) continue;
         for (ClusterServer& ours : started) (void)ours.stop();
@@ -225,7 +225,7 @@ int run_down(const Context& context, const ClusterFlags& flags) {
     return print(context, object,
                  ended == 0 && code == kOk
                      ? "no server ran in " + dir->path + "\n"
-                     : "ended " + count_text(ended) +
+                     : "stopped " + count_text(ended) +
                            "; to start new ones: " + command("up", dir->path) + "\n",
                  code);
 }

@@ -92,7 +92,7 @@ constexpr const char* kFooter =
     "  nodes: 1 some nodes are not ready\n"
     "  doctor: 1 warnings; 2 errors";
 
-constexpr const char* kNoVerb = "no verb (run, acquire, nodes, ...); see quorumlock --help";
+constexpr const char* kNoVerb = "no subcommand (run, acquire, nodes, ...); see quorumlock --help";
 
 std::vector<std::string> verbs_of(const CLI::App& app) {
     std::vector<std::string> names{"--help", "--version"};  // somebody may type "help"
@@ -318,11 +318,11 @@ static int explain(const CLI::Error& wrong, CLI::App& app, const Context& contex
     if (app.get_subcommands(same).empty()) {
         if (verb.find("://") != verb.npos) {
             return context.usage({}, shown(verb) +
-                                         ": a node URI stands where a verb is expected; "
+                                         ": a node URI stands where a subcommand is expected; "
                                          "separate URIs by commas, without spaces");
         }
-        return context.usage({},
-                             shown(verb) + ": unknown verb; " + did_you_mean(verb, verbs_of(app)));
+        return context.usage(
+            {}, shown(verb) + ": unknown subcommand; " + did_you_mean(verb, verbs_of(app)));
     }
     const std::vector<std::string> extra = app.remaining(true);
     if (!extra.empty() && extra.front().find("://") != std::string::npos) {
@@ -382,7 +382,7 @@ std::optional<int> CommandLine::understand(std::vector<std::string> arguments, s
     if (!unknown_option.empty()) {
         return context_.usage({}, shown(unknown_option) +
                                       ": there is no such global option; write the options of a "
-                                      "verb after the verb; see quorumlock --help");
+                                      "subcommand after it; see quorumlock --help");
     }
     const auto is_verb = [this](const CLI::App* each) {
         return each->get_name() == context_.chosen_verb;

@@ -58,7 +58,7 @@ class CertificateJudge {
             if (first == nullptr || one.it.end < first->it.end) first = &one;
         }
         if (worried || first == nullptr) return;
-        say(Severity::ok, "the first to end is " + text_of(*first) + ", " + ends(*first), "");
+        say(Severity::ok, "the first to expire is " + text_of(*first) + ", " + ends(*first), "");
     }
 
   private:
@@ -69,7 +69,7 @@ class CertificateJudge {
         return std::string(shown_as(one.whose)) + " (" + one_line(one.it.subject) + ")";
     }
     std::string ends(const DoctorCertificate& one) const {
-        return "which ends in " + days(days_left(one, node_)) + ", on " + date_text(one.it.end);
+        return "which expires in " + days(days_left(one, node_)) + ", on " + date_text(one.it.end);
     }
     bool expired(const DoctorCertificate& one) const { return one.it.end < node_.wall; }
 
@@ -96,7 +96,7 @@ class CertificateJudge {
         }
         if (days_left(one, node_) >= terms_.questions.certificate_days) return false;
         say(Severity::warning,
-            text_of(one) + " ends in " + days(days_left(one, node_)) + ", on " +
+            text_of(one) + " expires in " + days(days_left(one, node_)) + ", on " +
                 date_text(one.it.end) + ": new connections fail after that",
             advice_for(one.whose));
         return true;

@@ -33,7 +33,7 @@ constexpr std::array<Need, nodes::kRights> kNeeds{{
     {Right::incr, true, Severity::error, kNoFence},
     {Right::del, false, Severity::error, "no lock can be released here: each lasts for its ttl"},
     {Right::pttl, false, Severity::error,
-     "no lock can be extended here, and the end of another holder's lease is not known"},
+     "no lock can be extended here, and the TTL of another holder's lock is not known"},
     {Right::pexpire, false, Severity::error, "no lock can be extended here"},
     {Right::evalsha, false, Severity::error,
      "no script runs: only locks with --no-fence work, and each lasts for its whole ttl"},

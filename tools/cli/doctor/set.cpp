@@ -156,7 +156,7 @@ class SetJudge {
             say(-1, "kind", Severity::warning,
                 one_line("the sidecars " + sidecar->label + " (app-id " + sidecar->reported.app_id +
                          ") and " + node.label + " (app-id " + node.reported.app_id +
-                         ") do not exclude each other under Dapr's default keyPrefix"),
+                         ") do not respect each other's locks under Dapr's default keyPrefix"),
                 "set keyPrefix to name or none in the lock component");
         }
         if (memory && others) {
@@ -249,7 +249,7 @@ class SetJudge {
                           gained > 0 ? "gained" : "lost", least * 100, span / 1e6,
                           terms_.service.drift_factor * 100);
             say(static_cast<int>(i), "drift", Severity::error,
-                std::string(text) + ": locks end there too early or too late",
+                std::string(text) + ": locks expire there too early or too late",
                 "find out what changes this clock, then run doctor again");
         }
         if (seen && !found) {

@@ -99,7 +99,7 @@ std::string locks_table(const std::vector<HeldLock>& locks, std::size_t most, st
         const Inspection& seen = locks[i].seen;
         rows.push_back({cell(locks[i].name), or_dash(cell(seen.held_by)),
                         seen.held_for ? rough_duration(*seen.held_for) : "-",
-                        seen.remaining ? rough_duration(*seen.remaining) : "no end",
+                        seen.remaining ? rough_duration(*seen.remaining) : "no TTL",
                         votes_of(locks[i], nodes, unresponsive),
                         locks[i].last_fence != 0 ? std::to_string(locks[i].last_fence) : "-"});
     }

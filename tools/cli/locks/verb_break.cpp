@@ -93,7 +93,7 @@ std::string votes_text(const Target& target) {
 }
 
 std::string remaining_text(const Target& target) {
-    if (!target.remaining) return "without an end";
+    if (!target.remaining) return "without a TTL";
     return "for " + rough_duration(*target.remaining) + " more";
 }
 
@@ -244,7 +244,7 @@ int report_result(const Context& context, const BreakFlags& flags, const Target&
     std::string line = "broke the lock " + one_line(flags.resource) + " of " + target.who + " (" +
                        votes_text(target) + ", " + remaining_text(target) + ") by " +
                        one_line(flags.by);
-    if (fence && *fence != 0) line += "; fence " + std::to_string(*fence);
+    if (fence && *fence != 0) line += "; fencing token " + std::to_string(*fence);
     const bool printed = print_text(line + "\n");
     for (const std::string& node : broken.unasked) {
         std::fprintf(stderr, "quorumlock: break: %s did not answer, and may still hold the lock\n",

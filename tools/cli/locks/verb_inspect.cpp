@@ -72,8 +72,7 @@ std::string summary(const std::string& resource, const Inspection& seen) {
     if (seen.votes == 0) {
         std::string places = detail::slot_name(name, 0);
         places.back() = '*';
-        return "nobody holds " + name + " (the places of --slots: quorumlock list '" + places +
-               "')";
+        return "nobody holds " + name + " (the slots of --slots: quorumlock list '" + places + "')";
     }
     if (seen.holder.empty()) return "nobody holds " + name + " on a majority of the servers";
     const std::string holder = seen.held_for ? " by " + seen.held_by + ", for " +
@@ -83,13 +82,13 @@ std::string summary(const std::string& resource, const Inspection& seen) {
     return name + " is held" + holder + "\n" + std::to_string(seen.votes) + " of " +
            std::to_string(seen.nodes.size()) + " servers have the lock, " +
            (seen.remaining ? "for " + rough_duration(*seen.remaining) + " more unless it is renewed"
-                           : "without an end");
+                           : "without a TTL");
 }
 
 std::vector<std::string> row_of(const NodeInspection& node, const std::string& holder) {
     std::string state = "no reply", left = "-";
     if (node.answered) state = node.present ? "held" : "free";
-    if (node.present) left = node.remaining ? rough_duration(*node.remaining) : "no end";
+    if (node.present) left = node.remaining ? rough_duration(*node.remaining) : "no TTL";
     if (node.present && !holder.empty() && node.token != holder) state = "held by another";
     return {one_line(node.node), state, left, node.fence != 0 ? std::to_string(node.fence) : "-",
             one_line(node.cause)};

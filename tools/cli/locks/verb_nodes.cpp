@@ -58,10 +58,11 @@ std::string app_id_warning(const std::vector<NodeInfo>& nodes) {
         if (info.app_id.empty()) continue;
         if (first == nullptr) first = &info;
         if (info.app_id == first->app_id) continue;
-        return one_line("the sidecars " + first->node + " (app-id " + first->app_id + ") and " +
-                        info.node + " (app-id " + info.app_id +
-                        ") do not exclude each other under Dapr's default keyPrefix, which is the "
-                        "app-id; set keyPrefix to name or none in the lock component");
+        return one_line(
+            "the sidecars " + first->node + " (app-id " + first->app_id + ") and " + info.node +
+            " (app-id " + info.app_id +
+            ") do not respect each other's locks under Dapr's default keyPrefix, which is the "
+            "app-id; set keyPrefix to name or none in the lock component");
     }
     return "";
 }

@@ -201,14 +201,14 @@ void Supervisor::watch_lock(Instant now) {
         if (now < renewal_due_) return;
         // No renewal has succeeded (rule E6). The command has the rest of the lease to end.
         const auto left = std::chrono::ceil<milliseconds>(lease_end_ - now);
-        lose("the lock cannot be renewed, and ends in " + format_duration(left), true, now,
+        lose("the lock cannot be renewed, and expires in " + format_duration(left), true, now,
              lease_end_);
     } else if (lease_end_ > now) {
         const Instant kill_at = std::min(lease_end_, now + options_.kill_after);
         lease_end_ = now;
         lose("the lock is lost: most of the servers no longer have it", true, now, kill_at);
     } else if (!ending_.lock_lost) {
-        lose("the lock is lost: its lease has ended", true, now, now);
+        lose("the lock is lost: it has expired", true, now, now);
     }
 }
 
@@ -235,7 +235,7 @@ void Supervisor::enforce(Instant now) {
         name_at_ = Instant::max();
         const std::vector<RunningProcess> left = descendants(command_.ancestor());
         if (!left.empty()) {  // They may have ended just now.
-            options_.on_notice("the command has ended; the lock stays held until these end too: " +
+            options_.on_notice("the command has ended; the lock stays held until these exit too: " +
                                names_of(left) + " (see --background)");
         }
     }
@@ -250,7 +250,7 @@ void Supervisor::enforce(Instant now) {
     if (ending_.lock_lost) {
         gave_up_ = true;
         if (left.empty()) return;
-        options_.on_notice("cannot end " + names_of(left) +
+        options_.on_notice("cannot stop " + names_of(left) +
                            ": still running, now without the lock");
     } else {
         keep_lock_for(left);
@@ -259,7 +259,7 @@ void Supervisor::enforce(Instant now) {
 
 void Supervisor::keep_lock_for(const std::vector<RunningProcess>& unstoppable) {
     if (unstoppable.empty() || std::exchange(unstoppable_named_, true)) return;
-    options_.on_notice("cannot end " + names_of(unstoppable) +
+    options_.on_notice("cannot stop " + names_of(unstoppable) +
                        ": still running, so the lock stays held");
 }
 

@@ -39,7 +39,7 @@ Result<std::vector<Lock>> acquire_for(const Context& context, LockService& servi
         options.renew = false;
         lock = acquire();
         if (lock && !flags.quiet) {
-            context.notice("these nodes cannot extend a lease: the command must end within " +
+            context.notice("these nodes cannot extend a lock: the command must exit within " +
                            format_duration(options.ttl) + " (--ttl)");
         }
     }
@@ -76,7 +76,7 @@ std::string why_waiting(const Context& context, const RunFlags& flags, LockServi
         }
     }
     if (flags.slots > 0) {
-        return "all " + std::to_string(flags.slots) + " places of " + flags.resource +
+        return "all " + std::to_string(flags.slots) + " slots of " + flags.resource +
                " are taken; waiting for one (--wait " + flags.wait + ")";
     }
     std::string name = flags.resource, holder;

@@ -434,7 +434,7 @@ class LockService(_c.Unique):
 
     def close(self) -> None:
         """Releases all locks, and ends what still waits with Closed. Happens by itself when the
-        process ends. An error says on which servers locks may remain until their ttl ends."""
+        process ends. An error says on which servers locks may remain until they expire."""
         connection = self._connect()
         connection.get(_c.close(connection.service), check)
 

@@ -54,7 +54,7 @@ TEST_P(ProviderTest, the_same_program_by_name_gives_the_same_answers) {
         conformance::program(*locks),
         (std::vector<std::string>{"acquire true", "again false",
                                   cannot().extend ? "extend unsupported: a " + provider().kind +
-                                                        " node cannot extend a lease"
+                                                        " node cannot extend a lock"
                                                   : "extend true",
                                   "release true", "release false", "execute 3"}));
 }
