@@ -142,6 +142,7 @@ int print(const Context& context, const ordered_json& object, const std::string&
 void record_first_start(const std::vector<ClusterServer>& servers) {
     struct Quiet final : Observer {};
     std::vector<std::string> uris;
+    uris.reserve(servers.size());
     for (const ClusterServer& server : servers) uris.push_back(server.uri());
     ServiceOptions options;
     options.observer = std::make_shared<Quiet>();

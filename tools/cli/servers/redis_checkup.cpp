@@ -174,6 +174,20 @@ void RedisCheckup::ask_scan() {
     questions_.send();
 }
 
+namespace {
+
+/// Takes the reply to an INSPECT. Returns true if the key is not a lock.
+bool shows_foreign_key(const resp::Value& reply) {
+    if (classify(reply.text).what == ServerError::wrongtype) return true;
+    const bool has_text = reply.type == resp::Type::array && reply.size > 0 &&
+                          reply.elements[0].type == resp::Type::string;
+    if (!has_text) return false;
+    const std::string_view token = split_value(reply.elements[0].text).token;
+    return !Token::parse(token) && token != kReaders.view();
+}
+
+}  // namespace
+
 void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
     const Question question = open_[index];
     const bool refused = reply.type == resp::Type::error;
@@ -194,15 +208,9 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
                                                 : facts_.resource_refused) = one_line(reply.text);
             }
             break;
-        case Part::holder: {
-            const bool has_text = reply.type == resp::Type::array && reply.size > 0 &&
-                                  reply.elements[0].type == resp::Type::string;
-            const auto token = has_text ? split_value(reply.elements[0].text).token : "";
-            facts_.resource_foreign =
-                classify(reply.text).what == ServerError::wrongtype ||
-                (has_text && !Token::parse(token) && token != kReaders.view());
+        case Part::holder:
+            facts_.resource_foreign = shows_foreign_key(reply);
             break;
-        }
         case Part::appendfsync:
         case Part::save:
             if (reply.type == resp::Type::array && reply.size == 2) {
