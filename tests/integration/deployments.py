@@ -345,13 +345,16 @@ class Cluster(Deployment):
 
     def reshard(self):
         """As redis-cli --cluster reshard does it."""
+        # For a few seconds after a failover, some members still take the former primary for one.
+        until(lambda: all(self.cli(p, "CLUSTER", "NODES").count("master") == 3 for p in self.processes))
         slot, old, all_of_them = str(self.slot()), self.owner(), self.primaries()
         new = next(place for place in all_of_them if place != old)
         self.cli(new, "CLUSTER", "SETSLOT", slot, "IMPORTING", all_of_them[old][0])
         self.cli(old, "CLUSTER", "SETSLOT", slot, "MIGRATING", all_of_them[new][0])
         time.sleep(0.5)
         while keys := self.cli(old, "CLUSTER", "GETKEYSINSLOT", slot, "10").split():
-            self.cli(old, "MIGRATE", *map(str, new), "", "0", "5000", "KEYS", *keys)
+            moved = self.cli(old, "MIGRATE", *map(str, new), "", "0", "5000", "KEYS", *keys)
+            assert moved in ("OK", "NOKEY"), moved
         for place in all_of_them:
             self.cli(place, "CLUSTER", "SETSLOT", slot, "NODE", all_of_them[new][0])
 
