@@ -142,7 +142,7 @@ class Deployment:
 
     def troubles(self) -> list[str]:
         """The lines of the servers' logs that explain a failure of the test."""
-        signs = re.compile("tilt|down |failover|switch-master|already in use", re.IGNORECASE)
+        signs = re.compile("tilt|convert|down |failover|switch-master|already in use", re.IGNORECASE)
         return [f"{log.stem}: {line}" for log in sorted(self.folder.glob("*.log"))
                 for line in log.read_text(errors="replace").splitlines() if signs.search(line)]
 
@@ -211,7 +211,11 @@ class Sentinels(Deployment):
 
     def is_whole(self):
         replicas = [p for p in self.servers if "master_link_status:up" in self.cli(p, "INFO", "replication")]
-        return len(replicas) == 2 and len({self.primary(each) for each in range(3)}) == 1
+        if len(replicas) != 2 or len({self.primary(each) for each in range(3)}) != 1:
+            return False
+        # A Sentinel that still takes the former primary for one demotes it again, even just after a promotion.
+        return all(self.cli(p, "SENTINEL", "REPLICAS", "main").count("role-reported\nslave") == 2 and
+                   self.cli(p, "SENTINEL", "REPLICAS", "main").count("master-link-status\nok") == 2 for p in self.sentinels)
 
     def planned_failover(self, number, pause=False):
         """The old primary keeps running, and accepts writes until Sentinel demotes it. `pause`: the recipe for 0.2.0."""
