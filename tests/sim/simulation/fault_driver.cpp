@@ -300,7 +300,8 @@ void FaultDriver::change_state(const Fault& fault, SimServer& server, bool on) {
         case FaultKind::readonly:
             if (!on) server.redis().promote();
             if (on) state.readonly = true;
-            if (on && fault.flag) server.sync();
+            // Rule G1 assumes that the network holds no request back for the whole time.
+            if (on && fault.flag && !server.awaits_bytes_for(fault.length)) server.sync();
             break;
         case FaultKind::backup:
             server.redis().serve_replica();

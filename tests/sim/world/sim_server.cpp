@@ -297,6 +297,12 @@ void SimServer::sync() {
     send_pushes();
 }
 
+bool SimServer::awaits_bytes_for(Time time) const {
+    return std::ranges::any_of(links_, [&](Link* link) {
+        return link->up().under_way() && link->up().last_at() >= world_.now() + time;
+    });
+}
+
 void SimServer::end_idle(Time than) {
     std::vector<Link*> idle = links_;
     std::erase_if(idle, [&](Link* link) {

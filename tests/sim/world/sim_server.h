@@ -82,6 +82,8 @@ class SimServer final : private SimRedisEvents {
     void flush_all();
     /// As a replica, it loads the data of its primary, which is empty.
     void sync();
+    /// Whether some bytes that are under way now will take at least `time` to arrive.
+    bool awaits_bytes_for(Time time) const;
     /// Closes connections on which nothing has arrived for `than`, except those of subscribers.
     /// This is the effect of the setting `timeout`.
     void end_idle(Time than);
