@@ -11,6 +11,7 @@
 #include "tools/cli/bench/bench.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/examples.h"
+#include "tools/cli/common/help_layout.h"
 #include "tools/cli/common/number_option.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/service_options.h"
@@ -286,6 +287,7 @@ std::string without_secrets(std::string message, const std::vector<std::string>&
 CommandLine::CommandLine(Context& context)
     : context_(context),
       app_("Distributed locks (Redlock) on a majority of Redis or Valkey servers", "quorumlock") {
+    set_help_layout(app_);
     app_.footer(kFooter);
     app_.require_subcommand(1);
     app_.set_version_flag("--version", "quorumlock " QUORUMLOCK_VERSION_STRING);
