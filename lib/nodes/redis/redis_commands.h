@@ -82,6 +82,7 @@ class RedisCommands {
   public:
     /// `retention`: a counter outlives its last use by at least this time (rule F4). `nodes`: how
     /// many the service has. `streak`: see PlainAcquire::kStreak.
+    /// With 0, which only the simulation uses, every name counts as new and gets a proposal.
     explicit RedisCommands(Nanos retention, std::string prefix = {}, std::size_t nodes = 1,
                            int streak = PlainAcquire::kStreak)
         : prefix_(std::move(prefix)),
