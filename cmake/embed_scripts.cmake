@@ -1,19 +1,21 @@
 # Turns the Lua scripts into C++ constants: cmake -DSCRIPTS=directory -DOUTPUT=file -P this file.
 #
 # read_mark.lua becomes kReadMarkScript, its text, and kReadMarkSha, the SHA-1 for EVALSHA. A line
-# "--#include NAME" stands for parts/NAME.lua, which each script gets only once. Comments and
-# indentation are left out. A comment after code needs two spaces before it.
+# "--#include NAME" stands for parts/NAME.lua, which each script gets only once.
+# "--#inline NAME" stands for it every time. Comments and indentation are left out. A comment after
+# code needs two spaces before it.
 cmake_minimum_required(VERSION 3.23)
 
 function(read_script file out)
     file(READ "${file}" text)
     string(PREPEND text "\n")
     set(included)
-    while(text MATCHES "\n--#include ([a-z_]+)\n")
-        set(name ${CMAKE_MATCH_1})
+    while(text MATCHES "\n--#(include|inline) ([a-z_]+)\n")
+        set(how ${CMAKE_MATCH_1})
+        set(name ${CMAKE_MATCH_2})
         set(line "${CMAKE_MATCH_0}")
         set(part "")
-        if(NOT name IN_LIST included)
+        if(how STREQUAL "inline" OR NOT name IN_LIST included)
             list(APPEND included ${name})
             file(READ "${SCRIPTS}/parts/${name}.lua" part)
         endif()

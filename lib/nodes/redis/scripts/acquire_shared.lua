@@ -7,7 +7,6 @@
 --
 -- ARGV and the replies are those of acquire.lua, but a refused repair replies nil.
 --#include clock
---#include count
 --#include errors
 --#include readers
 --#include value
@@ -56,9 +55,14 @@ if not shared then
 --#include take
 end
 
+local function count()
+--#inline count
+    return finish_count()
+end
+
 local time = redis.pcall('TIME')
 if failed(time) then return time end
-local granted = counter and count(counter) or {ok = 'OK'}
+local granted = counter and count() or {ok = 'OK'}
 if failed(granted) then return granted end
 local joined, why = pcall(join, held, to_ms(time))
 if joined then return granted end

@@ -1,5 +1,9 @@
--- The fencing counter. It counts in microseconds, and starts at the server's clock or just ahead of
--- it. Rules F1, F3, F4, F5, F7.
+-- Counts one grant in `counter`. It counts in microseconds, and starts at the server's clock or just
+-- ahead of it. Rules F1, F3, F4, F5, F7.
+--
+-- If the counter is young, this part returns its new number. Otherwise the code after it must call
+-- finish_count(). Lua makes functions anew for each run, and a young counter needs none: that gains
+-- about 4 % with reused names and 32 locks in flight.
 --
 -- ARGV[3]  the counter's lifetime in ms
 -- ARGV[4]  the client's wall clock in whole seconds
@@ -7,30 +11,34 @@
 -- ARGV[6]  optional. A smaller counter may lack the last counts, and starts again
 -- ARGV[7]  optional. The number that the client proposes to all servers, in case the counter starts
 -- ARGV[8]  with ARGV[7]. How far that number may be ahead of this server's clock
+local SECOND = 1e6
+local MAX_CLOCK_ERROR = 10 * SECOND
+local life_ms, proposal = ARGV[3], ARGV[7]
+local max_age = life_ms * 1000 / 2
+if max_age > 60 * SECOND then max_age = 60 * SECOND end
+
+local number = redis.pcall('INCR', counter)
+local unsure
+if type(number) == 'number' then
+    -- The number shows the counter's age. While it is young, INCR is enough.
+    local age = ARGV[4] * SECOND - number
+    unsure = ARGV[6] and number - ARGV[6] < 0
+    if age < max_age and age > -2 * MAX_CLOCK_ERROR and not unsure then return number end
+end
 --#include errors
 
--- Counts one grant. Returns the new number, or an error. After an error, there is no new key. A
--- counter that starts at the clock in spite of a proposal returns {number}.
-local function count(counter)
-    local SECOND = 1e6
-    local MAX_CLOCK_ERROR = 10 * SECOND
+-- Returns the new number, or an error. After an error, there is no new key. A counter that starts
+-- at the clock in spite of a proposal returns {number}.
+local function finish_count()
     -- 2^53 - 1. Lua's numbers are exact up to here.
     local MAX_COUNT = 9007199254740991
     local NOT_A_COUNTER = 'QLFENCE the fencing counter is not a number below 2^53'
-    local life_ms, proposal = ARGV[3], ARGV[7]
 
-    local number = redis.pcall('INCR', counter)
     if failed(number) then
         local foreign = string.find(number.err, 'WRONGTYPE', 1, true) or
             string.find(number.err, 'not an int', 1, true)
         return foreign and redis.error_reply(NOT_A_COUNTER) or number
     end
-    -- The number shows the counter's age. While it is young, INCR is enough.
-    local age = ARGV[4] * SECOND - number
-    local max_age = life_ms * 1000 / 2
-    if max_age > 60 * SECOND then max_age = 60 * SECOND end
-    local unsure = ARGV[6] and number - ARGV[6] < 0
-    if age < max_age and age > -2 * MAX_CLOCK_ERROR and not unsure then return number end
     if number >= MAX_COUNT then return redis.error_reply(NOT_A_COUNTER) end
     local created = number == 1
 

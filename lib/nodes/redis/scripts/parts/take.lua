@@ -1,8 +1,6 @@
 -- The end of a script. Sets `lock` to `value` for `ttl_ms` if it is free, and counts the grant unless
 -- `counter` is nil. See acquire.lua for the replies. It is not a function, because Lua would make
 -- that anew for each run.
---#include count
---#include errors
 
 -- The lock comes first: a server that is out of memory refuses only a script's first write.
 local set = redis.pcall('SET', lock, value, 'NX', 'PX', ttl_ms)
@@ -22,9 +20,10 @@ elseif set.err or not counter then
     return set
 end
 
-local number = count(counter)
-if not failed(number) or not set then return number end
+--#inline count
+local counted = finish_count()
+if not failed(counted) or not set then return counted end
 -- Rule N10: an error says that nothing was written. QLHALF is the only exception.
 local deleted = redis.pcall('DEL', lock)
-if not failed(deleted) then return number end
-return redis.error_reply('QLHALF the lock was set and not counted: ' .. number.err)
+if not failed(deleted) then return counted end
+return redis.error_reply('QLHALF the lock was set and not counted: ' .. counted.err)
