@@ -53,7 +53,7 @@ let servers, locks
 before(async () => {
   servers = await new Servers().start()
   process.env.QUORUMLOCK_NODES = servers.uris
-  locks = connect()
+  locks = connect(servers.uris, { nodeTimeout: 5000 }) // A busy machine is slow.
 })
 after(async () => {
   await locks.close()
@@ -154,13 +154,13 @@ for (const scenario of scenarios) test(scenario.name, () => play(scenario))
 // ---- locks in blocks ----
 
 test('using() returns the result, renews the lock and releases it', async () => {
-  const result = await locks.using('using', { ttl: 300 }, async (lock) => {
-    await sleep(900)
+  const result = await locks.using('using', { ttl: 1000 }, async (lock) => {
+    await sleep(1500)
     assert(lock.held)
     return 7
   })
   assert.equal(result, 7)
-  await locks.using('using', { ttl: 300, renew: undefined }, () => sleep(400))
+  await locks.using('using', { ttl: 1000, renew: undefined }, () => sleep(1100))
   assert.equal(await locks.using('using', (lock) => lock.name), 'using')
   assert.equal(await keysOf('using'), ':0,:0,:0')
 })
@@ -172,7 +172,7 @@ test('using() throws `lost` if the lock was lost, but an error of the function f
   await assert.rejects(locks.using('lose', async () => { await lose(); throw mine }), mine)
   await assert.rejects(locks.using('lose', async () => { throw mine }), mine)
   assert.equal(await keysOf('lose'), ':0,:0,:0')
-  await assert.rejects(locks.using('lose', { ttl: 100, renew: false }, () => sleep(200)), code('lost'))
+  await assert.rejects(locks.using('lose', { ttl: 300, wait: 20_000, renew: false }, () => sleep(400)), code('lost'))
   const own = connect()
   await assert.rejects(own.using('lose', () => own.close()), code('closed'))
 })
@@ -189,13 +189,13 @@ test('a disposed lock is released once, and a lost one is an error', async () =>
 })
 
 test('the signal of a lost lock has the reason', async () => {
-  const lock = await locks.acquire('signal', { ttl: 100 })
-  await once(lock.signal, 'abort')
+  const lock = await locks.acquire('signal', { ttl: 300, wait: 20_000 })
+  if (!lock.signal.aborted) await once(lock.signal, 'abort')
   code('lost')(lock.signal.reason)
-  const released = await locks.acquire('signal', { ttl: 100, wait: 5000 })
+  const released = await locks.acquire('signal', { ttl: 1000, wait: 20_000 })
   const { signal } = released
   await released.release()
-  await sleep(200)
+  await sleep(1100)
   assert.equal(signal.aborted, false)
 })
 

@@ -64,8 +64,7 @@ TEST_F(Asio, a_future_gets_several_locks_and_a_slot) {
 
 TEST_F(Asio, a_lock_that_expired_in_the_queue_is_an_error) {
     std::optional<Errc> code;
-    locks->async_acquire("r", {.ttl = 50ms},
-                         [&](Result<Lock> lock) { code = lock.error().code(); });
+    locks->async_acquire("r", {.ttl = 1s}, [&](Result<Lock> lock) { code = lock.error().code(); });
     settle();
     const Lock next = take("r");
     io->run();

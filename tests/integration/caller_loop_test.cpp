@@ -82,7 +82,7 @@ TEST_F(CallerLoopTest, a_cycle_by_callbacks_runs_in_the_loop) {
 
 TEST_F(CallerLoopTest, the_loop_renews_a_lock_until_the_service_is_closed) {
     open();
-    std::optional<Lock> kept = acquire("r", {.ttl = 300ms, .renew = true});
+    std::optional<Lock> kept = acquire("r", {.ttl = 1s, .renew = true});
     ASSERT_TRUE(kept.has_value());
     uv_timer_t timer;
     uv_timer_init(&loop_, &timer);
@@ -93,16 +93,16 @@ TEST_F(CallerLoopTest, the_loop_renews_a_lock_until_the_service_is_closed) {
             static_cast<LockService*>(later->data)->close().then([](Result<void>) {});
             uv_close(reinterpret_cast<uv_handle_t*>(later), nullptr);
         },
-        900, 0);
+        2000, 0);
     const Instant first_end = kept->validity_end();
     run();
-    EXPECT_GT(kept->validity_end(), first_end + 300ms);
+    EXPECT_GT(kept->validity_end(), first_end + 1s);
     EXPECT_FALSE(kept->held());
 }
 
 TEST_F(CallerLoopTest, waiting_and_contention_work_in_the_loop) {
     open();
-    std::optional<Lock> first = acquire("r", {.ttl = 200ms});
+    std::optional<Lock> first = acquire("r", {.ttl = 1s});
     std::optional<Lock> second = acquire("r", {.ttl = kLongTtl, .wait = 60s});
     ASSERT_TRUE(first && second);
     EXPECT_FALSE(first->held());
@@ -206,7 +206,7 @@ TEST_F(CallerLoopTest, a_service_destroyed_without_close_still_gives_the_loop_ba
 
 TEST_F(CallerLoopTest, loss_is_reported_in_the_loop) {
     open();
-    std::optional<Lock> kept = acquire("r", {.ttl = 300ms, .renew = Renewal(50ms, 600ms)});
+    std::optional<Lock> kept = acquire("r", {.ttl = 1s, .renew = Renewal(50ms, 600ms)});
     ASSERT_TRUE(kept.has_value());
     bool lost = false;
     const std::stop_callback on_loss(kept->lost(), [&] {

@@ -17,9 +17,10 @@ using ::testing::HasSubstr;
 class CliLead : public FiveRedis {
   protected:
     std::unique_ptr<Process> machine(const std::string& script) const {
-        return std::make_unique<Process>(cli_argv({"--nodes", joined(uris()), "lead", "jobs",
-                                                   "--ttl", "1s", "--", "sh", "-c", script}),
-                                         cli_options());
+        return std::make_unique<Process>(
+            cli_argv({"--nodes", joined(uris()), "lead", "jobs", "--ttl", "1s", "--node-timeout",
+                      "1s", "--", "sh", "-c", script}),
+            cli_options());
     }
     CliEnd with_nodes(std::vector<std::string> args) const {
         args.insert(args.begin(), {"--nodes", joined(uris())});

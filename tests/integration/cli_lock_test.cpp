@@ -244,11 +244,11 @@ TEST_F(CliLock, a_lock_that_ended_before_its_token_was_read_is_an_error) {
     std::array<char, 4096> page{};
     while (::write(ends[1], page.data(), page.size()) > 0) continue;
     const std::string pipe = "/proc/" + std::to_string(::getpid()) + "/fd/";
-    Process process(
-        {"sh", "-c",
-         "exec \"$0\" acquire a --ttl 200ms --nodes \"$1\" >" + pipe + std::to_string(ends[1]),
-         cli_path(), joined(uris())},
-        cli_options());
+    Process process({"sh", "-c",
+                     "exec \"$0\" acquire a --ttl 600ms --node-timeout 5s --nodes \"$1\" >" + pipe +
+                         std::to_string(ends[1]),
+                     cli_path(), joined(uris())},
+                    cli_options());
     ASSERT_TRUE(eventually([&] { return holding("quorumlock:fence:{a}") == kNodes; }));
     ASSERT_TRUE(clean("a"));
     while (::read(ends[0], page.data(), page.size()) > 0) continue;

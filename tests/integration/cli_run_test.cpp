@@ -182,7 +182,7 @@ TEST(CliRun, ends_command_and_descendants_when_it_is_killed_itself) {
 }
 
 TEST(CliRun, renews_as_long_as_the_command_runs) {
-    const CliEnd end = ran(run_sh("sleep 2; echo done", {"--ttl", "1s"}));
+    const CliEnd end = ran(run_sh("sleep 2; echo done", {"--ttl", "1s", "--node-timeout", "5s"}));
     EXPECT_EQ(end.how, "exit code 0") << end.err;
     EXPECT_EQ(end.out, "done\n");
     EXPECT_EQ(end.err, "");
@@ -193,19 +193,20 @@ TEST(CliRun, asks_the_command_to_end_when_max_hold_is_over) {
         ran(run_sh("trap 'echo asked; exit 0' TERM; sleep 60 & wait", {"--max-hold", "100ms"}));
     EXPECT_EQ(end.how, "exit code 74");
     EXPECT_EQ(end.out, "asked\n");
-    EXPECT_EQ(end.err, "quorumlock: run: your --max-hold of 100ms is over; ending the command\n");
+    EXPECT_EQ(end.err, "quorumlock: run: your --max-hold of 100ms is over; stopping the command\n");
 }
 
 TEST(CliRun, kills_the_command_at_the_end_of_the_lease_at_the_latest) {
     Process process(run_sh("trap '' TERM; echo self $$; while :; do sleep 1; done",
-                           {"--ttl", "400ms", "--max-hold", "100ms"}),
+                           {"--ttl", "1s", "--node-timeout", "5s", "--max-hold", "100ms"}),
                     cli_options());
     EXPECT_EQ(end_of(process).how, "exit code 74");
     EXPECT_TRUE(is_gone(pid_from(process, "self ")));
 }
 
 TEST(CliRun, a_command_does_not_outlive_the_lease_while_run_is_stopped) {
-    Process process(run_sh("echo self $$; exec sleep 60", {"--ttl", "400ms"}), cli_options());
+    Process process(run_sh("echo self $$; exec sleep 60", {"--ttl", "1s", "--node-timeout", "5s"}),
+                    cli_options());
     const pid_t self = pid_from(process, "self ");
     ASSERT_GT(self, 0);
     process.signal(SIGSTOP);

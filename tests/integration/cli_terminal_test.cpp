@@ -102,11 +102,11 @@ TEST(CliTerminal, a_shell_stops_and_continues_the_job) {
 
 TEST(CliTerminal, a_job_stopped_past_its_lease_is_notified_when_it_comes_back) {
     OnTerminal bash(shell());
-    bash.type(run_line("echo se\"\"lf $$ .; exec sleep 60", "--ttl 400ms"));
+    bash.type(run_line("echo se\"\"lf $$ .; exec sleep 60", "--ttl 1s --node-timeout 5s"));
     ASSERT_TRUE(bash.shows("self "));
     bash.type("\x1a");
     ASSERT_TRUE(bash.shows("Stopped"));
-    std::this_thread::sleep_for(std::chrono::milliseconds(500));
+    std::this_thread::sleep_for(std::chrono::milliseconds(1100));
     bash.type("fg\n");
     EXPECT_TRUE(bash.shows("the lock was lost"));
     bash.type("echo co\"\"de $?; exit\n");

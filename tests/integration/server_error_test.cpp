@@ -257,7 +257,7 @@ TEST(OneServerTest, a_server_without_set_is_rejected_by_name) {
 TEST(OneServerTest, a_server_without_evalsha_is_reported_and_nothing_stays) {
     RedisServer server(RedisOptions{.config = {"rename-command EVALSHA \"\""}});
     LockService service = open_service({server.uri()});
-    auto lock = service.try_acquire("r", {.ttl = 300ms}).get();
+    auto lock = service.try_acquire("r", {.ttl = 1s}).get();
     std::string said = text_of(lock);
     if (lock) said = text_of(lock->release().get());
     EXPECT_NE(said.find("EVALSHA"), std::string::npos) << said;

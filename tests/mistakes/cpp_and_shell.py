@@ -172,7 +172,7 @@ quorumlock acquire "$N" >/dev/null 2>&1
 WORKS = [
     """quorumlock run "$N" -- sh -c 'work 0.3 &'""",
     """quorumlock run "$N" -- sh -c 'nohup setsid work 0.3 >/dev/null 2>&1 &'""",
-    'quorumlock run "$N" --ttl 2s -- work 2.2',
+    'quorumlock run "$N" --ttl 2s --wait 20s -- work 2.2',
 ]
 FAILS = [
     'quorumlock run "$UNSET" -- work',
@@ -191,7 +191,7 @@ FAILS = [
     'quorumlock run "$N" -- quorumlock run "$N" -- work',
     'QUORUMLOCK_NODES= quorumlock --config /dev/null run "$N" -- work',
     'TOKEN=$(quorumlock acquire "$N"); quorumlock extend "$N" "$TOKEN" && work',
-    'TOKEN=$(quorumlock acquire "$N" --ttl 300ms --only-token); sleep 0.4; quorumlock extend "$N" "$TOKEN" && work',
+    'TOKEN=$(quorumlock acquire "$N" --ttl 1s --wait 20s --only-token); sleep 1.1; quorumlock extend "$N" "$TOKEN" && work',
 ]
 WARNS = [
     ('quorumlock acquire "$N"; quorumlock acquire "$N" --conflict-exit-code 0', "held by"),

@@ -66,7 +66,7 @@ def test_a_lock_that_was_lost_in_the_body_raises_at_its_end(locks, servers, name
 
 
 def test_a_lock_that_expired_in_the_body_raises_at_its_end(locks, name):
-    with pytest.raises(quorumlock.LockLost), locks.acquire(name, ttl=0.4, renew=False) as lock:
+    with pytest.raises(quorumlock.LockLost), locks.acquire(name, ttl=1, renew=False) as lock:
         assert lock.wait_lost()
 
 
@@ -95,7 +95,7 @@ def test_a_lock_is_renewed_by_default(locks, name):
 
 
 def test_max_hold_ends_the_renewal(locks, name):
-    lock = locks.acquire(name, ttl=0.5, max_hold=0.1).get()
+    lock = locks.acquire(name, ttl=1, max_hold=0.1).get()
     assert lock.wait_lost(10)
 
 

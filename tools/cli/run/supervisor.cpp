@@ -218,7 +218,7 @@ void Supervisor::lose(const std::string& why, bool ask_servers, Instant now, Ins
     if (std::exchange(ending_.lock_lost, true)) return;
     // Asking the servers takes a moment. The guard kills in time.
     command_.set_lease_end(kill_at_);
-    options_.on_loss(why + "; ending the command", ask_servers);
+    options_.on_loss(why + "; stopping the command", ask_servers);
 }
 
 void Supervisor::terminate(Instant kill_at) {
