@@ -228,7 +228,7 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
         const bool writer_waits = std::ranges::any_of(report.replies, [](const NodeReply& reply) {
             return reply.refused() && reply.note == kWriterWaits;
         });
-        if (writer_waits) text = "a writer waits for the lock, and goes before new readers";
+        if (writer_waits) text = "a writer waits for the lock, and has priority over new readers";
         std::vector<NodeReport> nodes = lines(report);
         if (foreign_keys_block(nodes)) {
             text = "the servers have a key of this name that is not a quorumlock lock: " +
@@ -242,9 +242,9 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
         const std::string why =
             report.min_validity > Nanos{0}
                 ? "less than min_validity, which is " + short_duration(report.min_validity) +
-                      ", was left of the ttl"
-                : "the nodes took so long to answer that too little of the ttl was left";
-        return {Errc::expired, "acquired too late: " + why + "; use a longer ttl", lines(report)};
+                      ", was left of the TTL"
+                : "the nodes took so long to answer that too little of the TTL was left";
+        return {Errc::expired, "acquired too late: " + why + "; use a longer TTL", lines(report)};
     }
     if (cut_by_caller) {
         return {Errc::timed_out, "the wait ended before a quorum had answered", lines(report)};

@@ -268,7 +268,7 @@ void HeldLocks::lose(Lease& lease, Hold end) {
     warn_once(lease, lease.renewal.on()
                          ? "was lost, and another client may hold it now"
                          : "has expired or was removed, and another client may hold it now; to "
-                           "keep a lock for longer than its ttl, set the option renew");
+                           "keep a lock for longer than its TTL, set the option renew");
 }
 
 void HeldLocks::warn_of_held() {

@@ -316,7 +316,7 @@ Error detail::ended_early_error(const Lock& lock) {
     if (Core::was_closed(lock)) return closed_error();
     return with_name(lock.resource(),
                      Error(Errc::expired,
-                           "the lock ended before it could be used: this program was stopped or "
+                           "the lock expired before it could be used: this program was paused or "
                            "busy for too long"));
 }
 

@@ -183,7 +183,7 @@ std::optional<Error> check_acquire(const AcquireOptions& options, const Settings
     if (!options.renew.on) return std::nullopt;
     if (!settings.abilities.extend) {
         return Error(Errc::unsupported, "renew is on: a " + settings.unable +
-                                            " node cannot extend a lock; acquire with a ttl that "
+                                            " node cannot extend a lock; acquire with a TTL that "
                                             "is long enough, and without renew");
     }
     if (auto e = check_range("renew.max_hold", bounded_renewal(options.renew).max_hold, Nanos{0},

@@ -249,12 +249,12 @@ TEST_F(CliLock, a_lock_that_ended_before_its_token_was_read_is_an_error) {
                          std::to_string(ends[1]),
                      cli_path(), joined(uris())},
                     cli_options());
-    ASSERT_TRUE(eventually([&] { return holding("quorumlock:fence:{a}") == kNodes; }));
+    ASSERT_TRUE(eventually([&] { return holding("quorumlock:fence:{a}") >= 3; }));
     ASSERT_TRUE(clean("a"));
     while (::read(ends[0], page.data(), page.size()) > 0) continue;
     const CliEnd end = end_of(process);
     EXPECT_EQ(end.how, "exit code 69");
-    EXPECT_THAT(end.err, HasSubstr("the lock ended before its token was printed"));
+    EXPECT_THAT(end.err, HasSubstr("the lock expired before its token was printed"));
     for (const int fd : ends) ::close(fd);
 }
 

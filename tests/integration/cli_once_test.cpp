@@ -53,7 +53,7 @@ TEST_F(CliOnce, a_run_that_was_asked_to_end_does_not_count) {
     first.signal(SIGTERM);
     const CliEnd end = end_of(first);
     EXPECT_EQ(end.how, "exit code 0");
-    EXPECT_THAT(end.err, HasSubstr("job was asked to end here, so this run does not count"));
+    EXPECT_THAT(end.err, HasSubstr("job was asked to stop here, so this run does not count"));
     Process second(job("echo runs"), cli_options());
     EXPECT_EQ(end_of(second).out, "runs\n");
 }

@@ -219,7 +219,7 @@ void RedisConnector::on_kill_reply(const resp::Value& reply) {
         unkillable_ = true;
         kill_note_ =
             "CLIENT KILL is refused, so after a broken connection a lock may be left for "
-            "up to its ttl: " +
+            "up to its TTL: " +
             cause.text;
     } else if (reply.type != Type::error && reply.type != Type::integer &&
                reply.type != Type::status) {

@@ -45,7 +45,7 @@ constexpr Row kRows[] = {
      {E::denied, C::rejected, true, "set a password on the server, or bind and protected-mode"}},
     {"LOADING", {E::loading, C::busy, true, "it votes when its data is loaded"}},
     {"BUSY",
-     {E::busy, C::busy, true, "another client's script blocks it; SCRIPT KILL ends the script"}},
+     {E::busy, C::busy, true, "another client's script blocks it; SCRIPT KILL stops the script"}},
     {"UNKILLABLE", {E::busy, C::busy, true, "another client's script blocks it"}},
     {"ERR max number of clients",
      {E::max_clients, C::busy, true, "raise maxclients of the server"}},
@@ -72,8 +72,7 @@ constexpr Row kRows[] = {
     {"ERR Unable to execute command", {E::cluster, C::busy, false, ""}},
     {"Lua script attempted to access a ", {E::cluster, C::busy, false, ""}},  // 6.2
     {"Lua script attempted to execute a ", {E::cluster, C::busy, false, ""}},
-    {"WRONGTYPE",
-     {E::wrongtype, C::wrong_data, true, "the key is not a lock; use another resource name"}},
+    {"WRONGTYPE", {E::wrongtype, C::wrong_data, true, "the key is not a lock; use another name"}},
     {"QLCLOCK",
      {E::clock, C::rejected, true,
       "more than 10 s, so it starts no fencing counters: correct the clock"}},

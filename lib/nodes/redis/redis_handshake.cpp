@@ -157,7 +157,7 @@ bool RedisHandshake::take_error(Part part, std::string_view text) {
     } else if (part == Part::client_id) {  // Rule N6: undos are repeated instead.
         add_remark(server_.note,
                    "CLIENT ID is refused, so after a broken connection a lock may be left for up "
-                   "to its ttl: " +
+                   "to its TTL: " +
                        cause.text);
     } else if (is_info && server_.note.find("INFO is refused") == std::string::npos) {
         add_remark(server_.note,

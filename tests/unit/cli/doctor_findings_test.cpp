@@ -113,7 +113,7 @@ TEST(DoctorFindings, a_primary_that_is_cut_off_must_stop_by_itself) {
     node.redis->max_lag = 60;
     EXPECT_EQ(not_in_order(judge({node}, {}), 0), "warning failover");
     EXPECT_THAT(words(judge({node}, {}), 0, "failover"),
-                HasSubstr("goes on granting locks for 60 s"));
+                HasSubstr("keeps granting locks for 60 s"));
     node.redis->min_replicas = 0;
     DoctorTerms strict;
     strict.service.restart_guard = RestartGuard::strict;

@@ -148,7 +148,7 @@ INSTANTIATE_TEST_SUITE_P(
             R"({"errorCode":"ERR_UNLOCK","message":"failed to release lock: WRONGTYPE Operation against a key holding the wrong kind of value"})",
             NodeVote::unknown, CauseClass::wrong_data,
             "500 ERR_UNLOCK: failed to release lock: WRONGTYPE Operation against a key holding the "
-            "wrong kind of value (the key is not a lock; use another resource name)",
+            "wrong kind of value (the key is not a lock; use another name)",
             true, true},
         Row{"wrong_token", 401, "invalid api token", NodeVote::failed, CauseClass::rejected,
             "401 invalid api token (give this node the sidecar's API token: ?token_env=, "

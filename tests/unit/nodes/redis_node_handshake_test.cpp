@@ -174,7 +174,7 @@ TEST_F(RedisNodeHandshake, a_refused_name_or_id_or_info_is_not_a_hindrance) {
     EXPECT_TRUE(node->ready());
     EXPECT_EQ(cause_kind(), CauseClass::none);
     EXPECT_THAT(cause(), HasSubstr("CLIENT ID is refused, so after a broken connection a lock may "
-                                   "be left for up to its ttl: NOPERM"));
+                                   "be left for up to its TTL: NOPERM"));
     EXPECT_THAT(cause(), HasSubstr("INFO is refused, so version, role and run_id are not checked"));
     EXPECT_EQ(node->status().run_id, "");
     acquire('a', 1);

@@ -187,7 +187,7 @@ TEST_F(RedisNodeUndo, without_client_kill_the_undo_is_said_at_0_and_1_s_and_ttl)
     env.last().close();
     while (!node->ready()) env.advance(ms(1));
     EXPECT_THAT(redis.take(), ElementsAre("2: CLIENT KILL ID 7", release(2, 'a')));
-    EXPECT_THAT(cause(), HasSubstr("a lock may be left for up to its ttl: NOPERM"));
+    EXPECT_THAT(cause(), HasSubstr("a lock may be left for up to its TTL: NOPERM"));
     EXPECT_EQ(cause_kind(), CauseClass::none);
     redis.reply(":0\r\n");
     EXPECT_EQ(node->pending_undos(), 1u);

@@ -62,7 +62,7 @@ void HeldLocks::give_back(BenchErrors& errors) {
     for (std::size_t i = 0; i < locks_.size(); i += kBatch) {
         open.clear();
         for (std::size_t n = i; n < std::min(locks_.size(), i + kBatch); ++n) {
-            if (!locks_[n].held()) errors.add("a held lock ended before the run did: raise --ttl");
+            if (!locks_[n].held()) errors.add("a held lock expired during the run: raise --ttl");
             open.push_back(locks_[n].release());
         }
         for (auto& operation : open) {

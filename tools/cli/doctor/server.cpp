@@ -100,7 +100,7 @@ class ServerJudge {
         const bool fails_over = node_.kind == "sentinel" || node_.kind == "cluster";
         if (replicas == 0 && fails_over) {
             return say("role", Severity::warning,
-                       "has no replica that could take its place, so a failure ends all locking",
+                       "has no replica that could take its place, so a failure stops all locking",
                        "connect a replica");
         }
         if (replicas == 0) return say("role", Severity::ok, "a primary without replicas");
@@ -138,7 +138,7 @@ class ServerJudge {
                            std::to_string(*facts_.max_lag) + " s");
         }
         say("failover", strict ? Severity::error : Severity::warning,
-            "a primary that is cut off from its replicas goes on granting locks " +
+            "a primary that is cut off from its replicas keeps granting locks " +
                 (stops ? "for " + std::to_string(*facts_.max_lag) + " s " : std::string()) +
                 "while another server has taken its place",
             advice);

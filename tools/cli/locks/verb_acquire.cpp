@@ -73,7 +73,7 @@ int run_acquire(const Context& context, const AcquireFlags& flags) {
                                           : print_json(describe(*lock)));
     if (!lock->held()) {
         return context.fail("acquire", Error(Errc::expired,
-                                             "the lock ended before its token was printed; use a "
+                                             "the lock expired before its token was printed; use a "
                                              "longer --ttl"));
     }
     if (!printed) {
@@ -150,7 +150,7 @@ void add_acquire(CLI::App& app, Context& context) {
     auto flags = std::make_shared<AcquireFlags>();
     CLI::App* verb = app.add_subcommand(
         "acquire", "Take a lock, print it as one JSON object, and leave it held until it expires");
-    verb->add_option("RESOURCE", flags->resource, "what to lock, 1..4096 bytes")->required();
+    verb->add_option("RESOURCE", flags->resource, "the lock's name, 1..4096 bytes")->required();
     verb->add_option("--ttl", flags->ttl, "how long the lock is held, 10ms..max-ttl [30s]")
         ->type_name("DURATION");
     verb->add_option("--wait", flags->wait,

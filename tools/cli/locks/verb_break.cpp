@@ -294,7 +294,7 @@ int run_break(const Context& context, BreakFlags flags) {
 void add_break(CLI::App& app, Context& context) {
     auto flags = std::make_shared<BreakFlags>();
     CLI::App* verb = app.add_subcommand("break", "Take a lock away from its holder");
-    verb->add_option("RESOURCE", flags->resource, "what is locked")->required();
+    verb->add_option("RESOURCE", flags->resource, "the lock's name")->required();
     verb->add_option("--token", flags->token,
                      "break the lock only if this token holds it [the token that is found]");
     verb->add_option("--by", flags->by,

@@ -169,7 +169,7 @@ int run_leader(const Context& context, const std::string& name) {
 void add_inspect(CLI::App& app, Context& context) {
     auto resource = std::make_shared<std::string>();
     CLI::App* verb = app.add_subcommand("inspect", "Show whether a lock is held, on each node");
-    verb->add_option("RESOURCE", *resource, "what to look at")->required();
+    verb->add_option("RESOURCE", *resource, "the lock's name")->required();
     verb->footer(
         "Prints a table, or one JSON object with --json:\n"
         "{\"resource\", \"held\", \"holder\", \"remaining_ms\", \"held_by\", \"held_for_ms\",\n"

@@ -65,7 +65,7 @@ int run_release(const Context& context, const TokenFlags& flags) {
 
 CLI::App* add_verb(CLI::App& app, const char* name, const char* what, TokenFlags& flags) {
     CLI::App* verb = app.add_subcommand(name, what);
-    verb->add_option("RESOURCE", flags.resource, "what is locked")->required();
+    verb->add_option("RESOURCE", flags.resource, "the lock's name")->required();
     verb->add_option("TOKEN", flags.token, "the owner token that `acquire` printed")->required();
     return verb;
 }

@@ -83,7 +83,7 @@ int finish(const Context& context, const RunPlan& plan, std::vector<Lock>& locks
     }
     warn(context,
          Error(why,
-               "the command has ended, but its lock may stay for a while: " +
+               "the command has exited, but its lock may stay for a while: " +
                    released.error().message(),
                released.error().nodes()),
          ending.exit_code);

@@ -106,7 +106,7 @@ void record(const Context& context, const RunFlags& flags, detail::JobTurn& turn
                                                      : kNotRunnable;
     const bool counts = result.succeeded || result.counts_anyway;
     if (ran && !counts && !flags.quiet) {
-        const std::string why = ending.asked_to_end ? " was asked to end here"
+        const std::string why = ending.asked_to_end ? " was asked to stop here"
                                                     : " failed here (exit code " +
                                                           std::to_string(ending.exit_code) + ")";
         context.notice(flags.resource + why +

@@ -235,8 +235,9 @@ void Supervisor::enforce(Instant now) {
         name_at_ = Instant::max();
         const std::vector<RunningProcess> left = descendants(command_.ancestor());
         if (!left.empty()) {  // They may have ended just now.
-            options_.on_notice("the command has ended; the lock stays held until these exit too: " +
-                               names_of(left) + " (see --background)");
+            options_.on_notice(
+                "the command has exited; the lock stays held until these exit too: " +
+                names_of(left) + " (see --background)");
         }
     }
     if (phase_ == Phase::terminating && now >= kill_at_) {

@@ -133,7 +133,7 @@ void add_run(CLI::App& app, Context& context) {
     auto flags = std::make_shared<RunFlags>();
     CLI::App* verb = app.add_subcommand(
         "run", "Hold a lock while a command runs: run RESOURCE [OPTIONS] -- COMMAND [ARG...]");
-    verb->add_option("RESOURCE", flags->resource, "what to lock, 1..4096 bytes")->required();
+    verb->add_option("RESOURCE", flags->resource, "the lock's name, 1..4096 bytes")->required();
     add_options(*verb, *flags,
                 "the lock's time to live, renewed while the command runs, 10ms..max-ttl [30s]");
     verb->add_option("--wait", flags->wait,

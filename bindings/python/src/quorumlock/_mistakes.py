@@ -32,7 +32,7 @@ def dropped_message(name: str) -> str:
 def refused_message(name: str) -> str:
     return (
         f"another client holds the lock {name!r}, and nothing checks the result: "
-        "your code goes on without the lock"
+        "your code continues without the lock"
     )
 
 
