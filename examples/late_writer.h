@@ -34,7 +34,7 @@ inline int say(const char* who, Written written) {
 
 inline int both_writers(quorumlock::LockService& service, const Write& write) {
     using namespace std::chrono_literals;
-    auto slow = service.acquire("document:7", {.ttl = 100ms, .wait = 10s}).get();
+    auto slow = service.acquire("document:7", {.ttl = 500ms, .wait = 10s}).get();
     if (!slow) return std::puts(slow.error().to_string().c_str()), 1;
     // ... it reads the document, and is then stopped for longer than its lease: a full disk, a
     // debugger, a machine that was suspended. Meanwhile another gets the lock, and works.

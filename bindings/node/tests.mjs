@@ -68,9 +68,12 @@ const code = (expected) => (error) => {
   return true
 }
 
-async function eventually(condition) {
-  for (const end = Date.now() + 30_000; !condition(); await sleep(10)) assert(Date.now() < end, `${condition}`)
+async function eventually(condition, limit = 30_000) {
+  for (const end = Date.now() + limit; !await condition(); await sleep(10)) assert(Date.now() < end, `${condition}`)
 }
+
+/** A release returns when a majority has deleted the key. The limit is far below the default TTL. */
+const gone = (name) => eventually(async () => await keysOf(name) === ':0,:0,:0', 10_000)
 
 /** Runs a program of its own. Returns what it wrote. */
 async function run(program, ...flags) {
@@ -162,7 +165,7 @@ test('using() returns the result, renews the lock and releases it', async () => 
   assert.equal(result, 7)
   await locks.using('using', { ttl: 1000, renew: undefined }, () => sleep(1100))
   assert.equal(await locks.using('using', (lock) => lock.name), 'using')
-  assert.equal(await keysOf('using'), ':0,:0,:0')
+  await gone('using')
 })
 
 test('using() throws `lost` if the lock was lost, but an error of the function first', async () => {
@@ -171,7 +174,7 @@ test('using() throws `lost` if the lock was lost, but an error of the function f
   const mine = new Error('mine')
   await assert.rejects(locks.using('lose', async () => { await lose(); throw mine }), mine)
   await assert.rejects(locks.using('lose', async () => { throw mine }), mine)
-  assert.equal(await keysOf('lose'), ':0,:0,:0')
+  await gone('lose')
   await assert.rejects(locks.using('lose', { ttl: 300, wait: 20_000, renew: false }, () => sleep(400)), code('lost'))
   const own = connect()
   await assert.rejects(own.using('lose', () => own.close()), code('closed'))
@@ -182,7 +185,7 @@ test('a disposed lock is released once, and a lost one is an error', async () =>
   const lock = await locks.acquire('dispose')
   await lock[Symbol.asyncDispose]()
   await lock[Symbol.asyncDispose]()
-  assert.equal(await keysOf('dispose'), ':0,:0,:0')
+  await gone('dispose')
   const lost = await locks.acquire('dispose')
   await servers.send('DEL dispose')
   await assert.rejects(lost[Symbol.asyncDispose](), (error) => code('lost')(error) && /does not hold the lock/.test(error.message))
@@ -206,8 +209,12 @@ test('tryAcquire() returns null while another client holds the lock', async () =
 
 test('once() waits for a run on another machine, even if `wait` is undefined', async () => {
   const other = connect()
-  const first = other.once('job', 3600_000, () => sleep(200))
-  while (await keysOf('job') !== ':1,:1,:1') await sleep(5)
+  let started = false
+  const first = other.once('job', 3600_000, () => {
+    started = true
+    return sleep(200)
+  })
+  await eventually(() => started)
   assert.equal((await locks.once('job', 3600_000, () => {}, { wait: undefined })).ran, false)
   await first
   await other.close()
@@ -474,7 +481,7 @@ test('one process leads at a time', async () => {
   await Promise.all([once(second, 'elected'), first.resign()])
   assert(second.leads && !first.leads)
   await second.resign()
-  assert.equal(await keysOf('leader'), ':0,:0,:0')
+  await gone('leader')
   const [error] = await once(locks.elect('leader', { ttl: 3600_000 }), 'error')
   assert.match(error.message, /maxTtl/)
 })

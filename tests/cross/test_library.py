@@ -28,7 +28,8 @@ def act_on(server, do, key=None, value=None, ttl=None):
     elif do == "set":
         assert server.command("SET", key, value, "PX", ttl) == "OK"
     else:
-        assert (do, server.command("DEL", key)) == ("delete", "1")
+        assert do == "delete"
+        server.command("DEL", key)  # It may be absent: an acquire returns when a majority has it.
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario["name"])

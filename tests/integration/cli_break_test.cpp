@@ -64,8 +64,8 @@ TEST_F(CliBreak, one_line_for_people_that_names_the_holder) {
 }
 
 TEST_F(CliBreak, a_running_holder_notices) {
-    Process run(cli_argv({"run", "a", "--ttl", "3s", "--nodes", joined(uris()), "--", "sh", "-c",
-                          "echo ready; exec sleep 60"}),
+    Process run(cli_argv({"run", "a", "--ttl", "3s", "--wait", "20s", "--nodes", joined(uris()),
+                          "--", "sh", "-c", "echo ready; exec sleep 60"}),
                 cli_options());
     ASSERT_TRUE(run.wait_for_out("ready"));
     ASSERT_EQ(with_nodes({"break", "a", "--yes"}).how, "exit code 0");

@@ -73,9 +73,10 @@ TEST_F(CliJobs, an_overdue_job_keeps_its_last_run_until_it_is_forgotten) {
 }
 
 TEST_F(CliJobs, a_killed_run_has_failed) {
-    Process runner(cli_argv(with_nodes({"run", "j", "--once-per", "1h", "--ttl", "2s", "--", "sh",
-                                        "-c", "echo up; exec sleep 60"})),
-                   cli_options());
+    Process runner(
+        cli_argv(with_nodes({"run", "j", "--once-per", "1h", "--ttl", "2s", "--node-timeout", "1s",
+                             "--", "sh", "-c", "echo up; exec sleep 60"})),
+        cli_options());
     ASSERT_TRUE(runner.wait_for_out("up"));
     EXPECT_TRUE(
         eventually([&] { return call({"jobs"}).out.find(" running ") != std::string::npos; }));

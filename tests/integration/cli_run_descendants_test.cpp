@@ -44,8 +44,8 @@ TEST_F(CliRunInNamespace, stops_its_job_although_proc_shows_other_ids) {
         "unshare", "--pid", "--fork", "--kill-child", "sh", "-c", "\"$@\"; echo ended $?; sleep 60",
         "sh"};
     const std::string job = "read -r pid rest </proc/self/stat; echo job $pid; exec sleep 60";
-    for (const std::string& word :
-         run_argv({"--ttl", "2s"}, {"sh", "-c", "setsid sh -c \"$0\" & wait", job})) {
+    for (const std::string& word : run_argv({"--ttl", "2s", "--node-timeout", "1s"},
+                                            {"sh", "-c", "setsid sh -c \"$0\" & wait", job})) {
         argv.push_back(word);
     }
     Process outer(argv, cli_options());
@@ -80,7 +80,8 @@ const std::string kScript = R"sh(
     wait)sh";
 
 TEST_P(CliRunDescendants, end_with_the_lock) {
-    Process run(run_argv({"--ttl", "2s"}, {"sh", "-c", kScript}), cli_options());
+    Process run(run_argv({"--ttl", "2s", "--node-timeout", "1s"}, {"sh", "-c", kScript}),
+                cli_options());
     std::vector<std::string> commands{"timeout", "setsid", "job", "nohup"};
     if (::geteuid() == 0) commands.emplace_back("su");
     std::map<std::string, pid_t> works;

@@ -35,7 +35,7 @@ TEST_F(CliRunLoss, holds_while_the_command_runs_and_releases_before_it_exits) {
     EXPECT_EQ(holding("x"), 0);
     Process holder(run_sh("echo ready; exec sleep 60", {}), cli_options());
     ASSERT_TRUE(holder.wait_for_out("ready"));
-    EXPECT_EQ(holding("x"), kNodes);
+    EXPECT_TRUE(eventually([&] { return holding("x") == kNodes; }));
     EXPECT_EQ(cli({"acquire", "x", "--nodes", joined(uris())}).how, "exit code 75");
     holder.signal(SIGTERM);
     EXPECT_EQ(end_of(holder).how, "exit code 143");
@@ -44,9 +44,10 @@ TEST_F(CliRunLoss, holds_while_the_command_runs_and_releases_before_it_exits) {
 
 TEST_F(CliRunLoss, proven_loss_ends_the_command_at_once) {
     Process process(run_sh("trap 'echo asked; exit 0' TERM; echo ready; sleep 60 & wait",
-                           {"--ttl", "3s", "--kill-after", "1500ms"}),
+                           {"--ttl", "3s", "--node-timeout", "1s", "--kill-after", "1500ms"}),
                     cli_options());
     ASSERT_TRUE(process.wait_for_out("ready"));
+    ASSERT_TRUE(eventually([&] { return holding("x") == kNodes; }));
     for (int i = 0; i < 3; ++i) server(i).command({"DEL", "x"});
     const CliEnd end = end_of(process);
     EXPECT_EQ(end.how, "exit code 74");
@@ -61,7 +62,7 @@ TEST_F(CliRunLoss, proven_loss_ends_the_command_at_once) {
 
 TEST_F(CliRunLoss, a_command_that_ignores_sigterm_is_killed_by_the_end_of_the_lease) {
     Process process(run_sh("trap '' TERM; echo self $$; while :; do sleep 1; done",
-                           {"--ttl", "2s", "--kill-after", "500ms", "--json"}),
+                           {"--ttl", "2s", "--wait", "20s", "--kill-after", "500ms", "--json"}),
                     cli_options());
     const pid_t self = pid_from(process, "self ");
     ASSERT_GT(self, 0);
@@ -109,7 +110,8 @@ TEST_F(CliRunLoss, an_outage_of_a_third_of_the_ttl_does_not_end_the_job) {
 }
 
 TEST_F(CliRunLoss, renewal_survives_two_frozen_nodes) {
-    Process process(run_sh("echo ready; sleep 3; exit 4", {"--ttl", "2s"}), cli_options());
+    Process process(run_sh("echo ready; sleep 3; exit 4", {"--ttl", "2s", "--wait", "20s"}),
+                    cli_options());
     ASSERT_TRUE(process.wait_for_out("ready"));
     for (int i = 0; i < 2; ++i) server(i).freeze();
     const CliEnd end = end_of(process);

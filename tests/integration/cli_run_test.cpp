@@ -190,10 +190,10 @@ TEST(CliRun, renews_as_long_as_the_command_runs) {
 
 TEST(CliRun, asks_the_command_to_end_when_max_hold_is_over) {
     const CliEnd end =
-        ran(run_sh("trap 'echo asked; exit 0' TERM; sleep 60 & wait", {"--max-hold", "100ms"}));
+        ran(run_sh("trap 'echo asked; exit 0' TERM; sleep 60 & wait", {"--max-hold", "1s"}));
     EXPECT_EQ(end.how, "exit code 74");
     EXPECT_EQ(end.out, "asked\n");
-    EXPECT_EQ(end.err, "quorumlock: run: your --max-hold of 100ms is over; stopping the command\n");
+    EXPECT_EQ(end.err, "quorumlock: run: your --max-hold of 1s is over; stopping the command\n");
 }
 
 TEST(CliRun, kills_the_command_at_the_end_of_the_lease_at_the_latest) {

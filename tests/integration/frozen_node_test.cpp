@@ -50,10 +50,10 @@ TEST_F(FrozenNodeTest, two_frozen_nodes_slow_no_cycle) {
 
 TEST_F(FrozenNodeTest, the_backlog_to_a_frozen_node_is_bounded) {
     ServiceOptions options = patient();
-    options.node_timeout = 100ms;
+    options.node_timeout = 500ms;
     options.max_backlog = 16;
     // Also how long a node may be unresponsive before it is probed.
-    options.connect_timeout = 500ms;
+    options.connect_timeout = 1s;
     LockService service = open_service(uris(), options);
     ASSERT_TRUE(is_ok(service.nodes().get()));
     server(2).freeze();

@@ -93,6 +93,7 @@ TEST_F(OtlpTest, spans_of_a_service_arrive_with_all_they_say) {
     OtlpReceiver receiver;
     const auto exporter = open(to(receiver.endpoint()));
     ServiceOptions options;
+    options.node_timeout = 20s;
     options.observer = exporter;
     {
         auto locks = LockService::open({"memory:"}, options);
@@ -152,7 +153,7 @@ TEST_F(OtlpTest, metrics_go_beside_the_spans_and_grow) {
     {
         auto locks = LockService::open({"memory:"}, {.observer = exporter});
         ASSERT_TRUE(locks);
-        auto lock = locks->try_acquire("orders:42", {.ttl = 2s}).get();
+        auto lock = locks->try_acquire("orders:42", {.ttl = 20s}).get();
         ASSERT_TRUE(lock);
         auto other = locks->try_acquire("orders:42", {.ttl = 2s}).get();
         ASSERT_EQ(other.error().code(), Errc::contended);

@@ -290,7 +290,8 @@ class Scenario {
             EXPECT_EQ(server.command({"SET", key, step["value"], "PX", step["ttl"].dump()}), "OK");
         } else {
             EXPECT_EQ(what, "delete");
-            EXPECT_EQ(server.command({"DEL", key}), "1");
+            // An acquire returns when a majority has the key.
+            EXPECT_TRUE(eventually([&] { return server.command({"DEL", key}) == "1"; }));
         }
     }
 

@@ -101,8 +101,8 @@ TEST(ServerRisks, strict_refuses_a_sidecar) {
 
 TEST(ServerRisks, run_shows_why_its_renewals_were_refused) {
     RedisServer server;
-    Process run(cli_argv({"run", "a", "--ttl", "2s", "--nodes", server.uri(), "--", "sh", "-c",
-                          "echo pid $$; exec sleep 60"}),
+    Process run(cli_argv({"run", "a", "--ttl", "2s", "--node-timeout", "1s", "--nodes",
+                          server.uri(), "--", "sh", "-c", "echo pid $$; exec sleep 60"}),
                 cli_options());
     ASSERT_GT(pid_from(run, "pid "), 0);
     ASSERT_EQ(server.command({"CONFIG", "SET", "min-replicas-to-write", "1"}), "OK");

@@ -54,8 +54,8 @@ TEST_F(WaitTest, a_flush_of_all_servers_wakes) {
 
 TEST_F(WaitTest, what_a_killed_process_held_wakes_when_it_has_expired) {
     constexpr auto kTtl = 3s;
-    Process holder(cli_argv({"run", "r", "--ttl", "3s", "--nodes", joined(uris()), "--", "sh", "-c",
-                             "echo held; exec sleep 60"}),
+    Process holder(cli_argv({"run", "r", "--ttl", "3s", "--wait", "20s", "--nodes", joined(uris()),
+                             "--", "sh", "-c", "echo held; exec sleep 60"}),
                    {.environment = {{"QUORUMLOCK_NODES", ""}}, .own_group = true});
     ASSERT_TRUE(holder.wait_for_out("held"));
     LockService waiters = open_service(uris(), by_notification());

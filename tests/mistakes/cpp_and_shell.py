@@ -172,7 +172,7 @@ quorumlock acquire "$N" >/dev/null 2>&1
 WORKS = [
     """quorumlock run "$N" -- sh -c 'work 0.3 &'""",
     """quorumlock run "$N" -- sh -c 'nohup setsid work 0.3 >/dev/null 2>&1 &'""",
-    'quorumlock run "$N" --ttl 2s --wait 20s -- work 2.2',
+    'quorumlock run "$N" --ttl 2s --node-timeout 5s -- work 2.2',
 ]
 FAILS = [
     'quorumlock run "$UNSET" -- work',

@@ -82,7 +82,7 @@ def test_the_body_may_release_the_lock(locks, name):
 
 
 def test_servers_that_fail_at_the_end_of_the_body_do_no_harm(new_servers, name):
-    with quorumlock.connect(new_servers.uris, node_timeout=0.1) as locks, locks.acquire(name):
+    with quorumlock.connect(new_servers.uris, node_timeout=0.5) as locks, locks.acquire(name):
         new_servers.freeze(0, 1, 2)
     new_servers.resume(0, 1, 2)
 

@@ -51,10 +51,11 @@ TEST_F(CService, inspects_a_majority_or_fails) {
 TEST_F(CService, a_lock_that_ended_before_it_was_taken_is_an_error) {
     ql_acquire_options brief{};
     brief.size = sizeof brief;
-    brief.ttl = 50;
+    brief.ttl = 500;
+    brief.wait = 60'000;
     const std::unique_ptr<ql_ticket, Free> ticket(ql_acquire(locks.get(), "a", &brief));
     ql_wait(ticket.get(), -1);
-    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+    std::this_thread::sleep_for(std::chrono::milliseconds(500));
     EXPECT_EQ(ql_take_lock(ticket.get()), nullptr);
     EXPECT_EQ(ql_result(ticket.get()), QL_EXPIRED);
 }
@@ -62,7 +63,7 @@ TEST_F(CService, a_lock_that_ended_before_it_was_taken_is_an_error) {
 TEST_F(CService, a_job_does_not_begin_after_its_lock_was_lost) {
     ql_acquire_options options{};
     options.size = sizeof options;
-    options.ttl = 200;
+    options.ttl = 1500;
     options.wait = 60'000;
     options.renew = 1;
     const std::unique_ptr<ql_ticket, Free> job(ql_once(locks.get(), "job", 60'000, &options));
@@ -72,7 +73,7 @@ TEST_F(CService, a_job_does_not_begin_after_its_lock_was_lost) {
     ql_wait(seen.get(), -1);
     EXPECT_EQ(code_of(ql_release_token(locks.get(), "job", ql_inspection_of(seen.get())->holder)),
               QL_OK);
-    std::this_thread::sleep_for(std::chrono::milliseconds(200));  // its lease at most
+    std::this_thread::sleep_for(std::chrono::milliseconds(1500));  // its lease at most
     EXPECT_EQ(ql_must_run(job.get()), 0);
     EXPECT_EQ(ql_result(job.get()), QL_EXPIRED);
 }

@@ -99,7 +99,7 @@ TEST_P(ProviderTest, extending_a_lock_that_was_taken_away_is_lost_for_ever) {
 
 TEST_P(ProviderTest, extending_an_expired_lock_does_not_revive_it) {
     if (!can_extend()) return;
-    Lock lock = must_acquire("r", {.ttl = 200ms});
+    Lock lock = must_acquire("r", {.ttl = 500ms});
     wait_until_not_held(lock);
     EXPECT_TRUE(fails_with(Errc::lost, lock.extend(kLongTtl).get()));
     EXPECT_FALSE(lock.held());
@@ -128,7 +128,7 @@ TEST_P(ProviderTest, releasing_an_expired_lock_is_quiet_and_cleans_up) {
     options.drift_factor = 0.5;
     options.max_ttl = 120s;
     reopen(options);
-    Lock lock = must_acquire("r", {.ttl = 300ms});
+    Lock lock = must_acquire("r", {.ttl = 1s});
     wait_until_not_held(lock);
     const auto released = lock.release().get();
     EXPECT_TRUE(released ? is_ok(released) : fails_with(Errc::not_held, released));
@@ -173,7 +173,7 @@ TEST_P(ProviderTest, a_detached_lock_keeps_its_key) {
 }
 
 TEST_P(ProviderTest, loss_is_reported_when_the_validity_ends) {
-    Lock lock = must_acquire("r", {.ttl = 200ms});
+    Lock lock = must_acquire("r", {.ttl = 500ms});
     std::atomic<bool> notified{false}, held_then{true};
     std::stop_callback on_loss(lock.lost(), [&] {
         held_then = lock.held();

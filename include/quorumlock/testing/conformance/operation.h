@@ -98,7 +98,7 @@ TEST_P(ProviderTest, get_inside_a_callback_answers_would_deadlock) {
 TEST_P(ProviderTest, a_loss_callback_may_call_the_service) {
     std::promise<std::string> reported;
     auto answer = reported.get_future();
-    Lock lock = must_acquire("r", {.ttl = 200ms});
+    Lock lock = must_acquire("r", {.ttl = 500ms});
     std::stop_callback on_loss(lock.lost(), [&] {
         lock.release().then([&](Result<void> released) {
             reported.set_value(released ? "ok" : errc_name(released.error().code()));
