@@ -12,6 +12,7 @@
 
 #include <quorumlock/c.h>
 #include <quorumlock/lock_service.h>
+#include <quorumlock/testing/conformance/support.h>
 
 #include "tests/support/redis_server.h"
 
