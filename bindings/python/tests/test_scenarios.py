@@ -127,6 +127,7 @@ class Player:
         return "ok"
 
 
+@pytest.mark.filterwarnings("ignore:the wait .* blocks the event loop")  # The player is async.
 @pytest.mark.parametrize("in_asyncio", [False, True], ids=["blocking", "asyncio"])
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario["name"])
 def test_scenario(new_servers, scenario, in_asyncio):
