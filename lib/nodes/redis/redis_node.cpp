@@ -100,7 +100,7 @@ Verdict RedisNode::on_candidate(const Candidate& candidate) {
         quarantined_ = false;
         env_.disarm(quarantine_alarm_);
     }
-    if (quarantined_) {
+    if (quarantined()) {
         Cause why;
         describe(Unasked::quarantined, why);
         refuse_waiting(why);
@@ -250,7 +250,7 @@ NodeStatus RedisNode::status() const {
         describe(Unasked::unresponsive, status.cause);
     } else if (!connector_.ready()) {
         status.cause = connector_.cause();
-    } else if (quarantined_) {
+    } else if (quarantined()) {
         describe(Unasked::quarantined, status.cause);
         status.quarantined = quarantine_alarm_.when() - env_.event_now();
     } else {
@@ -294,7 +294,7 @@ Ticket RedisNode::ask_by(Route route, const Ask& ask, AnswerEvents& to, std::uin
 
 std::optional<Unasked> RedisNode::why_not(const Ask& ask) const noexcept {
     if (!takes_commands()) return Unasked::down;  // Rule N1
-    if (quarantined_ && ask.step < Step::inspect && !ask.restores &&
+    if (quarantined() && ask.step < Step::inspect && !ask.restores &&
         !(renews_ && ask.step == Step::extend)) {
         return Unasked::quarantined;  // Rule G1
     }
@@ -347,9 +347,9 @@ void RedisNode::on_reply(const resp::Value& reply) {
         connector_.note_round_trip(silence_.quiet_since() - sender_.last_asked());
         return finish({});
     }
-    const auto answer = entry.has_token() ? vote_in(read_clock(reply), entry, quarantined_,
+    const auto answer = entry.has_token() ? vote_in(read_clock(reply), entry, quarantined(),
                                                     wakeups_.notifies(entry.subscription))
-                                          : data_in(reply, entry, quarantined_, clock_, text_);
+                                          : data_in(reply, entry, quarantined(), clock_, text_);
     if (!answer) return on_bad_reply();
     if (entry.must_be_done()) undos_.answered(entry);
     finish(*answer);

@@ -43,7 +43,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void open(int index, NodeEvents& events) override;
     /// Also false while the server is unresponsive or quarantined.
     bool ready() const noexcept override {
-        return takes_commands() && !silence_.unresponsive() && !quarantined_;
+        return takes_commands() && !silence_.unresponsive() && !quarantined();
     }
     bool settled() const noexcept override { return settled_; }
     Abilities abilities() const noexcept override {
@@ -90,6 +90,11 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     const std::string& label() const noexcept override { return connector_.uri().label; }
 
   private:
+    /// After a pause of the process, other events may come before the alarm that is due.
+    bool quarantined() const noexcept {
+        return quarantined_ && env_.event_now() < quarantine_alarm_.when();
+    }
+
     // The connection.
     Verdict on_candidate(const Candidate& candidate) override;
     void on_ready(Former former) override;

@@ -195,6 +195,19 @@ TEST_F(RedisNodeFence, a_quarantined_server_lets_no_reader_in) {
                 ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::quarantined}));
 }
 
+TEST_F(RedisNodeFence, a_quarantine_is_over_on_time_although_its_timer_is_late) {
+    admission.quarantined_until = env.now() + ms(50);
+    open();
+    env.skip(ms(50) - Nanos{1});
+    EXPECT_FALSE(node->ready());
+    env.skip(Nanos{1});
+    EXPECT_TRUE(node->ready());
+    acquire('a', 1);
+    env.run();
+    EXPECT_THAT(take_outcomes(), IsEmpty()) << "it was refused without asking the server";
+    EXPECT_EQ(redis.take().size(), 1U);
+}
+
 TEST_F(RedisNodeFence, a_quarantined_server_has_no_vote_of_any_kind_until_its_time_is_over) {
     // Rule G1
     redis.server_lines = "uptime_in_seconds:7\r\n";
