@@ -290,6 +290,8 @@ void RedisCheckup::take_right(Right right, const resp::Value& reply) {
 }
 
 void RedisCheckup::take_clock(const resp::Value& reply) {
+    // In this order, a pause of the process between the two counts as part of the round trip.
+    const Nanos wall = env_.wall_now();
     const Instant now = env_.now();
     const Nanos trip = now - questions_.sent();
     if (facts_.round_trip == Nanos{0} || trip < facts_.round_trip) facts_.round_trip = trip;
@@ -299,7 +301,7 @@ void RedisCheckup::take_clock(const resp::Value& reply) {
     if (!seconds || !micros || *seconds < 0 || *micros < 0 || *micros >= 1'000'000) return;
     const Nanos shown =
         clamped<std::chrono::seconds>(*seconds) + std::chrono::microseconds(*micros);
-    const ClockSample sample{shown - (env_.wall_now() - trip / 2), trip / 2, now - trip / 2};
+    const ClockSample sample{shown - (wall - trip / 2), trip / 2, now - trip / 2};
     auto& kept = clock_looks_ <= kLooks ? facts_.first_clock : facts_.last_clock;
     if (!kept || sample.off < kept->off) kept = sample;
 }
