@@ -54,6 +54,7 @@ class WaitManyTest : public WaitFixture {
   protected:
     static ServiceOptions for_many() {
         ServiceOptions options = patient();
+        options.node_timeout = 50s;  // Under a sanitizer, the burst takes more than 10 s.
         options.max_backlog = 100'000;
         return options;
     }
