@@ -191,11 +191,11 @@ void Reader::begin_reply() {
 /// Puts the elements of each array next to each other.
 void Reader::finish_reply() {
     struct Block {
-        std::size_t next, end;
+        std::uint32_t next, end;  // A reply has fewer parts than bytes.
     };
     std::array<Block, kMaxDepth + 1> open{{{0, 1}}};  // The innermost array last.
     std::size_t depth = 0;
-    std::size_t used = 1;
+    std::uint32_t used = 1;
     std::string_view texts = texts_;
     values_.resize(parts_.size());
     for (const Part& part : parts_) {
@@ -205,8 +205,9 @@ void Reader::finish_reply() {
         if (part.type == Type::array) {
             value.elements = values_.data() + used;
             value.size = part.size;
-            open[++depth] = {used, used + part.size};
-            used += part.size;
+            const std::uint32_t first = used;
+            used += static_cast<std::uint32_t>(part.size);
+            open[++depth] = {first, used};
         } else {
             value.text = texts.substr(0, part.size);
             texts.remove_prefix(part.size);

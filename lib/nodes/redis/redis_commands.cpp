@@ -79,7 +79,7 @@ bool RedisCommands::expects_new_name(const PlainAcquire& history) const noexcept
 std::string_view RedisCommands::compose_start(std::string_view resource, std::int64_t number) {
     counter_key_ = prefix_;
     append_key(counter_key_, kCounterPrefix, resource);
-    return resp::write_command(room_, "SET", counter_key_, resp::Decimal(number).view(), "NX",
+    return resp::write_command(start_room_, "SET", counter_key_, resp::Decimal(number).view(), "NX",
                                "PXAT",
                                resp::Decimal(number / 1000 + whole_ms(counter_life())).view());
 }
@@ -104,6 +104,18 @@ auto RedisCommands::with_counting(const VoteCommand& command, const Write& write
 }
 
 std::string_view RedisCommands::compose(const VoteCommand& command) {
+    last_.command.token = command.token;  // Each node has its own copy, so the value decides.
+    if (!last_.bytes.empty() && last_.token == *command.token && last_.command == command)
+        return last_.bytes;
+    last_.bytes = {};  // in case the rest runs out of memory
+    last_.command = command;
+    last_.token = *command.token;
+    last_.command.resource = last_.resource = command.resource;
+    last_.command.note = last_.note = command.note;
+    return last_.bytes = encode(command);
+}
+
+std::string_view RedisCommands::encode(const VoteCommand& command) {
     if (command.token->shared() && !command.alone) {
         write_shared(command);
         return room_;

@@ -101,6 +101,31 @@ TEST(RedisCommands, scripts_have_no_shebang_and_write_last) {
     }
 }
 
+TEST_F(RedisCommandsTest, repeat_bytes_only_for_the_same_command) {
+    // The caller changes its texts and its token in place.
+    std::string resource = "a", note = "x";
+    Token token = some_token('1');
+    const VoteCommand vote{.step = Step::acquire,
+                           .fence = true,
+                           .resource = resource,
+                           .token = &token,
+                           .ttl = 1s,
+                           .note = note};
+    const auto composed = [&] { return std::string(commands_.compose(vote)); };
+    const auto fresh = [&] { return std::string(RedisCommands(1h).compose(vote)); };
+    EXPECT_EQ(composed(), fresh());
+    commands_.compose_start("other", 5);
+    EXPECT_EQ(composed(), fresh());
+    resource[0] = 'b';
+    EXPECT_EQ(composed(), fresh());
+    note[0] = 'y';
+    EXPECT_EQ(composed(), fresh());
+    token = some_token('2');
+    EXPECT_EQ(composed(), fresh());
+    commands_.count_from(123456);
+    EXPECT_TRUE(composed().ends_with("\r\n123456\r\n"));
+}
+
 TEST(RedisCommands, scripts_are_sent_without_comments_and_with_each_part_once) {
     EXPECT_EQ(kAcquireSharedScript.find("--"), std::string_view::npos);
     EXPECT_EQ(kAcquireSharedScript.find("\n "), std::string_view::npos);
