@@ -179,8 +179,7 @@ void Commands::read_script(SimServer& server, Link& link, std::int64_t written,
         vote.extend_read = true;
         // After NOSCRIPT the script's text is sent. That is the same extension, begun earlier (rule
         // N9).
-        if (words[0] == "EVALSHA" && renews)
-            renewals_.on_extend(link.process(), *attempt, written, vote.there);
+        if (words[0] == "EVALSHA" && renews) renewals_.on_extend(link.process(), *attempt, written);
         promise_ = promise_of(written, ttl);
     }
     note_unwritten(server, *attempt, ttl);

@@ -22,10 +22,9 @@ void Renewals::granted(const SimProcess& process, Attempt& attempt, const Renewa
     check(process, attempt);
 }
 
-void Renewals::on_extend(const SimProcess& process, Attempt& attempt, std::int64_t written,
-                         bool has_key) {
+void Renewals::on_extend(const SimProcess& process, Attempt& attempt, std::int64_t written) {
     attempt.extended = std::max(attempt.extended, written);
-    if (has_key) check(process, attempt);
+    check(process, attempt);
 }
 
 void Renewals::check(const SimProcess& process, const Attempt& attempt) {
@@ -37,7 +36,9 @@ void Renewals::check(const SimProcess& process, const Attempt& attempt) {
     // The process's clock may be the faster one, by less than a quarter: see most_ppm().
     const Time stolen = process.stolen() - attempt.stolen;
     const std::int64_t late = attempt.extended - attempt.renewed_until - stolen - stolen / 4;
-    if (late <= 0) return;
+    // Rule G5: while the last renewal is open, the search for a missing key uses the whole TTL.
+    const ProcessPlan& own = ledger_.plan().processes[static_cast<std::size_t>(process.index())];
+    if (late <= round_limit(own.options, attempt.ttl).count()) return;
     // The extension may have been requested in time, and have waited for a new connection.
     for (int node = 0; node < ledger_.nodes(); ++node) {
         const Time handshake_at = ways_.handshake_at(process.index(), node);

@@ -26,8 +26,7 @@ class Renewals {
     /// The holder got the lock. `asked`: the renewal that it asked for.
     void granted(const SimProcess& process, Attempt& attempt, const Renewal& asked);
     /// A server has read an EXTEND that was written at this instant of the process's clock.
-    /// Without the key it may belong to rule H3, which goes on after max_hold.
-    void on_extend(const SimProcess& process, Attempt& attempt, std::int64_t written, bool has_key);
+    void on_extend(const SimProcess& process, Attempt& attempt, std::int64_t written);
     /// The validity has ended at `at`. The holder, which got the lock at `begin`, had not released
     /// it.
     void expired(SimProcess& process, const Attempt& attempt, Time begin, Time at);
