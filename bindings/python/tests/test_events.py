@@ -36,6 +36,19 @@ def test_a_loss_is_logged_while_the_program_makes_no_call(locks, servers, name, 
     assert not lock.held()
 
 
+def test_a_loss_is_logged_although_the_first_acquire_was_interrupted(monkeypatch, caplog):
+    def interrupted(_):
+        raise InterruptedError
+
+    locks = quorumlock.connect("memory:")
+    with monkeypatch.context() as patch, pytest.raises(InterruptedError):
+        patch.setattr(threading.Thread, "start", interrupted)
+        locks.acquire("a").get()
+    lock = locks.acquire("a", ttl=1, renew=False).get()
+    eventually(lambda: logged(caplog, "lost"))
+    assert not lock.held()
+
+
 def test_an_outage_does_not_flood_the_log(new_servers, caplog):
     with quorumlock.connect(new_servers.uris, node_timeout=5) as locks:
         lock = locks.acquire("a", ttl=2, wait=30).get()

@@ -342,6 +342,8 @@ def interrupt():
 def test_an_exception_from_a_signal_handler_leaves_no_lock(interrupt, name):
     """Also where the lock is deleted."""
     locks = quorumlock.connect("memory:")
+    # Starts the thread for the log. CPython may print a KeyError if Thread.start() is interrupted.
+    locks.acquire(name).get().release()
     for i in range(200):
         with pytest.raises(InterruptedError):
             interrupt(0.0005 + i * 1e-6)

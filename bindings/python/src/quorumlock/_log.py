@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import logging
 import sys
 import threading
@@ -53,8 +52,14 @@ class EventLog:
         thread = threading.Thread(
             target=EventLog._run, args=(weakref.ref(self),), name="quorumlock-log", daemon=True
         )
-        with contextlib.suppress(RuntimeError):  # The interpreter exits, or has no thread left.
+        try:
             thread.start()
+        except RuntimeError:  # The interpreter exits, or has no thread left.
+            pass
+        except BaseException:
+            # A signal handler has raised it, which may end the new thread. Two would do no harm.
+            self._followed = False
+            raise
 
     @staticmethod
     def _run(reference: weakref.ref[EventLog]) -> None:
