@@ -226,9 +226,9 @@ Attempt* Commands::key_set(SimServer& server, Link* link, std::string_view, std:
         vote.set_link = link != nullptr ? link->number() : 0;
         vote.set_for = end - world_.now();
     }
-    // Lost in a restart and back with older data: it took nothing from those who held the lock
+    // Lost or deleted, and back with older data: it took nothing from those who held the lock
     // meanwhile.
-    if (vote.there && vote.crashed) vote.set_at = world_.now();
+    if (vote.there && (vote.crashed || vote.gone_at > vote.set_at)) vote.set_at = world_.now();
     // A clock may have cut a long lease short. A short extension does not make up for that.
     vote.cut_short = vote.state == Vote::State::present && end < vote.honest_end &&
                      ledger_.tainted(server.index(), vote);
