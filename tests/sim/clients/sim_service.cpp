@@ -95,8 +95,15 @@ Nanos SimService::round_limit(Nanos ttl) const noexcept {
 }
 
 Nanos SimService::call_limit(Nanos ttl) const noexcept {
-    // The few clients of a process can fill only the smallest backlog.
-    return round_limit(ttl) + Nanos(plan_.options.max_backlog <= 16 ? 30 * kSecond : 0);
+    // The smallest backlog may fill at any moment. A larger one takes a slow server and seconds.
+    bool may_wait = plan_.options.max_backlog <= 16;
+    for (const Instance& instance : instances_) {
+        const detail::Core& core = instance.state->core();
+        for (int i = 0; i < core.node_count(); ++i) {
+            may_wait = may_wait || (core.node(i).ready() && core.node(i).has_long_backlog());
+        }
+    }
+    return round_limit(ttl) + Nanos(may_wait ? 30 * kSecond : 0);
 }
 
 Nanos SimService::try_limit(Nanos ttl) const noexcept {
