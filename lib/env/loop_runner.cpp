@@ -12,8 +12,9 @@ namespace {
 
 /// How long wait() gives a caller's loop that nobody has run yet.
 constexpr auto kPatience = std::chrono::seconds(1);
-/// How long callbacks may hold up the loop before the other thread takes it over.
-constexpr auto kLongCallback = std::chrono::milliseconds(1);
+/// How long callbacks may hold up the loop before the other thread takes it over. While
+/// callbacks keep coming, that thread wakes once in this time, which costs about 1 % of the rate.
+constexpr auto kLongCallback = std::chrono::milliseconds(2);
 
 }  // namespace
 
@@ -229,7 +230,7 @@ void LoopRunner::call_back_urgently(Task& task) {
 
 // ---- turns ----
 
-void LoopRunner::after_turn(Task& task) {
+void LoopRunner::after_turn(Wakeup& task) {
     if (!in_turn_) return task.run();
     after_turn_.push(task);
 }
@@ -258,7 +259,10 @@ void LoopRunner::finish_turn(Lock& lock) {
     TaskQueue batch;  // A caller may be on the loop as soon as the mutex is unlocked.
     after_turn_.move_to(batch);
     lock.unlock();
-    while (Task* const task = batch.pop()) task->run();
+    {
+        Signal::Batch together;
+        while (Task* const task = batch.pop()) static_cast<Wakeup*>(task)->wake(together);
+    }
     lock.lock();
 }
 
@@ -310,7 +314,7 @@ void LoopRunner::woke() {
 void LoopRunner::run_callbacks(Lock& lock) {
     if (callbacks_.empty() || calling_) return;
     calling_ = true;
-    ++calls_;
+    called_at_ = std::chrono::steady_clock::now();
     if (!is_borrower() && std::exchange(resting_, false)) changed_.notify_all();
     in_callbacks_.store(std::this_thread::get_id(), std::memory_order_relaxed);
     do {
@@ -369,9 +373,9 @@ void LoopRunner::consider_lending(Lock& lock) {
 
 /// Takes over the loop if callbacks keep it waiting for too long.
 void LoopRunner::stand_by(std::size_t self, Lock& lock) {
-    const std::uint64_t before = calls_;
-    changed_.wait_for(lock, kLongCallback);
-    if (stops_ || calls_ != before) return;
+    const auto before = called_at_;
+    changed_.wait_until(lock, before + kLongCallback);
+    if (stops_ || called_at_ != before) return;
     if (calling_) {
         turner_ = self;
         return;

@@ -66,7 +66,7 @@ class LoopRunner final : public Runner, private UvEnv::TurnEvents {
     bool wait(Signal& signal) override;
     void call_back(Task& task) override;
     void call_back_urgently(Task& task) override;
-    void after_turn(Task& task) override;
+    void after_turn(Wakeup& task) override;
     void take_turns(const std::function<bool()>& done) override;
     void take_back() override;
     void expect_callback() override;
@@ -121,7 +121,7 @@ class LoopRunner final : public Runner, private UvEnv::TurnEvents {
     std::atomic<std::thread::id> in_callbacks_{};
 
     // Used only on the loop.
-    TaskQueue after_turn_;
+    TaskQueue after_turn_;  // Wakeups
     bool in_turn_ = false;
 
     std::mutex mutex_;  // guards all below; never held while a task or a callback runs
@@ -130,9 +130,9 @@ class LoopRunner final : public Runner, private UvEnv::TurnEvents {
     TaskQueue inbox_;
     TaskQueue later_;
     TaskQueue callbacks_;
+    std::chrono::steady_clock::time_point called_at_;  // when the last batch of them was started
     std::function<void()> out_of_memory_;
     std::size_t turner_ = 0;    // the thread that runs the loop, as an index of threads_
-    std::uint64_t calls_ = 0;   // how often a batch of callbacks was started
     std::uint64_t served_ = 0;  // how often take_turns() has got its result
     int working_ = 0;           // threads that have not ended
     bool started_ = false;

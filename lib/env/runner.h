@@ -3,56 +3,21 @@
 // within a turn of the loop.
 #pragma once
 
-#include <atomic>
-#include <chrono>
-#include <cstdint>
-#include <ctime>
 #include <functional>
 
 #include "lib/env/env.h"
-#include "lib/env/os/os.h"
+#include "lib/env/signal.h"
 
 namespace quorumlock::env {
 
-/// One-shot wake-up for a thread that waits for an operation. On Linux it is a futex: libstdc++
-/// 12's semaphore can miss a wake-up, and a thread woken by a condition variable has to queue for
-/// its mutex.
-class Signal {
+/// A task that sets a signal. A runner may give several of them the same batch.
+class Wakeup : public Task {
   public:
-    bool is_set() const noexcept { return state_.load(std::memory_order_acquire) == kSet; }
-    /// The waiter may destroy this as soon as it is set, so nothing is read from it afterwards.
-    void set() noexcept {
-        auto* const word = &state_;
-        if (word->exchange(kSet, std::memory_order_acq_rel) != kAwaited) return;
-        os::wake(word);
+    virtual void wake(Signal::Batch& batch) = 0;
+    void run() final {
+        Signal::Batch batch;
+        wake(batch);
     }
-    /// Blocks until it is set. One thread at a time.
-    void wait() noexcept {
-        while (!is_set()) sleep(nullptr);
-    }
-    /// The same, but for at most `time`. Returns whether it is set.
-    bool wait_for(std::chrono::nanoseconds time) noexcept {
-        const auto end = std::chrono::steady_clock::now() + time;
-        while (!is_set()) {
-            const std::chrono::nanoseconds left = end - std::chrono::steady_clock::now();
-            if (left.count() <= 0) return false;
-            const timespec limit{left.count() / 1'000'000'000, left.count() % 1'000'000'000};
-            sleep(&limit);
-        }
-        return true;
-    }
-    /// Resets it for the next use. Nobody may be waiting.
-    void reset() noexcept { state_.store(kOpen, std::memory_order_relaxed); }
-
-  private:
-    void sleep(const timespec* limit) noexcept {
-        std::uint32_t seen = kOpen;
-        state_.compare_exchange_strong(seen, kAwaited, std::memory_order_acq_rel);
-        os::sleep_while(state_, kAwaited, limit);
-    }
-
-    enum : std::uint32_t { kOpen, kAwaited, kSet };
-    std::atomic<std::uint32_t> state_{kOpen};
 };
 
 class Runner {
@@ -76,7 +41,7 @@ class Runner {
     /// another thread, and it must not use the service. On the loop.
     virtual void call_back_urgently(Task& task) { call_back(task); }
     /// Runs the task on this thread when the current turn is over. On the loop.
-    virtual void after_turn(Task& task) { task.run(); }
+    virtual void after_turn(Wakeup& task) { task.run(); }
 
     // A runner may lend its loop to callers that block. It needs to know who waits, and how.
     /// This thread is about to block until done(), which the loop makes true. It may turn the loop

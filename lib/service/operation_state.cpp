@@ -172,15 +172,10 @@ void OperationState::finish() {
     });
     QL_CHECK(before < Phase::done);
     if (before == Phase::open) {
-        return verb == Verb::custom ? wake() : service_->runner().after_turn(wake_task_);
+        return verb == Verb::custom ? wake_task_.run() : service_->runner().after_turn(wake_task_);
     }
     if (before == Phase::continued) queue_callback();
     if (before == Phase::left) result_.emplace<std::monostate>();
-    drop_reference();
-}
-
-void OperationState::wake() {
-    signal_.set();
     drop_reference();
 }
 

@@ -185,6 +185,14 @@ class OperationState final : public ListHook<OperationState> {
         OperationState* operation;
         void operator()() const noexcept { operation->ask_to_cancel(); }
     };
+    struct WakeConsumer final : env::Wakeup {
+        explicit WakeConsumer(OperationState& owner) : operation(owner) {}
+        void wake(env::Signal::Batch& batch) override {
+            batch.set(operation.signal_);
+            operation.drop_reference();
+        }
+        OperationState& operation;
+    };
 
     /// Changes the phase to next(phase). Returns the old phase.
     template <class F>
@@ -198,7 +206,6 @@ class OperationState final : public ListHook<OperationState> {
     void start();
     void cancel();
     void on_timer();
-    void wake();
     void call_back();
     void queue_callback();
     void run_maps() {
@@ -220,7 +227,7 @@ class OperationState final : public ListHook<OperationState> {
     env::TimerOf<&OperationState::on_timer> timer_{*this};
     env::TaskOf<&OperationState::start> start_task_{*this};
     env::TaskOf<&OperationState::cancel> cancel_task_{*this};
-    env::TaskOf<&OperationState::wake> wake_task_{*this};
+    WakeConsumer wake_task_{*this};
     env::TaskOf<&OperationState::call_back> callback_task_{*this};
 };
 

@@ -28,14 +28,15 @@ class LentLoop : public ::testing::Test {
     static constexpr Nanos kNever = 1h;
 
     /// Like an operation: begins on the loop, and ends there in a later turn.
-    struct Request {
+    struct Request final : Wakeup {
         explicit Request(LentLoop& its_test) : test(its_test) {}
         void end() {
             ended_on = std::this_thread::get_id();
             if (!may_end()) return test.arm(reply, 100us);
             --test.open;
-            test.runner->after_turn(wake);
+            test.runner->after_turn(*this);
         }
+        void wake(Signal::Batch& batch) override { batch.set(signal); }
 
         LentLoop& test;
         std::function<bool()> may_end = [] { return true; };
@@ -46,7 +47,6 @@ class LentLoop : public ::testing::Test {
             test.arm(reply, 300us);
         }};
         Call reply{[this] { end(); }};
-        Call wake{[this] { signal.set(); }};
     };
 
     ~LentLoop() override { runner->stop(nullptr); }
