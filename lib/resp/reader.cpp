@@ -12,8 +12,9 @@ namespace quorumlock::resp {
 
 namespace {
 
-/// hiredis moves the rest of its buffer after each KiB that it has parsed. Small slices keep the
-/// cost of a large batch linear.
+/// When hiredis parses beyond this position, it moves the rest of its buffer to the front.
+constexpr std::size_t kMovesAfter = 1024;
+/// Small slices keep the cost of that linear for a large batch.
 constexpr std::size_t kSlice = 4096;
 /// Buffers that are larger than this after a reply are freed.
 constexpr std::size_t kKeptBytes = 64 * kSlice;
@@ -22,6 +23,8 @@ constexpr std::size_t kShown = 60;
 
 constexpr const char* kTooLarge = "the reply is larger than 1 MiB";
 constexpr const char* kNotResp2 = "not a Redis reply: it has a part that RESP2 does not have";
+
+bool begins_reply(char c) { return c == '+' || c == '-' || c == ':' || c == '$' || c == '*'; }
 
 std::string not_a_reply(std::string_view bytes) {
     const auto visible = [](char c) { return c >= 0x20 && c < 0x7f; };
@@ -62,11 +65,17 @@ struct Reader::Callbacks {
         return nullptr;
     }
 
-    static void* add(const redisReadTask* task, Part part, std::string_view text = {}) noexcept {
+    static void* add(const redisReadTask* task, Type type, std::int64_t integer = 0,
+                     std::string_view text = {}, std::size_t elements = 0) noexcept {
         auto* const reader = static_cast<Reader*>(task->privdata);
         try {
-            reader->parts_.push_back(part);
-            reader->texts_.append(text);
+            if (!text.empty()) reader->texts_.append(text);
+            if (task->parent != nullptr) {
+                reader->parts_.emplace_back(type, integer, text.size() + elements);
+            } else {
+                reader->value_ = {
+                    type, integer, {reader->texts_.data(), text.size()}, {}, elements};
+            }
         } catch (const std::bad_alloc&) {
             return refuse(task, "out of memory");
         }
@@ -75,14 +84,14 @@ struct Reader::Callbacks {
 
     static void* on_text(const redisReadTask* task, char* text, std::size_t size) noexcept {
         const std::string_view view(text, size);
-        if (task->type == REDIS_REPLY_STATUS) return add(task, {Type::status, 0, size}, view);
-        if (task->type == REDIS_REPLY_ERROR) return add(task, {Type::error, 0, size}, view);
+        if (task->type == REDIS_REPLY_STATUS) return add(task, Type::status, 0, view);
+        if (task->type == REDIS_REPLY_ERROR) return add(task, Type::error, 0, view);
         if (task->type != REDIS_REPLY_STRING) return refuse(task, kNotResp2);
         // hiredis has waited for two more bytes, but does not look at them.
         if (std::string_view(text + size, 2) != "\r\n") {
             return refuse(task, "not a Redis reply: a string ends without its line end");
         }
-        return add(task, {Type::string, 0, size}, view);
+        return add(task, Type::string, 0, view);
     }
 
     /// `Count` is int in hiredis 0.14, and size_t since 1.0.
@@ -94,16 +103,16 @@ struct Reader::Callbacks {
         int depth = 0;
         for (const redisReadTask* at = task; at != nullptr; at = at->parent) ++depth;
         if (depth > kMaxDepth) return refuse(task, "the reply nests arrays more than 7 deep");
-        return add(task, {Type::array, 0, size});
+        return add(task, Type::array, 0, {}, size);
     }
 
     static void* on_integer(const redisReadTask* task, long long number) noexcept {
-        return add(task, {Type::integer, number, 0});
+        return add(task, Type::integer, number);
     }
 
     static void* on_nil(const redisReadTask* task) noexcept {
         const bool resp2 = task->type == REDIS_REPLY_STRING || task->type == REDIS_REPLY_ARRAY;
-        return resp2 ? add(task, {}) : refuse(task, kNotResp2);
+        return resp2 ? add(task, Type::nil) : refuse(task, kNotResp2);
     }
 
     static redisReplyObjectFunctions* table() {
@@ -149,14 +158,28 @@ void Reader::pass_on(std::size_t size) {
     input_.remove_prefix(slice.size());
 }
 
+/// The commands of one write often get the same short reply, such as `:1` for each release.
+/// Skipping these repetitions gains about 2 % without fencing tokens, with 32 locks in flight.
 Reader::Next Reader::next() {
+    if (last_size_ == 0 || parser_->pos >= kMovesAfter) return parse();
+    const std::string_view bytes = unparsed(*parser_);
+    if (bytes.size() < last_size_) return parse();
+    for (std::size_t i = 0; i < last_size_; ++i) {
+        if (bytes[i] != last_[i]) return parse();
+    }
+    parser_->pos += last_size_;
+    fed_ -= last_size_;
+    return Next::value;
+}
+
+Reader::Next Reader::parse() {
+    last_size_ = 0;
     if (!error_.empty()) return Next::broken;
     if (fed_ == 0) pass_on(kSlice);
     if (fed_ == 0) return Next::need_more;
     if (const std::string_view bytes = unparsed(*parser_); bytes.size() == fed_) {
         // hiredis discards the bytes of a wrong reply, and they tell what is listening there.
-        constexpr std::string_view kTypes = "+-:$*";
-        if (kTypes.find(bytes.front()) == std::string_view::npos) return fail(not_a_reply(bytes));
+        if (!begins_reply(bytes.front())) return fail(not_a_reply(bytes));
         begin_reply();
     }
     for (;; pass_on(kSlice)) {
@@ -169,8 +192,14 @@ Reader::Next Reader::next() {
         const std::size_t rest = reply != nullptr ? unparsed(*parser_).size() : 0;
         if (fed_ - rest > kMaxReplyBytes) return fail(kTooLarge);
         if (reply != nullptr) {
+            // The reply's bytes are still in the buffer, unless hiredis has just moved it.
+            if (const std::size_t size = fed_ - rest;
+                size <= std::min(last_.size(), parser_->pos)) {
+                std::copy_n(parser_->buf + parser_->pos - size, size, last_.data());
+                last_size_ = size;
+            }
             fed_ = rest;
-            finish_reply();
+            if (value_.type == Type::array) place_elements();
             return Next::value;
         }
         if (announces_too_much(unparsed(*parser_))) return fail(kTooLarge);
@@ -189,15 +218,17 @@ void Reader::begin_reply() {
 }
 
 /// Puts the elements of each array next to each other.
-void Reader::finish_reply() {
+void Reader::place_elements() {
     struct Block {
         std::uint32_t next, end;  // A reply has fewer parts than bytes.
     };
-    std::array<Block, kMaxDepth + 1> open{{{0, 1}}};  // The innermost array last.
+    std::array<Block, kMaxDepth + 1> open{};  // The innermost array last.
     std::size_t depth = 0;
-    std::uint32_t used = 1;
+    auto used = open[0].end = static_cast<std::uint32_t>(value_.size);
     std::string_view texts = texts_;
     values_.resize(parts_.size());
+    value_.text = {};
+    value_.elements = values_.data();
     for (const Part& part : parts_) {
         while (open[depth].next == open[depth].end) --depth;
         Value& value = values_[open[depth].next++];

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -48,29 +49,36 @@ class Reader {
     /// Reads the next complete reply into value(), which is valid until the next call of next() or
     /// feed(). After `broken`, there are no more replies, and error() is the reason, in one line.
     Next next();
-    const Value& value() const noexcept { return values_.front(); }
+    const Value& value() const noexcept { return value_; }
     const std::string& error() const noexcept { return error_; }
 
   private:
     struct Callbacks;
-    /// A scalar, or the header of an array.
+    /// An element of an array: a scalar, or the header of another array.
     struct Part {
-        Type type = Type::nil;
-        std::int64_t integer = 0;
-        std::size_t size = 0;  ///< Of the text, or of the array.
+        Part(Type its_type, std::int64_t number, std::size_t its_size)
+            : type(its_type), integer(number), size(its_size) {}
+
+        Type type;
+        std::int64_t integer;
+        std::size_t size;  ///< Of the text, or of the array.
     };
 
     void pass_on(std::size_t size);
+    Next parse();
     void begin_reply();
-    void finish_reply();
+    void place_elements();
     Next fail(std::string why);
 
     std::unique_ptr<redisReader, void (*)(redisReader*)> parser_;
     std::string_view input_;  ///< The caller's bytes that hiredis has not got yet.
     std::size_t fed_ = 0;     ///< Bytes that hiredis has got since the last complete reply.
 
-    std::vector<Part> parts_;  ///< Of the current reply, in the order of their arrival.
-    std::string texts_;        ///< The texts of these parts, one after the other.
+    Value value_;
+    std::array<char, 5> last_{};  ///< Its bytes, if they fit.
+    std::size_t last_size_ = 0;   ///< 0: they don't, or there is no value.
+    std::vector<Part> parts_;     ///< Its elements at all depths, in the order of their arrival.
+    std::string texts_;           ///< Its text, or those of the parts, one after the other.
     std::vector<Value> values_;
     const char* refusal_ = nullptr;  ///< Why a callback has stopped hiredis.
     std::string error_;

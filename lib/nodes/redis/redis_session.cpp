@@ -140,15 +140,15 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
             return events_.on_disconnected(
                 {CauseClass::broken, "not understood: " + one_line(reader_->error())});
         }
-        resp::Value reply = reader_->value();
-        std::string explained;
+        const resp::Value& reply = reader_->value();
         if (reply.type == resp::Type::error &&
             classify(reply.text).what == ServerError::bad_credentials) {
-            explained = reply.text;
+            std::string explained(reply.text);
             add_remark(explained, remark_about_password(uri_, password_));
-            reply.text = explained;
+            events_.on_reply({.type = resp::Type::error, .text = explained});
+        } else {
+            events_.on_reply(reply);
         }
-        events_.on_reply(reply);
     }
 }
 

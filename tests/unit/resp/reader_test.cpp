@@ -188,6 +188,34 @@ TEST(Reader, a_thousand_replies_in_one_feed) {
     EXPECT_EQ(reader.next(), Next::need_more);
 }
 
+TEST(Reader, short_replies_that_repeat_or_nearly_repeat_are_each_read_as_they_are) {
+    const std::vector<std::string> replies = {":1\r\n",  ":10\r\n",      ":0\r\n",      ":-1\r\n",
+                                              "+OK\r\n", "+OKAY\r\n",    "-OK\r\n",     "$-1\r\n",
+                                              "*0\r\n",  "*1\r\n:1\r\n", "$2\r\n:1\r\n"};
+    std::string bytes;
+    std::vector<std::string> expected;
+    for (const std::string& often : replies) {
+        for (const std::string& once : replies) {
+            const std::size_t times = &once == &often ? 1500 : 3;  // past several slices
+            for (std::size_t i = 0; i < times; ++i) bytes += often;
+            bytes += once;
+            expected.insert(expected.end(), times, read_one(often));
+            expected.push_back(read_one(once));
+        }
+    }
+    for (const std::size_t piece : {std::size_t{7}, std::size_t{1021}, bytes.size()}) {
+        Reader reader;
+        std::vector<std::string> found;
+        for (std::size_t at = 0; at < bytes.size(); at += piece) {
+            feed(reader, std::string_view(bytes).substr(at, piece));
+            for (const std::string& value : drained(reader)) found.push_back(value);
+            ASSERT_EQ(found.back(), "...");
+            found.pop_back();
+        }
+        EXPECT_TRUE(found == expected) << piece;
+    }
+}
+
 TEST(Reader, a_large_batch_costs_linear_time) {
     // 48 MB in one feed. If the rest were moved after each KiB, 1 TB would be copied, which exceeds
     // any time limit.
