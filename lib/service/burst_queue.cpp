@@ -18,15 +18,15 @@ constexpr Nanos kLookForRoom = std::chrono::milliseconds(1);
 /// Returns true if only backlogs prevent a quorum. During an outage nothing is held back, so the
 /// callers get their errors at once.
 bool BurstQueue::nodes_are_behind() const {
+    const int needed = protocol::quorum(context_.node_count());
     int ready = 0;
     int with_room = 0;
     for (const auto& node : context_.nodes()) {
         if (!node->ready()) continue;
         ++ready;
-        if (!node->has_long_backlog()) ++with_room;
+        if (!node->has_long_backlog() && ++with_room == needed) return false;
     }
-    const int needed = protocol::quorum(context_.node_count());
-    return ready >= needed && with_room < needed;
+    return ready >= needed;
 }
 
 void BurstQueue::admit(OperationState& operation) {

@@ -62,7 +62,7 @@ Proposal RedisCommands::propose(const Ask& ask, const ServerClock& clock, Instan
     const Nanos young = std::min<Nanos>(retention_, std::chrono::minutes(1)) - 2 * clock.lead() -
                         std::chrono::seconds(2);
     const std::int64_t floor = std::max(in_us(clock.to_server(now) - young), counts_from_);
-    if (streak_ > 0 && young_.is_above(ask.resource, floor)) return {};
+    if (streak_ > 0 && young_.last_seen(ask) > floor) return {};
     const std::int64_t number = counter_start_.propose(ask.number, now);
     const Nanos expected = std::chrono::microseconds(number) - clock.to_server(now);
     return {number, std::max(expected, Nanos{0}) + clock.lead()};
@@ -76,12 +76,16 @@ bool RedisCommands::expects_new_name(const PlainAcquire& history) const noexcept
 
 /// The expiry is absolute. So if the SET comes after a larger counter has expired, its own counter
 /// has expired too.
-std::string_view RedisCommands::compose_start(std::string_view resource, std::int64_t number) {
+std::string_view RedisCommands::compose_start(const Ask& ask, std::int64_t number) {
+    const std::pair key(ask.number, number);
+    if (ask.number != 0 && key == last_start_key_) return last_start_;
     counter_key_ = prefix_;
-    append_key(counter_key_, kCounterPrefix, resource);
-    return resp::write_command(start_room_, "SET", counter_key_, resp::Decimal(number).view(), "NX",
-                               "PXAT",
-                               resp::Decimal(number / 1000 + whole_ms(counter_life())).view());
+    append_key(counter_key_, kCounterPrefix, ask.resource);
+    const resp::Decimal expiry(number / 1000 + whole_ms(counter_life()));
+    last_start_ = resp::write_command(start_room_, "SET", counter_key_,
+                                      resp::Decimal(number).view(), "NX", "PXAT", expiry.view());
+    last_start_key_ = key;
+    return last_start_;
 }
 
 /// Calls write() with the arguments of scripts/parts/count.lua.
@@ -103,16 +107,10 @@ auto RedisCommands::with_counting(const VoteCommand& command, const Write& write
     return write(life.view(), wall.view());
 }
 
-std::string_view RedisCommands::compose(const VoteCommand& command) {
-    last_.command.token = command.token;  // Each node has its own copy, so the value decides.
-    if (!last_.bytes.empty() && last_.token == *command.token && last_.command == command)
-        return last_.bytes;
-    last_.bytes = {};  // in case the rest runs out of memory
-    last_.command = command;
-    last_.token = *command.token;
-    last_.command.resource = last_.resource = command.resource;
-    last_.command.note = last_.note = command.note;
-    return last_.bytes = encode(command);
+std::string_view RedisCommands::compose_anew(const VoteCommand& command) {
+    last_ = {};  // in case encode() runs out of memory
+    last_wording_ = command.wording();
+    return last_ = encode(command);
 }
 
 std::string_view RedisCommands::encode(const VoteCommand& command) {

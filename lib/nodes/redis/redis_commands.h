@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include <quorumlock/node.h>
@@ -55,8 +56,6 @@ enum class Deletion : std::uint8_t { script, delex, delifeq };
 struct Proposal {
     std::int64_t number = 0;  ///< 0: at the server's clock.
     Nanos max_lead{0};        ///< The server ignores a number that is further ahead of its clock.
-
-    bool operator==(const Proposal&) const = default;
 };
 
 /// One ACQUIRE, RAISE, EXTEND, REPAIR or RELEASE.
@@ -77,8 +76,13 @@ struct VoteCommand {
     Proposal proposal{};    ///< acquire with a fence.
     bool restarts = false;  ///< acquire with a fence: a counter behind the clock starts again.
     Deletion deletion = Deletion::script;  ///< A writer's release.
+    std::uint64_t question = 0;            ///< Ask::number, if the command is made from an Ask.
 
-    bool operator==(const VoteCommand&) const = default;
+    /// The members that may differ between the servers that get the same question.
+    auto wording() const noexcept {
+        return std::tuple(question, by_text, fence, reports_more, judges, counter, alone,
+                          proposal.number, proposal.max_lead, restarts, deletion);
+    }
 };
 
 /// Composes these commands. The nodes of a service share one object; see count_from().
@@ -102,7 +106,7 @@ class RedisCommands {
     /// to all servers, because they get the same bytes.
     void count_from(std::int64_t us) noexcept {
         counts_from_ = std::max(counts_from_, us);
-        last_.bytes = {};
+        last_ = {};
     }
 
     CounterStart& counter_start() noexcept { return counter_start_; }
@@ -118,20 +122,15 @@ class RedisCommands {
     bool expects_new_name(const PlainAcquire& history) const noexcept;
 
     /// The result of these two is valid until the next call.
-    std::string_view compose(const VoteCommand& command);
+    std::string_view compose(const VoteCommand& command) {
+        const bool known = command.question != 0 && command.wording() == last_wording_;
+        return known && !last_.empty() ? last_ : compose_anew(command);
+    }
     /// Rule F9: the SET that starts the resource's counter at this number.
-    std::string_view compose_start(std::string_view resource, std::int64_t number);
+    std::string_view compose_start(const Ask& ask, std::int64_t number);
 
   private:
-    /// The servers are asked in turn, and mostly get the same bytes. Encoding these once gains 2
-    /// to 4 % with five servers, reused names and 32 locks in flight.
-    struct Last {
-        VoteCommand command;  ///< Its texts are the two below.
-        Token token;
-        std::string resource, note;
-        std::string_view bytes;  ///< In room_. Empty: no command yet.
-    };
-
+    std::string_view compose_anew(const VoteCommand& command);
     std::string_view encode(const VoteCommand& command);
     void write_shared(const VoteCommand& command);
     template <class Write>
@@ -144,7 +143,12 @@ class RedisCommands {
     CounterStart counter_start_;
     YoungCounters young_;
     std::int64_t counts_from_ = 0;
-    Last last_;
+    /// The servers are asked in turn, and mostly get the same bytes. Encoding these once gains 2
+    /// to 4 % with five servers, reused names and 32 locks in flight.
+    std::string_view last_;  ///< In room_. Empty: no command yet.
+    decltype(VoteCommand{}.wording()) last_wording_;
+    std::string_view last_start_;                            ///< In start_room_.
+    std::pair<std::uint64_t, std::int64_t> last_start_key_;  ///< Its question and its number.
     std::string room_, start_room_;
     std::string value_;  ///< Token and note.
     std::string counter_key_;

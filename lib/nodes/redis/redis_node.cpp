@@ -281,7 +281,7 @@ Ticket RedisNode::ask_by(Route route, const Ask& ask, AnswerEvents& to, std::uin
     Outstanding* entry = nullptr;
     if (ask.step == Step::release && takes_commands()) {
         // Rule N7: its acquire has reserved the place. Rule N8: an unresponsive node gets it too.
-        entry = &write_undo(ask.resource, *ask.token, ask.ttl, route.alone);
+        entry = &write_undo(ask.resource, *ask.token, ask.ttl, route.alone, ask.number);
     } else if (why_not(ask)) {
         return answer_later(ask, to, tag);
     } else {
@@ -304,8 +304,8 @@ std::optional<Unasked> RedisNode::why_not(const Ask& ask) const noexcept {
 }
 
 Outstanding& RedisNode::write_undo(std::string_view resource, const Token& token, Nanos ttl,
-                                   bool alone) {
-    Outstanding& entry = sender_.release(resource, token, ttl, alone);
+                                   bool alone, std::uint64_t question) {
+    Outstanding& entry = sender_.release(resource, token, ttl, alone, question);
     if (undos_.has_unanswered()) entry.plan = undos_.plan_for(token, env_.event_now());
     return entry;
 }
@@ -326,33 +326,37 @@ void RedisNode::give_up(Ticket ticket, bool unresponsive) {
 // ---- replies ----
 
 void RedisNode::on_reply(const resp::Value& reply) {
-    const bool refused = reply.type == Type::error;
-    if (pipeline_.empty()) {
-        // A server may send an error before it closes the connection.
-        return refused ? lose(cause_of(reply.text)) : on_bad_reply();
-    }
+    if (pipeline_.empty()) return on_unasked_reply(reply);
     const Outstanding& entry = pipeline_.front();
-    if (entry.chore >= Chore::caching) return on_subscription_reply(reply);
-    if (entry.chore == Chore::record) return on_record(reply);
-    if (entry.chore == Chore::deletion) return on_deletion_reply(reply);
+    if (entry.chore != Chore::none) return on_housekeeping_reply(entry.chore, reply);
     if (entry.is.scriptless && entry.step == Step::acquire) return on_plain_acquire_reply(reply);
     if (entry.is.scriptless && released_by_script_instead(reply)) return;
-    if (refused) return on_error_reply(reply.text);
-    if (entry.chore == Chore::history && reply.type == Type::string) {
-        return on_history(reply.text);
-    }
+    if (reply.type == Type::error) return on_error_reply(reply.text);
     if (demoted_) return lose(kWasReplica);
-    if (entry.chore != Chore::none) {
-        if (entry.chore != Chore::ping || reply.type != Type::status) return on_bad_reply();
-        connector_.note_round_trip(silence_.quiet_since() - sender_.last_asked());
-        return finish({});
-    }
     const auto answer = entry.has_token() ? vote_in(read_clock(reply), entry, quarantined(),
                                                     wakeups_.notifies(entry.subscription))
                                           : data_in(reply, entry, quarantined(), clock_, text_);
     if (!answer) return on_bad_reply();
     if (entry.must_be_done()) undos_.answered(entry);
     finish(*answer);
+}
+
+/// A server may send an error before it closes the connection.
+void RedisNode::on_unasked_reply(const resp::Value& reply) {
+    if (reply.type != Type::error) return on_bad_reply();
+    lose(cause_of(reply.text));
+}
+
+void RedisNode::on_housekeeping_reply(Chore chore, const resp::Value& reply) {
+    if (chore >= Chore::caching) return on_subscription_reply(reply);
+    if (chore == Chore::record) return on_record(reply);
+    if (chore == Chore::deletion) return on_deletion_reply(reply);
+    if (reply.type == Type::error) return on_error_reply(reply.text);
+    if (chore == Chore::history && reply.type == Type::string) return on_history(reply.text);
+    if (demoted_) return lose(kWasReplica);
+    if (chore != Chore::ping || reply.type != Type::status) return on_bad_reply();
+    connector_.note_round_trip(silence_.quiet_since() - sender_.last_asked());
+    finish({});
 }
 
 /// Rule F7. A server that has ignored the proposal replies {its clock}. Returns the reply without
@@ -366,7 +370,8 @@ const resp::Value& RedisNode::read_clock(const resp::Value& reply) {
         const bool counted = reply.type == Type::integer;
         const bool is_new = counted && reply.integer == entry.proposal;
         sender_.plain_acquire().note_name(is_new);
-        if (counted && !is_new) commands_->note_count(entry.resource.view(), reply.integer);
+        if (counted && !is_new && entry.proposal != 0)
+            commands_->note_count(entry.resource.view(), reply.integer);
         return reply;
     }
     clock_.correct(reply.elements[0].integer / 1000, asked);
@@ -493,16 +498,19 @@ void RedisNode::finish(const Answer& answer) {
     const Outstanding& entry = pipeline_.front();
     if (entry.to == nullptr && entry.subscription != 0 && entry.step == Step::acquire &&
         !answer.subscribed && connector_.ready()) {
-        // Rule W1: nobody gets this answer, so a waiter may expect a notification that will not
-        // come.
-        const std::string resource(entry.resource.view());
-        pipeline_.pop();
-        return on_wakeup(resource);
+        return finish_unheard();
     }
     AnswerEvents* const to = pipeline_.front().to;
     const std::uint32_t tag = pipeline_.front().tag;
     pipeline_.pop();
     if (to != nullptr) to->on_answer(tag, answer);
+}
+
+/// Rule W1: nobody gets this answer, so a waiter may expect a notification that will not come.
+void RedisNode::finish_unheard() {
+    const std::string resource(pipeline_.front().resource.view());
+    pipeline_.pop();
+    on_wakeup(resource);
 }
 
 // ---- undos that cannot be sent now: rules N5 and N6 ----

@@ -116,10 +116,12 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     bool takes_commands() const noexcept { return connector_.ready() || reopening_; }
     std::optional<Unasked> why_not(const Ask& ask) const noexcept;
     Outstanding& write_undo(std::string_view resource, const Token& token, Nanos ttl,
-                            bool alone = false);
+                            bool alone = false, std::uint64_t question = 0);
 
     // Replies. Each one belongs to the oldest command.
     void on_reply(const resp::Value& reply) override;
+    void on_unasked_reply(const resp::Value& reply);
+    void on_housekeeping_reply(Chore chore, const resp::Value& reply);
     void on_error_reply(std::string_view text);
     void on_bad_reply();
     void on_plain_acquire_reply(const resp::Value& reply);
@@ -130,6 +132,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void on_record(const resp::Value& reply);
     void spare_undo(const Token& token);
     void finish(const Answer& answer);
+    void finish_unheard();
 
     void send_undos();
 

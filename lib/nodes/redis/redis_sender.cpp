@@ -49,26 +49,27 @@ Outstanding& RedisSender::ask_for_vote(const Ask& ask, bool alone) {
         entry.proposal = proposal.number;
     }
     if (plain) {
-        write_plain_acquire(entry, ask.resource);
+        write_plain_acquire(entry, ask);
         return entry;
     }
     // The handshake does not load the readers' script, so its text is sent once. After
     // NOSCRIPT, the command would be repeated without the note.
     const bool by_text = shared && step == Step::acquire && !std::exchange(shares_, true);
-    write_vote(entry, ask.resource, ask.note, by_text, proposal);
+    write_vote(entry, ask.resource, ask.note, by_text, proposal, ask.number);
     return entry;
 }
 
 /// Rule F9. The counter follows the lock, so that no other holder comes between them.
-void RedisSender::write_plain_acquire(Outstanding& entry, std::string_view resource) {
+void RedisSender::write_plain_acquire(Outstanding& entry, const Ask& ask) {
     entry.is.scriptless = true;
-    entry.resource.assign(resource);
+    entry.resource.assign(ask.resource);
     write(entry, commands_.compose({.step = Step::acquire,
-                                    .resource = resource,
+                                    .resource = ask.resource,
                                     .token = &entry.token,
-                                    .ttl = entry.ttl}));
+                                    .ttl = entry.ttl,
+                                    .question = ask.number}));
     const std::uint64_t locks_at = entry.end;
-    write(entry, commands_.compose_start(resource, entry.proposal));
+    write(entry, commands_.compose_start(ask, entry.proposal));
     write(entry, "*1\r\n$4\r\nTIME\r\n");
     entry.end = locks_at;  // Rule N3: from here on, the lock may have been taken.
 }
@@ -94,7 +95,7 @@ Outstanding& RedisSender::ask_without_vote(const Ask& ask) {
 }
 
 Outstanding& RedisSender::release(std::string_view resource, const Token& token, Nanos ttl,
-                                  bool alone) {
+                                  bool alone, std::uint64_t question) {
     const Deletion deletion = choose_deletion(resource, token);
     Outstanding& entry = push(Step::release);
     entry.is.scriptless = deletion != Deletion::script;
@@ -107,7 +108,8 @@ Outstanding& RedisSender::release(std::string_view resource, const Token& token,
                                     .resource = resource,
                                     .token = &token,
                                     .alone = alone,
-                                    .deletion = deletion}));
+                                    .deletion = deletion,
+                                    .question = question}));
     return entry;
 }
 
@@ -231,7 +233,7 @@ void RedisSender::write(Outstanding& entry, std::initializer_list<std::string_vi
 }
 
 void RedisSender::write_vote(Outstanding& entry, std::string_view resource, std::string_view note,
-                             bool by_text, Proposal proposal) {
+                             bool by_text, const Proposal& proposal, std::uint64_t question) {
     // Kept to repeat the command by text, or to undo it on another connection.
     const bool by_script = entry.is.reports_more || !entry.sets_key();
     if (by_script) entry.resource.assign(resource);
@@ -248,7 +250,8 @@ void RedisSender::write_vote(Outstanding& entry, std::string_view resource, std:
                              .note = note,
                              .alone = entry.is.alone,
                              .proposal = proposal,
-                             .restarts = entry.is.restarts}));
+                             .restarts = entry.is.restarts,
+                             .question = question}));
 }
 
 /// Sends the commands that have waited for this connection, except those that nobody waits for any

@@ -42,7 +42,8 @@ class RedisSender {
     Outstanding& ask_for_vote(const Ask& ask, bool alone = false);
     /// A step without a token.
     Outstanding& ask_without_vote(const Ask& ask);
-    Outstanding& release(std::string_view resource, const Token& token, Nanos ttl, bool alone);
+    Outstanding& release(std::string_view resource, const Token& token, Nanos ttl, bool alone,
+                         std::uint64_t question);
     /// Rule R5: how the next releases on this connection are sent.
     void set_deletion(Deletion deletion) noexcept { deletion_ = deletion; }
     /// After NOSCRIPT, or a miss without a script: sends the oldest command again. Returns false if
@@ -78,9 +79,9 @@ class RedisSender {
     void write(Outstanding& entry, std::string_view bytes);
     void write(Outstanding& entry, std::initializer_list<std::string_view> words);
     void write_vote(Outstanding& entry, std::string_view resource, std::string_view note,
-                    bool by_text, Proposal proposal = {});
+                    bool by_text, const Proposal& proposal = {}, std::uint64_t question = 0);
     Deletion choose_deletion(std::string_view resource, const Token& token);
-    void write_plain_acquire(Outstanding& entry, std::string_view resource);
+    void write_plain_acquire(Outstanding& entry, const Ask& ask);
     void write_caching();
     void ask_history();
     RedisSession& session() noexcept { return connector_.session(); }

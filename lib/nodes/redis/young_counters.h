@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include <quorumlock/node.h>
+
 #include "lib/base/text.h"
 
 namespace quorumlock::nodes {
@@ -18,11 +20,14 @@ class YoungCounters {
         const std::uint64_t hash = stable_hash(resource);
         entries_[hash % entries_.size()] = {hash, number};
     }
-    /// Returns true if the name's counter was seen above `floor`.
-    bool is_above(std::string_view resource, std::int64_t floor) const noexcept {
-        const std::uint64_t hash = stable_hash(resource);
+    /// Returns the number that was noted for the question's name, or 0. All servers that get a
+    /// question share one lookup.
+    std::int64_t last_seen(const Ask& ask) noexcept {
+        if (ask.number != 0 && ask.number == question_) return seen_;
+        question_ = ask.number;
+        const std::uint64_t hash = stable_hash(ask.resource);
         const Entry& entry = entries_[hash % entries_.size()];
-        return entry.hash == hash && entry.number > floor;
+        return seen_ = entry.hash == hash ? entry.number : 0;
     }
 
   private:
@@ -31,6 +36,8 @@ class YoungCounters {
         std::int64_t number = 0;
     };
 
+    std::uint64_t question_ = 0;
+    std::int64_t seen_ = 0;
     std::array<Entry, 509> entries_{};
 };
 

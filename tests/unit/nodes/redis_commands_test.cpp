@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <tuple>
 
 #include "lib/resp/writer.h"
 #include "tests/sim/redis/sha1.h"
@@ -101,29 +102,59 @@ TEST(RedisCommands, scripts_have_no_shebang_and_write_last) {
     }
 }
 
-TEST_F(RedisCommandsTest, repeat_bytes_only_for_the_same_command) {
-    // The caller changes its texts and its token in place.
-    std::string resource = "a", note = "x";
-    Token token = some_token('1');
-    const VoteCommand vote{.step = Step::acquire,
-                           .fence = true,
-                           .resource = resource,
-                           .token = &token,
-                           .ttl = 1s,
-                           .note = note};
-    const auto composed = [&] { return std::string(commands_.compose(vote)); };
-    const auto fresh = [&] { return std::string(RedisCommands(1h).compose(vote)); };
-    EXPECT_EQ(composed(), fresh());
-    commands_.compose_start("other", 5);
-    EXPECT_EQ(composed(), fresh());
-    resource[0] = 'b';
-    EXPECT_EQ(composed(), fresh());
-    note[0] = 'y';
-    EXPECT_EQ(composed(), fresh());
-    token = some_token('2');
-    EXPECT_EQ(composed(), fresh());
+TEST_F(RedisCommandsTest, repeat_bytes_only_for_the_same_question_and_wording) {
+    const Token reader = token_.for_reader();
+    const VoteCommand fenced{.step = Step::acquire,
+                             .fence = true,
+                             .resource = "a",
+                             .token = &token_,
+                             .ttl = 1s,
+                             .proposal = {7, 1ms}};
+    const VoteCommand plain{.step = Step::acquire, .resource = "a", .token = &token_, .ttl = 1s};
+    const VoteCommand release{.resource = "a", .token = &token_};
+    const VoteCommand readers_release{.resource = "a", .token = &reader};
+    std::uint64_t questions = 0;
+    const auto differs = [&](VoteCommand command, const auto& change) {
+        command.question = ++questions;
+        const std::string first(commands_.compose(command));
+        EXPECT_EQ(commands_.compose(command), first);
+        change(command);
+        EXPECT_EQ(commands_.compose(command), RedisCommands(1h).compose(command));
+        return commands_.compose(command) != first;
+    };
+    EXPECT_TRUE(differs(fenced, [](auto& c) { c.by_text = true; }));
+    EXPECT_TRUE(differs(fenced, [](auto& c) { c.fence = false; }));
+    EXPECT_TRUE(differs(fenced, [](auto& c) { c.judges = true; }));
+    EXPECT_TRUE(differs(fenced, [](auto& c) { c.counter = 5; }));
+    EXPECT_TRUE(differs(fenced, [](auto& c) { c.proposal.number = 8; }));
+    EXPECT_TRUE(differs(fenced, [](auto& c) { c.proposal.max_lead = 2ms; }));
+    EXPECT_TRUE(differs(fenced, [](auto& c) { c.restarts = true; }));
+    EXPECT_TRUE(differs(plain, [](auto& c) { c.reports_more = true; }));
+    EXPECT_TRUE(differs(plain, [](auto& c) { c.resource = "b", c.question += 100; }));
+    EXPECT_TRUE(differs(release, [](auto& c) { c.deletion = Deletion::delex; }));
+    EXPECT_TRUE(differs(readers_release, [](auto& c) { c.alone = true; }));
+
+    VoteCommand again = fenced;
+    again.question = ++questions;
+    commands_.compose(again);
     commands_.count_from(123456);
-    EXPECT_TRUE(composed().ends_with("\r\n123456\r\n"));
+    EXPECT_NE(commands_.compose(again).find("\r\n123456\r\n"), std::string_view::npos);
+}
+
+TEST_F(RedisCommandsTest, never_repeat_bytes_without_a_question) {
+    for (const std::string_view name : {"first", "second"}) {
+        EXPECT_NE(commands_.compose({.resource = name, .token = &token_}).find(name), name.npos);
+        EXPECT_NE(commands_.compose_start({.resource = name}, 5).find(name), name.npos);
+    }
+}
+
+TEST_F(RedisCommandsTest, repeat_a_counters_start_only_for_the_same_question_and_number) {
+    for (const auto& [name, question, number] :
+         {std::tuple("a", 1U, 5), {"a", 1U, 5}, {"a", 1U, 6}, {"b", 2U, 6}}) {
+        const Ask ask{.resource = name, .number = question};
+        EXPECT_EQ(commands_.compose_start(ask, number),
+                  RedisCommands(1h).compose_start(ask, number));
+    }
 }
 
 TEST(RedisCommands, scripts_are_sent_without_comments_and_with_each_part_once) {
