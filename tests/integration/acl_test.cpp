@@ -37,6 +37,21 @@ std::vector<std::string> documented_acl() {
     return words;
 }
 
+/// The key patterns that the page adds for names with braces.
+std::vector<std::string> documented_patterns_for_braces() {
+    std::ifstream page(QUORUMLOCK_PROJECT "/docs/operations/permissions.md");
+    std::string item;
+    while (std::getline(page, item) && !item.starts_with("- If your names have braces")) {
+    }
+    for (std::string line; std::getline(page, line) && line.starts_with(' ');) item += line;
+    std::vector<std::string> patterns;
+    std::istringstream in(item);
+    for (std::string part; std::getline(in, part, '`');) {
+        if (part.starts_with('~')) patterns.push_back(part);
+    }
+    return patterns;
+}
+
 class Acl : public CliDoctor {
   protected:
     static constexpr int kServers = 3;
@@ -143,6 +158,30 @@ TEST_F(Acl, the_whole_client_needs_no_more_than_is_documented) {
         EXPECT_EQ(with_nodes(args).how, "exit code 0");
     }
     EXPECT_EQ(with_nodes({"run", "orders:1", "--slots", "2", "--", "true"}).how, "exit code 0");
+    for (int i = 0; i < kServers; ++i) EXPECT_EQ(server(i).command({"ACL", "LOG"}), "");
+}
+
+TEST_F(Acl, names_with_braces_need_the_documented_patterns_and_no_more) {
+    const std::string name = "orders:{7}";
+    EXPECT_NE(with_nodes({"run", name, "--", "true"}).how, "exit code 0");
+    std::vector<std::string> command = documented_patterns_for_braces();
+    command.insert(command.begin(), {"ACL", "SETUSER", "locks"});
+    for (int i = 0; i < kServers; ++i) {
+        ASSERT_EQ(server(i).command(command), "OK");
+        ASSERT_EQ(server(i).command({"ACL", "LOG", "RESET"}), "OK");
+    }
+    auto service = open();
+    ASSERT_TRUE(service) << text_of(service);
+    auto reader = service->acquire(name, {.ttl = 20s, .shared = true}).get();
+    ASSERT_TRUE(reader) << text_of(reader);
+    auto writer = service->acquire(name, {.ttl = 20s, .wait = 20s});
+    EXPECT_TRUE(eventually([&] { return holding("quorumlock:writer::" + name) == kServers; }));
+    EXPECT_TRUE(reader->release().get());
+    EXPECT_TRUE(writer.get());
+    const CliEnd job = with_nodes({"run", name, "--wait", "20s", "--once-per", "1h", "--", "true"});
+    EXPECT_EQ(job.how, "exit code 0") << job.err;
+    const CliEnd slot = with_nodes({"run", name, "--slots", "2", "--", "true"});
+    EXPECT_EQ(slot.how, "exit code 0") << slot.err;
     for (int i = 0; i < kServers; ++i) EXPECT_EQ(server(i).command({"ACL", "LOG"}), "");
 }
 

@@ -12,6 +12,7 @@
 
 #include "tests/integration/cli_program.h"
 #include "tests/integration/five_redis.h"
+#include "tests/support/dapr_sidecar.h"
 
 #ifdef QUORUMLOCK_EXAMPLES
 namespace quorumlock::testing {
@@ -110,6 +111,20 @@ TEST_P(StaleWriter, stopped_past_its_lease_is_refused_when_it_goes_on) {
         << first.out();
     EXPECT_TRUE(resource_has("by the second"));
     EXPECT_FALSE(resource_has("by the first"));
+}
+
+TEST_P(StaleWriter, a_holder_without_a_fencing_token_writes_nothing) {
+    if (::access(writer("", "")[0].c_str(), X_OK) != 0) GTEST_SKIP() << "not built";
+    QL_NEEDS_SIDECAR();
+    const DaprSidecar sidecar({.redis_port = servers_[0]->port()});
+    Line line(dir_.file("line"));
+    ProcessOptions options = cli_options({{"QUORUMLOCK_NODES", sidecar.uri()}});
+    options.input_path = line.path();
+    Process holder(writer("unfenced", "30000"), options);
+    line.say();
+    EXPECT_EQ(end_of(holder).how, "exit code 1");
+    EXPECT_EQ(holder.out(), "holding, fence 0\nthis holder: failed\n");
+    EXPECT_FALSE(resource_has("unfenced"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Of, StaleWriter,
