@@ -19,9 +19,10 @@ GONE = {
     "0.2.0": set(),
     "0.3.0": set(),
     "0.4.0": set(),
+    "0.5.0": set(),
 }
 # Their deprecated fields come last, because 0.2.0 had other fields in those places.
-REORDERED = {"0.1.0": {"nodes::Abilities", "testing::Cannot"}, "0.2.0": set(), "0.3.0": set(), "0.4.0": set()}
+REORDERED = {"0.1.0": {"nodes::Abilities", "testing::Cannot"}}
 SCOPES = {"NamespaceDecl", "CXXRecordDecl", "EnumDecl", "ClassTemplateSpecializationDecl"}
 TEMPLATES = {"ClassTemplateDecl", "FunctionTemplateDecl", "TypeAliasTemplateDecl"}
 NAMED = {"FieldDecl", "VarDecl", "CXXMethodDecl", "CXXConversionDecl", "FunctionDecl", "EnumConstantDecl",
@@ -72,7 +73,7 @@ def findings(version, old, new):
             yield f"{name} of {version} is gone"
     for struct, fields in old.fields.items():
         now = [name for name in new.fields.get(struct, []) if name in fields]
-        if now != [name for name in fields if name in now] and struct not in REORDERED[version]:
+        if now != [name for name in fields if name in now] and struct not in REORDERED.get(version, ()):
             yield f"the fields of {struct} are not in the order of {version}"
 
 
