@@ -12,9 +12,8 @@ namespace quorumlock::resp {
 
 namespace {
 
-/// When hiredis parses beyond this position, it moves the rest of its buffer to the front.
-constexpr std::size_t kMovesAfter = 1024;
-/// Small slices keep the cost of that linear for a large batch.
+/// hiredis moves the rest of its buffer after each KiB that it has parsed. Small slices keep the
+/// cost of a large batch linear.
 constexpr std::size_t kSlice = 4096;
 /// Buffers that are larger than this after a reply are freed.
 constexpr std::size_t kKeptBytes = 64 * kSlice;
@@ -158,22 +157,7 @@ void Reader::pass_on(std::size_t size) {
     input_.remove_prefix(slice.size());
 }
 
-/// The commands of one write often get the same short reply, such as `:1` for each release.
-/// Skipping these repetitions gains about 2 % without fencing tokens, with 32 locks in flight.
 Reader::Next Reader::next() {
-    if (last_size_ == 0 || parser_->pos >= kMovesAfter) return parse();
-    const std::string_view bytes = unparsed(*parser_);
-    if (bytes.size() < last_size_) return parse();
-    for (std::size_t i = 0; i < last_size_; ++i) {
-        if (bytes[i] != last_[i]) return parse();
-    }
-    parser_->pos += last_size_;
-    fed_ -= last_size_;
-    return Next::value;
-}
-
-Reader::Next Reader::parse() {
-    last_size_ = 0;
     if (!error_.empty()) return Next::broken;
     if (fed_ == 0) pass_on(kSlice);
     if (fed_ == 0) return Next::need_more;
@@ -192,12 +176,6 @@ Reader::Next Reader::parse() {
         const std::size_t rest = reply != nullptr ? unparsed(*parser_).size() : 0;
         if (fed_ - rest > kMaxReplyBytes) return fail(kTooLarge);
         if (reply != nullptr) {
-            // The reply's bytes are still in the buffer, unless hiredis has just moved it.
-            if (const std::size_t size = fed_ - rest;
-                size <= std::min(last_.size(), parser_->pos)) {
-                std::copy_n(parser_->buf + parser_->pos - size, size, last_.data());
-                last_size_ = size;
-            }
             fed_ = rest;
             if (value_.type == Type::array) place_elements();
             return Next::value;

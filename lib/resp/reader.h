@@ -3,7 +3,6 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -65,7 +64,6 @@ class Reader {
     };
 
     void pass_on(std::size_t size);
-    Next parse();
     void begin_reply();
     void place_elements();
     Next fail(std::string why);
@@ -75,10 +73,8 @@ class Reader {
     std::size_t fed_ = 0;     ///< Bytes that hiredis has got since the last complete reply.
 
     Value value_;
-    std::array<char, 5> last_{};  ///< Its bytes, if they fit.
-    std::size_t last_size_ = 0;   ///< 0: they don't, or there is no value.
-    std::vector<Part> parts_;     ///< Its elements at all depths, in the order of their arrival.
-    std::string texts_;           ///< Its text, or those of the parts, one after the other.
+    std::vector<Part> parts_;  ///< Its elements at all depths, in the order of their arrival.
+    std::string texts_;        ///< Its text, or those of the parts, one after the other.
     std::vector<Value> values_;
     const char* refusal_ = nullptr;  ///< Why a callback has stopped hiredis.
     std::string error_;
