@@ -15,6 +15,9 @@ bool has_hash_tag(std::string_view name) noexcept {
 
 namespace {
 
+/// Half of DEFAULT_LIFE_MS in scripts/parts/count.lua.
+constexpr Nanos kDefaultRetention = std::chrono::minutes(1);
+
 void append_key(std::string& to, std::string_view prefix, std::string_view resource) {
     const bool tagged = has_hash_tag(resource);
     to += prefix;
@@ -71,7 +74,7 @@ Proposal RedisCommands::propose(const Ask& ask, const ServerClock& clock, Instan
 /// A late SET is harmless only if no client's counter has a shorter life. So this is the default,
 /// which no other default is below.
 bool RedisCommands::expects_new_name(const PlainAcquire& history) const noexcept {
-    return retention_ == std::chrono::minutes(1) && history.has_streak(streak_);
+    return retention_ == kDefaultRetention && history.has_streak(streak_);
 }
 
 /// The expiry is absolute. So if the SET comes after a larger counter has expired, its own counter
@@ -93,18 +96,17 @@ template <class Write>
 auto RedisCommands::with_counting(const VoteCommand& command, const Write& write) const {
     using resp::Decimal;
     const Proposal& proposal = command.proposal;
+    const Decimal wall(command.counter), from(command.restarts ? kMaxFence : counts_from_);
+    const std::string_view trusts = command.judges ? "0" : "1";
+    if (proposal.number == 0 && retention_ == kDefaultRetention) {
+        if (command.judges) return write(wall.view(), from.view());
+        return write(wall.view(), from.view(), trusts);
+    }
     // Rule F4: the counter expires only after the clock has passed the proposal.
     const Decimal life(whole_ms(counter_life() + proposal.max_lead));
-    const Decimal wall(command.counter), from(command.restarts ? kMaxFence : counts_from_);
-    const std::string_view judges = command.judges ? "1" : "0";
-    if (proposal.number > 0) {
-        return write(life.view(), wall.view(), judges, from.view(), Decimal(proposal.number).view(),
-                     Decimal(in_us(proposal.max_lead)).view());
-    }
-    if (counts_from_ > 0 || command.restarts)
-        return write(life.view(), wall.view(), judges, from.view());
-    if (command.judges) return write(life.view(), wall.view(), judges);
-    return write(life.view(), wall.view());
+    if (proposal.number == 0) return write(wall.view(), from.view(), trusts, life.view());
+    return write(wall.view(), from.view(), trusts, life.view(), Decimal(proposal.number).view(),
+                 Decimal(in_us(proposal.max_lead)).view());
 }
 
 std::string_view RedisCommands::compose_anew(const VoteCommand& command) {

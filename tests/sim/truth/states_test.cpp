@@ -50,8 +50,8 @@ TEST_F(TruthState, locks_may_be_set_and_counters_not) {
     all_same(catalogue());
     const std::string counter = "quorumlock:fence:{r}";
     same({"SET", counter, "1"});
-    same({"EVAL", std::string(nodes::kAcquireScript), "2", "r", counter, kToken, "60000", "60000",
-          "0"});
+    same({"EVAL", std::string(nodes::kAcquireScript), "2", "r", counter, kToken, "60000", "0", "0",
+          "1", "60000"});
     same({"GET", "r"});
     same({"GET", counter});
 }

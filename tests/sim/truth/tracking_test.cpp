@@ -97,7 +97,8 @@ TEST_F(TruthTracking, a_script_that_reads_anything_remembers_all_its_keys) {
 
 TEST_F(TruthTracking, a_refused_acquire_subscribes_and_a_granted_one_does_not) {
     const Command acquire{
-        "EVAL", std::string(nodes::kAcquireScript), "2", "k", "f", kToken, "100000", "900000", "0"};
+        "EVAL",  std::string(nodes::kAcquireScript), "2", "k", "f", kToken, "100000", "0", "0", "1",
+        "900000"};
     same({"SET", "f", "41"});
     listen();
     cached(1, acquire);

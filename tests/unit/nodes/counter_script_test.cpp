@@ -1,9 +1,10 @@
-// What the scripts do with a fencing counter, on a real server. Rules F3, F4 and F7.
+// What the scripts do with a fencing counter, on a real server. Rules F3, F4, F5 and F7.
 #include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "lib/nodes/redis/redis_scripts.h"
@@ -25,10 +26,25 @@ class CounterScript : public ::testing::Test {
         const std::string script = "local reply = (function() " + std::string(kAcquireScript) +
                                    " end)() return type(reply) == 'table' and -reply[1] or reply";
         std::vector<std::string> words{"EVAL", script, "2", "r", "c", "token"};
-        words.insert(words.end(), {"1000000", "2000000", std::to_string(now / kSecond), "0", "0"});
+        words.insert(words.end(), {"1000000", std::to_string(now / kSecond), "0", "1", "2000000"});
         for (const std::int64_t number : proposal) words.push_back(std::to_string(number));
         reply = server.command(words);
         return std::stol(server.command({"GET", "c"}));
+    }
+    /// Without the optional arguments. Returns the error, or the lifetime that the counter was
+    /// given.
+    std::string acquire_by_default(std::int64_t wall) {
+        const std::string script = R"(
+            local life_ms
+            local redis = {error_reply = redis.error_reply, pcall = function(...)
+                if select(2, ...) == 'c' then life_ms = select(5, ...) end
+                return redis.pcall(...)
+            end}
+            local reply = (function() )" +
+                                   std::string(kAcquireScript) + R"( end)()
+            return type(reply) == 'table' and reply.err or life_ms)";
+        return server.command({"EVAL", script, "2", "r", "c", "token", "1000000",
+                               std::to_string(wall / kSecond), "0"});
     }
     std::int64_t life_ms() { return std::stol(server.command({"PTTL", "c"})); }
 
@@ -47,6 +63,18 @@ TEST_F(CounterScript, a_counter_is_prolonged_where_its_number_is_old) {
     store(now - 70 * kSecond);
     EXPECT_GE(acquire(), now) << "old";
     EXPECT_GT(life_ms(), 1'900'000);
+}
+
+TEST_F(CounterScript, a_counter_lives_for_twice_the_default_retention_unless_told_otherwise) {
+    EXPECT_EQ(acquire_by_default(now), "120000");
+}
+
+TEST_F(CounterScript, a_clock_that_is_off_starts_no_counter_unless_it_is_trusted) {
+    EXPECT_THAT(acquire_by_default(now - kHour), ::testing::StartsWith("QLCLOCK"));
+    EXPECT_EQ(server.command({"EXISTS", "r", "c"}), "0");
+    server.command({"EVAL", std::string(kAcquireScript), "2", "r", "c", "token", "1000000",
+                    std::to_string((now - kHour) / kSecond), "0", "1"});
+    EXPECT_EQ(server.command({"EXISTS", "r", "c"}), "2");
 }
 
 TEST_F(CounterScript, a_counter_ahead_of_the_clock_lasts_until_the_clock_has_passed_it) {

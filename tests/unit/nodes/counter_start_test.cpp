@@ -89,7 +89,7 @@ class RedisNodeProposal : public RedisNodeTest {
 
 TEST_F(RedisNodeProposal, follows_a_server_that_has_started_at_its_own_clock) {
     open_with_clock(0s);
-    EXPECT_THAT(acquire_fenced(), ::testing::EndsWith(" 1 0 " + clock(2ms) + " 4000"));
+    EXPECT_THAT(acquire_fenced(), ::testing::EndsWith(" 0 0 120004 " + clock(2ms) + " 4000"));
     redis.reply("*1\r\n:" + clock(3s) + "\r\n");
     ASSERT_EQ(heard.size(), 1U);
     EXPECT_EQ(std::to_string(heard[0].counter), clock(3s));
@@ -98,7 +98,8 @@ TEST_F(RedisNodeProposal, follows_a_server_that_has_started_at_its_own_clock) {
 
 TEST_F(RedisNodeProposal, is_not_sent_to_a_server_whose_clock_is_off) {
     open_with_clock(-1h);
-    EXPECT_THAT(acquire_fenced(), ::testing::EndsWith(" 1")) << "the server judges its clock";
+    EXPECT_THAT(acquire_fenced(), ::testing::MatchesRegex(".* 10000 [0-9]+ 0"))
+        << "the server judges its clock";
 }
 
 }  // namespace

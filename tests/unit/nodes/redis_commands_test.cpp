@@ -36,6 +36,25 @@ class RedisCommandsTest : public ::testing::Test {
     RedisCommands commands_{1h};
 };
 
+TEST_F(RedisCommandsTest, leave_out_what_the_acquire_script_assumes) {
+    RedisCommands usual{1min};
+    usual.count_from(5);
+    VoteCommand acquire{.step = Step::acquire,
+                        .fence = true,
+                        .judges = true,
+                        .resource = "r",
+                        .token = &token_,
+                        .ttl = 10s,
+                        .counter = 7};
+    EXPECT_EQ(usual.compose(acquire),
+              command({"EVALSHA", kAcquireSha, "2", "r", "quorumlock:fence:{r}", token_.view(),
+                       "10000", "7", "5"}));
+    acquire.judges = false;
+    EXPECT_EQ(usual.compose(acquire),
+              command({"EVALSHA", kAcquireSha, "2", "r", "quorumlock:fence:{r}", token_.view(),
+                       "10000", "7", "5", "1"}));
+}
+
 TEST_F(RedisCommandsTest, write_each_step) {
     const std::string_view token = token_.view();
     EXPECT_EQ(written({.step = Step::acquire, .ttl = 10s}),
@@ -46,11 +65,11 @@ TEST_F(RedisCommandsTest, write_each_step) {
               command({"EVALSHA", kAcquireSha, "1", "r", token, "10000"}));
     EXPECT_EQ(written({.step = Step::acquire, .fence = true, .ttl = 10s, .counter = 7}),
               command({"EVALSHA", kAcquireSha, "2", "r", "quorumlock:fence:{r}", token, "10000",
-                       "7200000", "7"}));
+                       "7", "0", "1", "7200000"}));
     EXPECT_EQ(
         written({.step = Step::acquire, .fence = true, .judges = true, .ttl = 10s, .counter = 7}),
-        command({"EVALSHA", kAcquireSha, "2", "r", "quorumlock:fence:{r}", token, "10000",
-                 "7200000", "7", "1"}));
+        command({"EVALSHA", kAcquireSha, "2", "r", "quorumlock:fence:{r}", token, "10000", "7", "0",
+                 "0", "7200000"}));
     EXPECT_EQ(
         written({.step = Step::raise, .ttl = 10s, .counter = 8}),
         command({"EVALSHA", kRaiseSha, "2", "r", "quorumlock:fence:{r}", token, "8", "7200000"}));

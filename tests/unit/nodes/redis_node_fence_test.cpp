@@ -25,8 +25,10 @@ class RedisNodeFence : public RedisNodeTest {
     std::string seconds(Nanos behind = Nanos{0}) const {
         return std::to_string((env.wall_now() - behind).count() / 1'000'000'000);
     }
-    /// Likewise, with the flag that the server checks its own clock against it.
-    std::string wall(Nanos behind = Nanos{0}) const { return seconds(behind) + " 1"; }
+    /// The arguments after the TTL, if the server must check its clock against this machine's.
+    std::string counting(Nanos behind = Nanos{0}, const std::string& from = "0") const {
+        return seconds(behind) + " " + from + " 0 14400000";
+    }
     void raise(char who, std::uint32_t tag, std::int64_t counter) {
         const Token mine = token(who);
         node->ask({.step = Step::raise, .resource = "r", .token = &mine, .counter = counter}, *this,
@@ -39,7 +41,7 @@ TEST_F(RedisNodeFence, an_acquire_asks_for_the_counter_and_reports_it) {
     for (std::uint32_t tag = 1; tag <= 4; ++tag) acquire_fenced('a', tag);
     env.run();
     EXPECT_EQ(redis.take()[0],
-              "1: ACQUIRE r quorumlock:fence:{r} " + word('a') + " 10000 14400000 " + wall());
+              "1: ACQUIRE r quorumlock:fence:{r} " + word('a') + " 10000 " + counting());
     redis.reply(":41\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n*2\r\n:0\r\n:-1\r\n-OOM x\r\n");
     EXPECT_THAT(take_outcomes(),
                 ElementsAre(Heard{1, NodeVote::granted, 0, CauseClass::none, "", 41},
@@ -88,7 +90,7 @@ TEST_F(RedisNodeFence, after_noscript_the_text_goes_out_only_before_its_undo) {
     EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, NodeVote::failed, 0, CauseClass::busy}))
         << "the undo of b is on its way already";
     EXPECT_THAT(redis.take(), ElementsAre(HasSubstr("ACQUIRE_TEXT r quorumlock:fence:{r} " +
-                                                    word('a') + " 10000 14400000 " + wall())));
+                                                    word('a') + " 10000 " + counting())));
     redis.reply(":0\r\n:8\r\n");
     EXPECT_THAT(take_outcomes(),
                 ElementsAre(Heard{1, NodeVote::granted, 0, CauseClass::none, "", 8}));
@@ -117,19 +119,19 @@ TEST_F(RedisNodeFence, a_clock_that_is_off_starts_no_counter_unless_others_agree
     redis.reply("-QLCLOCK its clock is 3600 s off\r\n");
     acquire_fenced('b', 2);
     env.run();
-    EXPECT_THAT(redis.take(), ElementsAre(HasSubstr(" 10000 14400000 " + wall())))
+    EXPECT_THAT(redis.take(), ElementsAre(HasSubstr(" 10000 " + counting())))
         << "read again after the refusal";
     redis.reply(":8\r\n");
     env.wall_offset += s(3600);
     acquire_fenced('b', 2);
     env.run();
-    EXPECT_THAT(redis.take(), ElementsAre(HasSubstr(" 10000 14400000 " + wall(s(3600)))))
+    EXPECT_THAT(redis.take(), ElementsAre(HasSubstr(" 10000 " + counting(s(3600)))))
         << "setting this machine's clock does not make a server wrong";
     redis.reply(":9\r\n");
     node->trust_clock(true);
     acquire_fenced('b', 2);
     env.run();
-    EXPECT_THAT(redis.take(), ElementsAre(EndsWith(" 14400000 " + seconds(s(3600)))));
+    EXPECT_THAT(redis.take(), ElementsAre(EndsWith(seconds(s(3600)) + " 0 1 14400000")));
 }
 
 TEST_F(RedisNodeFence, a_counter_stands_in_the_same_cluster_slot_as_its_lock) {
@@ -400,7 +402,7 @@ TEST_F(RedisNodeFence, a_promoted_server_takes_no_counter_from_before) {
     open();
     acquire_fenced('a', 1);
     env.run();
-    EXPECT_THAT(redis.take(), ElementsAre(EndsWith(wall() + " 105000000")))
+    EXPECT_THAT(redis.take(), ElementsAre(EndsWith(counting({}, "105000000"))))
         << "its primary may count on for 15 s";
 }
 
@@ -410,7 +412,7 @@ TEST_F(RedisNodeFence, a_server_that_has_restarted_takes_no_counter_from_before)
     open();
     acquire_fenced('a', 1);
     env.run();
-    EXPECT_THAT(redis.take(), ElementsAre(EndsWith(wall() + " 61000000")));
+    EXPECT_THAT(redis.take(), ElementsAre(EndsWith(counting({}, "61000000"))));
 }
 
 TEST_F(RedisNodeFence, a_primary_without_its_replicas_is_looked_for_anew) {

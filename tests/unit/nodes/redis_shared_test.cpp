@@ -41,11 +41,11 @@ TEST(RedisShared, writes_each_step_of_a_reader) {
     EXPECT_EQ(
         written({.step = Step::acquire, .by_text = true, .fence = true, .ttl = 10s, .counter = 7}),
         command({"EVAL", kAcquireSharedScript, "4", "r", counter, readers, writer, value, "10000",
-                 "7200000", "7"}));
+                 "7", "0", "1", "7200000"}));
     EXPECT_EQ(
         written({.step = Step::acquire, .fence = true, .judges = true, .ttl = 10s, .counter = 7}),
         command({"EVALSHA", kAcquireSharedSha, "4", "r", counter, readers, writer, value, "10000",
-                 "7200000", "7", "1"}));
+                 "7", "0", "0", "7200000"}));
     EXPECT_EQ(written({.step = Step::repair, .ttl = 10s}),
               command({"EVALSHA", kAcquireSharedSha, "3", "r", "r", readers, value, "10000"}));
     EXPECT_EQ(written({.step = Step::raise, .ttl = 10s, .counter = 8}),

@@ -5,15 +5,19 @@
 -- finish_count(). Lua makes functions anew for each run, and a young counter needs none. That saves a
 -- tenth of the acquire script's time.
 --
--- ARGV[3]  the counter's lifetime in ms
--- ARGV[4]  the client's wall clock in whole seconds
--- ARGV[5]  optional. 1: start no counter if the server's clock differs from the client's
--- ARGV[6]  optional. A smaller counter may lack the last counts, and starts again
+-- With default options, a young counter needs only the first two of these arguments. Sending all
+-- four costs a server 4 % more for each lock.
+--
+-- ARGV[3]  the client's wall clock in whole seconds
+-- ARGV[4]  a smaller counter may lack the last counts, and starts again
+-- ARGV[5]  optional. 1: start a counter even if the server's clock differs from the client's
+-- ARGV[6]  optional. The counter's lifetime in ms
 -- ARGV[7]  optional. The number that the client proposes to all servers, in case the counter starts
 -- ARGV[8]  with ARGV[7]. How far that number may be ahead of this server's clock
 local SECOND = 1e6
 local MAX_CLOCK_ERROR = 10 * SECOND
-local life_ms, proposal = ARGV[3], ARGV[7]
+local DEFAULT_LIFE_MS = 120000
+local life_ms, proposal = ARGV[6] or DEFAULT_LIFE_MS, ARGV[7]
 local max_age = life_ms * 1000 / 2
 if max_age > 60 * SECOND then max_age = 60 * SECOND end
 
@@ -21,8 +25,8 @@ local number = redis.pcall('INCR', counter)
 local unsure
 if type(number) == 'number' then
     -- The number shows the counter's age. While it is young, INCR is enough.
-    local age = ARGV[4] * SECOND - number
-    unsure = ARGV[6] and number - ARGV[6] < 0
+    local age = ARGV[3] * SECOND - number
+    unsure = number - ARGV[4] < 0
     if age < max_age and age > -2 * MAX_CLOCK_ERROR and not unsure then return number end
 end
 --#include errors
@@ -56,8 +60,8 @@ local function finish_count()
         return why
     end
     -- The client has rounded its clock down, so the server may be a second further ahead.
-    local ahead = now - ARGV[4] * SECOND
-    local wrong_clock = ARGV[5] == '1' and
+    local ahead = now - ARGV[3] * SECOND
+    local wrong_clock = ARGV[5] ~= '1' and
         (ahead > MAX_CLOCK_ERROR + SECOND or ahead < -MAX_CLOCK_ERROR)
     if created and wrong_clock then
         local message = string.format('QLCLOCK its clock is %.0f s off', ahead / SECOND)
