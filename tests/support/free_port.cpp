@@ -1,11 +1,17 @@
 #include "tests/support/free_port.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cstdlib>
+#include <mutex>
 #include <random>
+#include <string>
+#include <utility>
 
 #include "tests/support/give_up.h"
 
@@ -28,13 +34,35 @@ bool can_bind(std::uint16_t port) {
     return ok;
 }
 
+/// Each port is a byte of one file, which all test programs of this user share.
+bool lock_byte(std::uint16_t port, short type) {
+    static const int fd =
+        ::open(("/tmp/quorumlock-test-ports-" + std::to_string(::getuid())).c_str(),
+               O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    struct flock byte {};
+    byte.l_type = type;
+    byte.l_start = port;
+    byte.l_len = 1;
+    return fd < 0 || ::fcntl(fd, F_SETLK, &byte) == 0;
+}
+
 }  // namespace
+
+bool claim_port(std::uint16_t port) {
+    static std::mutex mutex;
+    static std::array<std::uint16_t, kClaimedPorts> claimed{};
+    static std::size_t count = 0;
+    const std::lock_guard lock(mutex);
+    if (std::ranges::count(claimed, port) > 0 || !lock_byte(port, F_WRLCK)) return false;
+    lock_byte(std::exchange(claimed[count++ % claimed.size()], port), F_UNLCK);
+    return true;
+}
 
 std::uint16_t free_port() {
     std::random_device random;
     for (int tries = 0; tries < 1000; ++tries) {
         const auto port = static_cast<std::uint16_t>(10'000 + random() % 22'000);
-        if (can_bind(port)) return port;
+        if (claim_port(port) && can_bind(port)) return port;
     }
     give_up("no free port on 127.0.0.1 in 10000..31999");
 }

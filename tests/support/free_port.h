@@ -2,11 +2,20 @@
 // outgoing connections, so the test's own connections cannot take it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 namespace quorumlock::testing {
 
-/// Another process may still take the port first. If bind() fails, get another one.
+/// A process keeps this many claims, the latest ones.
+inline constexpr std::size_t kClaimedPorts = 256;
+
+/// Keeps other tests from the port, also while nobody listens there. A client whose server is dead
+/// would otherwise reach another test's server, and have that test's servers quarantined (rule G3).
+/// Returns false if the port is claimed already.
+bool claim_port(std::uint16_t port);
+
+/// The port is claimed. Another program may still take it first. If bind() fails, get another one.
 std::uint16_t free_port();
 
 }  // namespace quorumlock::testing
