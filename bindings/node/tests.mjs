@@ -9,8 +9,6 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { connect, LockError } from 'quorumlock'
 
 // ---- servers ----
@@ -553,20 +551,19 @@ test('a service needs file descriptors, and says so', async () => {
   assert.match(stdout, /too many/)
 })
 
-test('a forgotten lock is neither released nor renewed, and there is a warning', { timeout: 30_000 }, async () => {
-  setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc')
-  let warning
-  process.once('warning', (w) => { warning = w })
-  locks.acquire('forgotten', { ttl: 2000, renew: true })
-  while (await keysOf('forgotten') !== ':1,:1,:1') await sleep(5)
-  for (let i = 0; i < 3 || !warning; i++) {
-    collect()
-    await sleep(10)
-  }
-  assert.equal(warning.code, 'QUORUMLOCK_FORGOTTEN')
-  assert.equal(await keysOf('forgotten'), ':1,:1,:1')
-  while (await keysOf('forgotten') !== ':0,:0,:0') await sleep(50)
+// In a process of its own, because each process warns only once.
+test('a forgotten lock is neither released nor renewed, and there is a warning', async () => {
+  const { stdout } = await run(`
+    const { setTimeout: sleep } = require('node:timers/promises')
+    const locks = connect(process.env.QUORUMLOCK_NODES, { nodeTimeout: 5000 })
+    let warning
+    process.on('warning', (w) => { if (w.code === 'QUORUMLOCK_FORGOTTEN') warning = w })
+    const asked = performance.now()
+    await locks.acquire('forgotten', { ttl: 2000, renew: true }).then(() => {})
+    for (; !warning; await sleep(10)) gc()
+    await locks.acquire('forgotten', { wait: 20_000 })
+    console.log(performance.now() - asked > 1900, warning.message)`, '--expose-gc')
+  assert.match(stdout, /^true The lock "forgotten" was neither released/)
 })
 
 // ---- the package ----

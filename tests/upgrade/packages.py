@@ -18,6 +18,8 @@ CORRECTED = {
     "python": {},
     "node": {},
 }
+# A process warns only once, and the garbage of an earlier test may use up that warning.
+ALONE = "a forgotten lock is neither released nor renewed, and there is a warning"
 OLD = releases.sources("0.2.0") / "bindings"
 
 
@@ -40,7 +42,8 @@ def python(work):
 
 def node(work):
     tests = (OLD / "node/tests.mjs").read_text()
-    for name in CORRECTED["node"]:
+    (work / "alone.mjs").write_text(tests)
+    for name in (*CORRECTED["node"], ALONE):
         assert f"test('{name}'" in tests, name
         tests = tests.replace(f"test('{name}'", f"test.skip('{name}'")
     (work / "tests.mjs").write_text(tests)
@@ -49,7 +52,10 @@ def node(work):
         shutil.copy(OLD / name, work)
     releases.output_of("npm", "install", "--silent", "--no-audit", "--no-fund", "--prefer-offline",
                        package("node", "quorumlock-*.tgz"), "typescript@5", "@types/node@18", cwd=work)
-    return subprocess.run(["node", "--test", "--test-reporter=spec", "tests.mjs"], cwd=work, check=False)
+    test = ["node", "--test", "--test-reporter=spec"]
+    # The first of the two gets the warning about new servers.
+    subprocess.run([*test, f"--test-name-pattern=a disposed lock|{ALONE}", "alone.mjs"], cwd=work, check=True)
+    return subprocess.run([*test, "tests.mjs"], cwd=work, check=False)
 
 
 if __name__ == "__main__":
