@@ -21,6 +21,7 @@ GONE = {
     "0.4.0": set(),
     "0.5.0": set(),
     "0.5.1": set(),
+    "0.5.2": set(),
 }
 # Their deprecated fields come last, because 0.2.0 had other fields in those places.
 REORDERED = {"0.1.0": {"nodes::Abilities", "testing::Cannot"}}

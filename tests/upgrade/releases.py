@@ -19,7 +19,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "quorumlock"
 NEW = pathlib.Path(os.environ.get("NEW_QUORUMLOCK") or ROOT / "build/release/bin/quorumlock")
 COMMITS = {"0.1.0": "ee0cbff", "0.2.0": "eaf9f39", "0.3.0": "e12e5ae", "0.4.0": "0d3fa1e", "0.5.0": "5e690a4",
-           "0.5.1": "6a1c0be"}
+           "0.5.1": "6a1c0be", "0.5.2": "ba2a215"}
 PACKAGES = {"0.1.0": "libcurl4-openssl-dev"}  # beside those of today's version
 
 
