@@ -31,7 +31,6 @@ EXCEPTIONS = {
     "NamedLocks::open": "likewise: tests/integration",
     "Operation::ready": "belongs to no service, for doubles in tests: tests/unit/service",
     "Operation::as_future": "is then() with a promise: tests/conformance",
-    "ServiceOptions::prefix": "only renames keys: tests/integration/cli_prefix_test.cpp",
     "ServiceOptions::loop": "one thread plays all loops: tests/integration",
     "ServiceOptions::nodes": "the world has Redis servers and sidecars: tests/unit/service",
 }

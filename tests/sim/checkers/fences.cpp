@@ -18,7 +18,8 @@ std::string counter_at(int node, int resource, std::int64_t number) {
 Fences::Fences(const Ledger& ledger, Verdict& verdict)
     : verdict_(verdict), granted_(ledger.plan().resources.size()) {
     for (std::size_t i = 0; i < granted_.size(); ++i) {
-        const std::string key = nodes::counter_key(ledger.plan().resources[i]);
+        const Plan& plan = ledger.plan();
+        std::string key = plan.prefix + nodes::counter_key(plan.prefix + plan.resources[i]);
         keys_.emplace(std::move(key), static_cast<int>(i));
     }
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/nodes/redis/redis_scripts.h"
+
 namespace quorumlock::sim {
 
 namespace {
@@ -16,6 +18,16 @@ bool is_guarded_against(FaultKind kind) {
 bool is_shared(const std::vector<std::string_view>& words) {
     return std::any_of(words.begin(), words.end(),
                        [](std::string_view word) { return word == kSharedName; });
+}
+
+/// The command without the prefix, and with the script in place of DELEX or DELIFEQ (rule R5).
+std::vector<std::string_view> in_plain_form(std::vector<std::string_view> words,
+                                            std::string_view prefix) {
+    for (std::string_view& word : words) {
+        if (word.starts_with(prefix)) word.remove_prefix(prefix.size());
+    }
+    if (words[0] != "DELEX" && words[0] != "DELIFEQ") return words;
+    return {"EVALSHA", nodes::kReleaseSha, "1", words[1], words.back()};
 }
 
 }  // namespace
@@ -69,11 +81,15 @@ void Judge::on_command(SimServer& server, Link* link, std::int64_t written,
         ledger.asked(link->process().index(), link->service, server.index(), world_.now());
     }
     fences.read(words[0]);
-    if (!is_shared(words)) commands.read(server, link, written, words);
+    const std::vector<std::string_view> plain = in_plain_form(words, ledger.plan().prefix);
+    if (!is_shared(plain)) commands.read(server, link, written, plain);
 }
 
 void Judge::on_key_set(SimServer& server, Link* link, std::string_view key, std::string_view value,
                        WallMicros expires) {
+    if (!key.starts_with(ledger.plan().prefix)) {
+        verdict.report("commands", "the key " + in_words(key) + " lacks the prefix");
+    }
     fences.key_set(server, key, value, expires);
     if (Attempt* const changed = commands.key_set(server, link, key, value, expires)) {
         leftovers.on_set(server, *changed);

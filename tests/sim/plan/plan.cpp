@@ -229,6 +229,7 @@ Plan Plan::draw(std::uint64_t seed) {
     }
     Random sharing(seed, Luck::sharing);
     if (!plan.dapr && sharing.chance(1, 4)) plan.sharers = sharing.number(2, 6);
+    if (!plan.dapr) draw_keys(plan);
     Random faults(seed, Luck::faults);
     draw_faults(plan, faults);
     draw_notification_faults(plan, waiting);

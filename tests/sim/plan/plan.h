@@ -44,6 +44,7 @@ struct NodePlan {
     bool no_kill = false;
     bool no_info = false;
     bool no_tracking = false;
+    ConditionalDelete conditional_delete = ConditionalDelete::none;
 };
 
 struct ProcessPlan {
@@ -71,6 +72,7 @@ struct Plan {
     int vendors = 0;                 ///< Clients of other vendors.
     bool guesses_new_names = false;  ///< Every acquire tries rule F9, not only after a streak.
     int sharers = 0;                 ///< Clients that read and write under the lock kSharedName.
+    std::string prefix;              ///< The same for every process.
     std::vector<std::string> resources;
     /// All clients use the first `ordinary` resources. The others are for `several`.
     std::size_t ordinary = 0;
@@ -83,7 +85,7 @@ struct Plan {
 
     /// A resource's key on the servers.
     std::string key(const std::string& resource) const {
-        return dapr ? kDaprKeys + resource : resource;
+        return dapr ? kDaprKeys + resource : prefix + resource;
     }
     int quorum() const noexcept { return static_cast<int>(nodes.size()) / 2 + 1; }
     /// Whether restarts without the data excuse nothing, because rule G1 protects every lock.
@@ -105,6 +107,8 @@ void become_dapr(Plan& plan, Random& random);
 /// May turn a plan into one in which many clients of a process wait for one resource, and in which
 /// some servers send no notifications. Only its faults are still to be drawn (plan_waiting.cpp).
 void draw_waiting(Plan& plan, Random& random);
+/// Draws the prefix, the labels, and how each server deletes a lock (plan_keys.cpp).
+void draw_keys(Plan& plan);
 /// May add clients that need several locks at once (plan_several.cpp).
 void draw_several(Plan& plan, Random& random);
 /// Adds faults of the second connections (plan_waiting.cpp).

@@ -32,7 +32,8 @@ std::string noperm(const CommandRow& row) {
 
 /// This user may use SET on locks, but not on fencing counters.
 bool forbidden_key(const SimRedisState& state, const CommandRow& row, const Words& words) noexcept {
-    return state.no_counters && row.run == run_set && words[1].starts_with(nodes::kCounterPrefix);
+    return state.no_counters && row.run == run_set &&
+           words[1].find(nodes::kCounterPrefix) != std::string_view::npos;
 }
 
 constexpr std::string_view kNoKey =

@@ -64,6 +64,8 @@ std::span<const std::string_view> keys_of(const CommandRow& row, const Words& wo
 
 /// Null if there is no such command.
 const CommandRow* find_command(const Words& words) noexcept;
+/// Likewise, but it also knows the server's ConditionalDelete.
+const CommandRow* find_command(const SimRedisState& state, const Words& words) noexcept;
 /// Whether SimRedisState::old removes this command.
 bool is_younger(const CommandRow& row) noexcept;
 /// The error for a command that find_command() does not know.

@@ -109,7 +109,7 @@ void RedisCore::take_commands(Client& client) {
 void RedisCore::execute(Client& client, const Words& words) {
     if (events_ != nullptr) events_->on_command(client.id, words);
     tracking.command_begins(client);
-    const CommandRow* row = find_command(words);
+    const CommandRow* row = find_command(state, words);
     if (state.old && row != nullptr && is_younger(*row)) row = nullptr;
     answer(client, row, words);
     tracking.command_ends(client);

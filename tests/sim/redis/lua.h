@@ -23,6 +23,8 @@ class ScriptHost {
   public:
     /// Executes a command, and appends its reply or error.
     virtual void call(const Words& words, std::string& reply) = 0;
+    /// Returns true if the server has this command.
+    virtual bool knows(const Words& words) const = 0;
 
   protected:
     ~ScriptHost() = default;

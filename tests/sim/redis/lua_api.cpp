@@ -70,6 +70,17 @@ int redis_pcall(lua_State* lua) {
     return 1;
 }
 
+/// No state forbids a command that our scripts ask about.
+int redis_acl_check_cmd(lua_State* lua) {
+    LuaCalls& calls = calls_of(lua);
+    if (lua_gettop(lua) == 0 || !take_words(lua, calls) || !calls.host->knows(calls.words)) {
+        push_error(lua, "Invalid command passed to redis.acl_check_cmd()");
+        return lua_error(lua);
+    }
+    lua_pushboolean(lua, 1);
+    return 1;
+}
+
 int redis_sha1hex(lua_State* lua) {
     if (lua_gettop(lua) != 1) {
         push_error(lua, "wrong number of arguments");
@@ -131,6 +142,7 @@ struct Function {
 constexpr Function kFunctions[] = {
     {"call", redis_call},
     {"pcall", redis_pcall},
+    {"acl_check_cmd", redis_acl_check_cmd},
     {"sha1hex", redis_sha1hex},
     {"error_reply", redis_error_reply},
     {"status_reply", redis_status_reply},

@@ -33,6 +33,10 @@ class ScriptRun final : public ScriptHost {
         if ((row->flags & kReads) != 0) server_.remember(client_, words_);
     }
 
+    bool knows(const Words& words) const override {
+        return find_command(server_.state, words) != nullptr;
+    }
+
   private:
     RedisCore& server_;
     Client& client_;

@@ -36,7 +36,9 @@ void add_server(const RedisCore& server, InfoText& info) {
     constexpr std::int64_t kSecond = 1'000'000, kDay = 86'400;
     const auto uptime = server.now() / kSecond - server.identity.started / kSecond;
     info.section("Server");
-    info.line("redis_version", "7.0.15");
+    const ConditionalDelete command = server.state.conditional_delete;
+    info.line("redis_version", command == ConditionalDelete::delex ? "8.4.0" : "7.0.15");
+    if (command == ConditionalDelete::delifeq) info.line("valkey_version", "9.0.0");
     info.line("redis_mode", "standalone");
     info.line("arch_bits", 64);
     info.line("process_id", server.identity.pid);

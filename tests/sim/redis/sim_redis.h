@@ -62,6 +62,9 @@ struct SentinelView {
     std::vector<std::string> others;  ///< The other Sentinels.
 };
 
+/// The command that deletes a key if it has a value: that of Redis 8.4, or that of Valkey 9.
+enum class ConditionalDelete : std::uint8_t { none, delex, delifeq };
+
 /// The states in which a server refuses commands. Several may apply at once.
 struct SimRedisState {
     bool loading = false;        ///< -LOADING
@@ -78,6 +81,8 @@ struct SimRedisState {
     bool no_counters = false;    ///< -NOPERM for SET of a fencing counter, as by an ACL selector
     /// Older than tracking: knows neither CLIENT TRACKING nor CLIENT CACHING.
     bool old = false;
+    /// INFO then shows the version that has it. Everything else stays as in 7.0.
+    ConditionalDelete conditional_delete = ConditionalDelete::none;
     std::string password;  ///< empty: no password needed
     std::size_t max_clients = 10000;
     int replicas = 0;                      ///< connected_slaves in INFO

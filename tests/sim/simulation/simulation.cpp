@@ -61,6 +61,7 @@ void Simulation::make_servers() {
         state.no_kill = node.no_kill;
         state.no_info = node.no_info;
         state.no_tracking = node.no_tracking;
+        state.conditional_delete = node.conditional_delete;
         if (node.secret != NodePlan::Secret::none) state.password = password(i, false);
         const std::string number = std::to_string(i);
         if (node.unix_socket) {

@@ -24,15 +24,16 @@ constexpr std::string_view kGarbageBytes[] = {
 };
 
 bool is_round_command(std::string_view bytes) {
-    return bytes.find("\r\nSET\r\n") != bytes.npos || bytes.find("\r\nEVAL") != bytes.npos;
+    return bytes.find("\r\nSET\r\n") != bytes.npos || bytes.find("\r\nEVAL") != bytes.npos ||
+           bytes.find("\r\nDEL") != bytes.npos;
 }
 
 /// Whether rule N7 counts this command: it belongs to a round and is not a release. A release has
 /// five words, or six for a reader.
 bool is_ask(const std::vector<std::string_view>& words) {
     if (!words[0].starts_with("EVAL"))
-        return words[0] == "SET" && !words[1].starts_with(nodes::kCounterPrefix);
-    if (words[1] == nodes::kRecordScript) return false;
+        return words[0] == "SET" && words[1].find(nodes::kCounterPrefix) == words[1].npos;
+    if (words[1] == nodes::kRecordScript || words[1] == nodes::kFindDeleteScript) return false;
     const bool shared = words[1] == nodes::kSharedSha || words[1] == nodes::kSharedScript;
     return words.size() != (shared ? 6 : 5);
 }

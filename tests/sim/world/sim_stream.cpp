@@ -16,7 +16,7 @@ namespace {
 constexpr std::string_view kHistory = "*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n";
 constexpr std::string_view kCaching = "*3\r\n$6\r\nCLIENT\r\n$7\r\nCACHING\r\n$3\r\nYES\r\n";
 
-/// Whether this piece begins with a command of a round: SET, EVAL or EVALSHA.
+/// Whether this piece begins with a command of a round: SET, a script, DELEX or DELIFEQ.
 bool begins_round(std::string_view bytes) {
     if (bytes.starts_with(kHistory)) bytes.remove_prefix(kHistory.size());
     if (bytes.starts_with(kCaching)) bytes.remove_prefix(kCaching.size());
@@ -25,7 +25,7 @@ bool begins_round(std::string_view bytes) {
         bytes.remove_prefix(std::min(bytes.find('\n'), bytes.size() - 1) + 1);
         if (bytes.empty()) return false;
     }
-    return bytes.starts_with("SET\r") || bytes.starts_with("EVAL");
+    return bytes.starts_with("SET\r") || bytes.starts_with("EVAL") || bytes.starts_with("DEL");
 }
 
 /// Whether this is a command of a round other than a release. Releases go to unresponsive nodes
@@ -35,7 +35,11 @@ bool is_ask(std::string_view bytes) {
     std::string_view script = bytes;
     for (int line = 0; line < 4; ++line) script.remove_prefix(script.find('\n') + 1);
     if (script.starts_with(nodes::kRecordScript)) return false;
-    if (script.starts_with(nodes::kCounterPrefix)) return false;  // Part of an ACQUIRE (rule F9).
+    if (script.starts_with(nodes::kFindDeleteScript)) return false;
+    if (bytes.starts_with("*4\r\n$5\r\nDELEX") || bytes.starts_with("*3\r\n$7\r\nDELIFEQ"))
+        return false;
+    const std::string_view key = script.substr(0, script.find('\r'));
+    if (key.find(nodes::kCounterPrefix) != key.npos) return false;  // Part of an ACQUIRE (rule F9).
     const bool shared =
         script.starts_with(nodes::kSharedSha) || script.starts_with(nodes::kSharedScript);
     return !bytes.starts_with(shared ? "*6\r" : "*5\r");
