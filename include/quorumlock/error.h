@@ -81,6 +81,7 @@ enum class NodeStep : std::uint8_t {
     read_mark,   ///< Report whether a job has run.
     write_mark,  ///< Record that it has.
     announce,    ///< Refuse new readers, because a writer waits.
+    swap,        ///< Replace the token of a held lock.
     heal [[deprecated("use repair")]] = repair,
     // A node that knows this name keeps no run records, so it never gets this step.
     transfer [[deprecated("no node is asked for it")]] = write_mark,

@@ -31,12 +31,12 @@ struct AdoptOptions {
     Renewal renew = true;
 };
 
-/// Makes a Lock of what hand_over() returned, with the same token and fencing token. The service
-/// must have the same servers and prefix as the sender's. If the text is delivered twice, only one
-/// receiver gets the lock.
+/// Makes a Lock of what hand_over() returned. It has the sender's fencing token, a new owner token,
+/// and the TTL of `options`. The service must have the same servers and prefix as the sender's. A
+/// text is adopted only once, however often it is delivered.
 ///
-/// Errors: `lost` (it expired or was released), `contended` (another receiver has it), `no_quorum`
-/// (try again), `unsupported` (Dapr), `closed`, `invalid_argument`.
+/// Errors: `lost` (it expired, was released or was adopted before), `contended` (another receiver
+/// has it), `no_quorum` (try again), `unsupported` (Dapr), `closed`, `invalid_argument`.
 [[nodiscard]] Operation<Lock> adopt(LockService& locks, std::string_view handover,
                                     AdoptOptions options = {});
 /// The same for a text that describes several locks. You get all or none, in the sender's order.

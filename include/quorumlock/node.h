@@ -50,7 +50,8 @@ struct Answer {
         [[deprecated("use vote")]] NodeVote outcome;
     };
     /// `refused`, of an acquire or an inspect: the remaining ms of the holder's key, or -1 if
-    /// it has no expiry or was not asked for.
+    /// it has no expiry or was not asked for. `granted`, of a swap: the ms that Ask::former had
+    /// left.
     std::int64_t value = 0;
     /// inspect: the token that was found (any bytes). read_mark: Mark::text. acquire, `refused`:
     /// the holder's token, if the node knows it. Valid during the call only.
@@ -60,8 +61,8 @@ struct Answer {
     std::string_view note{};
     /// `failed` and `unknown`: why. Valid during the call only.
     const Cause* cause = nullptr;
-    /// `granted` if Ask::fence was set, and inspect: the fencing counter, 1 .. 2^53 - 1. 0: there
-    /// is none.
+    /// `granted` if Ask::fence was set or of a swap, and inspect: the fencing counter,
+    /// 1 .. 2^53 - 1. 0: there is none.
     std::int64_t counter = 0;
     /// `refused` if Ask::wake was set: NodeEvents::on_wake() will report the next change of the
     /// key.
@@ -112,8 +113,14 @@ struct Ask {
     /// Questions of a service that have the same number are equal, so its nodes may share the work
     /// of encoding them. 0: it has no number.
     std::uint64_t number = 0;
-    /// extend, repair: the holder puts its key back, so a quarantined server is asked too.
+    /// extend, repair: the holder puts its key back, so a quarantined server is asked too. swap: it
+    /// reverts an earlier swap, and must not overtake that.
+    /// raise: it puts its counter back, which is `granted` only if there is none.
     bool restores = false;
+    /// swap: if this token holds the lock, `token` and `note` replace it atomically. They expire
+    /// after `ttl`, even if that is sooner; 0 keeps the expiry. If both tokens are equal, the node
+    /// answers without changing anything. A reader's token is replaced only by a reader's.
+    Token former{};
     [[deprecated("no step has it")]] static constexpr const Token* from = nullptr;
     [[deprecated("no step has it")]] static constexpr Nanos from_ttl{0};
 };
@@ -152,6 +159,8 @@ struct Abilities {
     Nanos patience{0};
     [[deprecated("use repair")]] bool heal = false;
     [[deprecated("it has no effect")]] bool transfer = false;
+    /// It can replace the token of a held lock (Step::swap), which adopt() uses.
+    bool swap = false;
 
     bool repairs() const noexcept { return repair || heal; }
 };

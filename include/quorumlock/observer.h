@@ -80,7 +80,7 @@ struct HoldEvent : ObservedEvent {
 /// Replies that no longer matter are not reported.
 struct NodeAnswerEvent : ObservedEvent {
     std::string_view node;              ///< Its name. Never contains a password.
-    NodeStep step = NodeStep::acquire;  ///< From `acquire` to `release`: the steps with a vote.
+    NodeStep step = NodeStep::acquire;  ///< `acquire` to `release`, or `swap`: steps with a vote.
     NodeVote vote = NodeVote::unknown;
     std::string cause{};  ///< Why the vote is `failed` or `unknown`, in one line. Otherwise empty.
 };

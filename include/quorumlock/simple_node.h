@@ -87,7 +87,7 @@ class SimpleNode : public Node {
     ///  - extend: makes the expiry longer, never shorter, if the key has this token.
     ///  - release: deletes the key if it has this token.
     ///  - inspect: reports the token.
-    ///  - raise, repair: only if abilities() says that your node can do it.
+    ///  - raise, repair, swap: only if abilities() says that your node can do it.
     ///
     /// Never repeat a command that the store may have executed: reply `unknown`.
     virtual void perform(const Ask& ask, Reply reply) = 0;

@@ -100,13 +100,38 @@ NodeVote MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
         case Step::write_mark:
             if (!its.mark || its.mark->until < ask.mark->until) its.mark.reset(new Mark(*ask.mark));
             return NodeVote::granted;
-        case Step::announce:  // When a writer gives up, others get time to announce themselves.
-            if (ask.ttl > Nanos{0} && by_readers) its.writer_end = now + ask.ttl;
-            if (ask.ttl == Nanos{0} && its.writer_end > now)
-                its.writer_end = now + milliseconds(100);
-            return NodeVote::granted;
+        case Step::announce:
+            return announce(ask, its);
+        case Step::swap:
+            return held ? swap_token(ask, its, result.answer) : NodeVote::absent;
     }
     return held ? blocked(its.end) : NodeVote::absent;
+}
+
+/// When a writer gives up, others get time to announce themselves.
+NodeVote MemoryNode::announce(const Ask& ask, Resource& its) {
+    const Instant now = env_.event_now();
+    const bool by_readers = its.end > now && its.holder == kReaders;
+    if (ask.ttl > Nanos{0} && by_readers) its.writer_end = now + ask.ttl;
+    if (ask.ttl == Nanos{0} && its.writer_end > now)
+        its.writer_end = now + std::chrono::milliseconds(100);
+    return NodeVote::granted;
+}
+
+NodeVote MemoryNode::swap_token(const Ask& ask, Resource& its, Answer& answer) {
+    if (its.holder != (ask.former.shared() ? kReaders : ask.former)) return NodeVote::refused;
+    Instant end = ask.former.shared() ? Instant{} : its.end;
+    for (const auto& [reader, until] : its.readers) {
+        if (reader == ask.former) end = until;
+    }
+    const Nanos left = end - env_.event_now();
+    if (left <= Nanos{0}) return NodeVote::absent;
+    answer.value = std::chrono::ceil<std::chrono::milliseconds>(left).count();
+    answer.counter = its.counter_end > env_.event_now() ? its.counter : 0;
+    if (ask.former == *ask.token) return NodeVote::granted;
+    (void)set_lease({.step = Step::release, .resource = {}, .token = &ask.former}, its);
+    const Nanos ttl = ask.ttl > Nanos{0} ? ask.ttl : left;
+    return set_lease({.step = Step::acquire, .resource = {}, .token = ask.token, .ttl = ttl}, its);
 }
 
 /// Begins, extends or ends the lease of the token. A shared lock ends with its last lease.

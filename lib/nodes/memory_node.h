@@ -24,7 +24,7 @@ class MemoryNode : public Node {
     bool ready() const noexcept override { return state_ == State::open; }
     bool settled() const noexcept override { return settled_; }
     Abilities abilities() const noexcept override {
-        return {.fence = true, .repair = true, .marks = true, .shared = true};
+        return {.fence = true, .repair = true, .marks = true, .shared = true, .swap = true};
     }
     Ticket ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) override;
     void give_up(Ticket ticket, bool unresponsive) override;
@@ -60,6 +60,8 @@ class MemoryNode : public Node {
     void perform(const Ask& ask, Pending& result);
     NodeVote step(const Ask& ask, Resource& its, Pending& result);
     NodeVote set_lease(const Ask& ask, Resource& its);
+    NodeVote swap_token(const Ask& ask, Resource& its, Answer& answer);
+    NodeVote announce(const Ask& ask, Resource& its);
     void sweep(Resources::iterator at);
     void deliver();
 

@@ -19,6 +19,29 @@ constexpr Nanos lease_end(Nanos ttl) { return ttl + ttl / 10 + std::chrono::seco
 
 bool has_an_answer(NodeVote vote) { return vote != NodeVote::failed && vote != NodeVote::unknown; }
 
+bool simple_node_can(Step step, const Abilities& its) {
+    switch (step) {
+        case Step::acquire:
+        case Step::release:
+            return true;
+        case Step::extend:
+            return its.extend;
+        case Step::inspect:
+            return its.inspect;
+        case Step::raise:
+            return its.fence;
+        case Step::repair:
+            return its.repairs();
+        case Step::swap:
+            return its.swap;
+        case Step::read_mark:
+        case Step::write_mark:
+        case Step::announce:
+            break;
+    }
+    return false;
+}
+
 }  // namespace
 
 struct SimpleNode::Open {
@@ -107,10 +130,7 @@ void SimpleNode::set_ready(bool ready, Cause why_not) {
 bool SimpleNode::has_long_backlog() const noexcept { return open_.size() >= kMaxBacklog / 2; }
 
 Cause SimpleNode::refusal(Step step) const {
-    const Abilities its = abilities();
-    if ((step == Step::extend && !its.extend) || (step == Step::inspect && !its.inspect) ||
-        (step == Step::raise && !its.fence) || (step == Step::repair && !its.repairs()) ||
-        step == Step::read_mark || step == Step::write_mark || step == Step::announce) {
+    if (!simple_node_can(step, abilities())) {
         return {CauseClass::unsupported, "a " + kind_ + " node cannot do this"};
     }
     if (closed_ || !ready_) return cause_;
@@ -152,6 +172,7 @@ bool SimpleNode::must_wait(const Open& open) const noexcept {
         if (earlier.ticket == open.ticket) return false;
         if (earlier.resource != open.resource) continue;
         const Step before = earlier.ask.step;
+        if (before == Step::swap) return true;  // It concerns two tokens.
         if ((before == Step::acquire || before == Step::repair) && earlier.token == open.token) {
             return true;
         }

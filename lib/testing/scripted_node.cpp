@@ -69,7 +69,8 @@ nodes::Ticket ScriptedNode::ask(const nodes::Ask& ask, nodes::AnswerEvents& to, 
                       .fence = ask.fence,
                       .wake = ask.wake,
                       .counter = ask.counter,
-                      .mark = ask.mark == nullptr ? nodes::Mark{} : *ask.mark};
+                      .mark = ask.mark == nullptr ? nodes::Mark{} : *ask.mark,
+                      .former = ask.former};
     if (closed_) {
         answer_later(asked, {.vote = NodeVote::failed, .cause = &closed_cause_});
         return asked.ticket;
@@ -175,6 +176,15 @@ Answer ScriptedNode::grant(const Asked& asked) {
     return {.vote = NodeVote::granted, .counter = asked.fence ? ++counters[asked.resource] : 0};
 }
 
+Answer ScriptedNode::swap_token(const Asked& asked) {
+    const Answer found = inspect(asked);
+    if (found.text != asked.former.view()) return {.vote = found.vote};
+    Key& key = keys[asked.resource];
+    if (key.token != asked.token && asked.ttl > Nanos{0}) key.until = loop_->now() + asked.ttl;
+    key.token = asked.token;
+    return {.vote = NodeVote::granted, .value = found.value, .counter = found.counter};
+}
+
 Answer ScriptedNode::apply(const Asked& asked) {
     const Instant now = loop_->now();
     const bool present = holds(asked.resource);
@@ -221,6 +231,8 @@ Answer ScriptedNode::apply(const Asked& asked) {
                 marks[asked.resource] = asked.mark;
             }
             return {.vote = NodeVote::granted};
+        case Step::swap:
+            return swap_token(asked);
         case Step::announce:
             return {.vote = NodeVote::granted};
         case Step::inspect:

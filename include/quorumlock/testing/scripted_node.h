@@ -100,7 +100,7 @@ class ScriptedNode final : public nodes::Node {
     bool ready() const noexcept override { return is_ready && !closed_; }
     bool settled() const noexcept override { return is_settled; }
     nodes::Abilities abilities() const noexcept override {
-        return {.fence = fences, .repair = true, .marks = true};
+        return {.fence = fences, .repair = true, .marks = true, .swap = true};
     }
     void prepare_wake() override { watched = true; }
     bool can_wake() const noexcept override { return notifies && ready(); }
@@ -127,6 +127,7 @@ class ScriptedNode final : public nodes::Node {
         bool wake;
         std::int64_t counter;
         nodes::Mark mark;
+        Token former;
         nodes::Answer answer{};
         std::string found{};  ///< inspect: the holder's token.
     };
@@ -134,6 +135,7 @@ class ScriptedNode final : public nodes::Node {
     Mode take_mode();
     nodes::Answer apply(const Asked& asked);
     nodes::Answer grant(const Asked& asked);
+    nodes::Answer swap_token(const Asked& asked);
     nodes::Answer inspect(const Asked& asked) const;
     nodes::Answer refusal(const Asked& asked) const;
     void answer_later(Asked asked, const nodes::Answer& answer);

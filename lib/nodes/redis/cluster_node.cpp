@@ -311,7 +311,7 @@ void ClusterNode::on_answer(std::uint32_t place, const Answer& answer) {
 bool ClusterNode::ask_as_sole_reader(std::uint32_t place) {
     Question& question = questions_[place];
     const Step step = question.plain.step;
-    if (step != Step::extend && step != Step::release) return false;
+    if (step != Step::extend && step != Step::release && step != Step::swap) return false;
     if (!question.token.shared() || std::exchange(question.alone, true)) return false;
     question.member = -1;
     send(place);

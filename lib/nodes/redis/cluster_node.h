@@ -46,7 +46,7 @@ class ClusterNode final : public Node,
     bool ready() const noexcept override;
     bool settled() const noexcept override;
     Abilities abilities() const noexcept override {
-        return {.fence = true, .repair = true, .marks = true, .shared = true};
+        return {.fence = true, .repair = true, .marks = true, .shared = true, .swap = true};
     }
     void prepare_wake() override;
     bool can_wake() const noexcept override;

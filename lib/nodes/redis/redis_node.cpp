@@ -271,7 +271,7 @@ NodeStatus RedisNode::status() const {
 // ---- sending ----
 
 Ticket RedisNode::ask_by(Route route, const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
-    const bool votes = ask.step < Step::inspect;
+    const bool votes = traits_of(ask.step).votes;
     QL_CHECK(ask.token != nullptr || !votes);
     // Rule N8: after a freeze, this call may come before the overdue alarm.
     if (connector_.ready() && pipeline_.empty() && silence_.missed_ping())
@@ -294,11 +294,13 @@ Ticket RedisNode::ask_by(Route route, const Ask& ask, AnswerEvents& to, std::uin
 
 std::optional<Unasked> RedisNode::why_not(const Ask& ask) const noexcept {
     if (!takes_commands()) return Unasked::down;  // Rule N1
-    if (quarantined() && ask.step < Step::inspect && !ask.restores &&
+    if (quarantined() && traits_of(ask.step).votes && !ask.restores &&
         !(renews_ && ask.step == Step::extend)) {
         return Unasked::quarantined;  // Rule G1
     }
-    if (silence_.unresponsive()) return Unasked::unresponsive;              // Rule N8
+    // Rule P2: like an undo, it follows the swap that it reverts.
+    const bool reverts = ask.step == Step::swap && ask.restores;
+    if (silence_.unresponsive() && !reverts) return Unasked::unresponsive;  // Rule N8
     if (pipeline_.size() >= options_.max_backlog) return Unasked::backlog;  // Rule N7
     return std::nullopt;
 }
@@ -451,7 +453,7 @@ void RedisNode::on_error_reply(std::string_view text) {
     // The server's clock or this machine's has been set. Read it again for the next acquire.
     if (meaning.what == ServerError::clock) clock_.read_own();
     // Rule N4. A read changes nothing, whatever the error.
-    const bool reads = entry.step == Step::inspect || entry.step == Step::read_mark;
+    const bool reads = traits_of(entry.step).reads;
     const bool failed = (meaning.not_applied && !entry.is.after_set) || reads;
     if (entry.step == Step::acquire && failed) spare_undo(entry.token);
     if (entry.must_be_done()) {

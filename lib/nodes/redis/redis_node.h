@@ -47,7 +47,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     }
     bool settled() const noexcept override { return settled_; }
     Abilities abilities() const noexcept override {
-        return {.fence = true, .repair = true, .marks = true, .shared = true};
+        return {.fence = true, .repair = true, .marks = true, .shared = true, .swap = true};
     }
     std::uint64_t identity() const noexcept override { return connector_.identity(); }
     void prepare_wake() override;

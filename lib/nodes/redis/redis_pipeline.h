@@ -14,6 +14,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/small_bytes.h"
+#include "lib/nodes/steps.h"
 #include "lib/nodes/undo_list.h"
 
 namespace quorumlock::nodes {
@@ -61,8 +62,8 @@ struct alignas(64) Outstanding {
 
     /// A release must be executed in the end, whether or not somebody waits for it.
     bool must_be_done() const noexcept { return step == Step::release; }
-    bool sets_key() const noexcept { return step == Step::acquire || step == Step::repair; }
-    bool has_token() const noexcept { return step <= Step::release; }
+    bool sets_key() const noexcept { return traits_of(step).sets_key; }
+    bool has_token() const noexcept { return traits_of(step).votes; }
 };
 
 class RedisPipeline {

@@ -49,6 +49,14 @@ std::optional<Answer> vote_in(const resp::Value& reply, const Outstanding& entry
                       .cause = foreign_key_cause(has_note, reply.elements[1].integer),
                       .subscribed = subscribed};
     }
+    if (entry.step == Step::swap) {
+        if (reply.is_array_of({Type::integer, Type::integer})) {
+            return Answer{.vote = NodeVote::granted,
+                          .value = reply.elements[0].integer,
+                          .counter = reply.elements[1].integer};
+        }
+        if (is_number && reply.integer > 0) return std::nullopt;
+    }
     if (entry.step == Step::repair ? !done && !is_nil : !is_number) return std::nullopt;
     if (entry.step == Step::repair) return vote(done ? NodeVote::granted : NodeVote::refused);
     if (entry.step == Step::raise)

@@ -15,6 +15,8 @@ extern const std::string_view kExtendScript, kExtendSha;
 extern const std::string_view kReleaseScript, kReleaseSha;
 extern const std::string_view kFindDeleteScript;
 extern const std::string_view kInspectScript;
+extern const std::string_view kRestoreCounterScript;
+extern const std::string_view kSwapScript;
 
 extern const std::string_view kAcquireSharedScript, kAcquireSharedSha;
 extern const std::string_view kRaiseSharedScript, kRaiseSharedSha;

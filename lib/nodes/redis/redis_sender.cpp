@@ -39,6 +39,7 @@ Outstanding& RedisSender::ask_for_vote(const Ask& ask, bool alone) {
     entry.token = *ask.token;
     entry.counter = ask.counter;
     entry.is.alone = alone;
+    entry.is.restarts = step == Step::raise && ask.restores;  // Rule G7
     entry.is.reports_more =
         shared || (step == Step::acquire && (ask.fence || subscribes || ask.want_remaining));
     if (subscribes) entry.subscription = wakeups_.subscription();
@@ -48,15 +49,37 @@ Outstanding& RedisSender::ask_for_vote(const Ask& ask, bool alone) {
         entry.counter = env_.event_now().time_since_epoch().count();
         entry.proposal = proposal.number;
     }
+    if (step == Step::swap) {
+        write_swap(entry, ask);
+        return entry;
+    }
     if (plain) {
         write_plain_acquire(entry, ask);
         return entry;
     }
     // The handshake does not load the readers' script, so its text is sent once. After
     // NOSCRIPT, the command would be repeated without the note.
-    const bool by_text = shared && step == Step::acquire && !std::exchange(shares_, true);
+    const bool by_text = shared && (step == Step::repair ||
+                                    (step == Step::acquire && !std::exchange(shares_, true)));
     write_vote(entry, ask.resource, ask.note, by_text, proposal, ask.number);
     return entry;
+}
+
+/// Always by text, so no NOSCRIPT can change the order of two swaps.
+void RedisSender::write_swap(Outstanding& entry, const Ask& ask) {
+    QL_CHECK(ask.token->shared() || !ask.former.shared());
+    std::string value(ask.token->view());
+    if (ask.token->shared()) value += " readers";
+    if (!ask.note.empty()) value.append(" ").append(ask.note);
+    const resp::Decimal ttl(whole_ms(ask.ttl));
+    const std::string counter = commands_.prefix() + counter_key(ask.resource);
+    const std::string_view former = ask.former.view();
+    if (!ask.former.shared() || entry.is.alone)
+        return write(entry,
+                     {"EVAL", kSwapScript, "1", ask.resource, former, value, ttl.view(), counter});
+    write(entry,
+          {"EVAL", kSwapScript, "2", ask.resource, commands_.prefix() + readers_key(ask.resource),
+           former, value, ttl.view(), counter});
 }
 
 /// Rule F9. The counter follows the lock, so that no other holder comes between them.
@@ -76,20 +99,35 @@ void RedisSender::write_plain_acquire(Outstanding& entry, const Ask& ask) {
 
 Outstanding& RedisSender::ask_without_vote(const Ask& ask) {
     Outstanding& entry = push(ask.step);
-    if (ask.step == Step::inspect) {
-        write(entry, {"EVAL", kInspectScript, "1", ask.resource,
-                      commands_.prefix() + counter_key(ask.resource)});
-    } else if (ask.step == Step::read_mark) {
-        entry.counter = env_.event_now().time_since_epoch().count();  // For ServerClock::correct().
-        write(entry, {"EVAL", kReadMarkScript, "1", commands_.prefix() + mark_key(ask.resource)});
-    } else if (ask.step == Step::announce) {
-        write(entry, {"EVAL", kAnnounceScript, "2", ask.resource,
-                      commands_.prefix() + writer_key(ask.resource),
-                      resp::Decimal(whole_ms(ask.ttl)).view()});
-    } else {
-        const Nanos end = clock_.to_server(ask.mark->until);
-        write(entry, {"EVAL", kMarkScript, "1", commands_.prefix() + mark_key(ask.resource),
-                      resp::Decimal(whole_ms(end)).view(), ask.mark->text});
+    switch (ask.step) {
+        case Step::inspect:
+            write(entry, {"EVAL", kInspectScript, "1", ask.resource,
+                          commands_.prefix() + counter_key(ask.resource)});
+            break;
+        case Step::read_mark:
+            entry.counter =
+                env_.event_now().time_since_epoch().count();  // For ServerClock::correct().
+            write(entry,
+                  {"EVAL", kReadMarkScript, "1", commands_.prefix() + mark_key(ask.resource)});
+            break;
+        case Step::announce:
+            write(entry, {"EVAL", kAnnounceScript, "2", ask.resource,
+                          commands_.prefix() + writer_key(ask.resource),
+                          resp::Decimal(whole_ms(ask.ttl)).view()});
+            break;
+        case Step::write_mark: {
+            const Nanos end = clock_.to_server(ask.mark->until);
+            write(entry, {"EVAL", kMarkScript, "1", commands_.prefix() + mark_key(ask.resource),
+                          resp::Decimal(whole_ms(end)).view(), ask.mark->text});
+            break;
+        }
+        case Step::acquire:
+        case Step::raise:
+        case Step::extend:
+        case Step::repair:
+        case Step::release:
+        case Step::swap:
+            QL_CHECK(!entry.has_token());
     }
     return entry;
 }
@@ -129,6 +167,7 @@ Deletion RedisSender::choose_deletion(std::string_view resource, const Token& to
 bool RedisSender::repeat_by_script() {
     Outstanding& front = pipeline_.front();
     if ((front.is.moved && !front.is.repeats_by_sha) || !front.has_token()) return false;
+    if (front.step == Step::swap) return false;  // It was sent by text.
     if (!front.must_be_done()) {
         if (front.to == nullptr) return false;
         for (std::size_t i = 1; i < pipeline_.size(); ++i) {

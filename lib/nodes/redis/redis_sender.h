@@ -81,6 +81,7 @@ class RedisSender {
     void write_vote(Outstanding& entry, std::string_view resource, std::string_view note,
                     bool by_text, const Proposal& proposal = {}, std::uint64_t question = 0);
     Deletion choose_deletion(std::string_view resource, const Token& token);
+    void write_swap(Outstanding& entry, const Ask& ask);
     void write_plain_acquire(Outstanding& entry, const Ask& ask);
     void write_caching();
     void ask_history();

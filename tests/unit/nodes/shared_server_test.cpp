@@ -19,9 +19,10 @@ TEST(SharedServer, answers_as_a_memory_node_does) {
     NodeProbe real(server.uri()), memory("memory:");
     ASSERT_TRUE(real.settled());
     ASSERT_TRUE(memory.settled());
-    constexpr Step kSteps[] = {Step::acquire, Step::acquire, Step::acquire, Step::extend,
-                               Step::release, Step::release, Step::release, Step::repair,
-                               Step::raise,   Step::inspect, Step::announce};
+    constexpr Step kSteps[] = {Step::acquire, Step::acquire, Step::acquire,  Step::extend,
+                               Step::release, Step::release, Step::release,  Step::repair,
+                               Step::raise,   Step::inspect, Step::announce, Step::swap,
+                               Step::swap};
     std::minstd_rand random(1);
     std::string log;
     for (int i = 0; i < 2000; ++i) {
@@ -33,6 +34,8 @@ TEST(SharedServer, answers_as_a_memory_node_does) {
                        .ttl = 100s,
                        .counter = (std::int64_t{1} << 52) + i};
         if (step == Step::announce && random() % 4 != 0) ask.ttl = 0s;
+        if (step == Step::swap)
+            ask.former = NodeProbe::token("abghijk"[random() % (who > 'f' ? 7 : 2)]);
         log += " " + std::to_string(static_cast<int>(step)) + who;
         if (log.size() > 200) log.erase(0, 100);
         const auto expected = memory.ask(ask, who), answer = real.ask(ask, who);

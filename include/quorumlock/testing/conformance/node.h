@@ -170,6 +170,23 @@ TEST_P(NodeTest, repair_puts_a_key_back_where_there_is_none) {
     EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'a', kLongTtl));
 }
 
+TEST_P(NodeTest, swap_replaces_only_the_former_token_and_sets_the_expiry) {
+    if (!node().abilities().swap) GTEST_SKIP() << "this kind of node cannot swap";
+    const auto replace = [&](char former, char who, Nanos ttl) {
+        return node().ask(
+            {.step = Step::swap, .resource = "r", .ttl = ttl, .former = NodeProbe::token(former)},
+            who);
+    };
+    EXPECT_EQ(replace('a', 'b', kLongTtl).vote, NodeVote::absent);
+    EXPECT_TRUE(answers(NodeVote::granted, Step::acquire, 'a', 10 * kLongTtl));
+    EXPECT_EQ(replace('a', 'a', kLongTtl).vote, NodeVote::granted);
+    EXPECT_GT(replace('a', 'b', Nanos{0}).value, 60'000) << "equal tokens change nothing";
+    EXPECT_EQ(replace('a', 'c', kLongTtl).vote, NodeVote::refused);
+    EXPECT_GT(replace('b', 'c', kLongTtl).value, 60'000) << "a TTL of 0 keeps the expiry";
+    EXPECT_LT(replace('c', 'c', kLongTtl).value, 60'000) << "a swap may shorten";
+    EXPECT_TRUE(answers(NodeVote::granted, Step::release, 'c', kLongTtl));
+}
+
 TEST_P(NodeTest, what_was_given_up_gets_no_answer) {
     node().ask_and_give_up(Step::acquire, 'a', kUndoneTtl, "given up");
     (void)node().ask(Step::acquire, 'b', kLongTtl);
