@@ -6,7 +6,6 @@ outside Redis shows whether two clients held the lock at once: then the exit cod
 packages first (bindings/*/build). Needs PyPI and npm."""
 import collections
 import pathlib
-import signal
 import subprocess
 import sys
 import tempfile
@@ -14,7 +13,8 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 SECONDS = float(sys.argv[1]) if len(sys.argv) > 1 else 60
-PORTS = [18301 + i for i in range(5)]
+sys.path.append(str(ROOT / "tests/support"))
+from redis_servers import Servers  # noqa: E402
 
 PYTHON = """
 import os, sys, time
@@ -91,12 +91,9 @@ def main():
             *map(str, (ROOT / "build/node").glob("*.tgz")))
         pathlib.Path(folder, "client.py").write_text(PYTHON)
         pathlib.Path(folder, "client.js").write_text(NODE)
-        servers = [subprocess.Popen(["redis-server", "--port", str(p), "--save", "", "--appendonly", "no"],
-                                    cwd=folder, stdout=subprocess.DEVNULL) for p in PORTS]
-        try:
-            time.sleep(1)
-            uris = ",".join(f"redis://127.0.0.1:{p}" for p in PORTS)
-            hosts = ",".join(f"127.0.0.1:{p}" for p in PORTS)
+        with Servers(5) as servers:
+            uris = servers.nodes
+            hosts = uris.replace("redis://", "")
             start = time.time()
             end = str(start + SECONDS)
             shell = (f'while [ "$(date +%s)" -lt {int(start + SECONDS)} ]; do {ROOT}/build/release/bin/quorumlock run r '
@@ -111,14 +108,10 @@ def main():
             clients.append(subprocess.Popen(["sh", "-c", shell], cwd=folder, stdout=subprocess.PIPE, text=True,
                                             env={"QUORUMLOCK_NODES": uris, "PATH": "/usr/bin:/bin"}))
             time.sleep(SECONDS / 3)
-            servers[0].send_signal(signal.SIGSTOP)
+            servers[0].freeze()
             time.sleep(SECONDS / 3)
-            servers[0].send_signal(signal.SIGCONT)
+            servers[0].resume()
             lines = [line for client in clients for line in client.communicate()[0].splitlines()]
-        finally:
-            for server in servers:
-                server.kill()
-                server.wait()
         for who, count in sorted(collections.Counter(lines).items()):
             print(f"{count:7} {who}")
         return 1 if any(line.endswith("TWO") for line in lines) else 0

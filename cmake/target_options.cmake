@@ -68,7 +68,7 @@ function(quorumlock_target_options target)
 endfunction()
 
 # Compiles many files together: that builds in a third of the time, and the compiler inlines across
-# files. Off in the preset "clang", which so checks that each file compiles alone.
+# files. Off in the presets "dev" and "clang", which so check that each file compiles alone.
 function(quorumlock_unity target batch)
     if(QUORUMLOCK_UNITY)
         set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE ${batch})
@@ -76,6 +76,37 @@ function(quorumlock_unity target batch)
         target_compile_options(${target} PRIVATE
             $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
     endif()
+endfunction()
+
+# quorumlock_precompiled(name header...): headers for the targets that name it in quorumlock_reuse().
+# These must have the same compile options.
+function(quorumlock_precompiled name)
+    file(CONFIGURE OUTPUT ${name}.cpp CONTENT "")
+    add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)
+    quorumlock_target_options(${name})
+    target_link_libraries(${name} PRIVATE quorumlock_internal)
+    target_precompile_headers(${name} PRIVATE ${ARGN})
+endfunction()
+
+function(quorumlock_reuse target precompiled)
+    target_precompile_headers(${target} REUSE_FROM ${precompiled})
+    target_compile_options(${target} PRIVATE -Wno-error=invalid-pch)
+endfunction()
+
+# For code that gains little from -O2, which takes twice as long to compile. At -O1, gcc warns wrongly.
+set(quorumlock_lightly_optimised
+    "$<$<CONFIG:RelWithDebInfo>:-O1;$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>>")
+
+# Compiles the files of each directory together.
+function(quorumlock_unity_by_directory target)
+    quorumlock_unity(${target} 0)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+    get_target_property(sources ${target} SOURCES)
+    foreach(source IN LISTS sources)
+        cmake_path(GET source PARENT_PATH directory)
+        cmake_path(GET directory FILENAME group)
+        set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+    endforeach()
 endfunction()
 
 # What the library needs, whether it is the one for users or the one for our own programs.

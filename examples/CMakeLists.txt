@@ -14,6 +14,8 @@ pkg_check_modules(QUORUMLOCK_SQLITE QUIET IMPORTED_TARGET sqlite3)
 if(NOT QUORUMLOCK_SQLITE_FOUND)
     list(FILTER example_sources EXCLUDE REGEX "/fence_sqlite\\.cpp$")
 endif()
+quorumlock_precompiled(quorumlock_example_headers <iostream> <thread> <quorumlock/lock_service.h>)
+target_compile_options(quorumlock_example_headers PRIVATE -O0 -g0)
 foreach(source IN LISTS example_sources)
     get_filename_component(name ${source} NAME_WE)
     set(libraries ${QUORUMLOCK_LIBUV_TARGET})
@@ -27,7 +29,11 @@ foreach(source IN LISTS example_sources)
     endif()
     quorumlock_program(example_${name} SOURCES ${source} LIBRARIES ${libraries})
     if(QUORUMLOCK_TESTS)  # Each runs once.
-        target_compile_options(example_${name} PRIVATE -O0 -g1)
+        target_compile_options(example_${name} PRIVATE -O0 -g0)
+        # hiredis defines a macro that the system's headers read.
+        if(QUORUMLOCK_UNITY AND source MATCHES "cpp$" AND NOT name STREQUAL "fence_redis_key")
+            quorumlock_reuse(example_${name} quorumlock_example_headers)
+        endif()
     endif()
     set_target_properties(example_${name} PROPERTIES
                           RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/examples
@@ -39,7 +45,7 @@ foreach(source IN LISTS example_sources)
             set(command ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/otlp_receiver.py
                         --run $<TARGET_FILE:example_${name}>)
         elseif(name STREQUAL "fence_redis_key")  # beside a server for the data
-            set(command ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/with_redis.py
+            set(command ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/redis_servers.py
                         $<TARGET_FILE:example_${name}>)
         endif()
         add_test(NAME example.${name} COMMAND ${command})

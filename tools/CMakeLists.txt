@@ -1,7 +1,4 @@
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS cli/*.cpp)
-if(NOT cli_sources)
-    return()
-endif()
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
@@ -21,30 +18,27 @@ list(APPEND cli_sources ${CMAKE_CURRENT_BINARY_DIR}/report_files.cpp)
 # All but main() is a library, so that unit tests can call it.
 set(cli_main ${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cpp)
 list(REMOVE_ITEM cli_sources ${cli_main})
-set(cli_libraries CLI11::CLI11 nlohmann_json::nlohmann_json)
-if(cli_sources)
-    add_library(quorumlock_cli_parts STATIC ${cli_sources})
-    quorumlock_target_options(quorumlock_cli_parts)
-    quorumlock_unity(quorumlock_cli_parts 0)
-    set_target_properties(quorumlock_cli_parts PROPERTIES UNITY_BUILD_MODE GROUP)
-    foreach(source IN LISTS cli_sources)
-        cmake_path(GET source PARENT_PATH directory)
-        cmake_path(GET directory FILENAME group)
-        set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
-    endforeach()
-    if(QUORUMLOCK_SANITIZE)  # There it only has to work.
-        target_compile_options(quorumlock_cli_parts PRIVATE -O0)
-    endif()
-    target_link_libraries(quorumlock_cli_parts PUBLIC quorumlock_internal ${cli_libraries})
-    list(PREPEND cli_libraries quorumlock_cli_parts)
+add_library(quorumlock_cli_parts STATIC ${cli_sources})
+quorumlock_target_options(quorumlock_cli_parts)
+quorumlock_unity_by_directory(quorumlock_cli_parts)
+target_link_libraries(quorumlock_cli_parts PUBLIC quorumlock_internal CLI11::CLI11 nlohmann_json::nlohmann_json)
+if(QUORUMLOCK_SANITIZE)  # There it only has to work.
+    target_compile_options(quorumlock_cli_parts PRIVATE -O0)
+elseif(QUORUMLOCK_UNITY)
+    # Most of this code parses options and writes JSON. Only the speed of `bench` shows.
+    target_compile_options(quorumlock_cli_parts PRIVATE "${quorumlock_lightly_optimised}")
+    set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/quorumlock_cli_parts.dir/Unity/unity_bench_cxx.cxx
+                                PROPERTIES COMPILE_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O2>)
 endif()
-if(EXISTS ${cli_main})
-    quorumlock_program(quorumlock_cli SOURCES ${cli_main} LIBRARIES ${cli_libraries})
-    set_target_properties(quorumlock_cli PROPERTIES OUTPUT_NAME quorumlock)
-    find_program(QUORUMLOCK_PYTHON python3)
-    if(QUORUMLOCK_PYTHON AND NOT QUORUMLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
-        add_custom_command(TARGET quorumlock_cli POST_BUILD VERBATIM
-            COMMAND ${QUORUMLOCK_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/help_pages
-                    $<TARGET_FILE:quorumlock_cli> ${PROJECT_BINARY_DIR}/pages)
-    endif()
+if(QUORUMLOCK_TESTS AND QUORUMLOCK_UNITY)
+    target_precompile_headers(quorumlock_cli_parts PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <chrono> <future> <variant>)
+endif()
+
+quorumlock_program(quorumlock_cli SOURCES ${cli_main} LIBRARIES quorumlock_cli_parts)
+set_target_properties(quorumlock_cli PROPERTIES OUTPUT_NAME quorumlock)
+find_program(QUORUMLOCK_PYTHON python3)
+if(QUORUMLOCK_PYTHON AND NOT QUORUMLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+    add_custom_command(TARGET quorumlock_cli POST_BUILD VERBATIM
+        COMMAND ${QUORUMLOCK_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/help_pages
+                $<TARGET_FILE:quorumlock_cli> ${PROJECT_BINARY_DIR}/pages)
 endif()

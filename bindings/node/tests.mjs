@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { createConnection } from 'node:net'
-import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -14,14 +13,11 @@ import { connect, LockError } from 'quorumlock'
 // ---- servers ----
 
 class Servers {
-  folder = mkdtempSync(join(process.cwd(), 's'))
-  sockets = [0, 1, 2].map((i) => join(this.folder, `${i}`))
-  uris = this.sockets.map((socket) => `unix://${socket}`).join()
-
   async start() {
-    this.processes = this.sockets.map((socket) => spawn('redis-server', ['--port', '0',
-      '--unixsocket', socket, '--save', '', '--appendonly', 'no', '--dir', this.folder]))
-    while (!await this.send('PING').catch(() => false)) await sleep(5)
+    this.launcher = spawn('python3', ['redis_servers.py', '--count', '3'], { stdio: ['pipe', 'pipe', 'inherit'] })
+    this.started = JSON.parse(await once(this.launcher.stdout, 'data'))
+    this.sockets = this.started.map(({ socket }) => socket)
+    this.uris = this.sockets.map((socket) => `unix://${socket}`).join()
     return this
   }
 
@@ -37,13 +33,12 @@ class Servers {
   }
 
   signal(signal, servers = [0, 1, 2]) {
-    for (const i of servers) this.processes[i].kill(signal)
+    for (const i of servers) process.kill(this.started[i].pid, signal)
   }
 
   async stop() {
-    this.signal('SIGKILL')
-    await Promise.all(this.processes.map((p) => p.exitCode ?? p.signalCode ?? once(p, 'exit')))
-    rmSync(this.folder, { recursive: true })
+    this.launcher.stdin.end()
+    if (this.launcher.exitCode === null) await once(this.launcher, 'exit')
   }
 }
 

@@ -23,7 +23,7 @@ namespace quorumlock::testing {
 
 class Contention {
   public:
-    /// `resources`: see tests/contender.
+    /// `resources`: see contender.cpp.
     explicit Contention(std::chrono::milliseconds max_ttl, std::string resources = "3")
         : max_ttl_(max_ttl), resources_(std::move(resources)) {}
 

@@ -15,40 +15,32 @@ file(GLOB world_sources CONFIGURE_DEPENDS
      world/*.cpp dapr/*.cpp plan/*.cpp clients/*.cpp simulation/*.cpp checkers/*.cpp)
 add_library(quorumlock_sim_world STATIC ${world_sources})
 quorumlock_target_options(quorumlock_sim_world)
-quorumlock_unity(quorumlock_sim_world 0)
-set_target_properties(quorumlock_sim_world PROPERTIES UNITY_BUILD_MODE GROUP)
-foreach(source IN LISTS world_sources)
-    cmake_path(GET source PARENT_PATH directory)
-    cmake_path(GET directory FILENAME group)
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
-endforeach()
+quorumlock_unity_by_directory(quorumlock_sim_world)
 target_link_libraries(quorumlock_sim_world
     PUBLIC quorumlock_sim_redis ${QUORUMLOCK_LIBUV_TARGET})
 
-file(GLOB sim_main_sources CONFIGURE_DEPENDS main/*.cpp)
-if(sim_main_sources)
-    find_package(CLI11 REQUIRED)
-    quorumlock_program(quorumlock_sim SOURCES ${sim_main_sources}
-                       LIBRARIES quorumlock_sim_world CLI11::CLI11)
-    # The same seeds each time, so that the same code gives the same result. tools/test --full takes
-    # fresh ones. A sanitizer is slower by far; what it can find does not need so many.
-    set(seeds 2500)
-    if(QUORUMLOCK_SANITIZE OR QUORUMLOCK_COVERAGE)
-        set(seeds 300)
-    endif()
-    add_test(NAME sim.seeds COMMAND quorumlock_sim --seeds ${seeds})
-    add_test(NAME sim.failed_seeds
-             COMMAND quorumlock_sim --file ${CMAKE_CURRENT_SOURCE_DIR}/failed_seeds.txt)
-    add_test(NAME sim.same_seed_same_trace COMMAND quorumlock_sim --seeds 200 --twice)
-    set_tests_properties(sim.seeds sim.failed_seeds sim.same_seed_same_trace
-                         PROPERTIES LABELS sim TIMEOUT 600)
+foreach(library IN ITEMS quorumlock_sim_redis quorumlock_sim_world)
+    target_compile_options(${library} PRIVATE "${quorumlock_lightly_optimised}")
+endforeach()
+target_precompile_headers(quorumlock_sim_world PRIVATE <algorithm> <deque> <map> <set> <quorumlock/named_locks.h>)
+
+find_package(CLI11 REQUIRED)
+file(GLOB sources CONFIGURE_DEPENDS main/*.cpp)
+quorumlock_program(quorumlock_sim SOURCES ${sources} LIBRARIES quorumlock_sim_world CLI11::CLI11)
+quorumlock_unity(quorumlock_sim 0)
+target_compile_options(quorumlock_sim PRIVATE "${quorumlock_lightly_optimised}")
+
+# The same seeds each time, so that the same code gives the same result. tools/test --full takes fresh ones.
+add_test(NAME sim.seeds COMMAND quorumlock_sim --seeds 500)
+add_test(NAME sim.failed_seeds COMMAND quorumlock_sim --file ${CMAKE_CURRENT_SOURCE_DIR}/failed_seeds.txt)
+add_test(NAME seeds.same_seed_same_trace COMMAND quorumlock_sim --seeds 200 --twice)
+set_tests_properties(sim.seeds sim.failed_seeds PROPERTIES LABELS sim TIMEOUT 900 COST 100)
+set_tests_properties(seeds.same_seed_same_trace PROPERTIES LABELS seeds TIMEOUT 900)
+if(NOT QUORUMLOCK_SANITIZE AND NOT QUORUMLOCK_COVERAGE)
+    add_test(NAME seeds.more COMMAND quorumlock_sim --first 501 --seeds 2000)
+    set_tests_properties(seeds.more PROPERTIES LABELS seeds TIMEOUT 900 COST 100)
 endif()
 
-file(GLOB sim_test_sources CONFIGURE_DEPENDS self/*.cpp truth/*.cpp)
-quorumlock_program(sim_tests SOURCES ${sim_test_sources}
-                   LIBRARIES quorumlock_sim_world ${test_libraries} GTest::gmock_main)
-quorumlock_unity(sim_tests 6)
-target_compile_options(sim_tests PRIVATE ${quick_to_build})
-quorumlock_precompile(sim_tests)
-gtest_discover_tests(sim_tests DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
-                     TEST_PREFIX sim. PROPERTIES LABELS sim TIMEOUT 120)
+file(GLOB sources CONFIGURE_DEPENDS self/*.cpp truth/*.cpp)
+quorumlock_tests(sim TIMEOUT 120 SOURCES ${sources} LIBRARIES quorumlock_sim_world)
+quorumlock_test_code(sim_tests)

@@ -3,7 +3,7 @@
 
 usage: tidy.py [ROOT]      prints one line a finding, `path:line: [rule] what to do`; exit 1 if any.
 
-Standard library only. The rules are tables at the top; each is shown to bite by self_test.py.
+Standard library only. The rules are tables at the top; each is shown to bite by test_tidy.py.
 """
 
 import os
@@ -12,6 +12,7 @@ import re
 import shutil
 import subprocess
 import sys
+from collections.abc import Iterator
 
 try:
     import yaml
@@ -53,7 +54,7 @@ FOREIGN = [
                     "tests/conformance/", "tests/integration/", "examples/", "benchmarks/",
                     "bindings/node/")),
     (r"openssl/", ("lib/env/", "tests/support/", "tests/unit/env/", "tests/unit/nodes/",
-                   "tests/sim/", "tests/early_exit/")),
+                   "tests/sim/")),
     (r"lua|lauxlib|lualib", ("tests/sim/",)),
     (r"hiredis", ("lib/resp/", "examples/fence_redis_key.cpp", "tests/unit/resp/")),
     (r"nlohmann/", ("lib/nodes/dapr/", "lib/telemetry/otlp", "tools/", "tests/")),
@@ -116,7 +117,8 @@ ALERTS_FOLDER = "examples/prometheus/"
 
 C_HEADER = "include/quorumlock/c.h"  # has a guard, because C has no #pragma once
 CXX_SUFFIXES = {".h", ".cpp", ".c"}
-SKIPPED_FOLDERS = {".git", ".cache", "build", "__pycache__"}
+SKIPPED_FOLDERS = {".git", ".cache", ".venv", "build", "dist", "node_modules", "__pycache__"}
+SIGNS_OF_MADE_FOLDERS = ("pyvenv.cfg", "conda-meta", "CMakeCache.txt", "CACHEDIR.TAG")
 CLANG_FORMAT_MAJOR = 14
 MAX_LINES_IN_LIB = 700
 KNOWS_NODES = "tools/cli/servers/"  # the one part of the command that includes lib/nodes
@@ -132,6 +134,17 @@ MARKDOWN_PATH = re.compile(r"`(" + PROJECT_FOLDERS + r"/[\w./-]*)`")
 DOCS_PATH = re.compile(r"\bdocs/[\w/-]+\.md\b")
 
 
+def own_files(directory: pathlib.Path) -> Iterator[pathlib.Path]:
+    """Leaves out what is built or installed, under any name. A source archive has no git to ask."""
+    for path in directory.iterdir():
+        if path.name in SKIPPED_FOLDERS:
+            continue
+        if path.is_file():
+            yield path
+        elif path.is_dir() and not any((path / sign).exists() for sign in SIGNS_OF_MADE_FOLDERS):
+            yield from own_files(path)
+
+
 class Tree:
     """The text files of a project, read once."""
 
@@ -140,10 +153,8 @@ class Tree:
         self.files = {}
         self.findings = []
         self.notes = []
-        for path in sorted(self.root.rglob("*")):
+        for path in sorted(own_files(self.root)):
             relative = path.relative_to(self.root)
-            if any(part in SKIPPED_FOLDERS for part in relative.parts) or not path.is_file():
-                continue
             try:
                 self.files[relative.as_posix()] = path.read_text(encoding="utf-8").split("\n")
             except UnicodeDecodeError:

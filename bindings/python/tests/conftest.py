@@ -1,13 +1,11 @@
 """Real Redis servers on unix sockets."""
 
-import contextlib
 import os
-import shutil
+import pathlib
 import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import textwrap
 import time
 
@@ -15,24 +13,15 @@ import pytest
 
 import quorumlock
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "tests/support"))
+import redis_servers
+
 
 class Servers:
-    def __init__(self, count=3, more=None):
-        self.folder = tempfile.mkdtemp()
-        self.sockets = [os.path.join(self.folder, f"{i}.sock") for i in range(count)]
-        options = ["--port", "0", "--save", "", "--appendonly", "no", "--unixsocket"]
-        self.processes = [
-            subprocess.Popen(
-                ["redis-server", *options, path, *(more[i] if more else [])],
-                stdout=subprocess.DEVNULL,
-                cwd=self.folder,
-            )
-            for i, path in enumerate(self.sockets)
-        ]
-        for path in self.sockets:
-            with socket.socket(socket.AF_UNIX) as probe:  # The file exists before it listens.
-                while probe.connect_ex(path) != 0:
-                    time.sleep(0.01)
+    def __init__(self, count=3, *options):
+        self.started = redis_servers.Servers(count, *options)
+        self.sockets = [server.socket for server in self.started]
+        self.processes = [server.process for server in self.started]
         self.uris = ",".join(f"unix://{path}" for path in self.sockets)
 
     def signal(self, signal, servers):
@@ -66,10 +55,7 @@ class Servers:
         self.command(range(len(self.sockets)), "DEL", key)
 
     def close(self):
-        for process in self.processes:
-            process.kill()
-            process.wait()
-        shutil.rmtree(self.folder)
+        self.started.close()
 
 
 @pytest.fixture
@@ -80,28 +66,12 @@ def new_servers():
     servers.close()
 
 
-def _cluster_ports(count):
-    """Free ports, each with a free one 10000 above it for the cluster's bus."""
-    ports = []
-    with contextlib.ExitStack() as stack:
-        while len(ports) < count:
-            client, bus = (stack.enter_context(socket.socket()) for _ in range(2))
-            client.bind(("127.0.0.1", 0))
-            port = client.getsockname()[1]
-            with contextlib.suppress(OSError, OverflowError):
-                bus.bind(("127.0.0.1", port + 10000))
-                ports.append(port)
-    return ports
-
-
 class Cluster(Servers):
     """Three primaries. command() reaches them on their unix sockets."""
 
     def __init__(self):
-        ports = _cluster_ports(3)
-        mode = ["--cluster-enabled", "yes", "--bind", "127.0.0.1", "--cluster-config-file"]
-        super().__init__(more=[[*mode, f"{port}.conf", "--port", str(port)] for port in ports])
-        self.addresses = [f"127.0.0.1:{port}" for port in ports]
+        super().__init__(3, "--cluster-enabled", "yes")
+        self.addresses = [f"127.0.0.1:{server.port}" for server in self.started]
         self.uris = "redis+cluster://" + ",".join(self.addresses)
 
 

@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr const char* kResources = "3";
+constexpr const char* kContended = "3";
 constexpr auto kPatience = 30s;
 constexpr Nanos kMoment = 10ms;
 
@@ -47,7 +47,7 @@ Workload::Workload(const std::vector<std::string>& uris, std::chrono::millisecon
     for (int i = 0; i < kProcesses; ++i) {
         running_.push_back(std::make_unique<Process>(std::vector<std::string>{
             QUORUMLOCK_CONTENDER, dir_.file("ledger"), joined(uris),
-            std::to_string(max_ttl.count()), kResources, std::to_string(votes)}));
+            std::to_string(max_ttl.count()), kContended, std::to_string(votes)}));
     }
     go_on(0ms, kProcesses);
 }

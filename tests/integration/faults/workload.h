@@ -1,4 +1,4 @@
-// Eight processes that contend for three locks (tests/contender), and the ledger that checks them.
+// Eight processes that contend for three locks (contender.cpp), and the ledger that checks them.
 #pragma once
 
 #include <sys/types.h>

@@ -1,0 +1,46 @@
+# The table of faults, for its tests and for the program that prints it.
+file(GLOB fault_sources CONFIGURE_DEPENDS faults/*.cpp)
+list(FILTER fault_sources EXCLUDE REGEX "_test[.]cpp$")
+add_library(quorumlock_fault_rows STATIC ${fault_sources})
+quorumlock_target_options(quorumlock_fault_rows)
+quorumlock_test_code(quorumlock_fault_rows)
+target_link_libraries(quorumlock_fault_rows PUBLIC ${test_libraries})
+add_dependencies(quorumlock_fault_rows contender clock_shift)
+target_compile_definitions(quorumlock_fault_rows PUBLIC
+    QUORUMLOCK_CONTENDER="$<TARGET_FILE:contender>" QUORUMLOCK_CLOCK_SHIFT="$<TARGET_FILE:clock_shift>")
+
+file(GLOB sources CONFIGURE_DEPENDS *.cpp faults/*_test.cpp)
+quorumlock_tests(integration TIMEOUT 120 SOURCES ${sources} LIBRARIES quorumlock_fault_rows)
+quorumlock_test_code(integration_tests)
+add_dependencies(integration_tests early_exit moving_name)
+target_compile_definitions(integration_tests PRIVATE QUORUMLOCK_EARLY_EXIT="$<TARGET_FILE:early_exit>"
+    QUORUMLOCK_SCENARIOS="${PROJECT_SOURCE_DIR}/bindings/scenarios.json")
+if(TARGET example_fence_file)
+    add_dependencies(integration_tests example_fence_file example_fence_redis_key example_fence_sqlite)
+    target_compile_definitions(integration_tests PRIVATE QUORUMLOCK_EXAMPLES="$<TARGET_FILE_DIR:example_fence_file>")
+endif()
+if(TARGET quorumlock_cli)
+    add_dependencies(integration_tests quorumlock_cli)
+    target_compile_definitions(integration_tests PRIVATE QUORUMLOCK_CLI_PATH="$<TARGET_FILE:quorumlock_cli>")
+
+    file(GLOB sources CONFIGURE_DEPENDS faults/main/*.cpp)
+    quorumlock_program(quorumlock_faults SOURCES ${sources} LIBRARIES quorumlock_fault_rows quorumlock_cli_parts)
+    quorumlock_test_code(quorumlock_faults)
+endif()
+
+add_test(NAME integration.out_of_memory
+         COMMAND ${PROJECT_SOURCE_DIR}/tests/support/redis_servers.py $<TARGET_FILE:out_of_memory>)
+set_tests_properties(integration.out_of_memory PROPERTIES
+                     LABELS integration TIMEOUT 120 ENVIRONMENT ASAN_OPTIONS=detect_leaks=0)
+
+# promtool is optional, because Debian's package of it also starts a server.
+find_program(PROMTOOL promtool)
+if(PROMTOOL)
+    add_test(NAME integration.alert_rules COMMAND ${PROMTOOL} test rules alerts_test.yml job-alerts_test.yml
+             WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/prometheus)
+    set_tests_properties(integration.alert_rules PROPERTIES LABELS integration TIMEOUT 60)
+endif()
+
+if(NOT QUORUMLOCK_SANITIZE AND NOT QUORUMLOCK_COVERAGE)
+    add_subdirectory(frameworks)
+endif()

@@ -1,0 +1,274 @@
+"""Locks on servers that fail over. With -rP, pytest prints the figures of each test.
+
+Starts real servers of each kind (sentinel, cluster,
+endpoint), and then kills, isolates, reshards and upgrades them, while processes contend for one lock
+under each restart guard. Half of these have never seen the server that is replaced. Beside them, jobs
+run in a loop and two long jobs go on. A database outside Redis shows whether two held at once.
+
+Then come planned failovers by the recipes of docs/operations/choosing-servers.md, also beside the
+command of 0.2.0. These must never give two holders.
+
+The servers have default settings. A primary that is cut off has the two that this page asks for."""
+import contextlib
+import itertools
+import os
+import pathlib
+import re
+import sqlite3
+import subprocess
+import threading
+import time
+
+import pytest
+import releases
+from deployments import Cluster, Endpoint, Sentinels, running
+from project import BIN, ROOT, until
+
+MAX_TTL_MS = 2000
+PAGE = ROOT / "docs/operations/choosing-servers.md"
+
+
+def settings_for_cut_off() -> list[str]:
+    found = re.findall(r"^(min-replicas-\S+) (\d+)$", PAGE.read_text(), re.MULTILINE)
+    assert found, f"{PAGE} has no settings for a primary that is cut off"
+    return [word for name, value in found for word in (f"--{name}", value)]
+
+
+def now():
+    """As the contenders read it."""
+    return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
+
+
+class Contenders:
+    """Processes that want one lock, and a database that knows who had it when."""
+
+    def __init__(self, programs, deployment, guard, folder):
+        self.file = pathlib.Path(folder) / f"ledger-{guard}"
+        self.command = [str(programs / "contender"), str(self.file), deployment.uri, str(MAX_TTL_MS), "1", "0", guard]
+        self.variables = {**os.environ, **deployment.variables}
+        self.processes = []
+
+    def start(self, count):
+        self.processes += [subprocess.Popen(self.command, env=self.variables, stdout=subprocess.DEVNULL)
+                           for _ in range(count)]
+
+    def end(self, count):
+        ended, self.processes = self.processes[:count], self.processes[count:]
+        for process in ended:
+            process.terminate()
+        return [process.wait(timeout=60) for process in ended]
+
+    def ask(self, sql, *values):
+        with contextlib.closing(sqlite3.connect(self.file, timeout=60)) as ledger:
+            if not ledger.execute("SELECT count(*) FROM sqlite_master WHERE name = 'violations'").fetchone()[0]:
+                return 0  # The first contender has not begun.
+            return ledger.execute(sql, values).fetchone()[0]
+
+    def grants(self, begin, end=1 << 62):
+        return self.ask("SELECT count(*) FROM grants WHERE granted >= ? AND granted < ?", begin, end)
+
+    def pause(self, begin, end):
+        return self.ask("SELECT max(at - before) FROM (SELECT at, lag(at) OVER (ORDER BY at) AS before FROM"
+                        " (SELECT granted AS at FROM grants WHERE granted >= ?1 AND granted < ?2"
+                        " UNION ALL SELECT ?1 UNION ALL SELECT ?2))", begin, end) / 1e9
+
+    def doubles(self, begin):
+        return self.ask("SELECT count(*) FROM (SELECT granted, max(held_until) OVER (ORDER BY granted ROWS BETWEEN"
+                        " UNBOUNDED PRECEDING AND 1 PRECEDING) AS held FROM grants WHERE held_until IS NOT NULL)"
+                        " WHERE held > granted AND granted >= ?", begin)
+
+    def violations(self):
+        return self.ask("SELECT count(*) || ifnull(': ' || min(text), '') FROM violations")
+
+
+class Jobs:
+    """`quorumlock run` in a loop, and two long jobs."""
+
+    def __init__(self, programs, deployment, folder, options):
+        self.command = [str(programs / "quorumlock"), "--nodes", deployment.uri, "run"]
+        self.variables = {**os.environ, **deployment.variables}
+        self.end = pathlib.Path(folder) / "end"
+        started = [pathlib.Path(folder) / f"long{i}" for i in (1, 2)]
+        self.long = [subprocess.Popen(
+            [*self.command, f"{{r0}}{file.name}", *options, "--", "sh", "-c",
+             f'touch "{file}"; while [ ! -e "{self.end}" ]; do sleep 0.1; done'], env=self.variables) for file in started]
+        until(lambda: all(file.exists() for file in started))
+        self.running, self.done, self.failed = True, 0, 0
+        self.thread = threading.Thread(target=self.loop)
+        self.thread.start()
+
+    def loop(self):
+        while self.running:
+            code = subprocess.run([*self.command, "{r0}job", "--ttl", "3s", "--wait", "2m", "--quiet", "--", "true"],
+                                  env=self.variables, check=False).returncode
+            self.done += code == 0
+            self.failed += code != 0
+
+    def stop(self):
+        self.running = False
+        self.thread.join()
+        self.end.touch()
+        return [process.wait(timeout=60) for process in self.long]
+
+
+KINDS = {"sentinel": Sentinels, "cluster": Cluster, "endpoint": Endpoint}
+
+
+class Trial:
+    def __init__(self, kind, programs, count):
+        self.kind, self.programs, self.count = kind, programs, count
+        self.rows, self.wrong = [], []
+
+    def strike(self, deployment, event, folder):
+        act = {"failover": "failover", "cut off": "cut_off", "resharding": "reshard", "rolling upgrade": "upgrade"}
+        contenders = {guard: Contenders(self.programs, deployment, guard, folder) for guard in ("auto", "strict")}
+        # The page names this TTL for jobs that must outlast the failure of a primary.
+        fails = event in ("failover", "cut off")
+        jobs = Jobs(self.programs, deployment, folder, ("--ttl", "2m", "--max-ttl", "2m") if fails else ())
+        codes = []
+        try:
+            for each in contenders.values():
+                each.start(self.count)
+            until(lambda: all(each.grants(0) > 20 for each in contenders.values()))
+            start = now()
+            time.sleep(2)
+            struck = now()
+            restore = getattr(deployment, act[event])()
+            for each in contenders.values():
+                each.start(self.count // 2)
+            if restore:
+                time.sleep(12)  # By now it refuses to write.
+            over = now()
+            until(lambda: all(each.grants(over) > 20 for each in contenders.values()))
+            if restore:
+                restore()
+            time.sleep(2)
+            end = now()
+        finally:
+            for each in contenders.values():
+                codes += each.end(len(each.processes))
+            long = jobs.stop()
+        for guard, each in contenders.items():
+            self.rows.append((self.kind, event, guard, each.grants(start, struck), each.grants(struck, over),
+                              each.grants(over, end), each.pause(start, end), each.doubles(start)))
+            self.expect(event, guard, each.violations() == "0", each.violations())
+        self.expect(event, "strict", contenders["strict"].doubles(start) == 0, "two held at once")
+        self.expect(event, "auto", not any(codes), f"contenders ended with {codes}")
+        self.expect(event, "auto", not any(long), f"long jobs ended with {long}")
+        self.expect(event, "auto", jobs.done > 0 and not jobs.failed, f"{jobs.failed} of the short jobs failed")
+
+    def expect(self, event, guard, good, what):
+        if not good:
+            self.wrong.append(f"{self.kind}, {event}, {guard}: {what}")
+
+
+class Holders:
+    """Programs that note each hold in a file: short jobs of each command, and two candidates for leader."""
+    JOB = 'a=$(date +%s%N); sleep 0.1; echo "$QUORUMLOCK_FENCE $a $(date +%s%N) $0" >> jobs'
+    LEAD = 'echo "$QUORUMLOCK_FENCE" >> terms; exec sleep 86400'
+
+    def __init__(self, commands, uri, folder):
+        self.folder, self.running, self.failed = pathlib.Path(folder), True, []
+        self.ahead = time.time_ns() - now()
+        for name in "jobs", "terms":
+            (self.folder / name).touch()
+        self.leaders = [subprocess.Popen([commands["new"], "--nodes", uri, "lead", "{r0}lead", "-q", "--", "sh", "-c",
+                                          self.LEAD], cwd=folder) for _ in range(2)]
+        self.threads = [threading.Thread(target=self.loop, args=(*each, uri)) for each in commands.items()]
+        for thread in self.threads:
+            thread.start()
+
+    def loop(self, version, command, uri):
+        while self.running:
+            ended = subprocess.run([command, "--nodes", uri, "run", "{r0}auto", "--ttl", "5s", "--wait", "1m", "-q", "--",
+                                    "sh", "-c", self.JOB, version], cwd=self.folder, check=False, text=True, capture_output=True)
+            if ended.returncode != 0:
+                self.failed.append(f"{version}: exit code {ended.returncode}: {ended.stderr}")
+            time.sleep(0.3)
+
+    def holds(self):
+        """(start, end, fencing token, version), on the clock of the contenders."""
+        lines = [line.split() for line in (self.folder / "jobs").read_text().splitlines()]
+        return [(int(start) - self.ahead, int(end) - self.ahead, int(fence), who) for fence, start, end, who in lines]
+
+    def terms(self):
+        return (self.folder / "terms").read_text().split()
+
+    def stop(self):
+        """Returns whether the leader still led, and the other candidate still waited."""
+        self.running = False
+        for thread in self.threads:
+            thread.join()
+        unchanged = len(self.terms()) == 1 and all(each.poll() is None for each in self.leaders)
+        for each in self.leaders:
+            each.terminate()
+        for each in self.leaders:
+            each.wait(timeout=60)
+        return unchanged
+
+
+class Planned:
+    """Planned failovers, while programs that stay connected and programs that have just started want one lock."""
+
+    def __init__(self, kind, programs, count, old=None):
+        self.kind, self.programs, self.count, self.wrong = kind, programs, count, []
+        self.commands = {"new": programs / "quorumlock", **({"0.2.0": old} if old else {})}
+        self.name = f"{kind}, {count} planned failovers{', with 0.2.0' if old else ''}"
+
+    def strike(self, deployment, folder):
+        contenders = Contenders(self.programs, deployment, "auto", folder)
+        holders = Holders(self.commands, deployment.uri, folder)
+        recipe = {"pause": True} if self.kind == "sentinel" and "0.2.0" in self.commands else {}
+
+        def all_get_the_lock():
+            since = now()
+            until(lambda: contenders.grants(since) > 10 and
+                  {who for start, _, _, who in holders.holds() if start > since} == set(self.commands))
+
+        try:
+            contenders.start(2)
+            until(holders.terms)
+            for number in range(self.count):
+                until(deployment.is_whole)
+                all_get_the_lock()
+                deployment.planned_failover(number, **recipe)
+                time.sleep(3)
+                all_get_the_lock()
+        finally:
+            codes = contenders.end(len(contenders.processes))
+            same_leader = holders.stop()
+        with contextlib.closing(sqlite3.connect(contenders.file)) as ledger:
+            held = ledger.execute("SELECT granted, held_until, fence FROM grants WHERE held_until IS NOT NULL").fetchall()
+        holds = sorted(held + holders.holds())
+        doubles = sum(after[0] < before[1] for before, after in itertools.pairwise(holds))
+        smaller = sum(after[2] <= before[2] for before, after in itertools.pairwise(holds))
+        result = (f"{self.name}: {len(holds)} holds, {doubles} with two holders, {smaller} with a smaller fencing token, "
+                  f"{'the same leader' if same_leader else 'ANOTHER LEADER'}, {len(holders.failed)} jobs failed")
+        print(result, flush=True)
+        if doubles or smaller or not same_leader or holders.failed or any(codes):
+            self.wrong += [f"{result}; contenders exited with {codes}", *holders.failed]
+
+
+@pytest.mark.parametrize(("kind", "event", "contenders"), [
+    pytest.param("endpoint", "cut off", 2, marks=pytest.mark.ci),
+    *(pytest.param(kind, event, 4, marks=pytest.mark.full) for kind in KINDS for event in KINDS[kind].events)])
+def test_jobs_and_strict_locks_survive(kind, event, contenders):
+    trial = Trial(kind, BIN, contenders)
+    with running(KINDS[kind], settings_for_cut_off() if event == "cut off" else ()) as deployment:
+        trial.strike(deployment, event, deployment.folder)
+        print("| servers | event | guard | locks before, during, after | longest pause | two holders |")
+        for _, _, guard, before, during, after, pause, doubles in trial.rows:
+            print(f"| {kind} | {event} | *{guard}* | {before}, {during}, {after} | {pause:.1f} s | {doubles} |")
+        assert not trial.wrong
+
+
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize(("kind", "count", "old"), [
+    *(pytest.param(kind, 1, None, marks=pytest.mark.ci) for kind in ("sentinel", "cluster")),
+    *(pytest.param(kind, 20, "0.2.0", marks=pytest.mark.full) for kind in ("sentinel", "cluster")),
+    pytest.param("sentinel", 20, None, marks=pytest.mark.full)])  # The recipe for 0.2.0 is another one.
+def test_planned_failovers_never_give_two_holders(kind, count, old):
+    trial = Planned(kind, BIN, count, old and releases.command(old))
+    with running(KINDS[kind]) as deployment:
+        trial.strike(deployment, deployment.folder)
+        assert not trial.wrong

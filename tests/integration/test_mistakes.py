@@ -1,0 +1,263 @@
+"""Mistakes of a hurried programmer in C++, C and the shell. Each works, fails or warns by default.
+
+Those in Python are in bindings/python/tests/test_mistakes.py, those in Node.js in bindings/node/tests.mjs.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+
+import pytest
+from project import BUILD, COMMAND, ROOT, output_of
+
+PRELUDE = """
+#include <mutex>
+#include <quorumlock/election.h>
+#include <quorumlock/mutex.h>
+#include <quorumlock/named_locks.h>
+using namespace quorumlock;
+using namespace std::chrono_literals;
+extern LockService locks;
+extern NamedLocks named;
+extern NamedLocksInterface& any;
+extern Lock mine;
+extern Mutex mutex;
+void work();
+Task<> work_later();
+"""
+RELEASED, KEEP, EXTEND = "released at the end of this expression", "you don't have the lock", "extension can fail"
+# The compiler warns without any option: the code, and words of the warning.
+WARNINGS = [
+    ('if (locks.acquire("a").get()) work();', RELEASED),
+    ('if (!locks.try_acquire("a").get()) co_return; work();', RELEASED),
+    ('if (co_await locks.acquire("a")) work();', RELEASED),
+    ('if (locks.acquire("a").get().has_value()) work();', RELEASED),
+    ('if (locks.acquire("a").get()->held()) work();', RELEASED),
+    ('if (locks.acquire_slot("a", 2).get()) work();', RELEASED),
+    ('if (locks.acquire_all({"a", "b"}).get()) work();', RELEASED),
+    ('locks.acquire("a"); work();', "nodiscard"),
+    ('locks.acquire("a").get(); work();', "nodiscard"),
+    ('locks.acquire("a").get().value(); work();', KEEP),
+    ('locks.acquire("a").get().value_or_throw(); work();', KEEP),
+    ('*locks.acquire("a").get(); work();', KEEP),
+    ('named.try_acquire("a").get().value(); work();', KEEP),
+    ('(void)locks.with_lock("a", {}, [](Lock&) { return work_later(); });', "before the coroutine"),
+    ('(void)locks.with_lock("a", {}, [](Lock&) { return std::async(work); });', "before the coroutine"),
+    ('locks.with_lock("a", {}, [](Lock&) { work(); });', "nodiscard"),
+    ('if (named.execute("a", work)) work();', "function did not run"),
+    ("mine.extend(30s); work();", EXTEND),
+    ("mine.extend(30s).get(); work();", "nodiscard"),
+    ('locks.extend("a", "token", 30s); work();', EXTEND),
+    ('named.extend("a"); work();', EXTEND),
+    ('any.extend("a"); work();', "ignoring return value"),
+    ('any.try_acquire("a"); work();', "ignoring return value"),
+    ("mine.held(); work();", "only reports"),
+    ("mutex.try_lock(); work();", "nodiscard"),
+]
+WARNINGS_WITH_WALL = [
+    ('auto lock = locks.acquire("a"); work();', "unused"),
+]
+ERRORS = [
+    ('if (locks.acquire("a")) work();', "bool"),
+    ('if (named.try_acquire("a").get()) work();', "bool"),
+    ('auto lock = locks.acquire("a", {.ttl = 30});', "convert|viable|matching"),
+    ('Lock copy = mine;', "deleted"),
+]
+# The program says so when it runs. Another client holds "taken".
+AT_RUN_TIME = [
+    ('auto lock = locks.acquire("taken").get();', "never looked at the result"),
+    ('auto all = locks.acquire_all({"a", "taken"}).get();', "never looked at the result"),
+    ('auto lock = locks.acquire("taken").get().value();', "holds an error: contended"),
+    ('Mutex m(locks, "a"); m.lock(); std::thread([&] { m.unlock(); }).join();', "has not locked it"),
+    ('Mutex m(locks, "a"); m.lock(); m.lock();', "use a RecursiveMutex"),
+    ('locks.acquire("taken").then([](auto) {}); (void)locks.inspect("taken").as_future().get();',
+     "never looked at the result"),
+    ('auto lock = locks.acquire("taken").as_future(); lock.wait();', "never looked at the result"),
+    ('auto own = LockService::open("memory:", {.node_timeout = 20s}).value(); auto lock = own.acquire("a").get();'
+     "own = std::move(locks);", "its LockService was destroyed"),
+    ('auto lock = locks.acquire("a", {.ttl = 300ms, .wait = 20s}).get();'
+     "while (lock->held()) std::this_thread::sleep_for(10ms);"
+     '(void)locks.inspect("a").get(); (void)locks.inspect("a").get();', "set the option renew"),
+    ('locks.acquire("a").then([](auto) {}); (void)locks.inspect("a").as_future().get();', "never looked at the result"),
+    ('Mutex(locks, "a").lock();', "destroyed while it was locked"),
+    ('Election leader(locks, "a", {.ttl = 25h}); (void)locks.nodes().as_future().get();', "left an election: a: ttl"),
+    ('std::cerr << locks.acquire("a", {.wait = std::chrono::seconds::max()}).get().error();', "use limits::kMaxWait"),
+    ('auto lock = locks.acquire("taken").get(); if (lock) return 1;', "^$"),
+    ('auto slot = locks.acquire_slot("taken", 3, {.wait = 20s}).get().value();', "^$"),
+]
+CORRECT = [
+    'if (auto lock = locks.acquire("a").get()) work();',
+    'auto lock = co_await locks.acquire("a"); if (!lock) co_return; work(); (void)co_await lock->release();',
+    'auto lock = locks.acquire("a").get().value(); work();',
+    'auto lock = locks.acquire("a").get(); mine = std::move(lock).value(); mine.release();',
+    'if (locks.acquire("a").get().transform([](Lock lock) { work(); return lock.fence(); })) work();',
+    'if (!locks.with_lock("a", {}, [](Lock& lock) { return lock.extend(1s); })) work();',
+    'auto run = named.execute("a", work_later); if (run && run->ran()) work();',
+    'if (named.try_acquire("a").get().value()) work();',
+    "if (mine.extend(30s).get()) work();",
+    'locks.nodes().get().value(); std::scoped_lock guard(mutex); work();',
+]
+
+
+@pytest.mark.ci
+class TestCpp:
+    def compile(self, snippets, *flags):
+        """Yields each compiler's messages for each snippet. Our headers are system headers, as after installing."""
+        text = PRELUDE + "".join(f'#line 1 "case{i}"\nTask<> case{i}() {{ {code} co_return; }}\n'
+                                 for i, code in enumerate(snippets))
+        for compiler in ("g++", "clang++"):
+            if not shutil.which(compiler) and not os.environ.get("CI"):
+                print(f"SKIPPED {compiler}: it is not installed")
+                continue
+            ended = subprocess.run([compiler, "-std=c++20", "-isystem", ROOT / "include", "-S", "-o", os.devnull,
+                                    *flags, "-xc++", "-"], input=text, text=True, capture_output=True, check=False)
+            yield compiler, ended
+
+    def expect(self, kind, cases, *flags):
+        for compiler, ended in self.compile([code for code, _ in cases], *flags):
+            assert (ended.returncode == 0) == (kind == "warning"), ended.stderr
+            for i, (code, words) in enumerate(cases):
+                lines = re.findall(rf"^case{i}:.* {kind}: .*", ended.stderr, re.MULTILINE)
+                assert re.search(words, "\n".join(lines)), (compiler, code)
+
+    def test_the_compiler_warns(self):
+        self.expect("warning", WARNINGS)
+
+    def test_the_compiler_warns_of_an_operation_whose_result_nobody_takes(self):
+        self.expect("warning", WARNINGS_WITH_WALL, "-Wall")
+
+    def test_the_compiler_refuses(self):
+        self.expect("error", ERRORS)
+
+    def test_the_program_says_so(self):
+        cases = "".join(f"if (argc == {i + 1}) {{ {code} }}\n" for i, (code, _) in enumerate(AT_RUN_TIME))
+        text = PRELUDE + f"""#include <iostream>
+            #include <thread>
+            int main(int argc, char**) {{
+                auto locks = LockService::open("memory:", {{.node_timeout = 20s}}).value();
+                const Lock other = locks.acquire("taken").get().value();
+                {cases} }}"""
+        build = BUILD
+        with tempfile.TemporaryDirectory() as place:
+            output_of("g++", "-std=c++20", f"-I{ROOT}/include", "-xc++", "-", "-o", f"{place}/a",
+                      f"-L{build}", f"-Wl,-rpath,{build}", "-Wl,-S", "-lquorumlock", "-pthread",
+                      *output_of("pkg-config", "--libs", "libuv", "hiredis", "openssl").split(),
+                      input=text)
+            for i, (code, words) in enumerate(AT_RUN_TIME):
+                ended = subprocess.run([f"{place}/a", *"x" * i], cwd=place, text=True, capture_output=True,
+                                       timeout=60, check=False)
+                assert re.search(words, ended.stderr), code
+
+    def test_correct_code_gets_no_warning(self):
+        for _, ended in self.compile(CORRECT, "-Wall", "-Wextra", "-Wpedantic", "-Wshadow"):
+            assert (ended.returncode, ended.stderr) == (0, "")
+
+
+# `work` fails if another client could take the lock $N while it runs.
+WORK = """#!/bin/sh
+sleep "${1:-0}"
+quorumlock acquire "$N" >/dev/null 2>&1
+[ $? = 75 ] && echo protected >>result || echo unprotected >>result
+"""
+WORKS = [
+    """quorumlock run "$N" -- sh -c 'work 0.3 &'""",
+    """quorumlock run "$N" -- sh -c 'nohup setsid work 0.3 >/dev/null 2>&1 &'""",
+    'quorumlock run "$N" --ttl 2s --node-timeout 5s -- work 2.2',
+]
+FAILS = [
+    'quorumlock run "$UNSET" -- work',
+    "quorumlock run $UNSET -- work",
+    'quorumlock run "$N" && work',
+    'quorumlock run "$N" --ttl 30 -- work',
+    'quorumlock run "$N" --wait -- work',
+    'quorumlock run "$N" --once-per 24 -- work',
+    'quorumlock run "$N" --once-per 1h --run-key "$UNSET" -- work',
+    'quorumlock run "$N" --slots "$UNSET" -- work',
+    'quorumlock run "$N" --nodes "$QUORUMLOCK_NODES,$QUORUMLOCK_NODES" -- work',
+    'quorumlock run "$N" -- --wait 5s work',
+    'quorumlock run "$N" -- N=other work',
+    'quorumlock run "$N" -- "work && work"',
+    'quorumlock acquire "$N" -- work',
+    'quorumlock run "$N" -- quorumlock run "$N" -- work',
+    'QUORUMLOCK_NODES= quorumlock --config /dev/null run "$N" -- work',
+    'TOKEN=$(quorumlock acquire "$N"); quorumlock extend "$N" "$TOKEN" && work',
+    'TOKEN=$(quorumlock acquire "$N" --ttl 1s --wait 20s --only-token); sleep 1.1; quorumlock extend "$N" "$TOKEN" && work',
+]
+WARNS = [
+    ('quorumlock acquire "$N"; quorumlock acquire "$N" --conflict-exit-code 0', "held by"),
+    ('quorumlock run "$N" --prefix "$UNSET" -- true', "--prefix is empty"),
+    ('quorumlock run "$N" --nodes memory: -- true', "nobody else is kept out"),
+    ('QUORUMLOCK_NODES=memory: quorumlock acquire "$N"', "nobody else is kept out"),
+]
+
+
+class TestC:
+    """Another client holds "taken"."""
+
+    CASES = (
+        ('if (ql_acquire(locks, "taken", NULL)) puts("work");', "nobody took the result"),
+        ('t = ql_acquire(locks, "taken", NULL); if (ql_wait(t, -1)) puts("work"); ql_ticket_free(t);', "without ql_take"),
+        ('t = ql_acquire(locks, "a", NULL); ql_wait(t, -1); int ok = ql_result(t) == QL_OK; ql_ticket_free(t);'
+         'if (ok) puts("work");', "without ql_take"),
+        ('options.ttl = 300; options.wait = 20000; t = ql_acquire(locks, "a", &options); ql_wait(t, -1);'
+         'ql_lock *lock = ql_take_lock(t); ql_wait(ql_lost(lock), -1);', 'the lock "a" was lost'),
+        ('ql_acquire(locks, "a", NULL); puts("work");', "nobody took the result"),
+        ('t = ql_acquire(locks, "taken", NULL); ql_wait(t, -1); if (ql_take_lock(t)) return 1;', "^$"),
+    )
+
+    def test_the_compiler_or_the_program_warns(self):
+        cases = "".join(f"if (argc == {i + 1}) {{ {code} }}\n" for i, (code, _) in enumerate(self.CASES))
+        text = f"""#include <stdio.h>
+            #include <quorumlock/c.h>
+            int main(int argc, char **argv) {{
+                ql_service_options slow = {{.size = sizeof slow, .node_timeout = 20000}};
+                ql_acquire_options options = {{.size = sizeof options}};
+                ql_service *locks = ql_open("memory:", &slow, NULL);
+                ql_ticket *t = ql_acquire(locks, "taken", NULL);
+                if (!ql_wait(t, -1) || !ql_take_lock(t)) return 1;
+                {cases} ql_service_free(locks); }}"""
+        build = BUILD
+        with tempfile.TemporaryDirectory() as place:
+            compiled = subprocess.run(
+                ["g++", f"-I{ROOT}/include", "-xc", "-", "-o", f"{place}/a", f"-L{build}", f"-Wl,-rpath,{build}",
+                 "-Wl,-S", "-lquorumlock", "-pthread",
+                 *output_of("pkg-config", "--libs", "libuv", "hiredis", "openssl").split()],
+                input=text, text=True, capture_output=True, check=False)
+            assert (compiled.returncode, compiled.stderr.count("ignoring return value")) == (0, 1), compiled.stderr
+            for i, (code, words) in enumerate(self.CASES):
+                ended = subprocess.run([f"{place}/a", *"x" * i], text=True, capture_output=True, timeout=60, check=True)
+                assert re.search(words, ended.stderr), code
+
+
+@pytest.fixture
+def shell(servers, tmp_path):
+    """Returns how a line ended, and what `work` found."""
+    def run(line):
+        work, result = tmp_path / "work", tmp_path / "result"
+        work.write_text(WORK)
+        work.chmod(0o755)
+        result.touch()
+        ended = subprocess.run(
+            ["sh", "-c", line], cwd=tmp_path, text=True, capture_output=True, timeout=60, check=False,
+            env={"PATH": f"{tmp_path}:{COMMAND.parent}:{os.environ['PATH']}", "QUORUMLOCK_NODES": servers.nodes, "N": "job"})
+        return ended, result.read_text()
+    return run
+
+
+@pytest.mark.parametrize("line", WORKS)
+def test_the_line_works(shell, line):
+    ended, found = shell(line)
+    assert (ended.returncode, found) == (0, "protected\n"), ended
+
+
+@pytest.mark.parametrize("line", FAILS)
+def test_the_line_fails_before_the_work(shell, line):
+    ended, found = shell(line)
+    assert ended.returncode != 0 and ended.stderr and not found
+
+
+@pytest.mark.parametrize(("line", "words"), WARNS)
+def test_the_line_warns(shell, line, words):
+    assert re.search(words, shell(line)[0].stderr)

@@ -1,0 +1,337 @@
+"""Real Sentinels, a cluster and a name that moves, with the operations that fail them over."""
+import contextlib
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+
+import other_servers
+from project import BIN, until
+from redis_servers import HOST, Server, free_port
+
+OLD = "redis-server"
+ADMIN = "admin on nopass ~* &* +@all".split()
+
+
+def newer():
+    """The server that a rolling upgrade brings."""
+    return str(other_servers.folder_of("redis-8.8") / "redis-server") if shutil.which("micromamba") else OLD
+
+
+@contextlib.contextmanager
+def running(kind, options=()):
+    """Yields Sentinels, a Cluster or an Endpoint. After a failure, it prints what the servers logged."""
+    with tempfile.TemporaryDirectory() as folder:
+        deployment = kind(folder, options)
+        try:
+            deployment.set_up()
+            yield deployment
+        except BaseException:
+            print(*deployment.troubles(), sep="\n")
+            raise
+        finally:
+            deployment.stop()
+
+
+class Deployment:
+    """Servers by their address. Clients come as the default user, and this script as admin."""
+    variables = {}
+
+    def __init__(self, folder, options=()):
+        self.options = options
+        self.folder = pathlib.Path(folder)
+        self.processes = {}
+
+    def start(self, place, *options, program=OLD):
+        host, port = place
+        self.processes[place] = Server(*options, host=host, port=port, program=program, directory=self.folder).process
+
+    def start_server(self, place, *options, program=OLD):
+        # Loopback connections come from HOST, whichever address a server has.
+        own_address = ("--replica-announce-ip", place[0]) if place[0] != HOST else ()
+        self.start(place, *own_address, "--dbfilename", f"{place[0]}-{place[1]}.rdb", "--user", *ADMIN,
+                   *self.options, *options, program=program)
+
+    def start_replica(self, place, primary, program=OLD):
+        self.start_server(place, "--replicaof", f"{primary[0]} {primary[1]}", program=program)
+        until(lambda: "master_link_status:up" in self.cli(place, "INFO", "replication"))
+
+    def cli(self, place, *words):
+        return subprocess.run(["redis-cli", "-h", place[0], "-p", str(place[1]), "--user", "admin", "--pass", "any",
+                               "--no-auth-warning", *words], capture_output=True, text=True, check=False,
+                              timeout=60).stdout.strip()
+
+    def is_primary(self, place):
+        return place in self.processes and "role:master" in self.cli(place, "INFO", "replication")
+
+    def clients(self, place, wanted):
+        all_of_them = [dict(field.split("=", 1) for field in line.split() if "=" in field)
+                       for line in self.cli(place, "CLIENT", "LIST").splitlines()]
+        return [client["id"] for client in all_of_them if wanted(client)]
+
+    def kill(self, place):
+        process = self.processes.pop(place)
+        process.kill()
+        process.wait()
+
+    def shut_down(self, place: tuple[str, int]) -> None:
+        """As a service manager does it."""
+        self.processes[place].terminate()
+        self.processes[place].wait(timeout=60)
+        del self.processes[place]
+
+    def troubles(self) -> list[str]:
+        """The lines of the servers' logs that explain a failure of the test."""
+        signs = re.compile("tilt|convert|down |failover|switch-master|already in use", re.IGNORECASE)
+        return [f"{log.stem}: {line}" for log in sorted(self.folder.glob("*.log"))
+                for line in log.read_text(errors="replace").splitlines() if signs.search(line)]
+
+    def stop(self):
+        for place in list(self.processes):
+            self.kill(place)
+
+    def isolate(self, place):
+        """Nobody can connect any more, and neither replicas nor Sentinels are connected. Other clients stay.
+        An unresponsive replica lets the primary go on until min-replicas-max-lag."""
+        replicas = self.clients(place, lambda client: client["flags"] == "S")
+        frozen = (place[0], free_port())
+        self.start_replica(frozen, place)
+        self.processes[frozen].send_signal(signal.SIGSTOP)
+        hidden = ("127.0.0.9", place[1])
+        self.cli(place, "CONFIG", "SET", "bind", hidden[0])
+        for client in replicas + self.clients(hidden, lambda client: client["name"].startswith("sentinel-")):
+            self.cli(hidden, "CLIENT", "KILL", "ID", client)
+
+        def restore():
+            self.kill(frozen)
+            self.cli(hidden, "CONFIG", "SET", "bind", place[0])
+        return restore
+
+
+class Sentinels(Deployment):
+    """A primary, two replicas and three Sentinels."""
+    events = ("failover", "cut off", "rolling upgrade")
+
+    def set_up(self):
+        ports = [free_port() for _ in range(6)]
+        self.servers, self.sentinels = [(HOST, p) for p in ports[:3]], [(HOST, p) for p in ports[3:]]
+        self.start_server(self.servers[0])
+        for place in self.servers[1:]:
+            self.start_replica(place, self.servers[0])
+        for place in self.sentinels:
+            file = self.folder / f"{place[1]}.conf"
+            file.write_text(f"sentinel monitor main {HOST} {self.servers[0][1]} 2\n"
+                            f"user {' '.join(ADMIN)}\n")
+            self.start(place, str(file), "--sentinel")
+        until(lambda: all("slaves=2,sentinels=3" in self.cli(p, "INFO", "sentinel") for p in self.sentinels))
+        self.uri = "redis+sentinel://" + ",".join(f"{HOST}:{p}" for _, p in self.sentinels) + "/main"
+
+    def primary(self, sentinel=0):
+        return HOST, int(self.cli(self.sentinels[sentinel], "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main").split()[1])
+
+    def until_moved_from(self, old):
+        until(lambda: self.primary() != old and self.is_primary(self.primary()))
+
+    def failover(self):
+        old = self.primary()
+        self.kill(old)
+        self.until_moved_from(old)
+        self.start_replica(old, self.primary())
+
+    def cut_off(self):
+        old = self.primary()
+        connect = self.isolate(old)
+        self.until_moved_from(old)
+
+        def restore():
+            connect()
+            until(lambda: not self.is_primary(old))
+        return restore
+
+    def is_whole(self):
+        replicas = [p for p in self.servers if "master_link_status:up" in self.cli(p, "INFO", "replication")]
+        if len(replicas) != 2 or len({self.primary(each) for each in range(3)}) != 1:
+            return False
+        # A Sentinel that still takes the former primary for one demotes it again, even just after a promotion.
+        return all(self.cli(p, "SENTINEL", "REPLICAS", "main").count("role-reported\nslave") == 2 and
+                   self.cli(p, "SENTINEL", "REPLICAS", "main").count("master-link-status\nok") == 2 for p in self.sentinels)
+
+    def planned_failover(self, number, pause=False):
+        """The old primary keeps running, and accepts writes until Sentinel demotes it. `pause`: the recipe for 0.2.0."""
+        old = self.primary()
+        if pause:
+            assert self.cli(old, "CLIENT", "PAUSE", "60000", "WRITE") == "OK"
+        until(lambda: self.cli(self.sentinels[number % 3], "SENTINEL", "FAILOVER", "main") == "OK")
+        until(lambda: all(self.primary(each) != old for each in range(3)))
+        if pause:
+            self.kill(old)
+            self.start_replica(old, self.primary())
+
+    def upgrade(self):
+        program, old = newer(), self.primary()
+        for place in self.servers:
+            if place != old:
+                self.shut_down(place)
+                self.start_replica(place, old, program)
+        self.planned_failover(0)
+        until(lambda: not self.is_primary(old))  # Until then it accepts writes.
+        self.shut_down(old)
+        self.start_replica(old, self.primary(), program)
+
+
+class Endpoint(Deployment):
+    """A name that a provider moves from a primary to one of its two replicas. Clients may do little."""
+    events = ("failover", "cut off", "rolling upgrade")
+
+    def set_up(self):
+        self.options = (*self.options, "--user", *"default on nopass ~* &* +@all -config -client|kill".split())
+        port, library = free_port(), str(BIN / "libmoving_name.so")
+        self.servers = [(f"127.0.0.{i}", port) for i in (2, 3, 4)]
+        self.start_server(self.servers[0])
+        for place in self.servers[1:]:
+            self.start_replica(place, self.servers[0])
+        self.name = self.folder / "name"
+        self.lead_to(self.servers[0])
+        # The address sanitizer would refuse to come after this library.
+        self.variables = {"LD_PRELOAD": library, "MOVING_NAME": str(self.name), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        self.uri = f"redis://endpoint.test:{port}"
+
+    def lead_to(self, place):
+        self.now_at = place
+        (self.folder / "next").write_text(place[0])
+        (self.folder / "next").rename(self.name)
+
+    def promote(self, old):
+        new, other = [place for place in self.servers if place != old]
+        self.cli(new, "REPLICAOF", "NO", "ONE")
+        self.cli(other, "REPLICAOF", *map(str, new))
+        self.lead_to(new)
+
+    def failover(self):
+        old = self.now_at
+        self.kill(old)
+        time.sleep(1)  # until the provider notices
+        self.promote(old)
+        self.start_replica(old, self.now_at)
+
+    def cut_off(self):
+        old = self.now_at
+        connect = self.isolate(old)
+        self.promote(old)
+
+        def restore():
+            connect()
+            self.cli(old, "REPLICAOF", *map(str, self.now_at))
+        return restore
+
+    def upgrade(self):
+        program, old = newer(), self.now_at
+        for place in self.servers:
+            if place != old:
+                self.shut_down(place)
+                self.start_replica(place, old, program)
+        until(lambda: self.cli(old, "FAILOVER") == "OK")
+        new = until(lambda: next((p for p in self.servers if p != old and self.is_primary(p)), None))
+        self.lead_to(new)
+        for place in self.servers:
+            if place != new:
+                self.cli(place, "REPLICAOF", *map(str, new))
+        self.shut_down(old)
+        self.start_replica(old, new, program)
+
+
+class Cluster(Deployment):
+    """Three primaries with a replica each."""
+    events = ("resharding", "failover", "rolling upgrade")
+    name = "{r0}"
+
+    def set_up(self):
+        self.may_stand = {}
+        self.servers = [(HOST, free_port(with_bus=True)) for _ in range(6)]
+        for place in self.servers:
+            self.start_member(place)
+        until(lambda: all(self.cli(p, "PING") == "PONG" for p in self.servers))
+        made = self.cli(self.servers[0], "--cluster", "create", *(f"{HOST}:{p}" for _, p in self.servers),
+                        "--cluster-replicas", "1", "--cluster-yes")
+        assert "All 16384 slots covered" in made, made
+        until(self.is_whole)
+        self.uri = "redis+cluster://" + ",".join(f"{HOST}:{p}" for _, p in self.servers[:3])
+
+    def start_member(self, place, program=OLD):
+        self.start_server(place, "--cluster-enabled", "yes", "--cluster-config-file", f"{place[1]}.nodes", program=program)
+
+    def is_whole(self):
+        replicas = [p for p in self.servers if "master_link_status:up" in self.cli(p, "INFO", "replication")]
+        return len(replicas) == 3 and all("cluster_state:ok" in self.cli(p, "CLUSTER", "INFO") for p in self.servers)
+
+    def primaries(self):
+        """Place -> (id, ranges of slots)."""
+        found = {}
+        alive = next(place for place in self.servers if place in self.processes)
+        for line in self.cli(alive, "CLUSTER", "NODES").splitlines():
+            words = line.split()
+            if "master" in words[2] and "fail" not in words[2]:
+                ranges = [[int(n) for n in r.split("-")] for r in words[8:] if r[0] != "["]
+                found[(HOST, int(words[1].split("@")[0].split(":")[1]))] = (words[0], ranges)
+        return found
+
+    def slot(self):
+        alive = next(place for place in self.servers if place in self.processes)
+        return int(self.cli(alive, "CLUSTER", "KEYSLOT", self.name))
+
+    def owner(self):
+        """None: it is down, and no other server has its slots yet."""
+        slot = self.slot()
+        return next((place for place, (_, ranges) in self.primaries().items()
+                     if any(r[0] <= slot <= r[-1] for r in ranges)), None)
+
+    def reshard(self):
+        """As redis-cli --cluster reshard does it."""
+        # For a few seconds after a failover, some members still take the former primary for one.
+        until(lambda: all(self.cli(p, "CLUSTER", "NODES").count("master") == 3 for p in self.processes))
+        slot, old, all_of_them = str(self.slot()), self.owner(), self.primaries()
+        new = next(place for place in all_of_them if place != old)
+        self.cli(new, "CLUSTER", "SETSLOT", slot, "IMPORTING", all_of_them[old][0])
+        self.cli(old, "CLUSTER", "SETSLOT", slot, "MIGRATING", all_of_them[new][0])
+        time.sleep(0.5)
+        while keys := self.cli(old, "CLUSTER", "GETKEYSINSLOT", slot, "10").split():
+            moved = self.cli(old, "MIGRATE", *map(str, new), "", "0", "5000", "KEYS", *keys)
+            assert moved in ("OK", "NOKEY"), moved
+        for place in all_of_them:
+            self.cli(place, "CLUSTER", "SETSLOT", slot, "NODE", all_of_them[new][0])
+
+    def failover(self):
+        old = self.owner()
+        self.kill(old)
+        until(lambda: self.owner() not in (old, None))
+        self.start_member(old)
+        until(self.is_whole)
+
+    def planned_failover(self, _number):
+        primary = self.owner()
+        replica = next(p for p in self.servers if f"master_port:{primary[1]}" in self.cli(p, "INFO", "replication").split())
+        # A server stands for election only once in four times cluster-node-timeout.
+        time.sleep(max(0, self.may_stand.get(replica, 0) - time.monotonic()))
+        self.may_stand[replica] = time.monotonic() + 63
+        assert self.cli(replica, "CLUSTER", "FAILOVER") == "OK"
+        until(lambda: all(self.is_primary(p) == (p == replica) for p in (primary, replica)))
+        until(lambda: self.owner() == replica)
+
+    def upgrade(self):
+        program, primaries = newer(), self.primaries()
+        replicas = [place for place in self.servers if place not in primaries]
+        for place in replicas:
+            self.shut_down(place)
+            self.start_member(place, program)
+            until(self.is_whole)
+        for place in replicas:
+            self.cli(place, "CLUSTER", "FAILOVER")
+            until(lambda place=place: self.is_primary(place))
+        for place in primaries:
+            until(self.is_whole)
+            self.shut_down(place)
+            self.start_member(place, program)
+        until(self.is_whole)

@@ -1,0 +1,14 @@
+"""Today's Python and Node.js packages."""
+
+import shutil
+from pathlib import Path
+
+from project import BUILD, ROOT, lacks, output_of
+
+
+def built(language: str, directory: Path) -> Path:
+    """Packs the binaries of the build, and returns the package's file in `directory`."""
+    if language == "node" and not (shutil.which("npm") and (BUILD / "bindings/libquorumlock.node").exists()):
+        lacks("Node.js with npm and its headers")
+    printed = output_of(ROOT / "bindings" / language / "build", BUILD / "bindings/libquorumlock.so", "", directory)
+    return Path(printed.splitlines()[-1])

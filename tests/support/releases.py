@@ -1,0 +1,46 @@
+"""The sources and commands of the released versions, from the project's history.
+
+Each is made once, in the user's cache. OLD_COMMANDS may name a directory with quorumlock-0.5.2 and the like.
+"""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+
+from cache import JOBS, cached
+from project import ROOT, lacks, output_of
+
+COMMITS = {"0.1.0": "ee0cbff", "0.2.0": "eaf9f39", "0.3.0": "e12e5ae", "0.4.0": "0d3fa1e", "0.5.0": "5e690a4",
+           "0.5.1": "6a1c0be", "0.5.2": "ba2a215"}
+PACKAGES = {"0.1.0": "libcurl4-openssl-dev"}  # beside those of today's version
+
+
+def sources(version):
+    def unpack(directory):
+        archive = subprocess.run(["git", "archive", COMMITS[version]], cwd=ROOT, capture_output=True, check=False)
+        if archive.returncode != 0:
+            lacks(f"commit {COMMITS[version]} of the project's history (git fetch --unshallow)")
+        subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
+
+    return cached(f"sources-{version}", COMMITS[version], unpack)
+
+
+def command(version):
+    def build(directory):
+        if version in PACKAGES:
+            output_of("bash", "-c", f"source tools/lib.sh && need_packages {PACKAGES[version]}", cwd=ROOT)
+        # Without optimisation, clang compiles faster than gcc.
+        compiler = ["-DCMAKE_CXX_COMPILER=clang++"] if shutil.which("clang++") else []
+        with tempfile.TemporaryDirectory(dir=directory) as work:
+            output_of("cmake", "-S", sources(version), "-B", work, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
+                      "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w", *compiler,
+                      *(f"-DQUORUMLOCK_{part}=OFF"
+                        for part in ("WERROR", "TESTS", "BENCHMARKS", "EXAMPLES", "BINDINGS", "CCACHE")))
+            output_of("nice", "cmake", "--build", work, JOBS, "--target", "quorumlock_cli")
+            shutil.copy(f"{work}/bin/quorumlock", directory)
+
+    if "OLD_COMMANDS" in os.environ and (built := pathlib.Path(os.environ["OLD_COMMANDS"], f"quorumlock-{version}")).exists():
+        return built.resolve()
+    return cached(f"command-{version}", COMMITS[version], build) / "quorumlock"

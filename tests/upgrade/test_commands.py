@@ -1,0 +1,247 @@
+"""Released commands beside today's: the same interface, and the same servers."""
+
+import contextlib
+import json
+import os
+import re
+import shlex
+import subprocess
+import uuid
+
+import pytest
+import releases
+from project import COMMAND as NEW
+
+pytestmark = pytest.mark.ci
+
+
+def help_of(program, words):
+    text = subprocess.run([program, *words, "--help"], text=True, capture_output=True, check=True).stdout
+    subcommands = re.findall(r"^  ([a-z][\w-]*) ", text.partition("\nSubcommands:")[2].partition("\n\n")[0], re.MULTILINE)
+    flags = {flag for names in re.findall(r"^  (-[\w,-]+)", text, re.MULTILINE) for flag in names.split(",")}
+    return set(subcommands), flags
+
+
+def shape(value, path=""):
+    """The paths of all keys in a JSON value, with the types of their values."""
+    if isinstance(value, dict):
+        return {each for key, its in value.items() for each in {f"{path}.{key}"} | shape(its, f"{path}.{key}")}
+    if isinstance(value, list):
+        return {each for its in value for each in shape(its, path + "[]")}
+    return set() if value is None else {f"{path}: {type(value).__name__.replace('float', 'int')}"}
+
+
+def shape_of_output(ended):
+    for text in (ended.stdout, ended.stderr.strip().rpartition("\n")[2]):
+        with contextlib.suppress(ValueError):
+            return shape(json.loads(text))
+    return set()
+
+
+class OnServers:
+    @pytest.fixture(params=["0.2.0", "0.5.2"])
+    def version(self, request):
+        return request.param
+
+    @pytest.fixture(autouse=True)
+    def set_up(self, version, servers, directory):
+        self.old, self.place = releases.command(version), directory
+        self.nodes = ",".join(f"unix://{server.socket}" for server in servers)
+        self.both_ways = ((self.old, NEW), (NEW, self.old))
+
+    def start(self, program, *words, **options):
+        return subprocess.Popen([program, *words], text=True, cwd=self.place, stdout=subprocess.PIPE,
+                                env={**os.environ, "QUORUMLOCK_NODES": self.nodes}, **options)
+
+    def call(self, program, *words):
+        with self.start(program, *words, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE) as process:
+            out, err = process.communicate(timeout=120)
+        return subprocess.CompletedProcess(process.args, process.returncode, out, err)
+
+    def expect(self, code, program, *words):
+        ended = self.call(program, *words)
+        assert ended.returncode == code, ended
+        return ended.stdout
+
+    @contextlib.contextmanager
+    def holding(self, program, *words):
+        """Yields the fencing token and the slot of a `run` or `lead` that goes on until the block ends."""
+        job = 'echo "$QUORUMLOCK_FENCE $QUORUMLOCK_SLOT"; cat'
+        with self.start(program, *words, "--", "sh", "-c", job, stdin=subprocess.PIPE) as process:
+            numbers = [int(word) for word in process.stdout.readline().split()]
+            assert numbers, f"{process.args} did not start its command"
+            yield numbers
+        assert process.returncode == 0
+
+    @staticmethod
+    def name():
+        return f"orders:{uuid.uuid4().hex[:8]}"
+
+
+class TestInterface(OnServers):
+    def test_every_subcommand_and_flag_is_still_there(self):
+        pending, seen = [[]], set()
+        while pending:
+            words = pending.pop()
+            (old_subcommands, old_flags), (subcommands, flags) = help_of(self.old, words), help_of(NEW, words)
+            assert old_subcommands - subcommands == set(), words
+            assert old_flags - flags == set(), words
+            pending += [[*words, each] for each in old_subcommands]
+            seen |= old_flags
+        assert {"--max-ttl", "--once-per", "-q", "--export"} <= seen
+
+    def session(self, program):
+        """Yields what is tried, the exit code that 0.2.0 documents, and how the command ended."""
+        name, job = self.name(), self.name()
+        acquired = self.call(program, "acquire", name)
+        yield "acquire", 0, acquired
+        words = {"NAME": name, "JOB": job, "TOKEN": json.loads(acquired.stdout)["token"], "OTHER": "0" * 32,
+                 "DEAD": f"unix://{self.place}/none", "MOST": f"{self.nodes.rpartition(',')[0]},unix://{self.place}/none",
+                 "DIR": str(self.place / name[-8:])}
+        for code, line in (
+                (75, "acquire NAME"), (75, "run NAME -- true"), (3, "run NAME --conflict-exit-code 3 -- true"),
+                (0, "extend NAME TOKEN"), (1, "extend NAME OTHER"), (1, "release NAME OTHER"),
+                (0, "inspect NAME"), (0, "list NAME"), (0, "leader NAME"), (0, "release NAME TOKEN"),
+                (0, "inspect NAME"), (1, "leader NAME"), (1, "break NAME --yes"),
+                (0, "acquire NAME"), (0, "break NAME --yes"), (0, "acquire NAME --shared"), (0, "inspect NAME"),
+                (0, "run JOB --once-per 1h -- true"), (0, "inspect JOB"), (0, "lead JOB -- true"),
+                (7, "run JOB -- sh -c 'exit 7'"), (143, "run JOB -- sh -c 'kill $$'"),
+                (126, "run JOB -- /"), (127, "run JOB -- no-such-command"), (74, "run JOB --max-hold 100ms -- sleep 60"),
+                (64, "acquire NAME --ttl 5"), (64, "no-such-subcommand"), (69, "--nodes DEAD acquire NAME"),
+                (69, "--nodes DEAD inspect NAME"), (0, "nodes"), (1, "--nodes MOST nodes"), (69, "--nodes DEAD nodes"),
+                (None, "doctor"), (69, "--nodes DEAD doctor"), (0, "bench --cycles 50 --warmup 5"),
+                (0, "bench --contended --workers 2 --cycles 20 --warmup 2"),
+                (0, "cluster --dir DIR up"), (0, "cluster --dir DIR status"), (0, "cluster --dir DIR down")):
+            yield line, code, self.call(program, "--json", *(words.get(word, word) for word in shlex.split(line)))
+
+    def test_exit_codes_and_json_keys_are_the_same(self):
+        keys = set()
+        for (line, code, old), (_, _, new) in zip(list(self.session(self.old)), list(self.session(NEW))):
+            if code is not None:
+                assert (old.returncode, new.returncode) == (code, code), (old, new)
+            # "notices" is there only while there is news, and the versions differ in what is news.
+            gone = shape_of_output(old) - shape_of_output(new) - {".notices", ".notices[]: str"}
+            assert gone == set(), (line, new)
+            keys |= shape_of_output(old)
+        assert {".validity_ms", ".last_run", ".locks[].last_fence", ".nodes[].owed_undos"} <= keys
+
+    def test_output_that_cannot_be_written_is_73(self):
+        with open("/dev/full", "w") as full:
+            ended = subprocess.run([NEW, "--nodes", self.nodes, "acquire", self.name()],
+                                   stdout=full, stderr=subprocess.DEVNULL, check=False)
+        assert ended.returncode == 73
+
+    def test_an_old_configuration_file_is_read(self):
+        (self.place / "old.json").write_text(json.dumps({"nodes": self.nodes.split(","), "max_ttl": "45s"}))
+        for program in (self.old, NEW):
+            for ttl, code in (("45s", 0), ("46s", 64)):
+                ended = subprocess.run([program, "--config", self.place / "old.json", "acquire", self.name(),
+                                        "--ttl", ttl], capture_output=True, check=False)
+                assert ended.returncode == code, ended
+
+    def test_an_old_bench_result_compares(self):
+        for program, file in ((self.old, "before.json"), (NEW, "after.json")):
+            (self.place / file).write_text(self.expect(0, program, "bench", "--json", "--cycles", "200", "--warmup", "5"))
+        old, new = (self.call(program, "bench", "compare", "--json", "before.json", "after.json") for program in (self.old, NEW))
+        assert new.returncode == old.returncode, new
+        assert shape_of_output(old), old
+        assert shape_of_output(old) - shape_of_output(new) == set()
+
+
+class TestSharedServers(OnServers):
+    def test_locks_and_tokens(self):
+        for one, other in self.both_ways:
+            name = self.name()
+            token = json.loads(self.expect(0, one, "acquire", name, "--label", "the first"))["token"]
+            self.expect(75, other, "acquire", name)
+            found = json.loads(self.expect(0, other, "inspect", name, "--json"))
+            assert found["holder"] == token
+            assert "the first" in found["held_by"]
+            self.expect(0, other, "extend", name, token)
+            self.expect(0, other, "release", name, token)
+            self.expect(1, one, "release", name, token)
+            self.expect(0, one, "acquire", name)
+            self.expect(0, other, "break", name, "--yes")
+            self.expect(0, other, "acquire", name)
+
+    def test_a_waiter_gets_the_lock_that_the_other_version_releases(self):
+        for one, other in self.both_ways:
+            name = self.name()
+            with self.holding(one, "run", name) as (before,):
+                waiter = self.start(other, "acquire", name, "--wait", "20s")  # less than the TTL
+                self.expect(75, other, "acquire", name)
+            assert json.loads(waiter.communicate()[0])["fence"] > before
+
+    def test_fencing_tokens_grow(self):
+        for name in (self.name(), "orders:{7}"):
+            tokens = [int(self.expect(0, program, "run", name, "--", "sh", "-c", "echo $QUORUMLOCK_FENCE"))
+                      for program in (self.old, NEW, self.old, self.old, NEW, NEW, self.old)]
+            assert tokens == sorted(set(tokens))
+
+    def test_readers(self):
+        for one, other in self.both_ways:
+            name = self.name()
+            with self.holding(one, "run", name, "--shared"):
+                self.expect(0, other, "run", name, "--shared", "--", "true")
+                self.expect(75, other, "run", name, "--", "true")
+            with self.holding(one, "run", name):
+                self.expect(75, other, "run", name, "--shared", "--", "true")
+            token = json.loads(self.expect(0, one, "acquire", name, "--shared", "--wait", "10s"))["token"]
+            self.expect(0, other, "release", name, token)
+            self.expect(0, other, "acquire", name)
+
+    def test_slots(self):
+        for one, other in self.both_ways:
+            words = ["run", self.name(), "--slots", "2"]
+            with self.holding(one, *words) as (_, first), self.holding(other, *words) as (_, second):
+                assert {first, second} == {0, 1}
+                for program in (one, other):
+                    self.expect(75, program, *words, "--", "true")
+
+    def test_several_names_and_leaders(self):
+        for one, other in self.both_ways:
+            first, second = self.name(), self.name()
+            with self.holding(one, "run", first, "--also", second):
+                self.expect(75, other, "run", self.name(), "--also", second, "--", "true")
+            with self.holding(one, "lead", first):
+                assert json.loads(self.expect(0, other, "leader", first, "--json"))["led"]
+
+    def test_run_records(self):
+        for one, other in self.both_ways:
+            name = self.name()
+            job = ["run", name, "--once-per", "24h", "--"]
+            self.expect(3, one, *job, "sh", "-c", "exit 3")
+            assert "it ran\n" in self.expect(0, one, *job, "echo", "it ran")
+            self.expect(0, other, *job, "false")
+            assert "last_run" in json.loads(self.expect(0, other, "inspect", name, "--json"))
+
+
+class TestOldTools(OnServers):
+    def test_no_new_key_looks_like_a_lock(self):
+        for options in ([], ["--shared"], ["--slots", "2"], ["--once-per", "1h"]):
+            self.expect(0, NEW, "run", self.name(), *options, "--", "true")
+        self.expect(0, NEW, "acquire", "held")
+        found = json.loads(self.expect(0, self.old, "list", "--every-key", "--all", "--json"))
+        assert [lock["resource"] for lock in found["locks"]] == ["held"]
+
+
+class TestOldPermissions(OnServers):
+    def test_the_acl_line_is_sufficient(self, version, servers):
+        page = (releases.sources(version) / "docs/operations/permissions.md").read_text()
+        line = shlex.split(re.search(r"^ACL SETUSER .*", page, re.MULTILINE).group(0))
+        paths = [server.socket for server in servers]
+        assert set(servers.command(*line)) == {"OK"}
+        (self.place / "password").write_text("PASSWORD")
+        self.nodes = ",".join(f"unix://{path}?user=locks&password_file={self.place}/password" for path in paths)
+        for options in ([], ["--shared"], ["--slots", "2"], ["--also", self.name()], ["--once-per", "1h"]):
+            assert "it ran\n" in self.expect(0, NEW, "run", self.name(), *options, "--", "echo", "it ran")
+        name = self.name()
+        self.expect(0, NEW, "run", name, "--once-per", "1h", "--", "true")
+        self.expect(0, NEW, "run", name, "--once-per", "1h", "--", "false")
+        self.expect(0, NEW, "lead", name, "--", "true")
+        token = json.loads(self.expect(0, NEW, "acquire", name))["token"]
+        self.expect(75, NEW, "acquire", name, "--wait", "300ms")
+        for words in (["extend", name, token], ["inspect", name], ["leader", name], ["nodes"], ["release", name, token],
+                      ["acquire", name], ["break", name, "--yes"]):
+            self.expect(0, NEW, *words)
+        assert self.call(NEW, "doctor", "--resource", name).returncode < 2

@@ -1,0 +1,47 @@
+"""Runs jobs of a released version beside those of this one, on the same servers: never two at once,
+and each fencing token larger than the one before.
+"""
+
+import subprocess
+import threading
+import time
+
+import pytest
+import releases
+from project import COMMAND
+
+JOB = """
+mkdir inside || echo "$0" >> doubles
+echo "$QUORUMLOCK_FENCE $0" >> fences
+sleep 0.01
+rmdir inside
+"""
+
+
+@pytest.mark.parametrize(("version", "seconds"), [pytest.param("0.1.0", 20, marks=pytest.mark.full),
+                                                  pytest.param("0.2.0", 3, marks=pytest.mark.ci),
+                                                  pytest.param("0.5.2", 3, marks=pytest.mark.ci)])
+def test_old_and_new_jobs_take_turns(version, seconds, servers, tmp_path):
+    programs = {"old": releases.command(version), "new": COMMAND}
+    failed = []
+    end = time.monotonic() + seconds
+
+    def work(name):
+        while time.monotonic() < end and not failed:
+            ended = subprocess.run(
+                [programs[name], "run", "upgrade", "--wait", "60s", "--nodes", servers.nodes,
+                 "--", "sh", "-c", JOB, name], cwd=tmp_path, capture_output=True, text=True)
+            if ended.returncode != 0:
+                failed.append(f"{name}: exit code {ended.returncode}: {ended.stderr}")
+
+    threads = [threading.Thread(target=work, args=(name,)) for name in ("old", "new") * 4]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    assert not failed
+    assert not (tmp_path / "doubles").exists()
+    grants = [line.split() for line in (tmp_path / "fences").read_text().splitlines()]
+    numbers = [int(fence) for fence, _ in grants]
+    assert numbers == sorted(set(numbers))
+    assert {who for _, who in grants} == set(programs)
