@@ -129,7 +129,7 @@ TEST_F(CliRunBackground, keeps_the_lock_and_is_named) {
     Process run(run_argv({"--quiet"}, {"sh", "-c",
                                        "(while [ ! -e '" + go +
                                            "' ]; do sleep 0.02; done) & "
-                                           "echo left $!; exit 5"}),
+                                           "echo left $!"}),
                 cli_options());
     const std::string pid = std::to_string(pid_from(run, "left "));
     ASSERT_TRUE(eventually([&] { return !run.err().empty(); }));
@@ -138,13 +138,15 @@ TEST_F(CliRunBackground, keeps_the_lock_and_is_named) {
     EXPECT_TRUE(is_locked());
     (void)dir.write("go", "");
     const CliEnd end = end_of(run);
-    EXPECT_EQ(end.how, "exit code 5");
+    EXPECT_EQ(end.how, "exit code 0");
     EXPECT_EQ(end.lines_of_err(), 1U) << end.err;
     EXPECT_FALSE(is_locked());
 }
 
-TEST_F(CliRunBackground, goes_on_when_a_signal_has_ended_the_command) {
-    Process run(run_argv({}, {"sh", "-c", "(sleep 1; echo done) & kill -KILL $$"}), cli_options());
+TEST_F(CliRunBackground, is_awaited_after_a_crash_when_asked_to) {
+    Process run(
+        run_argv({"--background", "wait"}, {"sh", "-c", "(sleep 1; echo done) & kill -KILL $$"}),
+        cli_options());
     const CliEnd end = end_of(run);
     EXPECT_EQ(end.how, "exit code 137");
     EXPECT_EQ(end.out, "done\n");

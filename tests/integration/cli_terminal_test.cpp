@@ -69,10 +69,10 @@ TEST(CliTerminal, ctrl_c_ends_a_command_without_a_handler) {
 }
 
 TEST(CliTerminal, ctrl_c_ends_what_the_command_left_running) {
-    OnTerminal run(run_script("sleep 60 & exit 4"));
+    OnTerminal run(run_script("sleep 60 & exit 0"));
     ASSERT_TRUE(run.shows("the lock stays held until these exit too"));
     run.type("\x03");
-    EXPECT_EQ(run.exit_code(), 4);
+    EXPECT_EQ(run.exit_code(), 0);
 }
 
 TEST(CliTerminal, ctrl_z_is_ignored_where_no_shell_could_wake_us) {

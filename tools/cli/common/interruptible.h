@@ -3,7 +3,9 @@
 
 #include <poll.h>
 
+#include <algorithm>
 #include <array>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -16,6 +18,12 @@
 
 namespace quorumlock::cli {
 
+/// Work to do during a wait, whenever `fd` is readable.
+struct SideJob {
+    int fd = -1;
+    std::function<void()> run{};
+};
+
 /// Returns the result of `operation`, which was started with the token of `stop`. A signal that
 /// asks to end cancels the operation and is stored in `interrupted_by`. The operation's own result
 /// is still awaited, so that whatever it acquired is being undone. `on_long_wait` is called once,
@@ -24,7 +32,8 @@ template <class T>
 Result<T> wait_interruptibly(Operation<T> operation, std::stop_source& stop, SignalSource& signals,
                              std::optional<int>& interrupted_by,
                              std::function<void()> on_long_wait = {},
-                             const std::function<bool(int signal)>& ends = asks_to_end) {
+                             const std::function<bool(int signal)>& ends = asks_to_end,
+                             const SideJob& side = {}) {
     const Wake& done = signals.wake();
     auto shared = std::make_shared<std::optional<Result<T>>>();
     std::move(operation).then([shared, &done](Result<T> result) {
@@ -32,11 +41,15 @@ Result<T> wait_interruptibly(Operation<T> operation, std::stop_source& stop, Sig
         shared->emplace(std::move(result));
         done.set();
     });
+    const auto long_from = std::chrono::steady_clock::now() + std::chrono::seconds(1);
     for (;;) {
-        std::array<pollfd, 2> watched{{{done.fd(), POLLIN, 0}, {signals.fd(), POLLIN, 0}}};
-        const int ready = ::poll(watched.data(), watched.size(), on_long_wait ? 1000 : -1);
-        if (ready == 0) std::exchange(on_long_wait, {})();
-        if (ready <= 0) continue;
+        const auto left = std::chrono::ceil<std::chrono::milliseconds>(
+                              long_from - std::chrono::steady_clock::now())
+                              .count();
+        std::array<pollfd, 3> watched{
+            {{done.fd(), POLLIN, 0}, {signals.fd(), POLLIN, 0}, {side.fd, POLLIN, 0}}};
+        (void)::poll(watched.data(), watched.size(),
+                     on_long_wait ? std::max(static_cast<int>(left), 0) : -1);
         if ((watched[0].revents & POLLIN) != 0) {
             done.clear();  // Reading orders the callback's writes before ours.
             return std::move(**shared);
@@ -46,6 +59,8 @@ Result<T> wait_interruptibly(Operation<T> operation, std::stop_source& stop, Sig
             interrupted_by = signal;
             stop.request_stop();
         }
+        if (watched[2].revents != 0) side.run();
+        if (on_long_wait && left <= 0) std::exchange(on_long_wait, {})();
     }
 }
 

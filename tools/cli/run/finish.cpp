@@ -55,7 +55,7 @@ int finish(const Context& context, const RunPlan& plan, std::vector<Lock>& locks
                  ending.exit_code);
         }
     }
-    if (ending.lock_lost) return kLost;
+    if (ending.lock_lost || ending.unhealthy) return kLost;
     if (ending.exec_error != 0) {
         const int code = ending.exec_error == ENOENT ? kNotFound : kNotRunnable;
         const std::string& program = context.command.front();

@@ -239,12 +239,17 @@ int GuardedCommand::start(const Start& start) {
     return report.error;
 }
 
-std::optional<int> GuardedCommand::take_status() {
+std::optional<int> GuardedCommand::take_status(
+    const std::function<void(pid_t, int status)>& other) {
     int status = 0;
     pid_t pid = 0;
     while ((pid = ::waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
-        if (pid == pid_) return status;  // We have adopted it, because the guard was killed.
-        if (pid != guard_ || WIFSTOPPED(status)) continue;
+        if (pid == pid_ && !ended_) return note(status);  // Adopted, because the guard was killed.
+        if (WIFSTOPPED(status)) continue;
+        if (pid != guard_) {
+            if (other) other(pid, status);
+            continue;
+        }
         on_guard_ended(status);
         all_ended_ = WIFEXITED(status);  // It exits by itself when nothing is left.
     }
@@ -254,10 +259,15 @@ std::optional<int> GuardedCommand::take_status() {
     if (receive(socket_.get(), report, MSG_DONTWAIT)) {
         exec_error_ = report.error;
         all_ended_ = all_ended_ || report.last;
-        return report.status;
+        return note(report.status);
     }
     if (guard_ < 0) socket_.reset();
     return std::nullopt;
+}
+
+int GuardedCommand::note(int status) noexcept {
+    ended_ = !WIFSTOPPED(status);
+    return status;
 }
 
 void GuardedCommand::set_lease_end(Instant lease_end) noexcept {

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -52,7 +53,8 @@ class GuardedCommand {
     /// Readable when take_status() may have something to return.
     int fd() const noexcept { return socket_.get(); }
     /// The next change of the command, as waitpid() describes it: stopped or ended.
-    std::optional<int> take_status();
+    /// Reaps all other children too, such as the orphans of process 1, and passes them to `other`.
+    std::optional<int> take_status(const std::function<void(pid_t, int status)>& other = {});
     /// The errno of a failed exec; 0: the command ran. Known once it has ended.
     int exec_error() const noexcept { return exec_error_; }
     /// True when the command and all its descendants have ended. Updated by take_status().
@@ -66,12 +68,14 @@ class GuardedCommand {
     void leave() noexcept;
 
   private:
+    int note(int status) noexcept;
     void on_guard_ended(int status) noexcept;
 
     Descriptor socket_;
     pid_t guard_ = -1;
     pid_t pid_ = -1;
     int exec_error_ = 0;
+    bool ended_ = false;  ///< Another child may have the id of the command now.
     bool all_ended_ = false;
     bool killed_by_guard_ = false;
 };

@@ -11,6 +11,7 @@
 #include "lib/base/text.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/run/lead_options.h"
 #include "tools/cli/run/once_per.h"
 #include "tools/cli/run/processes.h"
 #include "tools/cli/verbs.h"
@@ -22,6 +23,7 @@ namespace {
 constexpr Nanos kLeaderTtl = std::chrono::seconds(10);
 
 Result<Background> parse_background(const std::string& text) {
+    if (text.empty()) return Background::by_result;
     if (text == "wait") return Background::wait;
     if (text == "kill") return Background::kill;
     if (text == "leave") return Background::leave;
@@ -52,6 +54,34 @@ Result<void> check_command_and_names(const Context& context, const RunFlags& fla
     return {};
 }
 
+/// When and how the command is stopped. Needs the plan's TTL.
+Result<void> plan_stopping(const RunFlags& flags, RunPlan& plan) {
+    // The validity of a longer lock reaches only max_ttl ahead.
+    const Nanos ahead = std::min(plan.acquire.ttl, plan.settings.service.max_ttl);
+    // If it were more than half of that, a renewal that is only late would end the command.
+    Result<Nanos> kill_after = std::min(Nanos(std::chrono::seconds(5)), ahead / 4);
+    if (!flags.kill_after.empty()) {
+        kill_after = parse_duration("--kill-after", flags.kill_after, {Nanos{0}, ahead / 2});
+    }
+    if (!kill_after && ahead < plan.acquire.ttl) {
+        return with_advice(kill_after.error(), "the limit is half of --max-ttl");
+    }
+    if (!kill_after) return std::move(kill_after).error();
+    plan.kill_after = *kill_after;
+    auto background = parse_background(flags.background);
+    if (!background) return std::move(background).error();
+    plan.background = *background;
+    if (flags.signal_to != "all" && flags.signal_to != "command") {
+        return Error(Errc::invalid_argument,
+                     "--signal-to: " + shown(flags.signal_to) + " is not one of all, command");
+    }
+    plan.signal_to = flags.signal_to == "all" ? SignalTo::all : SignalTo::command;
+    auto check = plan_check(flags);
+    if (!check) return std::move(check).error();
+    plan.check = *std::move(check);
+    return {};
+}
+
 }  // namespace
 
 Result<RunPlan> plan_run(const Context& context, const RunFlags& flags) {
@@ -73,19 +103,10 @@ Result<RunPlan> plan_run(const Context& context, const RunFlags& flags) {
     if (!wait) return std::move(wait).error();
     auto max_hold = parse_duration("--max-hold", flags.max_hold, {Nanos{0}, limits::kMaxWait});
     if (!max_hold) return std::move(max_hold).error();
-    // If it were more than half of the ttl, a renewal that is only late would end the command.
-    Result<Nanos> kill_after = std::min(Nanos(std::chrono::seconds(5)), *ttl / 4);
-    if (!flags.kill_after.empty()) {
-        kill_after = parse_duration("--kill-after", flags.kill_after, {Nanos{0}, *ttl / 2});
-    }
-    if (!kill_after) return std::move(kill_after).error();
-    plan.kill_after = *kill_after;
     plan.acquire = {
         .ttl = *ttl, .wait = *wait, .renew = Renewal(Nanos{0}, *max_hold), .fence = context.fence};
     plan.acquire.shared = flags.shared;
-    auto background = parse_background(flags.background);
-    if (!background) return std::move(background).error();
-    plan.background = *background;
+    if (auto good = plan_stopping(flags, plan); !good) return std::move(good).error();
     if (!flags.exit_code_file.empty()) {
         constexpr int kFlags = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC;
         plan.exit_code_file = Descriptor(::open(flags.exit_code_file.c_str(), kFlags, 0666));

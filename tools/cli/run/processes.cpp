@@ -5,14 +5,17 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cinttypes>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <memory>
 #include <optional>
 #include <sstream>
+#include <system_error>
 
 #include "tools/cli/common/output.h"
 
@@ -34,8 +37,9 @@ std::optional<Entry> read_entry(const char* pid) {
     char state = 0;
     long threads = 0;
     if (std::sscanf(text.c_str() + close + 1,
-                    " %c %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %ld",
-                    &state, &entry.parent, &threads) != 3) {
+                    " %c %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %ld"
+                    " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %" SCNu64 " %" SCNu64,
+                    &state, &entry.parent, &threads, &entry.ignored, &entry.caught) < 3) {
         return std::nullopt;
     }
     entry.pid = std::atoi(pid);
@@ -43,6 +47,14 @@ std::optional<Entry> read_entry(const char* pid) {
     // A process whose first thread has ended looks like a zombie, but its other threads run.
     entry.ended = (state == 'Z' || state == 'X') && threads <= 1;
     return entry;
+}
+
+std::string program_of(pid_t shown) {
+    std::error_code unknown;
+    const std::string program =
+        std::filesystem::read_symlink("/proc/" + std::to_string(shown) + "/exe", unknown)
+            .filename();
+    return program.substr(0, program.rfind(" (deleted)"));
 }
 
 /// The ids of a process: first in the PID namespace of /proc, last in its own. Empty if unknown.
@@ -121,7 +133,9 @@ std::vector<RunningProcess> descendants(pid_t ancestor) {
     for (const auto& [shown, entry] : all) {
         if (entry.ended || !descends(all, entry, root)) continue;
         const pid_t pid = ids.ours(shown);
-        if (pid != 0) found.push_back({pid, ids.ours(entry.parent), entry.name});
+        if (pid == 0) continue;
+        found.push_back({pid, ids.ours(entry.parent), entry.name, program_of(shown), entry.ignored,
+                         entry.caught});
     }
     return found;
 }

@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -10,7 +11,12 @@ namespace quorumlock::cli {
 
 struct RunningProcess {
     pid_t pid = 0, parent = 0;
-    std::string name;  ///< Any bytes, at most 15.
+    std::string name;     ///< Any bytes, at most 15.
+    std::string program;  ///< Its executable, without the directory. Empty if we may not read it.
+    std::uint64_t ignored = 0, caught = 0;  ///< One bit for each signal.
+
+    bool ignores(int signal) const noexcept { return (ignored >> (signal - 1) & 1) != 0; }
+    bool catches(int signal) const noexcept { return (caught >> (signal - 1) & 1) != 0; }
 };
 
 /// Returns false if /proc is not mounted, or does not show this process under an id that can be

@@ -24,14 +24,20 @@ constexpr Nanos kGiveUpAfter = std::chrono::seconds(1);
 constexpr Nanos kKillAgain = milliseconds(20);
 // Many scripts leave a process that ends at once, such as a `tee` that reads their output.
 constexpr Nanos kNameAfter = milliseconds(500);
+// During a shutdown, processes whose parents have exited are looked for this often.
+constexpr Nanos kLookAgain = milliseconds(200);
 
 }  // namespace
 
 Supervisor::Supervisor(const std::vector<Lock>& locks, SignalSource& signals,
                        GuardedCommand& command, SupervisorOptions options)
-    : locks_(locks), signals_(signals), command_(command), options_(std::move(options)) {}
+    : locks_(locks),
+      signals_(signals),
+      command_(command),
+      options_(std::move(options)),
+      relay_(command, options_.signal_to) {}
 
-Ending Supervisor::run() {
+Ending Supervisor::run(const SideJob& side) {
     if (options_.max_hold > Nanos{0}) hold_end_ = boot_now() + options_.max_hold;
     const auto wake_up = [this] { signals_.wake().set(); };
     std::list<std::stop_callback<decltype(wake_up)>> on_loss;
@@ -50,7 +56,8 @@ Ending Supervisor::run() {
         }
         return ending_;
     }
-    while (!over()) turn();
+    if (options_.check != nullptr) options_.check->begin(command_.pid(), boot_now());
+    while (!over()) turn(side);
     (void)take_signals();  // The command may have got one sooner than we did.
     command_.leave();
     if (command_.killed_by_guard() && !ending_.lock_lost) {
@@ -62,11 +69,14 @@ Ending Supervisor::run() {
     return ending_;
 }
 
-void Supervisor::turn() {
-    sleep_until_news();
+void Supervisor::turn(const SideJob& side) {
+    sleep_until_news(side);
     // Take the signals before looking at the children: a SIGCHLD that comes later wakes us again.
     const std::vector<int> signals = take_signals();
-    while (const auto status = command_.take_status()) {
+    const auto on_other = [this](pid_t pid, int status) {
+        if (options_.check != nullptr) options_.check->on_reaped(pid, status);
+    };
+    while (const auto status = command_.take_status(on_other)) {
         if (WIFSTOPPED(*status)) {
             on_stopped(WSTOPSIG(*status));
         } else {
@@ -80,14 +90,14 @@ void Supervisor::turn() {
     watch_lock(now);
     enforce(now);
     for (const int signal : signals) on_signal(signal, now);
+    watch_health(now);
 }
 
 std::vector<int> Supervisor::take_signals() {
     std::vector<int> signals;
     while (const auto signal = signals_.take()) {
         signals.push_back(*signal);
-        const bool ends = *signal == SIGTERM || *signal == SIGINT || *signal == SIGQUIT;
-        ending_.asked_to_end = ending_.asked_to_end || ends;
+        ending_.asked_to_end = ending_.asked_to_end || is_stop_signal(*signal);
     }
     return signals;
 }
@@ -100,19 +110,40 @@ void Supervisor::on_ended(int status) {
     if (terminal_.take_back() && by_signal) {
         terminal_.restore_modes();
         ending_.interrupted = WTERMSIG(status) == SIGINT;
-        asked_to_end_ = asked_to_end_ || ending_.interrupted || WTERMSIG(status) == SIGQUIT;
+        if (!asked_to_end_ && (ending_.interrupted || WTERMSIG(status) == SIGQUIT)) {
+            asked_to_end_ = true;
+            relay_.on_asked_by_terminal(WTERMSIG(status));
+        }
     }
-    // Without the guard, the other processes would go on if we were killed too. So end them now.
-    asked_to_end_ = asked_to_end_ || !command_.guarded();
-    if (!command_.all_ended()) on_left_behind(boot_now());
+    if (!command_.all_ended() && phase_ == Phase::running) on_left_behind(boot_now());
 }
 
 void Supervisor::on_left_behind(Instant now) {
-    if (asked_to_end_ || options_.background == Background::kill) {
+    const bool crashed = WIFSIGNALED(*status_) && !is_stop_signal(WTERMSIG(*status_));
+    // Without the guard, the other processes would go on if we were killed too. So end them now.
+    if (!command_.guarded() || options_.background == Background::kill ||
+        (asked_to_end_ && crashed)) {
         terminate(now + options_.kill_after);
-    } else if (options_.background == Background::wait) {
+    } else if (asked_to_end_) {
+        // A command that has handled the signal may have passed it on.
+        const bool handled = options_.signal_to == SignalTo::command && WIFEXITED(*status_);
+        look_at_ = handled ? now + options_.kill_after : now;
+        name_at_ = now + options_.kill_after + kNameAfter;
+    } else if (options_.background == Background::by_result && ending_.exit_code != 0) {
+        look_at_ = now + std::min(kNameAfter, options_.kill_after);
+    } else if (options_.background != Background::leave) {
         name_at_ = now + kNameAfter;
     }
+}
+
+void Supervisor::look_at_leftovers(Instant now) {
+    look_at_ = now + kLookAgain;
+    if (asked_to_end_ && relay_.ask_heirs()) return;  // A shutdown takes as long as it needs.
+    const std::vector<RunningProcess> left = descendants(command_.ancestor());
+    terminate(now + options_.kill_after);
+    if (asked_to_end_ || left.empty()) return;
+    options_.on_notice("the command has failed; stopping what it left: " + names_of(left) +
+                       " (see --background)");
 }
 
 void Supervisor::on_stopped(int signal) {
@@ -142,20 +173,19 @@ void Supervisor::on_signal(int signal, Instant now) {
         case SIGTERM:
         case SIGINT:
         case SIGQUIT:
-            asked_to_end_ = true;
-            if (status_) {
-                terminate(now + options_.kill_after);
+            return on_stop_signal(signal, now);
+        case SIGHUP:
+            if (!options_.is_service && terminal_.closed()) {  // This is not a reload.
+                (void)signal_all(SIGHUP);
+                (void)signal_all(SIGCONT);  // A stopped command must get it too.
                 return;
             }
+            if (status_) relay_.notify_heirs(signal);
             [[fallthrough]];
-        case SIGHUP: {
-            // `timeout`, `su` and shells with job control start groups of their own, so signal all
-            // descendants.
-            const auto denied = signal_all(signal);
-            (void)signal_all(SIGCONT);  // A stopped command must get it too.
-            if (!ending_.lock_lost) keep_lock_for(denied);
+        case SIGUSR1:
+        case SIGUSR2:
+            if (!status_) relay_.notify(signal, options_.is_service);
             return;
-        }
         case SIGCONT:
             if (!status_ && terminal_.for_start() >= 0) terminal_.give(command_.pid());
             break;
@@ -163,6 +193,35 @@ void Supervisor::on_signal(int signal, Instant now) {
             break;
     }
     signal_group(signal);
+}
+
+void Supervisor::on_stop_signal(int signal, Instant now) {
+    const bool again = std::exchange(asked_to_end_, true);
+    if (!status_) {
+        const auto denied = relay_.ask(signal);
+        if (!ending_.lock_lost) keep_lock_for(denied);
+    } else if (again) {
+        relay_.forget();
+        terminate(now + options_.kill_after);
+    } else if (phase_ == Phase::running) {
+        look_at_ = now;
+    }
+}
+
+void Supervisor::watch_health(Instant now) {
+    if (options_.check == nullptr) return;
+    // A service that finishes its last tasks often answers no more checks.
+    if (stopping()) return options_.check->stop();
+    options_.check->advance(now);
+    if (!options_.check->failed()) return;
+    ending_.unhealthy = true;
+    terminate(now + options_.kill_after);
+    options_.on_loss(
+        "the command is not healthy (--check); stopping it, so that another machine leads", false);
+}
+
+bool Supervisor::stopping() const {
+    return asked_to_end_ || phase_ != Phase::running || look_at_ < Instant::max();
 }
 
 bool Supervisor::held() const {
@@ -213,6 +272,7 @@ void Supervisor::watch_lock(Instant now) {
 }
 
 void Supervisor::lose(const std::string& why, bool ask_servers, Instant now, Instant kill_at) {
+    relay_.forget();  // A shutdown has no more time.
     terminate(kill_at);
     enforce(now);
     if (std::exchange(ending_.lock_lost, true)) return;
@@ -225,12 +285,12 @@ void Supervisor::terminate(Instant kill_at) {
     kill_at_ = phase_ == Phase::running ? kill_at : std::min(kill_at_, kill_at);
     if (phase_ != Phase::running) return;
     phase_ = Phase::terminating;
-    name_at_ = Instant::max();
-    (void)signal_all(SIGTERM);
-    (void)signal_all(SIGCONT);  // A stopped command must get it too.
+    name_at_ = look_at_ = Instant::max();
+    relay_.ask_the_rest();
 }
 
 void Supervisor::enforce(Instant now) {
+    if (now >= look_at_) look_at_leftovers(now);
     if (now >= name_at_) {
         name_at_ = Instant::max();
         const std::vector<RunningProcess> left = descendants(command_.ancestor());
@@ -265,7 +325,8 @@ void Supervisor::keep_lock_for(const std::vector<RunningProcess>& unstoppable) {
 }
 
 Instant Supervisor::next_deadline(Instant now) const {
-    Instant next = name_at_;
+    Instant next = std::min(name_at_, look_at_);
+    if (options_.check != nullptr) next = std::min(next, options_.check->deadline());
     if (phase_ == Phase::terminating) next = std::min(next, kill_at_);
     if (phase_ == Phase::killed) {
         next = std::min(next, now + (now < give_up_at_ ? kKillAgain : kGiveUpAfter));
@@ -277,23 +338,26 @@ Instant Supervisor::next_deadline(Instant now) const {
     return std::min({next, refresh, hold_end_, look});
 }
 
-void Supervisor::sleep_until_news() {
+void Supervisor::sleep_until_news(const SideJob& side) {
     const Nanos at = std::max(next_deadline(boot_now()).time_since_epoch(), Nanos{1});
     const auto seconds = std::chrono::floor<std::chrono::seconds>(at);
     const itimerspec when{{}, {static_cast<time_t>(seconds.count()), (at - seconds).count()}};
     (void)::timerfd_settime(signals_.timer(), TFD_TIMER_ABSTIME, &when, nullptr);
-    std::array<pollfd, 4> watched{{{signals_.fd(), POLLIN, 0},
+    std::array<pollfd, 5> watched{{{signals_.fd(), POLLIN, 0},
                                    {signals_.wake().fd(), POLLIN, 0},
                                    {signals_.timer(), POLLIN, 0},
-                                   {command_.fd(), POLLIN, 0}}};
-    (void)::poll(watched.data(), watched.size(), -1);
+                                   {command_.fd(), POLLIN, 0},
+                                   {side.fd, POLLIN, 0}}};
+    // The command and the lock come first.
+    while (::poll(watched.data(), watched.size(), -1) == 1 && watched.back().revents != 0)
+        side.run();
     signals_.wake().clear();
 }
 
 bool Supervisor::over() const {
     if (command_.all_ended()) return true;
     if (gave_up_) return true;
-    return status_ && phase_ == Phase::running && options_.background == Background::leave;
+    return status_ && !stopping() && options_.background == Background::leave;
 }
 
 void Supervisor::signal_group(int signal) const {

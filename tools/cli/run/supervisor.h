@@ -9,18 +9,22 @@
 
 #include <quorumlock/lock.h>
 
+#include "tools/cli/common/interruptible.h"
 #include "tools/cli/common/signals.h"
 #include "tools/cli/run/guard.h"
+#include "tools/cli/run/health_check.h"
 #include "tools/cli/run/processes.h"
+#include "tools/cli/run/relay.h"
 #include "tools/cli/run/terminal.h"
 
 namespace quorumlock::cli {
 
 /// What to do when the command has ended and processes that it started still run.
 enum class Background {
-    wait,   ///< Hold the lock until they end.
-    kill,   ///< End them.
-    leave,  ///< Release the lock; they go on.
+    by_result,  ///< `wait` if the command has succeeded, otherwise `kill`.
+    wait,       ///< Hold the lock until they end.
+    kill,       ///< End them.
+    leave,      ///< Release the lock; they go on.
 };
 
 /// How a command ended.
@@ -30,6 +34,7 @@ struct Ending {
     int exec_error = 0;         ///< The errno, if it never ran.
     bool interrupted = false;   ///< The command had the terminal, and Ctrl-C ended it.
     bool asked_to_end = false;  ///< This program got SIGTERM, SIGINT or SIGQUIT.
+    bool unhealthy = false;     ///< It was stopped because its checks failed.
 };
 
 struct SupervisorOptions {
@@ -37,7 +42,10 @@ struct SupervisorOptions {
     /// has at most this time.
     Nanos kill_after{0};
     Nanos max_hold{0};  ///< As given to the acquire; 0: no limit.
-    Background background = Background::wait;
+    Background background = Background::by_result;
+    SignalTo signal_to = SignalTo::all;
+    bool is_service = false;  ///< A reload must not kill a script around it. See Relay::notify().
+    HealthCheck* check = nullptr;
     /// Added to the command's environment: values that are known only once the locks are held.
     std::vector<std::pair<std::string, std::string>> environment;
     /// Called once when the lock is lost, with what happened. `ask_servers`: their replies explain
@@ -56,26 +64,32 @@ class Supervisor {
     Supervisor(const std::vector<Lock>& locks, SignalSource& signals, GuardedCommand& command,
                SupervisorOptions options);
 
-    Ending run();
+    Ending run(const SideJob& side = {});
+
+    bool held() const;
+    /// Whether the command has failed, or was asked to stop.
+    bool stopping() const;
 
   private:
     enum class Phase { running, terminating, killed };
 
-    void turn();
+    void turn(const SideJob& side);
     std::vector<int> take_signals();
     void on_ended(int status);
     void on_left_behind(Instant now);
+    void look_at_leftovers(Instant now);
     void on_stopped(int signal);
     void on_signal(int signal, Instant now);
+    void on_stop_signal(int signal, Instant now);
+    void watch_health(Instant now);
     void watch_lock(Instant now);
-    bool held() const;
     Instant validity_end() const;  ///< Of the lock that ends first.
     Instant short_from() const;    ///< When a renewal should have come, shortly before it is due.
     void lose(const std::string& why, bool ask_servers, Instant now, Instant kill_at);
     void terminate(Instant kill_at);
     void enforce(Instant now);
     void keep_lock_for(const std::vector<RunningProcess>& unstoppable);
-    void sleep_until_news();
+    void sleep_until_news(const SideJob& side);
     Instant next_deadline(Instant now) const;
     bool over() const;
     void signal_group(int signal) const;
@@ -85,11 +99,13 @@ class Supervisor {
     SignalSource& signals_;
     GuardedCommand& command_;
     SupervisorOptions options_;
+    Relay relay_;
     Terminal terminal_;
     Phase phase_ = Phase::running;
     Instant hold_end_ = Instant::max();  ///< When --max-hold is over.
     Instant kill_at_{}, give_up_at_{};
     Instant name_at_ = Instant::max();      ///< When to name what the command left running.
+    Instant look_at_ = Instant::max();      ///< When to call look_at_leftovers().
     Instant lease_end_{};                   ///< The last one known while the lock was held.
     Instant renewal_due_ = Instant::max();  ///< Set while the lease is short.
     std::optional<int> status_;             ///< The command's, once it has ended.

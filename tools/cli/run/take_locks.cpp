@@ -166,8 +166,15 @@ Result<std::vector<Lock>> acquire_or_stand_by(const Context& context, LockServic
 
 }  // namespace
 
+bool has_quorum(LockService& service, Refusals& refusals) {
+    auto nodes = service.nodes().get();
+    if (!nodes) return false;
+    refusals.add_to(*nodes);
+    return need_quorum(*nodes).has_value();
+}
+
 std::optional<int> take_locks(const Context& context, const RunPlan& plan, const RunFlags& flags,
-                              LockService& service, Refusals& refusals, SignalSource& signals,
+                              LockService& service, Refusals& refusals, const Meanwhile& meanwhile,
                               Taken& taken) {
     if (const auto outer = held_by_caller(flags, service)) {
         return context.usage(context.chosen_verb, "this command already runs under the lock " +
@@ -190,10 +197,16 @@ std::optional<int> take_locks(const Context& context, const RunPlan& plan, const
             }
         };
     }
-    const auto stops = signals_that_stop(context);
+    // The last term may have taken a SIGCHLD, and left the wake-up of its loss.
+    (void)meanwhile.command.take_status();
+    meanwhile.signals.wake().clear();
+    const auto stops = [&, asks_to_stop = signals_that_stop(context)](int signal) {
+        if (signal == SIGCHLD) (void)meanwhile.command.take_status();
+        return asks_to_stop(signal);
+    };
     const auto wait = [&](auto asked) {
-        return wait_interruptibly(std::move(asked), stop, signals, interrupted_by, on_long_wait,
-                                  stops);
+        return wait_interruptibly(std::move(asked), stop, meanwhile.signals, interrupted_by,
+                                  on_long_wait, stops, meanwhile.side);
     };
     auto locks =
         plan.once_per > Nanos{0}

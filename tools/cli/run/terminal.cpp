@@ -29,6 +29,8 @@ bool Terminal::ours() const {
     return ::tcgetpgrp(terminal_.get()) == ::getpgrp() && interrupt.sa_handler != SIG_IGN;
 }
 
+bool Terminal::closed() const { return terminal_.get() >= 0 && ::tcgetpgrp(terminal_.get()) < 0; }
+
 void Terminal::give(pid_t group) { given_ = ::tcsetpgrp(terminal_.get(), group) == 0; }
 
 bool Terminal::take_back() {

@@ -20,6 +20,8 @@ class Terminal {
     int for_start();
     /// Whether we are in the foreground.
     bool ours() const;
+    /// Whether we had a terminal, and it was closed.
+    bool closed() const;
     bool given() const { return given_; }
     void give(pid_t group);
     /// Returns true if it had been given away.

@@ -11,6 +11,8 @@
 #include "tools/cli/common/warnings.h"
 #include "tools/cli/run/finish.h"
 #include "tools/cli/run/flock_options.h"
+#include "tools/cli/run/lead_options.h"
+#include "tools/cli/run/lead_status.h"
 #include "tools/cli/run/messages.h"
 #include "tools/cli/run/once_per.h"
 #include "tools/cli/run/plan.h"
@@ -48,10 +50,54 @@ std::vector<std::pair<std::string, std::string>> describe(const std::vector<Lock
     return environment;
 }
 
+/// What one run, or one term of `lead`, works with.
+struct Term {
+    const std::vector<Lock>& locks;
+    LockService& service;
+    Refusals& refusals;
+    SignalSource& signals;
+    GuardedCommand& command;
+    LeadStatus& status;
+};
+
+Ending supervise(const Context& context, const RunPlan& plan, const RunFlags& flags,
+                 const Term& term) {
+    const auto environment = describe(term.locks, flags);
+    ChildSpec checker = child_of(context, flags.names(), term.signals);
+    checker.environment.insert(checker.environment.end(), environment.begin(), environment.end());
+    HealthCheck check(plan.check, std::move(checker), [&](const std::string& failure) {
+        term.status.count_check(failure.empty());
+        if (!failure.empty()) context.notice(failure);
+    });
+    Supervisor supervisor(
+        term.locks, term.signals, term.command,
+        {.kill_after = plan.kill_after,
+         .max_hold = plan.acquire.renew.max_hold,
+         .background = plan.background,
+         .signal_to = plan.signal_to,
+         .is_service = leads(context),
+         .check = &check,
+         .environment = environment,
+         .on_loss =
+             [&](const std::string& why, bool servers_know) {
+                 auto reports = servers_know ? ask_servers(term.service, term.locks)
+                                             : std::vector<NodeReport>{};
+                 term.refusals.add_to(reports);
+                 warn(context, Error(Errc::lost, why, std::move(reports)), kLost);
+             },
+         // Also with --quiet: without it nobody learns why the job never runs again.
+         .on_notice = [&](const std::string& news) { context.notice(news); }});
+    term.status.count_term();
+    return supervisor.run(term.status.serving([&supervisor] {
+        if (!supervisor.held()) return LeadRole::lost;
+        return supervisor.stopping() ? LeadRole::stopping : LeadRole::leader;
+    }));
+}
+
 /// Returns nullopt if this machine no longer leads. `blocked` outlives one term, so that no signal
 /// has its default effect between two of them.
 std::optional<int> run_once(const Context& context, const RunFlags& flags,
-                            std::optional<SignalSource>& blocked) {
+                            std::optional<SignalSource>& blocked, LeadStatus& status) {
     auto plan = plan_run(context, flags);
     if (!plan) return context.fail(context.chosen_verb, plan.error());
     plan->has_led = blocked.has_value();
@@ -65,13 +111,18 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags,
     // Before the service starts its thread.
     GuardedCommand command(child_of(context, flags.names(), signals));
     const auto refusals = std::make_shared<Refusals>();
-    plan->settings.service.observer = refusals;
+    plan->settings.service.observer = std::make_shared<Observers>(
+        std::vector<std::shared_ptr<Observer>>{refusals, status.observer()});
     Warnings warnings(context, plan->settings, flags.quiet);
     auto service = LockService::open(plan->settings.nodes, plan->settings.service);
     if (!service) return context.fail(context.chosen_verb, service.error());
 
+    const auto role = [&] {
+        return has_quorum(*service, *refusals) ? LeadRole::standby : LeadRole::no_quorum;
+    };
+    const Meanwhile meanwhile{signals, command, status.serving(role)};
     Taken taken;
-    if (const auto code = take_locks(context, *plan, flags, *service, *refusals, signals, taken))
+    if (const auto code = take_locks(context, *plan, flags, *service, *refusals, meanwhile, taken))
         return *code;
     warnings.show();
     std::vector<Lock>& locks = taken.locks;
@@ -81,25 +132,12 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags,
         context.notice("this machine leads " + flags.resource + " now" + term);
     }
 
-    Supervisor supervisor(
-        locks, signals, command,
-        {.kill_after = plan->kill_after,
-         .max_hold = plan->acquire.renew.max_hold,
-         .background = plan->background,
-         .environment = describe(locks, flags),
-         .on_loss =
-             [&](const std::string& why, bool servers_know) {
-                 auto reports =
-                     servers_know ? ask_servers(*service, locks) : std::vector<NodeReport>{};
-                 refusals->add_to(reports);
-                 warn(context, Error(Errc::lost, why, std::move(reports)), kLost);
-             },
-         // Also with --quiet: without it nobody learns why the job never runs again.
-         .on_notice = [&](const std::string& news) { context.notice(news); }});
-    const Ending ending = supervisor.run();
+    const Ending ending =
+        supervise(context, *plan, flags, {locks, *service, *refusals, signals, command, status});
     if (taken.turn) record(context, flags, *taken.turn, locks.front(), ending);
     const int code = finish(context, *plan, locks, ending);
-    if (leads(context) && ending.lock_lost && !ending.asked_to_end) return std::nullopt;
+    if (leads(context) && ending.lock_lost && !ending.asked_to_end && !ending.unhealthy)
+        return std::nullopt;
     const bool by_ctrl_c = code == 128 + SIGINT && (ending.interrupted || ending.asked_to_end);
     return by_ctrl_c ? exit_code_after(SIGINT, ending.interrupted) : code;
 }
@@ -107,21 +145,31 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags,
 int run_run(Context context, const RunFlags& flags) {
     Messages messages;
     context.print_error = [&messages](const std::string& text) { messages.print(text); };
+    LeadStatus status(flags.resource);
+    if (!flags.listen.empty()) {
+        if (auto good = status.listen(flags.listen); !good)
+            return context.fail("lead", good.error());
+    }
     std::optional<int> code;
     std::optional<SignalSource> signals;
-    while (!code) code = run_once(context, flags, signals);
+    while (!code) code = run_once(context, flags, signals, status);
     return *code;
 }
 
 void add_options(CLI::App& verb, RunFlags& flags, const char* ttl) {
     verb.add_option("--ttl", flags.ttl, ttl)->type_name("DURATION");
     verb.add_option("--kill-after", flags.kill_after,
-                    "time from SIGTERM to SIGKILL, 0..TTL/2 [5s, at most TTL/4]")
+                    "time from SIGTERM to SIGKILL, 0..TTL/2; a TTL above max-ttl counts as max-ttl "
+                    "[5s, at most TTL/4]")
         ->type_name("DURATION");
     verb.add_option("--background", flags.background,
                     "if background processes outlive the command: wait for them, kill them, or "
-                    "leave them without the lock [wait]")
+                    "leave them without the lock [wait; kill if the command has failed]")
         ->type_name("wait|kill|leave");
+    verb.add_option("--signal-to", flags.signal_to,
+                    "who gets SIGTERM, SIGINT and SIGQUIT: all processes of the command, or only a "
+                    "command that stops its workers itself [all]")
+        ->type_name("all|command");
     verb.add_flag("-q,--quiet", flags.quiet,
                   "print only errors and what keeps the lock after the command; nothing when "
                   "another holder has the lock");
@@ -135,7 +183,7 @@ void add_run(CLI::App& app, Context& context) {
         "run", "Hold a lock while a command runs: run RESOURCE [OPTIONS] -- COMMAND [ARG...]");
     verb->add_option("RESOURCE", flags->resource, "the lock's name, 1..4096 bytes")->required();
     add_options(*verb, *flags,
-                "the lock's time to live, renewed while the command runs, 10ms..max-ttl [30s]");
+                "the lock's time to live, renewed while the command runs, 10ms..24h [30s]");
     verb->add_option("--wait", flags->wait,
                      "how long to wait while another holder has the lock, or forever [0; with "
                      "--once-per: the period]")
@@ -191,7 +239,8 @@ void add_lead(CLI::App& app, Context& context) {
     CLI::App* verb = app.add_subcommand(
         "lead", "Run a command while this machine leads: lead NAME [OPTIONS] -- COMMAND [ARG...]");
     verb->add_option("NAME", flags->resource, "what to lead, 1..4096 bytes")->required();
-    add_options(*verb, *flags, "a dead leader is replaced after this time, 10ms..max-ttl [10s]");
+    add_options(*verb, *flags, "a dead leader is replaced after this time, 10ms..24h [10s]");
+    add_lead_options(*verb, *flags);
     verb->footer(
         "Start it on every machine. One of them leads and runs COMMAND; the others wait. If the\n"
         "leader dies or cannot reach the servers, its command is stopped and another machine "
@@ -201,6 +250,8 @@ void add_lead(CLI::App& app, Context& context) {
         "COMMAND gets the variables QUORUMLOCK_RESOURCE, QUORUMLOCK_TOKEN and QUORUMLOCK_FENCE,\n"
         "the fencing token or term. Each leader has a larger one than the leader before.\n"
         "The leader passes SIGHUP, SIGUSR1 and SIGUSR2 on to COMMAND. The others ignore them.\n"
+        "Only the leader runs --check, with the same variables and COMMAND's process id in\n"
+        "QUORUMLOCK_PID. After too many failures, COMMAND is stopped and lead exits with 74.\n"
         "quorumlock leader NAME shows who leads.");
     set_action(*verb, context, [&context, flags] { return run_run(context, *flags); });
 }

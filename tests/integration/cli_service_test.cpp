@@ -1,0 +1,318 @@
+// A service with workers under run and lead: crashes, reloads, shutdowns, checks and probes.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <filesystem>
+#include <memory>
+#include <tuple>
+
+#include "tests/integration/cli_program.h"
+#include "tests/support/free_port.h"
+#include "tests/support/http_client.h"
+#include "tests/support/redis_server.h"
+#include "tests/support/service_fixture.h"
+
+namespace quorumlock::testing {
+namespace {
+
+using ::testing::HasSubstr;
+
+class CliService : public ::testing::Test {
+  protected:
+    using Words = std::vector<std::string>;
+
+    /// Prints each signal that it gets, and exits when the file "go" exists. Any signal kills its
+    /// worker.
+    std::string service() const {
+        return "python3 " + dir_.write("service.py", R"(
+import os, signal, subprocess, sys, time
+for name in "HUP", "USR1", "USR2", "TERM", "INT":
+    signal.signal(signal.Signals["SIG" + name], lambda *_, name=name: os.write(1, f"got {name}\n".encode()))
+worker = subprocess.Popen(["sleep", "600"])
+print("service", os.getpid(), "worker", worker.pid, flush=True)
+while not os.path.exists(sys.path[0] + "/go"):
+    time.sleep(0.02)
+print("its worker", "lives" if worker.poll() is None else "died", flush=True)
+worker.kill()
+worker.wait()
+)");
+    }
+    Words argv_of(const std::string& verb, Words words, const std::string& script) const {
+        words.insert(words.begin(), {verb, "x", "--nodes", server_.uri()});
+        words.insert(words.end(), {"--", "sh", "-c", script});
+        return cli_argv(words);
+    }
+    std::unique_ptr<Process> start(const std::string& verb, Words flags,
+                                   const std::string& script) const {
+        std::filesystem::remove(dir_.file("go"));
+        return std::make_unique<Process>(argv_of(verb, std::move(flags), script), cli_options());
+    }
+    /// Lets the service exit. Returns what it has printed after its first line.
+    std::string finish(Process& process) const {
+        (void)dir_.write("go", "");
+        const std::string out = end_of(process).out;
+        return out.substr(out.find('\n') + 1);
+    }
+    static bool says(Process& process, const std::string& text) {
+        return eventually([&] { return process.err().find(text) != std::string::npos; });
+    }
+    static std::string page(std::uint16_t port, const std::string& path) {
+        const HttpResult result = http_request(port, "GET", path);
+        return std::to_string(result.status) + " " + result.body;
+    }
+    static bool shows(std::uint16_t port, const std::string& path, const std::string& text) {
+        return eventually([&] { return page(port, path).find(text) != std::string::npos; });
+    }
+    bool is_locked() { return server_.command({"EXISTS", "x"}) == "1"; }
+
+    static constexpr const char* kIdle = "echo self $$; exec sleep 600";
+    /// This message comes after --kill-after.
+    static constexpr const char* kStillWaits = "the lock stays held until these exit too";
+    RedisServer server_;
+    TempDir dir_;
+};
+
+TEST_F(CliService, what_a_failed_command_leaves_is_stopped) {
+    for (const auto& [verb, failure, how] : {std::tuple{"lead", "kill -KILL $$", "exit code 137"},
+                                             std::tuple{"run", "exit 3", "exit code 3"}}) {
+        auto one = start(verb, {"--kill-after", "100ms"},
+                         std::string("trap '' TERM; setsid sleep 600 & echo left $!; ") + failure);
+        ASSERT_EQ(end_of(*one).how, how);
+        EXPECT_THAT(one->err(), HasSubstr("the command has failed; stopping what it left: "));
+        EXPECT_TRUE(is_gone(pid_from(*one, "left ")));
+        EXPECT_FALSE(is_locked());
+    }
+}
+
+TEST_F(CliService, a_reload_reaches_only_the_service) {
+    for (const auto& [verb, script] :
+         {std::pair{"run", "exec " + service()}, std::pair{"lead", "exec " + service()},
+          std::pair{"lead", service() + "; exit"}}) {
+        auto one = start(verb, {}, script);
+        ASSERT_TRUE(one->wait_for_out("\n"));
+        for (const auto& [signal, name] :
+             {std::pair{SIGHUP, "HUP"}, {SIGUSR1, "USR1"}, {SIGUSR2, "USR2"}}) {
+            one->signal(signal);
+            ASSERT_TRUE(one->wait_for_out(name)) << script;
+        }
+        EXPECT_EQ(finish(*one), "got HUP\ngot USR1\ngot USR2\nits worker lives\n") << script;
+        EXPECT_EQ(end_of(*one).how, "exit code 0");
+    }
+}
+
+TEST_F(CliService, a_daemon_is_reloaded_and_stopped_in_place_of_its_command) {
+    auto one = start("lead", {"--signal-to", "command"}, service() + " &");
+    ASSERT_TRUE(one->wait_for_out("\n") && says(*one, kStillWaits));
+    one->signal(SIGHUP);
+    ASSERT_TRUE(one->wait_for_out("HUP"));
+    one->signal(SIGTERM);
+    ASSERT_TRUE(one->wait_for_out("TERM"));
+    EXPECT_EQ(finish(*one), "got HUP\ngot TERM\nits worker lives\n");
+}
+
+TEST_F(CliService, signal_to_command_spares_the_workers) {
+    for (const std::string& script :
+         {"exec " + service(), "exec bash -c '" + service() + "; exit'"}) {
+        for (const auto& [signal, got] :
+             {std::pair{SIGTERM, "got TERM\n"}, {SIGINT, "got INT\n"}}) {
+            auto one = start("lead", {"--signal-to", "command"}, script);
+            ASSERT_TRUE(one->wait_for_out("\n"));
+            one->signal(signal);
+            ASSERT_TRUE(one->wait_for_out(got)) << script;
+            EXPECT_EQ(finish(*one), std::string(got) + "its worker lives\n") << script;
+        }
+    }
+}
+
+TEST_F(CliService, a_shutdown_behind_scripts_gets_its_time_and_one_signal) {
+    for (const std::string& script : {"sh -c '" + service() + "; echo next'; echo next",
+                                      "exec bash -c 'trap : EXIT; " + service() + "; echo next'",
+                                      "trap exit TERM; " + service() + " & wait"}) {
+        for (const std::string to : {"all", "command"}) {
+            auto one = start("lead", {"--signal-to", to, "--kill-after", "10ms"}, script);
+            ASSERT_TRUE(one->wait_for_out("\n"));
+            one->signal(SIGTERM);
+            ASSERT_TRUE(one->wait_for_out("TERM") && says(*one, kStillWaits)) << script;
+            EXPECT_TRUE(is_locked());
+            EXPECT_EQ(finish(*one),
+                      to == "all" ? "got TERM\nits worker died\n" : "got TERM\nits worker lives\n")
+                << script;
+            EXPECT_FALSE(is_locked());
+        }
+    }
+}
+
+TEST_F(CliService, a_shutdown_does_not_wait_for_what_ignores_it) {
+    auto one =
+        start("lead", {"--kill-after", "10ms"}, "(trap '' TERM; echo ready; sleep 600) & wait");
+    ASSERT_TRUE(one->wait_for_out("ready"));
+    one->signal(SIGTERM);
+    EXPECT_EQ(end_of(*one).how, "exit code 143");
+}
+
+TEST_F(CliService, a_loss_or_a_second_signal_cuts_a_shutdown_short) {
+    for (const bool loss : {false, true}) {
+        auto one =
+            start("lead", {"--signal-to", "command", "--kill-after", "10ms"}, service() + "; exit");
+        ASSERT_TRUE(one->wait_for_out("\n"));
+        one->signal(SIGTERM);
+        ASSERT_TRUE(says(*one, kStillWaits));
+        if (loss) (void)server_.command({"SET", "x", "another holder"});
+        if (!loss) one->signal(SIGTERM);
+        EXPECT_EQ(end_of(*one).how, loss ? "exit code 74" : "exit code 143");
+        EXPECT_TRUE(is_gone(pid_from(*one, "service ")) && is_gone(pid_from(*one, "worker ")));
+    }
+}
+
+TEST_F(CliService, process_1_reaps_orphans_while_it_waits_and_while_it_leads) {
+    if (Process({"unshare", "--pid", "--fork", "true"}).wait()->code != 0) {
+        GTEST_SKIP() << "this user may not make a PID namespace";
+    }
+    for (const auto& [verb, flags] : {std::pair{"lead", Words{}}, {"run", Words{"--wait", "1h"}}}) {
+        (void)server_.command({"SET", "x", "another holder", "EX", "600"});
+        Words words{"unshare",
+                    "--pid",
+                    "--fork",
+                    "--kill-child",
+                    "sh",
+                    "-c",
+                    "for name in early late; do (read -r pid rest </proc/self/stat; "
+                    "echo $name $pid; exec sleep 600) & done; exec \"$@\"",
+                    "sh"};
+        for (const std::string& word : argv_of(verb, flags, kIdle)) words.push_back(word);
+        Process one(words, cli_options());
+        const auto reaps = [&](const char* name) {
+            const pid_t pid = pid_from(one, name);
+            return pid > 0 && ::kill(pid, SIGKILL) == 0 &&
+                   eventually([pid] { return ::kill(pid, 0) != 0; });
+        };
+        ASSERT_TRUE(says(one, "waiting"));
+        EXPECT_TRUE(reaps("early ")) << verb;
+        (void)server_.command({"DEL", "x"});
+        ASSERT_TRUE(one.wait_for_out("self "));
+        EXPECT_TRUE(reaps("late ")) << verb;
+    }
+}
+
+TEST_F(CliService, a_leader_resigns_after_three_failed_checks_in_a_row) {
+    const std::string log = dir_.file("log");
+    // Only the third check passes.
+    const std::string check =
+        "echo output; echo checks $QUORUMLOCK_PID $QUORUMLOCK_RESOURCE >&2; echo >>" + log +
+        "; [ $(wc -l <" + log + ") = 3 ]";
+    auto one =
+        start("lead",
+              {"--check", "until [ -e " + dir_.file("go") + " ]; do sleep 0.02; done; " + check,
+               "--check-interval", "10ms", "--check-timeout", "1m"},
+              kIdle);
+    const pid_t self = pid_from(*one, "self ");
+    auto standby = start("lead", {}, kIdle);
+    EXPECT_EQ(finish(*one), "");
+    ASSERT_EQ(end_of(*one).how, "exit code 74");
+    EXPECT_EQ(std::filesystem::file_size(log), 6U);
+    EXPECT_THAT(one->err(), HasSubstr("checks " + std::to_string(self) + " x\n"));
+    EXPECT_THAT(one->err(), HasSubstr("the check exited with 1: failure 3 of 3\n"));
+    EXPECT_TRUE(is_gone(self));
+    EXPECT_TRUE(standby->wait_for_out("self "));
+}
+
+TEST_F(CliService, a_check_that_hangs_fails_and_is_killed) {
+    auto one = start("lead",
+                     {"--check", "setsid sleep 600 & echo hangs $! >&2; wait", "--check-interval",
+                      "10ms", "--check-timeout", "1s"},
+                     kIdle);
+    const CliEnd end = end_of(*one);
+    EXPECT_EQ(end.how, "exit code 74");
+    EXPECT_THAT(end.err, HasSubstr("the check took longer than 1s"));
+    ASSERT_THAT(end.err, HasSubstr("hangs "));
+    EXPECT_TRUE(is_gone_within(std::stoi(end.err.substr(end.err.find("hangs ") + 6)),
+                               std::chrono::seconds(10)));
+}
+
+TEST_F(CliService, failures_count_once_the_service_has_started) {
+    const std::string log = dir_.file("log");
+    auto one = start("lead",
+                     {"--check", "echo >>" + log + "; [ $(wc -l <" + log + ") = 5 ]",
+                      "--check-interval", "10ms", "--check-grace", "1h", "--check-failures", "2"},
+                     kIdle);
+    EXPECT_EQ(end_of(*one).how, "exit code 74");
+    EXPECT_EQ(std::filesystem::file_size(log), 7U);
+}
+
+TEST_F(CliService, checks_do_not_cut_a_shutdown_short) {
+    const std::uint16_t port = free_port();
+    auto one = start("lead",
+                     {"--check", "kill -0 $QUORUMLOCK_PID", "--check-interval", "10ms",
+                      "--kill-after", "10ms", "--listen", std::to_string(port)},
+                     service() + "; exit");
+    ASSERT_TRUE(one->wait_for_out("\n"));
+    one->signal(SIGTERM);
+    ASSERT_TRUE(says(*one, kStillWaits));
+    EXPECT_EQ(page(port, "/leader"), "503 stopping\n");
+    EXPECT_THAT(finish(*one), HasSubstr("its worker"));
+}
+
+TEST_F(CliService, probes_and_metrics_follow_the_role) {
+    const std::uint16_t port = free_port();
+    auto one = start("lead", {"--listen", std::to_string(port)}, kIdle);
+    ASSERT_TRUE(one->wait_for_out("self "));
+    EXPECT_EQ(page(port, "/leader"), "200 leader\n");
+    EXPECT_EQ(page(port, "/health?any"), "200 leader\n");
+    EXPECT_THAT(page(port, "/metrics"), HasSubstr("\nquorumlock_leader{name=\"x\"} 1\n"));
+
+    (void)server_.command({"SET", "x", "another holder", "EX", "600"});
+    EXPECT_TRUE(shows(port, "/health", "200 standby\n"));
+    EXPECT_EQ(page(port, "/leader"), "503 standby\n");
+    EXPECT_THAT(page(port, "/metrics"), HasSubstr("\nquorumlock_leader{name=\"x\"} 0\n"));
+
+    server_.freeze();
+    EXPECT_TRUE(shows(port, "/health", "503 no quorum\n"));
+    server_.resume();
+    EXPECT_TRUE(shows(port, "/health", "200 standby\n"));
+    (void)server_.command({"DEL", "x"});
+    EXPECT_TRUE(shows(port, "/metrics", "\nquorumlock_lead_terms_total{name=\"x\"} 2\n"));
+    EXPECT_THAT(page(port, "/metrics"), HasSubstr("quorumlock_holds_total{outcome=\"lost\"} 1\n"));
+}
+
+TEST_F(CliService, silent_and_wrong_clients_keep_no_probe_out) {
+    const std::uint16_t port = free_port();
+    auto one = start("lead", {"--listen", "localhost:" + std::to_string(port)}, kIdle);
+    ASSERT_TRUE(one->wait_for_out("self "));
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_port = htons(port);
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    std::vector<int> silent(100);
+    for (int& each : silent) {
+        each = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        EXPECT_EQ(::connect(each, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
+    }
+    EXPECT_EQ(http_request(port, "GET", "/" + std::string(20'000, 'a')).status, 0);
+    EXPECT_EQ(http_request(port, "DELETE", "/leader").status, 501);
+    EXPECT_EQ(http_request(port, "GET", "/").status, 404);
+    EXPECT_EQ(page(port, "/leader"), "200 leader\n");
+    for (const int each : silent) ::close(each);
+}
+
+TEST_F(CliService, wrong_options_get_one_line) {
+    for (const auto& [flags, text] :
+         {std::pair{Words{"--listen", server_.label()}, "in use"},
+          {Words{"--listen", "70000"}, "--listen: 70000: write PORT"},
+          {Words{"--listen", "localhost"}, "--listen: localhost: write PORT"},
+          {Words{"--signal-to", "main"}, "main is not one of all, command"},
+          {Words{"--check-interval", "1s"}, "--check-interval requires --check"},
+          {Words{"--check", ""}, "no value"},
+          {Words{"--check", "true", "--check-timeout", "0"}, "--check-timeout"}}) {
+        const CliEnd end = end_of(*start("lead", flags, "true"));
+        EXPECT_EQ(end.how, "exit code 64") << text;
+        EXPECT_THAT(end.err, HasSubstr(text));
+        EXPECT_EQ(end.lines_of_err(), 1U) << end.err;
+    }
+}
+
+}  // namespace
+}  // namespace quorumlock::testing

@@ -1,0 +1,61 @@
+// Decides which processes of a command get the signals that this program passes on.
+#pragma once
+
+#include <sys/types.h>
+
+#include <csignal>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tools/cli/run/guard.h"
+#include "tools/cli/run/processes.h"
+
+namespace quorumlock::cli {
+
+/// Who gets SIGTERM, SIGINT and SIGQUIT.
+enum class SignalTo {
+    all,      ///< `timeout`, `su` and scripts don't pass them on reliably.
+    command,  ///< It stops its workers itself.
+};
+
+constexpr bool is_stop_signal(int signal) noexcept {
+    return signal == SIGTERM || signal == SIGINT || signal == SIGQUIT;
+}
+
+/// Remembers which processes were asked to stop, because a second signal often means "stop at
+/// once". An heir is a process of the command whose parent has exited.
+class Relay {
+  public:
+    Relay(const GuardedCommand& command, SignalTo to) : command_(command), to_(to) {}
+
+    /// Sends a signal such as SIGHUP to the running command. `past_script`: if the command is a
+    /// shell that would die of the signal, its programs that handle the signal get it instead.
+    void notify(int signal, bool past_script) const;
+    void notify_heirs(int signal) const;
+
+    /// Passes a stop signal on while the command runs. Returns the processes that this user may not
+    /// signal.
+    std::vector<RunningProcess> ask(int signal);
+    /// The terminal has sent `signal` to the command's process group.
+    void on_asked_by_terminal(int signal);
+    /// Sends SIGTERM to the heirs that were not asked yet. Returns false if no process is shutting
+    /// down: all that are left ignore it.
+    bool ask_heirs();
+    /// Sends SIGTERM to all processes that were not asked yet.
+    void ask_the_rest();
+    /// Lets every process be asked again.
+    void forget() noexcept { asked_.clear(); }
+
+  private:
+    bool was_asked(const RunningProcess& process) const;
+    /// Returns false if this user may not signal the process.
+    bool ask_one(const RunningProcess& process, int signal);
+
+    const GuardedCommand& command_;
+    const SignalTo to_;
+    /// The program that each ran then. A signal between fork and exec may have been lost.
+    std::map<pid_t, std::string> asked_;
+};
+
+}  // namespace quorumlock::cli
