@@ -1,15 +1,17 @@
-"""The tables that benchmarks save for `publish`."""
+"""The tables that benchmarks save, and their places in the docs."""
 
 from __future__ import annotations
 
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import time
 from collections.abc import Sequence
 
-SAVE_HELP = "also save the tables in this directory, for benchmarks/publish"
+GENERATED = re.compile(r"(<!-- begin ([\w-]+) -->\n).*?(<!-- end \2 -->)", re.DOTALL)
+SAVE_HELP = "also save the tables in this directory"
 
 
 def markdown(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
@@ -28,3 +30,18 @@ def machine() -> str:
     redis = re.search(r"v=(\S+)", subprocess.check_output(["redis-server", "--version"], text=True))
     return (f"{time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores of {processor[1] if processor else os.uname().machine}, "
             f"Redis {redis[1] if redis else '?'}")
+
+
+def publish(saved: pathlib.Path, docs: pathlib.Path) -> None:
+    """A table that was not saved stays as it is."""
+    def fill(found: re.Match[str]) -> str:
+        table = saved / f"{found[2]}.md"
+        if table.exists():
+            return found[1] + table.read_text(encoding="utf-8") + found[3]
+        print(f"no new figures for {found[2]}")
+        return found[0]
+
+    for page in (docs / "internals/performance.md", docs / "internals/peers.md"):
+        page.write_text(GENERATED.sub(fill, page.read_text(encoding="utf-8")), encoding="utf-8")
+    for picture in saved.glob("*.svg"):
+        shutil.copyfile(picture, docs / "pictures" / picture.name)

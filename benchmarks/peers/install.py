@@ -8,7 +8,7 @@ import shutil
 import signal
 import subprocess
 
-from compare_nodes import RunFailed
+from measuring import RunFailed
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LIMIT = 1800  # seconds for one language: Rust compiles a TLS library

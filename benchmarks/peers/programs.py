@@ -6,7 +6,7 @@ import re
 import shlex
 from typing import Any
 
-from compare_nodes import RunFailed, measure
+from measuring import RunFailed, measure
 
 # Name -> its command, in the directory of quorumlock's programs. Both know --reuse-names.
 BUILT_IN = {

@@ -1,11 +1,16 @@
 """The servers that `peers` measures with: Redis, Redis behind a network delay, and etcd."""
 
+import contextlib
 import os
+import shutil
+import signal
 import subprocess
+import tempfile
 import time
 import urllib.request
 
-from compare_nodes import RunFailed, Servers, free_port
+from measuring import MeasuredServers, RunFailed
+from redis_servers import free_port
 
 
 def cpu_seconds(processes):
@@ -13,7 +18,22 @@ def cpu_seconds(processes):
     return sum(time.clock_gettime(~process.pid << 3 | 2) for process in processes)
 
 
-class Redis(Servers):
+class Group:
+    def freeze(self, index):
+        self.processes[index].send_signal(signal.SIGSTOP)
+
+    def thaw(self, index):
+        self.processes[index].send_signal(signal.SIGCONT)
+
+
+class Redis(MeasuredServers, Group):
+    @property
+    def processes(self):
+        return [server.process for server in self]
+
+    def uris(self):
+        return [server.uri for server in self]
+
     def minority(self):
         """The server to freeze."""
         return 4
@@ -54,13 +74,28 @@ class DelayedRedis(Redis):
         super().close()
 
 
-class Etcd(Servers):
+class Etcd(Group):
     """A cluster with etcd's defaults, so it writes to the disk."""
 
     def __init__(self, program):
         self.program = program
         self.peer_ports = [free_port() for _ in range(3)]
-        super().__init__(3)
+        self.ports = [free_port() for _ in range(3)]
+        self.directory = tempfile.mkdtemp(prefix="etcd-")
+        self.processes = [self._start(port) for port in self.ports]
+        for _ in range(600):
+            with contextlib.suppress(OSError):
+                if all(map(self._answers, self.ports)):
+                    return
+            time.sleep(0.05)
+        self.close()
+        raise RunFailed("etcd does not answer")
+
+    def close(self):
+        for process in self.processes:
+            process.kill()
+            process.wait()
+        shutil.rmtree(self.directory)
 
     def _start(self, port):
         number = self.ports.index(port)

@@ -24,10 +24,11 @@ import threading
 import time
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, TypeVar
 
 HOST = "127.0.0.1"
 NO_PERSISTENCE = ("--save", "")
+_Self = TypeVar("_Self")
 _claimed: set[int] = set()
 _claiming = threading.Lock()
 
@@ -180,7 +181,7 @@ class Servers(list[Server]):
         for server in self:
             server.close()
 
-    def __enter__(self) -> Servers:
+    def __enter__(self: _Self) -> _Self:
         return self
 
     def __exit__(self, *_: object) -> None:

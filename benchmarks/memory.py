@@ -1,10 +1,7 @@
-#!/usr/bin/env python3
 """Measures the memory that new names take on a Redis server, and what is left of it afterwards.
 
 For each rate, `quorumlock bench` locks new names on three servers of its own, with the options of the
 README. Then the script waits until their keys have expired. All rates run at the same time.
-
-Exit code: 0 all goals met, 1 one missed, 2 nothing could be measured.
 """
 
 from __future__ import annotations
@@ -16,18 +13,14 @@ import dataclasses
 import json
 import pathlib
 import re
-import signal
 import subprocess
-import sys
 import time
 
-sys.dont_write_bytecode = True
-
-import tables  # noqa: E402
-from compare_nodes import RunFailed, Servers, ask  # noqa: E402
+import tables
+from measuring import MeasuredServers, RunFailed
 
 MAX_BYTES_PER_RATE = 30_000  # 30 MB at 1,000 names a second
-ROOT = pathlib.Path(__file__).resolve().parents[1]
+SECONDS = 300  # More than twice the life of a counter. The keys get as long again to expire.
 
 
 @dataclasses.dataclass
@@ -39,13 +32,12 @@ class Usage:
     keys: int
 
     @staticmethod
-    def of(servers: Servers) -> Usage:
+    def of(servers: MeasuredServers) -> Usage:
         def largest(field: str) -> int:
             return max(int(re.findall(rf"{field}:(\d+)", text)[0]) for text in infos)
 
-        infos = [ask(port, "INFO", "memory") for port in servers.ports]
-        return Usage(largest("used_memory"), largest("used_memory_rss"),
-                     max(int(ask(port, "DBSIZE")) for port in servers.ports))
+        infos = servers.command("INFO", "memory")
+        return Usage(largest("used_memory"), largest("used_memory_rss"), max(servers.command("DBSIZE")))
 
 
 class Load:
@@ -53,9 +45,9 @@ class Load:
 
     def __init__(self, stack: contextlib.ExitStack, program: pathlib.Path, rate: int, seconds: float) -> None:
         self.rate = rate
-        self.servers = Servers(3)
+        self.servers = MeasuredServers(3)
         stack.callback(self.servers.close)
-        command = [str(program), "--nodes", ",".join(self.servers.uris())]
+        command = [str(program), "--nodes", self.servers.nodes]
         # The first client leaves its record of the servers, which is not a cost of names.
         subprocess.run([*command, "nodes"], capture_output=True, check=False)
         self.start = Usage.of(self.servers)
@@ -109,31 +101,16 @@ def goals(results: list[dict[str, float]]) -> dict[str, bool]:
     return met
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--bin", type=pathlib.Path, default=ROOT / "build/release/bin", help="where the programs are")
-    parser.add_argument("--rates", type=int, nargs="+", default=[1000, 10_000], help="new names a second [1000 10000]")
-    parser.add_argument("--seconds", type=float, default=300, help="of load; more than twice the life of a counter [300]")
-    parser.add_argument("--patience", type=float, default=300, help="how many seconds the keys may stay afterwards [300]")
-    parser.add_argument("--save", metavar="DIRECTORY", help=tables.SAVE_HELP)
-    options = parser.parse_args()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(2))  # Unwinding stops the servers.
-    try:
-        # The stack closes first, which makes the threads return.
-        with concurrent.futures.ThreadPoolExecutor(len(options.rates)) as threads, contextlib.ExitStack() as stack:
-            loads = [Load(stack, options.bin / "quorumlock", rate, options.seconds) for rate in options.rates]
-            results = list(threads.map(lambda load: load.run(options.patience), loads))
-    except (RunFailed, OSError) as failure:
-        print(f"memory: {failure}", file=sys.stderr)
-        return 2
+def workload(name: str, options: argparse.Namespace) -> bool:
+    seconds = options.seconds or SECONDS
+    # The stack closes first, which makes the threads return.
+    with concurrent.futures.ThreadPoolExecutor(len(options.rates)) as threads, contextlib.ExitStack() as stack:
+        loads = [Load(stack, options.bin / "quorumlock", rate, seconds) for rate in options.rates]
+        results = list(threads.map(lambda load: load.run(patience=seconds), loads))
     print(table(results) + "\n")
-    tables.save(options.save, "memory.md", table(results))
-    tables.save(options.save, "memory.json", json.dumps(results))
+    tables.save(options.save, f"{name}.md", table(results))
+    tables.save(options.save, f"{name}.json", json.dumps(results))
     met = goals(results)
     for goal, is_met in met.items():
         print(f"{'ok' if is_met else 'MISS':4} {goal}")
-    return 0 if all(met.values()) else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    return all(met.values())
