@@ -126,8 +126,17 @@ else()
 endif()
 
 if(NOT APPLE AND (library_type STREQUAL "SHARED_LIBRARY" OR QUORUMLOCK_TESTS))
-    include(cmake/old_sonames.cmake)
+    include(cmake/c_library.cmake)
 endif()
+# What programs in C link.
+set(c_library quorumlock)
+if(NOT APPLE AND library_type STREQUAL "SHARED_LIBRARY")
+    set(c_library quorumlock_c_shared)
+endif()
+add_library(quorumlock_c INTERFACE)
+add_library(quorumlock::c ALIAS quorumlock_c)
+target_link_libraries(quorumlock_c INTERFACE ${c_library})
+set_target_properties(quorumlock_c PROPERTIES EXPORT_NAME c)
 
 if(QUORUMLOCK_TOOLS)
     add_subdirectory(tools)

@@ -2,7 +2,9 @@ include(CMakePackageConfigHelpers)
 
 # What belongs to no component is for developers.
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
-install(TARGETS quorumlock quorumlock_testing EXPORT quorumlockTargets
+set(libraries quorumlock quorumlock_testing quorumlock_c ${c_library})
+list(REMOVE_DUPLICATES libraries)
+install(TARGETS ${libraries} EXPORT quorumlockTargets
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
         LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR}
                 COMPONENT library NAMELINK_COMPONENT development)
@@ -14,7 +16,8 @@ if(library_type STREQUAL "SHARED_LIBRARY" AND NOT QUORUMLOCK_PACKAGES)
         install(CODE "
             set(directory \"${CMAKE_INSTALL_LIBDIR}\")
             cmake_path(ABSOLUTE_PATH directory BASE_DIRECTORY \"\${CMAKE_INSTALL_PREFIX}\")
-            if(NOT EXISTS \"\$ENV{DESTDIR}\${directory}/libquorumlock.so.${old}.0\")
+            file(GLOB earlier \"\$ENV{DESTDIR}\${directory}/libquorumlock.so.${old}.*\")
+            if(NOT earlier)
                 file(INSTALL \"$<TARGET_FILE:${target}>\" DESTINATION \"\${directory}\" TYPE SHARED_LIBRARY)
             endif()" COMPONENT library)
     endforeach()
@@ -58,6 +61,11 @@ endif()
 # From where the file lies: the prefix may be chosen, or moved, after configuring.
 file(RELATIVE_PATH pc_way_to_prefix
      ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
-configure_file(cmake/quorumlock.pc.in ${CMAKE_CURRENT_BINARY_DIR}/quorumlock.pc @ONLY)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quorumlock.pc
-        DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+foreach(pc_name IN ITEMS quorumlock quorumlock-c)
+    set(pc_library ${pc_name})
+    if(c_library STREQUAL "quorumlock")
+        set(pc_library quorumlock)
+    endif()
+    configure_file(cmake/quorumlock.pc.in ${CMAKE_CURRENT_BINARY_DIR}/${pc_name}.pc @ONLY)
+    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${pc_name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+endforeach()

@@ -34,7 +34,7 @@ set(CPACK_DEBIAN_LIBRARY_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_COMMAND_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_COMMAND_PACKAGE_SUGGESTS "redis-server | valkey-server")
 
-# The C interface under the old sonames. An old package may stay installed for its C++ programs: this one
+# The old sonames: see c_library.cmake. An old package may stay installed for its C++ programs: this one
 # takes over only the soname's link, and ldconfig points that at the old library, whose name sorts later.
 set(old_packages)
 foreach(old IN LISTS old_sonames)

@@ -19,9 +19,10 @@ pytestmark = pytest.mark.ci
 INSTALLED = [
     r"bin/quorumlock",
     r"include/quorumlock/((detail|telemetry|testing(/conformance)?)/)?[a-z0-9_]+\.h",
-    r"LIB/libquorumlock\.(a|so[.\d]*)",
+    r"LIB/libquorumlock(-c)?\.(a|so[.\d]*)",
     r"LIB/cmake/quorumlock/quorumlock(Config|ConfigVersion|Targets|Targets-[a-z]+)\.cmake",
     r"LIB/pkgconfig/quorumlock\.pc",
+    r"LIB/pkgconfig/quorumlock-c\.pc",
     r"share/doc/quorumlock/LICENSE",
     r"share/man/man1/quorumlock(-[a-z]+)?\.1",
     r"share/bash-completion/completions/quorumlock",
@@ -29,7 +30,7 @@ INSTALLED = [
 
 
 # All that a program which locks over Redis may load.
-NEEDED = r"lib(hiredis|uv|ssl|crypto|quorumlock|stdc\+\+|m|gcc_s|c|pthread)\.so.*|ld-linux.*"
+NEEDED = r"lib(hiredis|uv|ssl|crypto|quorumlock(-c)?|stdc\+\+|m|gcc_s|c|pthread)\.so.*|ld-linux.*"
 # Their packages are not there, and their headers are empty.
 MISSING = ("-DCMAKE_DISABLE_FIND_PACKAGE_nlohmann_json=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON",
            "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_benchmark=ON",
@@ -131,8 +132,8 @@ def with_cmake(arguments, folder, *definitions):
         f"-DREADME_PROGRAM={readme_program(arguments.work)}",
         f"-DTEST_PROGRAMS={ROOT / 'examples'}", *definitions)
     run(arguments.cmake, "--build", build, JOBS)
-    for program in ("consumer", *TEST_PROGRAMS):
-        if program == "consumer" or (build / program).exists():
+    for program in ("consumer", "in_c", *TEST_PROGRAMS):
+        if program not in TEST_PROGRAMS or (build / program).exists():
             check_output(build / program)
     return build
 
@@ -177,6 +178,7 @@ def test_subdirectory(arguments):
     dynamic = output_of("readelf", "-dW", library)
     if f"[libquorumlock.so.{version}]" not in dynamic:
         fail(f"the soname is not libquorumlock.so.{version}")
+    assert re.findall(r"\[(libquorumlock.*)\]", output_of("readelf", "-dW", build / "in_c")) == ["libquorumlock-c.so.1"]
     if "NODELETE" not in dynamic:
         fail("a program can unload the library while its threads run")
 

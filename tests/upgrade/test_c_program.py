@@ -47,7 +47,8 @@ def test_programs_run(version, tmp_path, servers):
     # The linker takes only the soname and the names of the functions from a library.
     (work / "old.c").write_text("".join(f"void {name}(void) {{}}\n" for name in functions))
     output_of("gcc", "-shared", f"-Wl,-soname,{library.name}", work / "old.c", "-o", work / "old.so")
-    exported = output_of("nm", "--dynamic", "--defined-only", "--format=just-symbols", library).split()
+    assert "[libquorumlock-c.so.1]" in output_of("readelf", "-d", library)
+    exported = output_of("nm", "--dynamic", "--defined-only", "--format=just-symbols", LIBRARIES / "libquorumlock-c.so.1").split()
     assert set(functions) <= set(exported), f"gone: {set(functions) - set(exported)}"
     assert all(name.startswith("ql_") for name in exported), "an old C++ program must not start with it"
     for source, last_words in ((sources / "examples/hello.c", "second: ok\n"),

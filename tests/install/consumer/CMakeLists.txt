@@ -1,7 +1,7 @@
 # A project of somebody else: builds the README's program against quorumlock. Run by
 # test_consumer.py; not part of the main build.
 cmake_minimum_required(VERSION 3.23)
-project(consumer LANGUAGES CXX)
+project(consumer LANGUAGES C CXX)
 
 if(QUORUMLOCK_DIR_TO_EMBED)
     include(parent.cmake)
@@ -27,6 +27,10 @@ if(QUORUMLOCK_DIR_TO_EMBED)
         target_link_libraries(${name} PRIVATE quorumlock::quorumlock)
     endforeach()
 endif()
+
+add_executable(in_c ../../../examples/hello.c)
+set_target_properties(in_c PROPERTIES COMPILE_OPTIONS -w)  # The options of parent.cmake are for C++.
+target_link_libraries(in_c PRIVATE quorumlock::c)
 
 # What a project tests with, where it has GoogleTest.
 find_package(GTest)
