@@ -9,7 +9,7 @@ set(test_libraries GTest::gmock GTest::gtest PkgConfig::QUORUMLOCK_SQLITE
     ${QUORUMLOCK_LIBUV_TARGET} ${QUORUMLOCK_HIREDIS_TARGET} OpenSSL::SSL OpenSSL::Crypto)
 
 # Most test code runs once, so it is not worth optimising. The models and the simulation run long.
-set(quick_to_build -O0 $<IF:$<CONFIG:Debug>,-g1,-g0>)
+set(quick_to_build -O0 $<$<NOT:$<CONFIG:Debug>>:-g0>)
 
 # The headers that nearly all tests read, compiled once.
 quorumlock_precompiled(quorumlock_test_headers <gmock/gmock.h> <gtest/gtest.h> <filesystem> <fstream> <future> <random>
@@ -43,6 +43,33 @@ list(PREPEND test_libraries quorumlock_test_support)
 foreach(directory IN ITEMS unit conformance integration sim fuzz model mutants)
     add_subdirectory(${directory})
 endforeach()
+
+# What tools/test builds: first for the script tests, which then run while the rest compiles.
+add_custom_target(for_scripts)
+foreach(target IN ITEMS quorumlock_cli quorumlock_alone quorumlock_cli_alone contender clock_shift moving_name)
+    if(TARGET ${target})
+        add_dependencies(for_scripts ${target})
+    endif()
+endforeach()
+add_custom_target(everyday)
+add_dependencies(everyday for_scripts unit_tests conformance_tests integration_tests sim_tests quorumlock_sim out_of_memory)
+
+# For .ci/run: the library's tests that start threads.
+if(QUORUMLOCK_SANITIZE STREQUAL "thread")
+    file(GLOB candidates CONFIGURE_DEPENDS unit/*/*_test.cpp conformance/*_test.cpp integration/*_test.cpp)
+    set(sources unit/env/loopback.cpp unit/env/tls_partner.cpp unit/nodes/fake_redis.cpp)
+    foreach(source IN LISTS candidates)
+        file(READ ${source} text)
+        if(text MATCHES "std::j?thread|std::async|support/stress[.]h" AND NOT text MATCHES "#include \"[a-z/]*/cli[_/]")
+            list(APPEND sources ${source})
+        endif()
+    endforeach()
+    quorumlock_program(threaded_tests SOURCES ${sources} LIBRARIES ${test_libraries} GTest::gmock_main)
+    quorumlock_test_code(threaded_tests)
+    quorumlock_unity_by_directory(threaded_tests)
+    set_source_files_properties(unit/env/loopback.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+    set_target_properties(threaded_tests PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
 
 # Where each file is compiled alone, so is each public header.
 if(NOT QUORUMLOCK_UNITY)

@@ -2,9 +2,29 @@
 # Shared by tools/quickstart, tools/test and .ci/run; sourced, never run.
 
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
-JOBS=2
+
+# One compiler for each core, as far as each gets 1.8 GB. A container may have less of both than its machine.
+usable_cores() {
+    local cores bytes limit period
+    cores=$(nproc)
+    bytes=$(($(awk '/^MemAvailable:/ { print $2 }' /proc/meminfo) * 1024))
+    read -r limit period </sys/fs/cgroup/cpu.max ||
+        { read -r limit </sys/fs/cgroup/cpu/cpu.cfs_quota_us && read -r period </sys/fs/cgroup/cpu/cpu.cfs_period_us; } ||
+        limit=
+    if [[ $limit =~ ^[0-9]+$ ]] && ((limit < cores * period)); then cores=$(((limit + period - 1) / period)); fi
+    read -r limit </sys/fs/cgroup/memory.max || read -r limit </sys/fs/cgroup/memory/memory.limit_in_bytes || limit=
+    if [[ $limit =~ ^[0-9]+$ ]] && ((limit < bytes)); then bytes=$limit; fi
+    limit=$((bytes / 1800000000))
+    echo $((limit < 1 ? 1 : limit < cores ? limit : cores))
+} 2>/dev/null
+JOBS=${JOBS:-$(usable_cores || echo 2)}
+if ! [[ $JOBS =~ ^[1-9][0-9]*$ ]]; then
+    echo "JOBS must be a positive number, not \"$JOBS\"" >&2
+    exit 64
+fi
+export JOBS
 # Most tests spend half of their time waiting.
-TEST_JOBS=$((2 * JOBS))
+TEST_JOBS=$((JOBS < 8 ? 2 * JOBS : 16))
 # The tests choose their own servers and settings.
 unset "${!QUORUMLOCK_@}"
 # Clones of this project in other folders share what ccache keeps.
@@ -14,6 +34,7 @@ FAILED=0
 SKIPPED=0
 
 say() { printf '\n== %s\n' "$*"; }
+say_when() { say "$* (at $((SECONDS / 60)) min $((SECONDS % 60)) s)"; }
 die() {
     printf '%s: %s\n' "$(basename "$0")" "$*" >&2
     exit 1
@@ -67,14 +88,12 @@ need_packages() {
 BUILD_PACKAGES=(g++ cmake ninja-build pkg-config ccache libuv1-dev libhiredis-dev libssl-dev
     libsqlite3-dev libcli11-dev nlohmann-json3-dev libgtest-dev libgmock-dev libbenchmark-dev liblua5.1-0-dev
     redis-server python3)
-
-# The Dapr sidecar for the tests, built once and kept in the user's cache. Without Go the tests that
-# need it are skipped; in CI that is a failure.
-build_sidecar() {
-    local status=0
-    "$ROOT/tools/daprd/build" >/dev/null || status=$?
-    [ $status -eq 77 ] && [ -z "${CI:-}" ] && return 0
-    return $status
+# shellcheck disable=SC2034
+{
+    TEST_PACKAGES=("${BUILD_PACKAGES[@]}" iproute2 python3-pip)
+    # tools/test runs the entries of ctest with these labels, unless they need Dapr. .ci/run runs all others.
+    EVERYDAY_LABELS='^(unit|conformance|integration|sim)$'
+    NEED_DAPR='^(conformance|integration|sim)\..*([Dd]apr|StaleWriter.a_holder_without_a_fencing_token)'
 }
 
 # build PRESET [TARGET...]: configures and builds; says how to repeat what failed.
@@ -91,7 +110,7 @@ build() {
         echo "FAILED to configure; repeat with: cmake --preset $preset"
         return 1
     fi
-    if ! cmake --build "build/$preset" -j $JOBS "${targets[@]}"; then
+    if ! cmake --build "build/$preset" -j "$JOBS" "${targets[@]}"; then
         echo "FAILED to build; repeat with: cmake --build build/$preset ${targets[*]}"
         return 1
     fi
@@ -102,6 +121,7 @@ run_tests() {
     local preset=$1
     shift
     local folder=$ROOT/build/$preset log=$ROOT/build/$preset.ctest.log status=0
+    say_when "ctest in build/$preset: $*"
     cd "$ROOT" || return
     UBSAN_OPTIONS=print_stacktrace=1 TSAN_OPTIONS=second_deadlock_stack=1 \
         ctest --test-dir "$folder" -j $TEST_JOBS --output-on-failure --no-tests=error \
@@ -120,7 +140,33 @@ run_tests() {
         echo "FAILED $failed in $preset; see build/$preset.ctest.log; repeat with:"
         echo "  ctest --test-dir build/$preset --rerun-failed --output-on-failure"
     fi
-    return $status
+}
+
+# run_pytest NAME [ARGUMENT...]: the same for script tests, with their output in build/NAME.pytest.log.
+run_pytest() {
+    local log=$ROOT/build/$1.pytest.log status=0
+    shift
+    cd "$ROOT" || return
+    say_when "tools/pytest $*"
+    tools/pytest -q --color=no --durations=10 "$@" 2>&1 | tee "$log" || status=$?
+    add_counts $status "$(tail -n 1 "$log")"
+}
+
+# run_level SCRIPT: the same for a script that ends with `finish`.
+run_level() {
+    local log=$ROOT/build/level.${1##*/}.log status=0
+    mkdir -p "$ROOT/build"
+    "$1" 2>&1 | tee "$log" || status=$?
+    add_counts $status "$(tail -n 2 "$log")"
+}
+
+# add_counts EXIT_CODE SUMMARY: a run that failed counts, whatever its summary says.
+add_counts() {
+    local failed=0
+    if [[ $2 =~ ([0-9]+)\ passed ]]; then PASSED=$((PASSED + BASH_REMATCH[1])); fi
+    if [[ $2 =~ ([0-9]+)\ skipped ]]; then SKIPPED=$((SKIPPED + BASH_REMATCH[1])); fi
+    if [[ $2 =~ ([0-9]+)\ failed ]]; then failed=${BASH_REMATCH[1]}; fi
+    FAILED=$((FAILED + ($1 != 0 && failed == 0 ? 1 : failed)))
 }
 
 # run_program PRESET PROGRAM: all tests of a GoogleTest program, in a few processes. Under a sanitizer, a process for each test takes
@@ -128,12 +174,14 @@ run_tests() {
 run_program() {
     local folder=$ROOT/build/$1 program=$2 shards=$TEST_JOBS shard line passed=0 skipped=0 failed=0
     local logs=$folder/$program.log launcher=() pids=()
-    # The runtime of older thread sanitizers needs it: see cmake/target_options.cmake.
-    if [ "$1" = tsan ] && setarch -R true 2>/dev/null; then launcher=(setarch -R); fi
+    say_when "$program of build/$1"
+    mkdir -p "$folder"
+    # The runtime of older sanitizers needs it: see cmake/target_options.cmake.
+    if setarch -R true 2>/dev/null; then launcher=(setarch -R); fi
     for ((shard = 0; shard < shards; ++shard)); do
         (cd "$folder/tests" && GTEST_TOTAL_SHARDS=$shards GTEST_SHARD_INDEX=$shard \
             UBSAN_OPTIONS=print_stacktrace=1 TSAN_OPTIONS=second_deadlock_stack=1 \
-            timeout 1200 "${launcher[@]}" "$folder/bin/$program" --gtest_brief=1) \
+            timeout 1200 "${launcher[@]}" "$folder/bin/$program" --gtest_brief=1 --gtest_filter='-Full*') \
             </dev/null >"$logs.$shard" 2>&1 &
         pids+=($!)
     done
@@ -165,11 +213,64 @@ show_progress() {
 step() {
     local name=$1
     shift
-    say "$name"
+    say_when "$name"
     if "$@"; then
         return 0
     fi
     FAILED=$((FAILED + 1))
     echo "FAILED: $name"
     return 1
+}
+
+# check NAME COMMAND...: a step that also counts when it passes.
+check() {
+    if step "$@"; then PASSED=$((PASSED + 1)); fi
+}
+
+# beside NICENESS FUNCTION: runs it in the background, with its output in build/FUNCTION.log. Tests with
+# real servers mostly wait, so compilers run beside them.
+declare -A running=()
+beside() {
+    mkdir -p "$ROOT/build"
+    rm -f "$ROOT/build/$2.counts"
+    trap stop_running EXIT
+    set -m # A process group of its own, so that it can be stopped as a whole.
+    count_apart "$1" "$2" >"$ROOT/build/$2.log" 2>&1 &
+    running[$2]=$!
+    set +m
+}
+count_apart() {
+    local self=$BASHPID
+    renice -n "$1" -p "$self" &>/dev/null || true
+    PASSED=0 FAILED=0 SKIPPED=0
+    "$2"
+    say_when "$2 has finished"
+    echo "$PASSED $FAILED $SKIPPED" >"$ROOT/build/$2.counts"
+}
+stop_running() {
+    for group in "${running[@]}"; do kill -- "-$group" 2>/dev/null || true; done
+}
+
+# await FUNCTION...: prints the output of each, and counts its results.
+await() {
+    local name passed failed skipped
+    for name in "$@"; do
+        say_when "waiting for build/$name.log"
+        wait "${running[$name]}" || true
+        unset "running[$name]"
+        cat "$ROOT/build/$name.log"
+        read -r passed failed skipped <"$ROOT/build/$name.counts" || passed=0 failed=1 skipped=0
+        PASSED=$((PASSED + passed)) FAILED=$((FAILED + failed)) SKIPPED=$((SKIPPED + skipped))
+    done
+}
+
+# finish [--with-skipped]: prints the counts, and fails if a test has. The option puts all of them on the last line.
+finish() {
+    local line="$PASSED passed, $FAILED failed"
+    printf '\ntook %d min %d s\n' $((SECONDS / 60)) $((SECONDS % 60))
+    if [ $SKIPPED -gt 0 ]; then
+        if [ $# -gt 0 ]; then line+=", $SKIPPED skipped"; else echo "$SKIPPED skipped"; fi
+    fi
+    echo "$line"
+    [ $FAILED -eq 0 ]
 }

@@ -11,13 +11,13 @@ using namespace std::chrono_literals;
 
 namespace {
 
-struct Case {
+struct Harm {
     Fault fault;
     unsigned amount = 0;
     bool hurts = true;  ///< A node with this fault cannot vote within the time limit.
 };
 
-void PrintTo(const Case& c, std::ostream* out) { *out << fault_name(c.fault); }
+void PrintTo(const Harm& c, std::ostream* out) { *out << fault_name(c.fault); }
 
 constexpr auto kNodeTimeout = 300ms;
 
@@ -32,7 +32,7 @@ ServiceOptions brisk() {
 }
 
 /// Five servers, each behind its own proxy.
-class FaultTest : public FiveRedis, public ::testing::WithParamInterface<Case> {
+class FaultTest : public FiveRedis, public ::testing::WithParamInterface<Harm> {
   protected:
     void SetUp() override {
         FiveRedis::SetUp();
@@ -114,12 +114,12 @@ TEST_P(FaultTest, on_three_nodes_of_five_there_is_no_quorum_in_time) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Faults, FaultTest,
-                         ::testing::Values(Case{Fault::unresponsive}, Case{Fault::reset},
-                                           Case{Fault::garbage}, Case{Fault::huge_reply},
-                                           Case{Fault::deep_reply}, Case{Fault::cut_reply, 3},
-                                           Case{Fault::drop_replies}, Case{Fault::hold_requests},
-                                           Case{Fault::delay, 2000},
-                                           Case{Fault::trickle, 0, false}),
+                         ::testing::Values(Harm{Fault::unresponsive}, Harm{Fault::reset},
+                                           Harm{Fault::garbage}, Harm{Fault::huge_reply},
+                                           Harm{Fault::deep_reply}, Harm{Fault::cut_reply, 3},
+                                           Harm{Fault::drop_replies}, Harm{Fault::hold_requests},
+                                           Harm{Fault::delay, 2000},
+                                           Harm{Fault::trickle, 0, false}),
                          [](const auto& tested) { return fault_name(tested.param.fault); });
 
 }  // namespace quorumlock::testing

@@ -12,7 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-std::string command(std::initializer_list<std::string_view> words) {
+std::string encoded(std::initializer_list<std::string_view> words) {
     std::string out;
     resp::append_command(out, words);
     return out;
@@ -34,26 +34,26 @@ TEST(RedisShared, writes_each_step_of_a_reader) {
     const std::string value = std::string(reader) + " readers";
     EXPECT_EQ(
         written({.step = Step::acquire, .ttl = 10s}),
-        command({"EVALSHA", kAcquireSharedSha, "4", "r", "r", readers, writer, value, "10000"}));
+        encoded({"EVALSHA", kAcquireSharedSha, "4", "r", "r", readers, writer, value, "10000"}));
     EXPECT_EQ(written({.step = Step::acquire, .ttl = 10s, .note = "1 me"}),
-              command({"EVALSHA", kAcquireSharedSha, "4", "r", "r", readers, writer,
+              encoded({"EVALSHA", kAcquireSharedSha, "4", "r", "r", readers, writer,
                        value + " 1 me", "10000"}));
     EXPECT_EQ(
         written({.step = Step::acquire, .by_text = true, .fence = true, .ttl = 10s, .counter = 7}),
-        command({"EVAL", kAcquireSharedScript, "4", "r", counter, readers, writer, value, "10000",
+        encoded({"EVAL", kAcquireSharedScript, "4", "r", counter, readers, writer, value, "10000",
                  "7", "0", "1", "7200000"}));
     EXPECT_EQ(
         written({.step = Step::acquire, .fence = true, .judges = true, .ttl = 10s, .counter = 7}),
-        command({"EVALSHA", kAcquireSharedSha, "4", "r", counter, readers, writer, value, "10000",
+        encoded({"EVALSHA", kAcquireSharedSha, "4", "r", counter, readers, writer, value, "10000",
                  "7", "0", "0", "7200000"}));
     EXPECT_EQ(written({.step = Step::repair, .ttl = 10s}),
-              command({"EVALSHA", kAcquireSharedSha, "3", "r", "r", readers, value, "10000"}));
+              encoded({"EVALSHA", kAcquireSharedSha, "3", "r", "r", readers, value, "10000"}));
     EXPECT_EQ(written({.step = Step::raise, .ttl = 10s, .counter = 8}),
-              command({"EVALSHA", kRaiseSharedSha, "2", "r", counter, reader, "8", "7200000"}));
+              encoded({"EVALSHA", kRaiseSharedSha, "2", "r", counter, reader, "8", "7200000"}));
     EXPECT_EQ(written({.step = Step::extend, .ttl = 1ns}),
-              command({"EVALSHA", kSharedSha, "2", "r", readers, reader, "1"}));
+              encoded({"EVALSHA", kSharedSha, "2", "r", readers, reader, "1"}));
     EXPECT_EQ(written({.step = Step::release, .ttl = 10s}),
-              command({"EVALSHA", kSharedSha, "2", "r", readers, reader}));
+              encoded({"EVALSHA", kSharedSha, "2", "r", readers, reader}));
 }
 
 // All keys of a resource are in the same hash slot, and no two resources share their readers.
