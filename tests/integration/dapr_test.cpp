@@ -45,9 +45,9 @@ class DaprTest : public ::testing::Test {
 };
 
 std::string lock_body(const std::string& resource, const std::string& owner,
-                      const std::string& seconds) {
+                      const std::string& expiry) {
     return R"({"resourceId":")" + resource + R"(","lockOwner":")" + owner +
-           R"(","expiryInSeconds":)" + seconds + "}";
+           R"(","expiryInSeconds":)" + expiry + "}";
 }
 std::string unlock_body(const std::string& resource, const std::string& owner) {
     return R"({"resourceId":")" + resource + R"(","lockOwner":")" + owner + "\"}";

@@ -63,10 +63,10 @@ class Secrets : public ::testing::Test {
             {"run", "y", "--", "true"},
             {"bench", "--seconds", "0.02", "--warmup", "0"}};
         for (const auto& verb : verbs) {
-            for (const bool json : {false, true}) {
+            for (const bool as_json : {false, true}) {
                 std::vector<std::string> args{"--nodes", joined(nodes), "--connect-timeout",
                                               "300ms"};
-                if (json) args.emplace_back("--json");
+                if (as_json) args.emplace_back("--json");
                 args.insert(args.end(), verb.begin(), verb.end());
                 const CliEnd end = run(args);
                 EXPECT_TRUE(without_secrets(end.out)) << verb[0];
@@ -161,8 +161,8 @@ TEST_F(Secrets, in_wrong_usage) {
         for (const std::string verb : {"nodes", "doctor"}) {
             const CliEnd end = run({verb, "--nodes", uri});
             EXPECT_TRUE(without_secrets(end.out + end.err)) << uri;
-            const CliEnd json = run({verb, "--json"}, {{"QUORUMLOCK_NODES", uri}});
-            EXPECT_TRUE(without_secrets(json.out + json.err)) << uri;
+            const CliEnd as_json = run({verb, "--json"}, {{"QUORUMLOCK_NODES", uri}});
+            EXPECT_TRUE(without_secrets(as_json.out + as_json.err)) << uri;
         }
     }
     const std::string uri = "redis://u:" + secret + "@host";

@@ -12,7 +12,7 @@ import pytest
 from project import BIN, ROOT, output_of, until
 from redis_servers import HOST, ask
 
-sys.path += [str(ROOT / "benchmarks"), str(ROOT / "benchmarks/peers")]
+sys.path.extend([str(ROOT / "benchmarks"), str(ROOT / "benchmarks/peers")])
 import tables
 from measuring import MeasuredServers
 from servers import DelayedRedis

@@ -10,10 +10,17 @@ import re
 import pytest
 import releases
 from project import BUILD, ROOT, output_of
+from redis_servers import Servers
 
 pytestmark = pytest.mark.ci
 LIBRARIES = pathlib.Path(os.environ.get("C_LIBRARIES") or BUILD)
 VERSIONS = [version for version in releases.COMMITS if version != "0.1.0"]
+
+
+@pytest.fixture
+def five_servers():
+    with Servers(5) as servers:
+        yield servers
 
 
 def header_of(version):
@@ -40,7 +47,7 @@ def test_layouts_are_the_same(version, tmp_path):
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_programs_run(version, tmp_path, servers):
+def test_programs_run(version, tmp_path, five_servers):
     work, sources = tmp_path, releases.sources(version)
     library = LIBRARIES / f"libquorumlock.so.{version.rpartition('.')[0]}"
     functions = sorted(set(re.findall(r"\b(ql_\w+)\(", header_of(version))))
@@ -54,5 +61,5 @@ def test_programs_run(version, tmp_path, servers):
     for source, last_words in ((sources / "examples/hello.c", "second: ok\n"),
                                (pathlib.Path(__file__).with_name("program_0_2.c"), "all done\n")):
         output = output_with(sources / "include", source, work, work / "old.so",
-                             LD_LIBRARY_PATH=str(library.parent), QUORUMLOCK_NODES=servers.nodes)
+                             LD_LIBRARY_PATH=str(library.parent), QUORUMLOCK_NODES=five_servers.nodes)
         assert output.endswith(last_words), output

@@ -7,6 +7,7 @@
 
 #include <sys/resource.h>
 
+#include "tests/support/own_memory.h"
 #include "tests/support/temp_dir.h"
 #include "tests/unit/env/uv_fixture.h"
 

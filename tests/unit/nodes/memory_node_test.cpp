@@ -19,16 +19,16 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct Heard {
+struct KeptAnswer {
     std::uint32_t tag;
     NodeVote vote;
     std::int64_t value;
     std::string text;
     CauseClass cause;
-    bool operator==(const Heard&) const = default;
+    bool operator==(const KeptAnswer&) const = default;
 };
 
-void PrintTo(const Heard& heard, std::ostream* out) {
+void PrintTo(const KeptAnswer& heard, std::ostream* out) {
     *out << "#" << heard.tag << " vote " << static_cast<int>(heard.vote) << " value " << heard.value
          << " text '" << heard.text << "' cause " << static_cast<int>(heard.cause);
 }
@@ -67,7 +67,7 @@ class MemoryNodeTest : public ::testing::Test, public AnswerEvents, public NodeE
     }
 
     /// Sends a request, and returns its answer. There must be exactly one, with the right tag.
-    Heard answer_to(Step step, char who, Nanos ttl = 0ms, std::string_view resource = "r") {
+    KeptAnswer answer_to(Step step, char who, Nanos ttl = 0ms, std::string_view resource = "r") {
         heard_.clear();
         ask(step, who, ttl, resource);
         EXPECT_TRUE(heard_.empty()) << "answered from within ask()";
@@ -85,14 +85,14 @@ class MemoryNodeTest : public ::testing::Test, public AnswerEvents, public NodeE
         env_.run();
     }
 
-    static Heard is(NodeVote vote, std::int64_t value = 0, std::string text = {}) {
+    static KeptAnswer is(NodeVote vote, std::int64_t value = 0, std::string text = {}) {
         return {0, vote, value, std::move(text), CauseClass::none};
     }
-    static Heard taken_by(char who) { return is(NodeVote::refused, 0, std::string(32, who)); }
+    static KeptAnswer taken_by(char who) { return is(NodeVote::refused, 0, std::string(32, who)); }
 
     testing::FakeEnv env_;
     std::unique_ptr<MemoryNode> node_;
-    std::vector<Heard> heard_;
+    std::vector<KeptAnswer> heard_;
     std::vector<int> changed_;
     std::function<void()> then_;
     std::uint32_t tag_ = 0;
@@ -231,7 +231,7 @@ TEST_F(MemoryNodeTest, an_answer_may_ask_and_give_up) {
     ASSERT_EQ(heard_.size(), 2U);
     EXPECT_EQ(heard_[0].vote, NodeVote::granted);
     EXPECT_EQ(heard_[1],
-              (Heard{3, NodeVote::refused, 10'000, std::string(32, 'a'), CauseClass::none}));
+              (KeptAnswer{3, NodeVote::refused, 10'000, std::string(32, 'a'), CauseClass::none}));
 }
 
 TEST_F(MemoryNodeTest, nothing_is_applied_before_open_or_after_close) {
