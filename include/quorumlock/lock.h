@@ -49,9 +49,10 @@ class Lock {
     QUORUMLOCK_MUST_USE("held() only reports; stop your work if it is false")
     bool held() const noexcept;
     /// Returns the time for which the lock stays valid unless it is extended. Zero if it is not
-    /// held.
+    /// held. With a TTL above ServiceOptions::max_ttl, this is the part that the servers have
+    /// confirmed: at most max_ttl. The service confirms the rest in the background.
     Nanos remaining() const noexcept;
-    /// Returns the instant at which the lock ends unless it is extended.
+    /// Returns the instant at which remaining() reaches zero.
     Instant validity_end() const noexcept;
     /// Returns the fencing token. Every new holder gets a larger number than the one before.
     /// Readers that hold a lock together may have the same number. 0 if
@@ -83,7 +84,7 @@ class Lock {
     std::stop_token lost() const;
 
     /// Asks a majority to keep the lock for `ttl` from now. Never shortens it. `ttl`: 10 ms ..
-    /// ServiceOptions::max_ttl.
+    /// 24 h.
     ///
     /// Errors: `lost` (stop your work), `no_quorum` (the lock stays valid until validity_end()),
     /// `not_held`, `unsupported` (Dapr), `invalid_argument`.
@@ -99,6 +100,10 @@ class Lock {
     /// Gives the lock up without a release, and stops the renewal. The nodes keep the lock until
     /// its ttl ends, or until it is released by its token. token(), resource() and fence() stay as
     /// they are. An extend() that is not done yet fails, so wait for it first.
+    ///
+    /// A detached lock is guarded against restarts only for ServiceOptions::max_ttl. So under
+    /// RestartGuard::strict, a lock with more time left is not detached: you get a warning, and
+    /// held() stays true.
     void detach() noexcept;
 
   private:

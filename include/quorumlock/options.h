@@ -1,7 +1,7 @@
 // The options of the service and of one acquire, with their bounds and defaults.
 //
 //   ServiceOptions options;
-//   options.max_ttl = 5min;
+//   options.label = "billing";
 //   auto locks = LockService::open("redis://10.0.0.1", options);
 //   auto lock = locks->acquire("orders:42", {.ttl = 2min, .wait = 10s, .renew = true}).get();
 //
@@ -34,7 +34,8 @@ namespace limits {
 inline constexpr std::size_t kMaxNodes = 32;
 inline constexpr std::size_t kMaxResourceBytes = 4096;
 inline constexpr Nanos kMinTtl = std::chrono::milliseconds(10);
-inline constexpr Nanos kMaxMaxTtl = std::chrono::hours(24);
+inline constexpr Nanos kMaxTtl = std::chrono::hours(24);
+inline constexpr Nanos kMaxMaxTtl = kMaxTtl;
 inline constexpr Nanos kMaxWait = std::chrono::hours(24 * 365);
 inline constexpr Nanos kMinNodeTimeout = std::chrono::milliseconds(1);
 inline constexpr Nanos kMaxNodeTimeout = std::chrono::seconds(60);
@@ -72,7 +73,7 @@ struct Renewal {
 /// The options of one acquire.
 struct AcquireOptions {
     /// How long the servers keep the lock unless it is extended. It ends by itself if you crash.
-    /// 10 ms .. ServiceOptions::max_ttl.
+    /// 10 ms .. 24 h.
     Nanos ttl = std::chrono::seconds(30);
     /// How long to wait while another client holds the lock. Zero: don't wait. More than a year
     /// means a year, so Nanos::max() waits "forever". The max() of a coarser duration is refused,
@@ -93,11 +94,12 @@ static_assert(std::is_trivially_copyable_v<AcquireOptions> &&
 
 /// The options of a service. They are fixed when it is opened.
 struct ServiceOptions {
-    /// The longest ttl that any client of these servers uses. Give all clients the same value.
-    /// 10 ms .. 24 h.
+    /// The longest time for which a holder trusts one reply of the servers, and so the length of
+    /// the quarantine after a restart. It does not limit the TTL: the service confirms a longer
+    /// lock in the background. Give all clients the same value. 10 ms .. 24 h.
     Nanos max_ttl = std::chrono::seconds(60);
     /// How long to wait for a server's reply. 1 ms .. 60 s. Zero: a twentieth of the ttl, at least
-    /// 5 ms and at most 500 ms; or 8 s if one of the nodes is a Dapr sidecar.
+    /// 5 ms and at most 500 ms, or up to 2 s for distant servers; 8 s with a Dapr sidecar.
     Nanos node_timeout{0};
     /// How long the first operations wait for the connections. 1 ms .. 60 s.
     Nanos connect_timeout = std::chrono::seconds(1);
@@ -105,8 +107,8 @@ struct ServiceOptions {
     Nanos min_validity{0};
     /// By how much the speeds of two clocks may differ: 0.01 is one per cent. 0 .. 0.5.
     double drift_factor = 0.01;
-    /// The pause before an acquire that waits tries again, if the servers don't notify it. Random
-    /// up to this value at first. It doubles each time, up to retry_delay_max. 0 .. 60 s.
+    /// The pause before an acquire that waits tries again, if the servers don't notify it. At
+    /// first 0.5 to 1.5 times this value. It doubles each time, up to retry_delay_max. 0 .. 60 s.
     Nanos retry_delay = std::chrono::milliseconds(10);
     Nanos retry_delay_max = std::chrono::milliseconds(200);
     /// How long close() and the destructor may take to release locks and to pass events to the
@@ -118,8 +120,8 @@ struct ServiceOptions {
     /// more.
     Nanos fence_retention{0};
     RestartGuard restart_guard = RestartGuard::automatic;
-    /// How many commands may wait for the reply of one server. Beyond that it counts as not
-    /// reachable. 16 .. 1,000,000.
+    /// How many commands may wait for the reply of one server. Calls are queued while a
+    /// majority of the servers is that busy. 16 .. 1,000,000.
     std::size_t max_backlog = 1024;
     /// The name of the connections in CLIENT LIST. Printable ASCII without spaces, up to 64 bytes.
     std::string client_name = "quorumlock";

@@ -40,6 +40,8 @@ struct ServerIdentity {
     /// unnoticed. The service warns of it. Empty: it hides nothing.
     std::string_view hidden{};
     std::string_view eviction_policy{};  ///< Its maxmemory-policy. Empty if not known.
+    /// It was loading its data until a moment ago, however long ago it started.
+    bool was_loading = false;
 };
 
 QUORUMLOCK_OLD_NAMES_BEGIN

@@ -48,9 +48,8 @@ nodes::Admission Quarantines::on_handshake(int node, const nodes::ServerIdentity
     } else {
         return {};
     }
-    if (known.first_seen && known.from + kUptimeRounding >= now) {
-        head_start_end_ = now + kShortHeadStart;
-    }
+    // Rule G5. A young server may have loaded its data until now.
+    if (known.first_seen && known.from + span_ > now) head_start_end_ = now + kShortHeadStart;
     if (waives_all()) return waive(known, server, now);
     const Instant until = known.until = end_for(known);
     keep(std::move(known));
@@ -62,12 +61,14 @@ nodes::Admission Quarantines::waive(const Server& server, const nodes::ServerIde
     nodes::Admission admission{.renews = true, .waived = end_for(server) > now};
     if (server.first_seen) {
         // A moment earlier, so that the server votes when the service stops waiting for it.
-        if (server.from + kUptimeRounding >= now) {
+        if (server.from + span_ > now) {
             admission.quarantined_until = head_start_end_ - Nanos{1};
         }
-    } else if (!seen.replaced) {
-        const Instant started = std::min(seen.started, now - kUptimeRounding) + kUptimeRounding;
-        admission.quarantined_until = started + kLongHeadStart;
+    } else if (!seen.replaced && seen.started > now - span_) {
+        admission.quarantined_until = now + kLongHeadStart;
+    }
+    if (!server.first_seen) {
+        met_at_its_start_ = seen.was_loading || seen.started >= now - kUptimeRounding;
     }
     return admission;
 }
@@ -140,6 +141,15 @@ std::vector<Quarantines::Change> Quarantines::review(Instant now) {
         changes.push_back({server.node, server.run_id, server.until});
     }
     return changes;
+}
+
+bool Quarantines::is_lengthened(int node, Instant now) const {
+    // The record has whole milliseconds.
+    const Nanos own = std::chrono::ceil<std::chrono::milliseconds>(span_);
+    return std::any_of(servers_.begin(), servers_.end(), [&](const Server& server) {
+        return server.node == node &&
+               server.until > std::max(now, server.from + own + server.longer);
+    });
 }
 
 std::size_t Quarantines::quarantined(Instant now) const {

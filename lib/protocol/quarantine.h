@@ -58,7 +58,12 @@ class Quarantines {
     Instant head_start_end(Instant now) const;
     /// The only server has no quarantine.
     bool waives_all() const noexcept { return nodes_ == 1 && mode_ == RestartGuard::automatic; }
+    /// The only server had just begun to accept writes when this client reached it after its last
+    /// restart. So the head start was not over for the other clients. Rule G7.
+    bool met_at_its_start() const noexcept { return met_at_its_start_; }
     Nanos span() const noexcept { return span_; }
+    /// Returns true if the node is quarantined for longer than this client's own locks need.
+    bool is_lengthened(int node, Instant now) const;
     /// How many nodes grant no new locks now.
     std::size_t quarantined(Instant now) const;
 
@@ -90,6 +95,7 @@ class Quarantines {
     /// When a first start was found. Servers that started before this instant belong to it.
     Instant first_start_ = Instant::min();
     Instant head_start_end_{};
+    bool met_at_its_start_ = false;
 };
 
 }  // namespace quorumlock::protocol

@@ -1,6 +1,7 @@
 #include "lib/protocol/restart_record.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -38,6 +39,15 @@ Nanos span_in(const RecordEntry& entry) {
 std::string word_for(std::string_view run_id) { return ' ' + to_hex(stable_hash(run_id), 16); }
 
 }  // namespace
+
+Nanos rounded_for_record(Nanos ttl) {
+    constexpr std::array kSeconds{1,   2,   3,   5,     10,    20,    30,     60,     120,   180,
+                                  300, 600, 900, 1'800, 3'600, 7'200, 14'400, 28'800, 43'200};
+    for (const int step : kSeconds) {
+        if (ttl <= std::chrono::seconds(step)) return std::chrono::seconds(step);
+    }
+    return limits::kMaxTtl;
+}
 
 void RestartRecord::merge(std::span<const RecordEntry> entries, Instant now) {
     drop_expired(now);

@@ -13,6 +13,10 @@
 
 namespace quorumlock::protocol {
 
+/// Rounds a TTL up, so that all clients together need few entries. It at most doubles one above 1
+/// s.
+Nanos rounded_for_record(Nanos ttl);
+
 class RestartRecord {
   public:
     /// Adds what a server has. Entries that this version does not know are left out.

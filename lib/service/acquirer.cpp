@@ -8,6 +8,7 @@
 
 #include "lib/base/text.h"
 #include "lib/service/errors.h"
+#include "lib/service/long_quarantine_text.h"
 #include "lib/service/node_order.h"
 #include "lib/service/servers.h"
 
@@ -117,6 +118,10 @@ Error Acquirer::error_of(Attempt& attempt, bool waited) {
     }
     if (decision == protocol::AcquireDecision::no_quorum) {
         report.quorum_in = quorum_in();
+        context_.all_nodes().each([&](int node) {
+            if (!context_.servers().quarantines().is_lengthened(node, env_.event_now())) return;
+            report.long_quarantine = long_quarantine_text(settings_.options);
+        });
         // A node without a handshake replies too, but never shows its age.
         report.first_start_lacks_nodes =
             std::none_of(context_.nodes().begin(), context_.nodes().end(),

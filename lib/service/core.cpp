@@ -8,6 +8,7 @@
 #include "lib/base/check.h"
 #include "lib/service/errors.h"
 #include "lib/service/first_start_notice.h"
+#include "lib/service/long_quarantine_text.h"
 #include "lib/service/server_risks.h"
 #include "lib/service/servers.h"
 #include "lib/service/survey.h"
@@ -198,6 +199,11 @@ void Core::list_nodes(OperationState& operation) {
     std::vector<NodeInfo> all;
     for (const auto& node : context_.nodes()) {
         nodes::NodeStatus s = node->status();
+        const int index = static_cast<int>(all.size());
+        if (s.quarantined > Nanos{0} &&
+            context_.servers().quarantines().is_lengthened(index, env_.event_now())) {
+            s.cause.text += long_quarantine_text(settings_.options);
+        }
         all.push_back({std::move(s.label), std::move(s.kind), s.ready, std::move(s.cause.text),
                        std::move(s.version), std::move(s.role), std::move(s.run_id), s.round_trip,
                        s.backlog, s.pending_undos, std::move(s.app_id), s.quarantined,

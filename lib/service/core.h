@@ -40,6 +40,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     void on_operation_timer(OperationState& operation);
     /// The lock was detached.
     void let_go(Lease& lease) { held_.let_go(lease); }
+    void notice(std::string_view text) { context_.notice(text); }
 
     /// No operation is open, and the service is not closing.
     bool idle() const noexcept {
@@ -56,6 +57,10 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     Observations* observations() noexcept { return context_.observations(); }
     /// Renewals of the lock stop at `end` at the latest.
     static void end_renewals_by(const Lock& lock, Instant end) noexcept;
+    /// Rule E9: returns an error if the lock must not be left alone.
+    static std::optional<Error> check_detach(const Lock& lock);
+    /// Lock::detach() without that check.
+    static void detach(Lock& lock) noexcept;
     /// The lock was released because its service was closed.
     static bool was_closed(const Lock& lock) noexcept;
     /// Its holder has released, detached or moved the lock.

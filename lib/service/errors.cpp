@@ -249,7 +249,9 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
     if (cut_by_caller) {
         return {Errc::timed_out, "the wait ended before a quorum had answered", lines(report)};
     }
-    return no_quorum("granted", report.votes.yes.size(), report);
+    Error error = no_quorum("granted", report.votes.yes.size(), report);
+    if (report.long_quarantine.empty()) return error;
+    return {error.code(), error.message() + report.long_quarantine, error.nodes()};
 }
 
 Error split_error(const RoundReport& report, bool waited) {

@@ -72,6 +72,7 @@ struct RoundReport {
     /// The servers that replied are new, and would vote if the others replied too.
     bool first_start_lacks_nodes = false;
     Nanos min_validity{0};
+    std::string long_quarantine{};  ///< Why a quarantine is longer than usual, if it is.
 };
 
 /// "; its lease ends in 12 s unless it is extended". Empty if the time is not known.

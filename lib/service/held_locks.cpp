@@ -13,6 +13,10 @@ namespace quorumlock::detail {
 namespace {
 
 constexpr Nanos kCompleteVotesAfter = std::chrono::milliseconds(50);
+/// A node that drops every key must not keep its holders busy.
+constexpr Nanos kBetweenProofs = std::chrono::milliseconds(250);
+/// Confirmations are timed like default renewals.
+constexpr protocol::RenewalPlan kConfirmations{};
 constexpr int kRetriesPerTtl = 100;
 constexpr Nanos kBetweenReconnects = std::chrono::milliseconds(50);
 
@@ -21,6 +25,9 @@ Error not_held_error(Hold hold) {
     return {Errc::not_held, "the lock was already released"};
 }
 
+bool needs_confirmation(const Lease& lease) {
+    return lease.is_long() || lease.returned.await_round();  // Rules E8 and H4
+}
 bool is_extending(const Lease& lease) { return Round::is_open(lease, nodes::Step::extend); }
 bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step::release); }
 
@@ -43,17 +50,19 @@ HeldLocks::HeldLocks(Context& context, GaugeWatch& gauges, Operations& operation
 }
 
 void HeldLocks::begin(Lease& lease, const Renewal& renew) {
-    restarts_.on_lock_used();
+    restarts_.on_lock_used(lease);
     if (observations_ != nullptr) observations_->on_hold(lease);
-    if (renew.on) {
-        lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
-        plan_renewal(lease, &protocol::RenewalPlan::after_success);
-    }
+    if (renew.on) lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
+    plan_renewal(lease, &protocol::RenewalPlan::after_success);
     lease.lacks_votes = lease.holders() != context_.all_nodes();
     watch(lease);
 }
 
 void HeldLocks::plan_renewal(Lease& lease, NextRenewal next) {
+    lease.confirm_at =
+        needs_confirmation(lease)
+            ? (kConfirmations.*next)(env_.event_now(), lease.validity_end(), context_.random())
+            : protocol::RenewalPlan::kNever;
     if (!lease.renewal.on()) return;
     lease.renew_at =
         (lease.renewal.*next)(env_.event_now(), lease.validity_end(), context_.random());
@@ -61,17 +70,34 @@ void HeldLocks::plan_renewal(Lease& lease, NextRenewal next) {
 
 /// Rule E6. The pauses decide how long an outage the lock survives.
 void HeldLocks::retry_renewal(Lease& lease) {
-    if (!lease.renewal.on()) return;
+    if (!lease.renewal.on() && !needs_confirmation(lease)) return;
     const Instant now = env_.event_now();
-    lease.renew_at = lease.renewal.after_failure(now, lease.validity_end(), context_.random(),
-                                                 lease.renew_ttl / kRetriesPerTtl);
+    const std::uint64_t random = context_.random();
+    const auto retry_at = [&](const protocol::RenewalPlan& plan) {
+        return plan.after_failure(now, lease.validity_end(), random,
+                                  settings_.trusted(lease.renew_ttl) / kRetriesPerTtl);
+    };
+    if (lease.renewal.on()) lease.renew_at = retry_at(lease.renewal);
+    if (needs_confirmation(lease)) lease.confirm_at = retry_at(kConfirmations);
     if (now < reconnect_at_) return;
     reconnect_at_ = now + kBetweenReconnects;
     for (const auto& node : context_.nodes()) node->reconnect();
 }
 
+/// Rule H4: until that round, the lock has a vote less than it could have.
+void HeldLocks::plan_proof(Lease& lease) {
+    if (!lease.returned.await_round()) return;
+    lease.confirm_at = std::min(lease.confirm_at, std::max(env_.event_now(), lease.prove_from));
+}
+
+void HeldLocks::on_key_returned(Lease& lease) {
+    if (lease.hold() != Hold::held) return;
+    plan_proof(lease);
+    watch(lease);
+}
+
 void HeldLocks::watch(Lease& lease) {
-    Instant at = std::min(lease.renew_at, lease.validity_end());
+    Instant at = std::min({lease.renew_at, lease.confirm_at, lease.validity_end()});
     if (lease.lacks_votes) {
         // By then the slower nodes have answered, and other clients have undone their attempts.
         const Nanos moment = std::min(kCompleteVotesAfter, lease.renew_ttl / 4);
@@ -87,12 +113,15 @@ void HeldLocks::on_lease_timer(Lease& lease) {
     if (std::exchange(lease.lacks_votes, false)) {        // rule H3
         restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()));
     }
-    if (now >= lease.renew_at && !rounds_.can_renew() && !is_extending(lease)) {
+    const bool due = now >= std::min(lease.renew_at, lease.confirm_at);
+    if (due && !rounds_.can_renew() && !is_extending(lease)) {
         plan_renewal(lease, &protocol::RenewalPlan::when_crowded);
-    } else if (now >= lease.renew_at) {
-        lease.renew_at = protocol::RenewalPlan::kNever;
-        // An extension by the user replaces the renewal.
-        if (!is_extending(lease)) extend(lease, lease.renew_ttl, true);
+    } else if (due) {
+        // A renewal replaces a confirmation, and an extension by the user replaces both.
+        const Nanos ttl =
+            lease.renew_at == protocol::RenewalPlan::kNever ? Nanos{0} : lease.renew_ttl;
+        lease.renew_at = lease.confirm_at = protocol::RenewalPlan::kNever;
+        if (!is_extending(lease)) extend(lease, ttl, true);
     }
     watch(lease);
 }
@@ -117,7 +146,10 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
 
 void HeldLocks::extend(Lease& lease, Nanos ttl, bool renewal) {
     const Nanos left = lease.validity_end() - env_.event_now();
-    rounds_.extension(lease, *this).start(ttl, rounds_.time_limit(ttl, left), renewal);
+    const Nanos limit = rounds_.time_limit(ttl > Nanos{0} ? ttl : lease.ttl, left);
+    const bool proves = renewal && lease.returned.await_round();
+    lease.prove_from = proves ? env_.event_now() + kBetweenProofs : Instant{};
+    rounds_.extension(lease, *this).start(ttl, limit, renewal);
     leases_.publish_stats();
 }
 
@@ -128,8 +160,9 @@ void HeldLocks::on_extended(Extension& extension) {
     }
     const protocol::ExtendDecision decision = extension.decision();
     if (decision == protocol::ExtendDecision::extended) {
-        restarts_.on_lock_used();
+        restarts_.on_lock_used(lease);
         plan_renewal(lease, &protocol::RenewalPlan::after_success);
+        plan_proof(lease);
     } else if (decision == protocol::ExtendDecision::no_quorum) {
         // Rules E3, E6: the lock stays valid, and the renewal is tried again until the expiry.
         retry_renewal(lease);
@@ -143,7 +176,9 @@ void HeldLocks::on_extended(Extension& extension) {
     if (decision != protocol::ExtendDecision::extended && (observations_ || operation != nullptr)) {
         result = extend_error(decision, extension.report());
     }
-    if (observations_ && operation == nullptr) observations_->on_renewal(lease, result);
+    if (observations_ && operation == nullptr && !extension.only_confirms()) {
+        observations_->on_renewal(lease, result);
+    }
     if (operation != nullptr) {
         detach_lease(lease, *operation);
         operations_.complete(*operation, std::move(result));
@@ -210,7 +245,8 @@ void HeldLocks::on_released(Release& release) {
     if (OperationState* operation = lease.operation; operation != nullptr) {
         Result<void> result;
         if (release.decision() != protocol::ReleaseDecision::released) {
-            result = release_error(release.decision(), release.report(), lease.ttl);
+            const Nanos known_ttl = lease.hold() == Hold::none ? Nanos{0} : lease.ttl;
+            result = release_error(release.decision(), release.report(), known_ttl);
         }
         detach_lease(lease, *operation);
         operations_.complete(*operation, std::move(result));
@@ -257,6 +293,14 @@ void HeldLocks::let_go(Lease& lease) {
     }
 }
 
+/// Rule G7. The key that was put back must not keep others from a lock that was broken.
+void HeldLocks::on_taken_over(Lease& lease) {
+    if (lease.returned.unproven(0)) {
+        context_.node(0).undo(lease.resource(), lease.token(), lease.ttl);
+    }
+    lose(lease);
+}
+
 /// held() is false for ever, and the token of lost() is stopped (rules E4, L1, L2).
 void HeldLocks::lose(Lease& lease, Hold end) {
     if (!lease.end_hold(end)) return;
@@ -265,7 +309,7 @@ void HeldLocks::lose(Lease& lease, Hold end) {
     acquirer_.on_free(lease, context_.all_nodes().minus(lease.may_hold), false);
     const bool watched = context_.front().on_lost(lease);
     if (end != Hold::lost || watched) return;
-    warn_once(lease, lease.renewal.on()
+    warn_once(lease, lease.renewal.on() || lease.is_long()
                          ? "was lost, and another client may hold it now"
                          : "has expired or was removed, and another client may hold it now; to "
                            "keep a lock for longer than its TTL, set the option renew");

@@ -1,5 +1,5 @@
 // Looks after a lock from its grant to its end: renewal, extension, loss and release. On the loop.
-// Rules E1..E6, R1..R4, L1 and L2.
+// Rules E1..E6, E8, H3, H4, R1..R4, L1 and L2.
 #pragma once
 
 #include <cstdint>
@@ -41,6 +41,9 @@ class HeldLocks final : private LeaseEvents,
     using NextRenewal = Instant (protocol::RenewalPlan::*)(Instant, Instant, std::uint64_t) const;
     void plan_renewal(Lease& lease, NextRenewal next);
     void retry_renewal(Lease& lease);
+    void plan_proof(Lease& lease);
+    void on_key_returned(Lease& lease) override;
+    void on_repaired(Lease& lease) override { on_lease_timer(lease); }
     void watch(Lease& lease);
     void on_lease_timer(Lease& lease) override;
     void on_handle_dropped(Lease& lease) override;
@@ -49,7 +52,7 @@ class HeldLocks final : private LeaseEvents,
     void on_adoption_decided(Extension& extension);
     void fail_extensions(Lease& lease);
     void on_released(Release& release) override;
-    void on_taken_over(Lease& lease) override { lose(lease); }
+    void on_taken_over(Lease& lease) override;
     void lose(Lease& lease, Hold end = Hold::lost);
     void observe_hold_end(Lease& lease, HoldEnd end);
     void warn_once(const Lease& lease, std::string_view what);

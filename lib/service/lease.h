@@ -3,6 +3,7 @@
 // read them from other threads.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstdint>
@@ -17,6 +18,7 @@
 #include "lib/base/small_bytes.h"
 #include "lib/env/env.h"
 #include "lib/protocol/renewal.h"
+#include "lib/protocol/returned_keys.h"
 
 namespace quorumlock {
 class Lock;
@@ -53,6 +55,10 @@ class Lease : public ListHook<Lease> {
     Instant validity_end() const noexcept {
         return Instant(Nanos(validity_end_.load(std::memory_order_acquire)));
     }
+    /// When the keys expire, by this machine's clock.
+    Instant expiry() const noexcept {
+        return Instant(Nanos(expiry_.load(std::memory_order_relaxed)));
+    }
     Hold hold() const noexcept { return hold_.load(std::memory_order_acquire); }
     /// Changes held to `end`. Returns false if the lock was not held (rules R4, E4).
     bool end_hold(Hold end) noexcept {
@@ -83,7 +89,10 @@ class Lease : public ListHook<Lease> {
         counter_end = Instant::max();
         obstacles.clear();
         renewal = {};
-        renew_at = protocol::RenewalPlan::kNever;
+        renew_at = confirm_at = protocol::RenewalPlan::kNever;
+        expiry_.store(0, std::memory_order_relaxed);
+        confirmed_end_ = prove_from = {};
+        returned = {};
         loss_notice.reset();
         operation = nullptr;
         next_extension = nullptr;
@@ -109,6 +118,15 @@ class Lease : public ListHook<Lease> {
         holders_.store(holders.bits(), std::memory_order_relaxed);
     }
 
+    /// A round that began at `t0` has set the keys for `key_ttl`, and is trusted for `trusted`.
+    void note_round(Instant t0, Nanos key_ttl, Nanos trusted) noexcept {
+        expiry_.store(std::max(expiry(), t0 + key_ttl).time_since_epoch().count(),
+                      std::memory_order_relaxed);
+        confirmed_end_ = std::max(confirmed_end_, t0 + trusted);
+    }
+    /// Rule E8: the keys last longer than any round so far is trusted.
+    bool is_long() const noexcept { return expiry() > confirmed_end_; }
+
     void add_holder(int node) noexcept {  // only the loop writes
         holders_.store((holders() | NodeSet::only(node)).bits(), std::memory_order_relaxed);
     }
@@ -118,12 +136,16 @@ class Lease : public ListHook<Lease> {
     Nanos renew_ttl{0};      ///< The ttl of the acquire.
     protocol::RenewalPlan renewal;
     Instant renew_at = protocol::RenewalPlan::kNever;
+    Instant confirm_at = protocol::RenewalPlan::kNever;
+    Instant prove_from{};  ///< A key that is put back causes no round before this.
+    Nanos noted_at{0};     ///< The time in the holder's note.
     /// The servers keep the fencing counter at least until then (rule F8). max() for an adopted
     /// lock: no server has confirmed its number, so it must not be written.
     Instant counter_end = Instant::max();
     NodeSet may_hold;  ///< Granted or unknown, and not yet asked to release.
     /// The key was put back there during a quarantine. It keeps others away, but is not a vote.
     NodeSet obstacles;
+    protocol::ReturnedKeys returned;
 
     // ---- owned by the front, Acquirer and HeldLocks ----
     std::shared_ptr<ServiceState> keep;        ///< set while a handle exists
@@ -144,6 +166,8 @@ class Lease : public ListHook<Lease> {
     Token token_;
     std::int64_t fence_ = 0;
     std::atomic<Instant::rep> validity_end_{0};
+    std::atomic<Instant::rep> expiry_{0};
+    Instant confirmed_end_{};
     std::atomic<std::uint32_t> holders_{0};
     std::atomic<Hold> hold_{Hold::none};
 };

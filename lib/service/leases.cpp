@@ -8,6 +8,7 @@ Lease& Leases::take(OperationState& operation, const Token& token, Nanos ttl) {
     Lease& lease = pool_.take(*events_);
     live_.push_back(lease);
     lease.begin(operation.resource.view(), token, ttl);
+    if (!context_.settings().options.label.empty()) lease.noted_at = context_.env().wall_now();
     attach_lease(lease, operation);
     return lease;
 }

@@ -157,11 +157,28 @@ void detail::Core::end_renewals_by(const Lock& lock, Instant end) noexcept {
     });
 }
 
+std::optional<Error> detail::Core::check_detach(const Lock& lock) {
+    if (!lock.held()) return std::nullopt;
+    ServiceState& service = *lock.lease_->keep;
+    return check_unattended(lock.lease_->expiry() - service.env().now(),
+                            service.core().settings().options);
+}
+
 /// The handle keeps its lease: other threads may be reading it, and token() points into it.
+void detail::Core::detach(Lock& lock) noexcept {
+    Lease* const lease = lock.lease_;
+    if (lease == nullptr || !lease->settle(Hold::detached)) return;
+    const auto claim = take_claim(*lease);
+    lease->keep->post([&core = lease->keep->core(), lease] { core.let_go(*lease); });
+}
+
 void Lock::detach() noexcept {
-    if (lease_ == nullptr || !lease_->settle(Hold::detached)) return;
-    const auto claim = take_claim(*lease_);
-    lease_->keep->post([&core = lease_->keep->core(), lease = lease_] { core.let_go(*lease); });
+    if (!detail::Core::check_detach(*this)) return detail::Core::detach(*this);
+    lease_->keep->post([&core = lease_->keep->core()] {
+        core.notice(
+            "a lock was not detached: strict guards a lock that no program looks after only for "
+            "max_ttl, and this one has more time left");
+    });
 }
 
 }  // namespace quorumlock

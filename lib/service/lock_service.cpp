@@ -270,6 +270,7 @@ Operation<Lock> LockService::try_acquire(std::string_view resource, AcquireOptio
 Operation<void> LockService::extend(std::string_view resource, std::string_view token, Nanos ttl) {
     return start<void>(state(), Verb::extend_token, resource, [&](auto& call, auto& settings) {
         call.refuse(detail::check_extend(ttl, settings));
+        call.refuse(detail::check_unattended(ttl, settings.options));
         call.ttl = ttl;
         set_token(call, token);
     });

@@ -33,7 +33,13 @@ void RestartWatch::on_record(int node, std::span<const nodes::RecordEntry> recor
 }
 
 void RestartWatch::update() {
-    if (!watching_ || context_.phase >= ServicePhase::closing) return;
+    if (context_.phase >= ServicePhase::closing) return;
+    const NodeSet were_away = std::exchange(away_, {});
+    context_.all_nodes().each([&](int node) {
+        if (!context_.node(node).ready()) away_.add(node);
+    });
+    were_away.minus(away_).each([&](int node) { restorer_.restore_missed(node); });  // Rule H3
+    if (!watching_) return;
     review();
     // While a node is not connected, its first tries fail, and the next ones follow soon.
     std::exchange(may_lack_keys_, {}).each([&](int node) { restorer_.restore_all(node); });
@@ -80,12 +86,15 @@ void RestartWatch::review() {
     }
 }
 
-void RestartWatch::record_use() {
+void RestartWatch::record_use(Nanos ttl) {
     if (!watching_) return;
     protocol::Quarantines& quarantines = context_.servers().quarantines();
-    use_due_ = env_.event_now() + quarantines.span();
+    const Settings& settings = context_.settings();
+    recorded_ttl_ = settings.trusted(protocol::rounded_for_record(ttl));  // Rule G4
+    const Nanos span = protocol::quarantine_span(recorded_ttl_, settings.drift_ppm);
+    use_due_ = env_.event_now() + span;
     if (quarantines.waives_all()) return;
-    quarantines.record().add_use(quarantines.span(), env_.event_now());
+    quarantines.record().add_use(span, env_.event_now());
     share_record();
 }
 

@@ -29,8 +29,10 @@ class RestartWatch {
     /// end of its connect_timeout.
     Instant start_not_before(Instant deadline) const;
     /// A lock was granted or extended.
-    void on_lock_used() {
-        if (env_.event_now() >= use_due_) record_use();
+    void on_lock_used(const Lease& lease) {
+        const Instant now = env_.event_now();
+        const Nanos ttl = context_.settings().trusted(lease.expiry() - now);
+        if (now >= use_due_ || ttl > recorded_ttl_) record_use(ttl);
     }
     /// A server may not have got the record yet, so closing its connection could lose it.
     bool is_sharing() const;
@@ -40,7 +42,7 @@ class RestartWatch {
 
   private:
     void review();
-    void record_use();
+    void record_use(Nanos ttl);
     void share_record();
     void hurry();
 
@@ -53,6 +55,8 @@ class RestartWatch {
     bool must_share_ = false;
     NodeSet unconfirmed_;  ///< Have not replied to the last update of the record.
     NodeSet may_lack_keys_;
+    NodeSet away_;           ///< Were not ready at the last update().
+    Nanos recorded_ttl_{0};  ///< The record covers locks up to this TTL until use_due_.
     Instant use_due_ = Instant::min();
     env::TimerOf<&RestartWatch::update> head_start_timer_{*this};
     env::TimerOf<&RestartWatch::hurry> hurry_timer_{*this};

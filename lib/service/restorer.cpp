@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
+#include <string_view>
 
-#include "lib/protocol/timing.h"
 #include "lib/service/servers.h"
 
 namespace quorumlock::detail {
@@ -33,6 +34,15 @@ void Restorer::restore_all(int node) {
     lane(node).waiting.clear();
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
         restore(*lease, NodeSet::only(node));
+    }
+}
+
+void Restorer::restore_missed(int node) {
+    std::set<std::string_view> pending;
+    for (const auto& [at, job] : lane(node).waiting) pending.insert(job.token.view());
+    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        if (lease->hold() != Hold::held || lease->holders().has(node)) continue;
+        if (!pending.contains(lease->token().view())) restore(*lease, NodeSet::only(node));
     }
 }
 
@@ -69,24 +79,28 @@ void Restorer::send(Job job) {
     nodes::Node& node = context_.node(job.node);
     if (job.step == nodes::Step::repair) {
         lease.may_hold.add(job.node);  // Rule A6: it is undone like an acquire.
+        lease.returned.on_repair(job.node);
         job.was_obstacle = lease.obstacles.has(job.node);
         if (!node.ready() && !context_.servers().quarantines().waives_all()) {
             lease.obstacles.add(job.node);
         }
     }
-    const Nanos left = lease.validity_end() - env_.event_now();
-    const Nanos ttl = left + protocol::drift(context_.settings().terms(lease.ttl));
+    const Nanos left = lease.expiry() - env_.event_now();
     // An open extension may make the validity longer without this node.
     const bool extending = Round::is_open(lease, nodes::Step::extend);
+    const Nanos ttl =
+        extending ? std::max(left, static_cast<Extension*>(lease.round)->ttl()) : left;
     open_.emplace(++last_tag_, job);
     ++lane(job.node).open;
-    (void)node.ask({.step = job.step,
-                    .resource = lease.resource(),
-                    .token = &lease.token(),
-                    .ttl = extending ? lease.ttl : std::min(ttl, lease.ttl),
-                    .note = job.step == nodes::Step::repair ? rounds_.note() : std::string_view{},
-                    .restores = true},
-                   *this, last_tag_);
+    (void)node.ask(
+        {.step = job.step,
+         .resource = lease.resource(),
+         .token = &lease.token(),
+         .ttl = ttl,
+         .counter = job.step == nodes::Step::raise ? lease.fence() : 0,
+         .note = job.step == nodes::Step::repair ? rounds_.note(lease) : std::string_view{},
+         .restores = true},
+        *this, last_tag_);
 }
 
 void Restorer::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
@@ -101,20 +115,23 @@ void Restorer::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
         on_extended(job, answer);
     } else if (job.step == nodes::Step::repair) {
         on_repaired(job, answer.vote);
-    } else if (answer.counter > job.lease->fence()) {
-        events_->on_taken_over(*job.lease);  // Another client has come and gone.
+    } else {
+        on_counter_restored(job, answer.vote);
     }
 }
 
 void Restorer::on_extended(Job job, const nodes::Answer& answer) {
     const NodeVote vote = answer.vote;
-    if (vote == NodeVote::granted) return;
-    if (vote == NodeVote::refused && context_.node_count() == 1) {
+    if (vote == NodeVote::granted) return on_present(job);
+    if ((vote == NodeVote::refused || vote == NodeVote::absent) && context_.node_count() == 1) {
         return events_->on_taken_over(*job.lease);
     }
     // Rule G1: a quarantined server answers `failed` where it lacks the key.
     const bool lost = answer.cause != nullptr && answer.cause->kind == CauseClass::quarantined;
     if (vote != NodeVote::absent && !lost) return try_later(job);
+    if (context_.servers().quarantines().waives_all() && !can_prove_alone(*job.lease)) {
+        return events_->on_taken_over(*job.lease);
+    }
     job.step = nodes::Step::repair;
     send(job);
 }
@@ -125,11 +142,34 @@ void Restorer::on_repaired(Job job, NodeVote vote) {
         if (vote != NodeVote::unknown && !job.was_obstacle) lease.obstacles.remove(job.node);
         return try_later(job);
     }
-    if (!lease.obstacles.has(job.node)) lease.add_holder(job.node);
-    // Other readers count too, so a reader learns nothing from the counter.
-    if (context_.node_count() > 1 || lease.fence() == 0 || job.token.shared()) return;
-    job.step = nodes::Step::inspect;
-    send(job);
+    on_present(job);
+}
+
+void Restorer::on_present(Job job) {
+    Lease& lease = *job.lease;
+    if (!lease.returned.unproven(job.node)) return;
+    if (context_.servers().quarantines().waives_all()) {
+        job.step = nodes::Step::raise;
+        return send(job);
+    }
+    if (lease.returned.on_present(job.node)) events_->on_key_returned(lease);
+}
+
+/// Rule G7. No other server can vouch for the lock, so its counter must: a restart loses both keys,
+/// while a break or another holder leaves a counter. That needs a counter which this holder alone
+/// keeps alive. After the head start, a client that does not count may have come and gone.
+bool Restorer::can_prove_alone(const Lease& lease) const {
+    const bool keeps_counter = lease.fence() != 0 && !lease.token().shared() &&
+                               lease.counter_end != Instant::max() &&
+                               env_.event_now() < lease.counter_end;
+    return keeps_counter && context_.servers().quarantines().met_at_its_start();
+}
+
+void Restorer::on_counter_restored(const Job& job, NodeVote vote) {
+    if (vote == NodeVote::failed || vote == NodeVote::unknown) return try_later(job);
+    Lease& lease = *job.lease;
+    if (vote == NodeVote::granted) lease.returned.accept(job.node);
+    if (lease.returned.unproven(job.node)) events_->on_taken_over(lease);
 }
 
 void Restorer::try_later(Job job) {

@@ -1,6 +1,6 @@
 // Puts the keys of held locks on nodes that may lack them, without waiting for a renewal. For each
 // lock and node it sends an EXTEND for the validity that is left, and a REPAIR if the key is not
-// there. It tries again until the key is there or the lock has ended. On the loop. Rule G5.
+// there. It tries again until the key is there or the lock has ended. On the loop. Rules G5, G7.
 #pragma once
 
 #include <cstddef>
@@ -22,8 +22,10 @@ class Restorer final : private nodes::AnswerEvents {
   public:
     class Events {
       public:
-        /// The only server has given the lock to another client.
+        /// The only server has given the lock to another client, or may have.
         virtual void on_taken_over(Lease& lease) = 0;
+        /// A key that was put back needs a round to become a vote.
+        virtual void on_key_returned(Lease& lease) = 0;
 
       protected:
         ~Events() = default;
@@ -36,6 +38,8 @@ class Restorer final : private nodes::AnswerEvents {
     void restore(Lease& lease, NodeSet nodes);
     /// The node's server may have lost all keys.
     void restore_all(int node);
+    /// The node is back. It may lack the keys of the locks that were extended without it.
+    void restore_missed(int node);
     void close() { env_.disarm(timer_); }
 
   private:
@@ -59,6 +63,9 @@ class Restorer final : private nodes::AnswerEvents {
     void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
     void on_extended(Job job, const nodes::Answer& answer);
     void on_repaired(Job job, NodeVote vote);
+    void on_present(Job job);
+    void on_counter_restored(const Job& job, NodeVote vote);
+    bool can_prove_alone(const Lease& lease) const;
     void try_later(Job job);
     bool is_held(const Job& job) const;
     Lane& lane(int node) { return lanes_[static_cast<std::size_t>(node)]; }

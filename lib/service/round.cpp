@@ -181,7 +181,7 @@ void Attempt::ask_for_lock(NodeSet to, bool want_remaining, bool wake, Nanos tim
          .want_remaining = want_remaining,
          .fence = fence_,
          .wake = wake,
-         .note = voters_.note()},
+         .note = voters_.note(lease_->noted_at)},
         to, within_deadline(time_limit));
 }
 
@@ -235,6 +235,7 @@ void Attempt::apply(AcquireDecision decision) {
     if (decision == AcquireDecision::contended && awaits_proof()) return;
     decided_ = true;
     if (decision != AcquireDecision::acquired) return events_->on_not_acquired(*this);
+    lease_->note_round(started_, lease_->ttl, voters_.settings.trusted(lease_->ttl));
     lease_->grant(machine_.validity_end(), machine_.fence());
     lease_->counter_end = started_ + voters_.settings.options.fence_retention;
     if (fence_) raise();
@@ -301,11 +302,16 @@ void Extension::start(Nanos ttl, Nanos time_limit, bool renewal) {
     give_up(false);  // Late answers to the extension before must not count for this one.
     set_renewal(renewal);
     const bool bare = lease_->hold() == Hold::none;
+    ttl_ = ttl;
+    // Rule E8: every extension confirms a long lock. A confirmation asks for no more than it
+    // trusts, so it leaves the expiry alone.
+    const Nanos whole = bare ? ttl : whole_ttl();
+    trusted_ = voters_.settings.trusted(lease_->is_long() ? whole : ttl);
     // Rule T3: an extension also counts from before its first byte.
-    machine_.begin(voters_.count(), env_.event_now(), voters_.settings.terms(ttl),
+    machine_.begin(voters_.count(), env_.event_now(), voters_.settings.terms(trusted_),
                    bare ? Instant::max() : lease_->validity_end());
     lease_->ttl = std::max(lease_->ttl, ttl);
-    ttl_ = ttl;
+    lease_->returned.on_round();
     // Rule G5: after the quarantine, no attempt can still count a vote that the restart has lost.
     NodeSet(lease_->obstacles).each([&](int node) {
         if (voters_.node(node).ready()) lease_->obstacles.remove(node);
@@ -313,15 +319,26 @@ void Extension::start(Nanos ttl, Nanos time_limit, bool renewal) {
     ask({.step = Step::extend,
          .resource = lease_->resource(),
          .token = &lease_->token(),
-         .ttl = bare ? ttl : whole_ttl()},
+         .ttl = only_confirms() ? voters_.settings.trusted(whole) : whole},
         voters_.all, time_limit);
 }
 
-/// Covers the whole validity, which a shorter extension does not shorten (rule E2). So a node that
-/// missed an earlier, longer extension gets the rest of it.
-Nanos Extension::whole_ttl() const {
-    const Nanos left = lease_->validity_end() - env_.event_now();
-    return std::max(ttl_, left + protocol::drift(voters_.settings.terms(lease_->ttl)));
+/// Covers all of the time left, which a shorter extension does not shorten (rule E2). So a node
+/// that missed an earlier, longer extension gets the rest of it.
+Nanos Extension::whole_ttl() const { return std::max(ttl_, lease_->expiry() - env_.event_now()); }
+
+/// Rules G5 and H4: a key that was put back keeps others away before it is a vote.
+const nodes::Answer& Extension::as_vote(int node, const nodes::Answer& answer) {
+    static const Cause kPutBack{CauseClass::quarantined,
+                                "restarted and lost this lock, which is back but has no vote yet"};
+    static const Cause kRepaired{CauseClass::busy,
+                                 "had lost this lock, which is back but has no vote yet"};
+    static const nodes::Answer kObstacle{.vote = NodeVote::failed, .cause = &kPutBack};
+    static const nodes::Answer kUnproven{.vote = NodeVote::failed, .cause = &kRepaired};
+    if (answer.vote != NodeVote::granted) return answer;
+    if (lease_->returned.on_present(node)) events_->on_key_returned(*lease_);
+    if (lease_->obstacles.has(node)) return kObstacle;
+    return lease_->returned.unproven(node) ? kUnproven : answer;
 }
 
 void Extension::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
@@ -332,12 +349,7 @@ void Extension::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
         on_repair_answer(node, answer);
     } else {
         const Instant now = env_.event_now();
-        static const Cause kPutBack{
-            CauseClass::quarantined,
-            "restarted and lost this lock, which is back but has no vote yet"};
-        static const nodes::Answer kObstacle{.vote = NodeVote::failed, .cause = &kPutBack};
-        const bool obstacle = answer.vote == NodeVote::granted && lease.obstacles.has(node);
-        const auto vote = record(node, obstacle ? kObstacle : answer, now);
+        const auto vote = record(node, as_vote(node, answer), now);
         if (vote == NodeVote::granted) lease.add_holder(node);
         if (decided_) repair(NodeSet::only(node));
         apply(machine_.on_vote(node, vote, now));
@@ -352,7 +364,10 @@ void Extension::apply(ExtendDecision decision) {
     decided_ = true;
     set_renewal(false);
     if (decision == ExtendDecision::extended) {
-        lease_->extend(machine_.validity_end(), machine_.votes().yes);
+        const NodeSet proven =
+            lease_->returned.on_success().minus(lease_->obstacles | machine_.votes().no);
+        lease_->note_round(started_, ttl_, trusted_);
+        lease_->extend(machine_.validity_end(), machine_.votes().yes | proven);
         repair(machine_.votes().no);
         keep_counter();
     }
@@ -368,11 +383,12 @@ void Extension::repair(NodeSet nodes) {
     (nodes & voters_.settings.repairers).minus(repairing_).each([&](int node) {
         if (reply(node).vote != NodeVote::absent) return;
         lease_->may_hold.add(node);  // rule A6: it is undone like an acquire
+        lease_->returned.on_repair(node);
         const nodes::Ask question{.step = Step::repair,
                                   .resource = lease_->resource(),
                                   .token = &lease_->token(),
                                   .ttl = whole_ttl(),
-                                  .note = voters_.note()};
+                                  .note = voters_.note(lease_->noted_at)};
         const auto i = static_cast<std::uint32_t>(node);
         repair_tickets_[i] = voters_.node(node).ask(question, *this, kRepairTag + i);
         repairing_.add(node);
@@ -399,8 +415,11 @@ void Extension::keep_counter() {
 
 void Extension::on_repair_answer(int node, const nodes::Answer& answer) {
     repairing_.remove(node);
-    if (answer.vote == NodeVote::granted) lease_->add_holder(node);
+    if (answer.vote == NodeVote::granted && lease_->returned.on_present(node)) {
+        events_->on_key_returned(*lease_);
+    }
     if (voters_.observations != nullptr) observe(node, Step::repair, answer, env_.event_now());
+    if (repairing_.empty()) events_->on_repaired(*lease_);
 }
 
 void Extension::set_renewal(bool renewal) noexcept {

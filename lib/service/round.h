@@ -137,20 +137,26 @@ class Attempt final : public Round {
     protocol::AcquireRound machine_;
 };
 
-/// Extends a lease, and restores its missing votes. Rules E1..E3, H1, H2.
+/// Extends a lease, and restores its missing votes. Rules E1..E3, E8, H1, H2, H4.
 class Extension final : public Round {
   public:
     class Events {
       public:
         virtual void on_extended(Extension& extension) = 0;
+        /// A key that was put back needs a round to become a vote.
+        virtual void on_key_returned(Lease& lease) = 0;
+        /// No REPAIR is open any more. The listener may start that round.
+        virtual void on_repaired(Lease& lease) = 0;
 
       protected:
         ~Events() = default;
     };
 
     Extension(Voters& voters, Pool<Extension>& pool);
-    /// `renewal`: the service itself has asked for it.
+    /// `renewal`: the service itself has asked for it. A `ttl` of zero only confirms the lock.
     void start(Nanos ttl, Nanos time_limit, bool renewal);
+    Nanos ttl() const noexcept { return ttl_; }
+    bool only_confirms() const noexcept { return ttl_ == Nanos{0}; }
 
     protocol::ExtendDecision decision() const noexcept { return machine_.decision(); }
     RoundReport report() { return Round::report(machine_.votes()); }
@@ -160,6 +166,7 @@ class Extension final : public Round {
     void on_time_limit() override;
     void apply(protocol::ExtendDecision decision);
     Nanos whole_ttl() const;
+    const nodes::Answer& as_vote(int node, const nodes::Answer& answer);
     void repair(NodeSet nodes);
     void keep_counter();
     void on_repair_answer(int node, const nodes::Answer& answer);
@@ -170,6 +177,7 @@ class Extension final : public Round {
     Pool<Extension>& pool_;
     Events* events_ = nullptr;
     Nanos ttl_{0};
+    Nanos trusted_{0};
     bool renewal_ = false;
     std::vector<nodes::Ticket> repair_tickets_;
     protocol::ExtendRound machine_;
@@ -239,7 +247,7 @@ class Rounds {
     /// When a node last voted, or became ready.
     Instant last_heard() const noexcept { return voters_.last_heard; }
     void on_node_changed(int index) { voters_.on_node_changed(index); }
-    std::string_view note() { return voters_.note(); }
+    std::string_view note(const Lease& lease) { return voters_.note(lease.noted_at); }
     std::size_t pooled_bytes() const noexcept {
         return attempts_.bytes() + extensions_.bytes() + releases_.bytes();
     }

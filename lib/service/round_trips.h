@@ -30,7 +30,8 @@ class RoundTrips {
     /// The time limit of a question about a lock with this TTL. At most `left`.
     Nanos time_limit(Nanos ttl, Nanos left = Nanos::max()) const {
         const Nanos configured = settings_.options.node_timeout;
-        const Nanos own = protocol::node_timeout(ttl, configured, left, longest());
+        const Nanos own =
+            protocol::node_timeout(settings_.trusted(ttl), configured, left, longest());
         if (configured > Nanos{0}) return own;
         return std::max(own, std::min(settings_.abilities.patience, left));  // Rule D6
     }

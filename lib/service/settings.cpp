@@ -70,7 +70,7 @@ std::optional<Error> check_times(const ServiceOptions& o) {
     check("min_validity", o.min_validity, Nanos{0}, o.max_ttl);
     check("retry_delay", o.retry_delay, Nanos{0}, kMaxPause);
     check("retry_delay_max", o.retry_delay_max, o.retry_delay, kMaxPause);
-    if (o.fence_retention != Nanos{0})
+    if (o.fence_retention != Nanos{0} && o.fence_retention != default_fence_retention(o))
         check("fence_retention", o.fence_retention, 2 * o.max_ttl, kMaxWait);
     check("drain_timeout", o.drain_timeout, Nanos{0}, kMaxPause);
     return error;
@@ -96,7 +96,7 @@ Result<Settings> check_options(const ServiceOptions& o) {
     }
     Settings settings{o, static_cast<std::uint32_t>(std::lround(o.drift_factor * 1e6))};
     if (o.fence_retention == Nanos{0}) {
-        settings.options.fence_retention = std::max<Nanos>(std::chrono::minutes(1), o.max_ttl);
+        settings.options.fence_retention = default_fence_retention(o);
     }
     return settings;
 }
@@ -147,16 +147,23 @@ std::optional<Error> check_resource(std::string_view resource, const Settings& s
     return std::nullopt;
 }
 
-std::optional<Error> check_ttl(Nanos ttl, const Settings& settings) {
-    if (ttl >= limits::kMinTtl && ttl <= settings.options.max_ttl) return std::nullopt;
+std::optional<Error> check_ttl(Nanos ttl) {
+    if (ttl >= limits::kMinTtl && ttl <= limits::kMaxTtl) return std::nullopt;
     const bool too_long = ttl > limits::kMinTtl || is_minus_one_unit(ttl);
-    return bad("ttl is " + given_text(ttl) + "; it must be within 10 ms .. " +
-               text_of(settings.options.max_ttl) + " (max_ttl)" +
-               (too_long ? "; renew the lock, or raise max_ttl for all clients" : ""));
+    return bad("ttl is " + given_text(ttl) + "; it must be within 10 ms .. 24 h" +
+               (too_long ? "; to hold the lock for longer, renew it" : ""));
+}
+
+std::optional<Error> check_unattended(Nanos ttl, const ServiceOptions& options) {
+    if (options.restart_guard != RestartGuard::strict || ttl <= options.max_ttl) return {};
+    return bad("strict guards a lock that no program looks after only for max_ttl, which is " +
+               text_of(options.max_ttl) + ", and this one would last " +
+               text_of(std::chrono::ceil<seconds>(ttl)) +
+               "; use a shorter TTL, or hold the lock in a running program");
 }
 
 std::optional<Error> check_extend(Nanos ttl, const Settings& settings) {
-    if (settings.abilities.extend) return check_ttl(ttl, settings);
+    if (settings.abilities.extend) return check_ttl(ttl);
     return Error(Errc::unsupported, "a " + settings.unable + " node cannot extend a lock");
 }
 
@@ -172,7 +179,7 @@ std::optional<Error> check_marks(const Settings& settings) {
 }
 
 std::optional<Error> check_acquire(const AcquireOptions& options, const Settings& settings) {
-    if (auto e = check_ttl(options.ttl, settings)) return e;
+    if (auto e = check_ttl(options.ttl)) return e;
     if (auto e = check_range("wait", bounded_wait(options.wait), Nanos{0}, limits::kMaxWait))
         return e;
     if (options.shared && !settings.abilities.shared) {

@@ -29,11 +29,22 @@ struct Settings {
     std::string unable{};                  ///< The kind of a node that cannot extend or inspect.
     std::string process = "this process";  ///< In run records: "host7, pid 4711".
 
-    protocol::Terms terms(Nanos ttl) const { return {ttl, drift_ppm, options.min_validity}; }
+    /// Rule E8: how much of this TTL a holder trusts one round for. Nodes that cannot extend a lock
+    /// cannot confirm it either.
+    Nanos trusted(Nanos ttl) const noexcept {
+        return abilities.extend ? std::min(ttl, options.max_ttl) : ttl;
+    }
+    protocol::Terms terms(Nanos ttl) const {
+        return {trusted(ttl), drift_ppm, options.min_validity};
+    }
 };
 
 /// Returns the checked options, or `invalid_argument` with the option and its bounds.
 Result<Settings> check_options(const ServiceOptions& options);
+
+inline Nanos default_fence_retention(const ServiceOptions& options) {
+    return std::max<Nanos>(std::chrono::minutes(1), options.max_ttl);
+}
 
 /// Adds what these nodes can do.
 Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::Node>>& nodes);
@@ -49,7 +60,9 @@ inline Renewal bounded_renewal(Renewal renew) noexcept {
 
 /// These check the arguments of one call. nullopt: they are valid. Rules A1, T2, D1.
 std::optional<Error> check_resource(std::string_view resource, const Settings& settings);
-std::optional<Error> check_ttl(Nanos ttl, const Settings& settings);
+std::optional<Error> check_ttl(Nanos ttl);
+/// For a lock that has this time left, and that no holder will confirm. Rule E9.
+std::optional<Error> check_unattended(Nanos ttl, const ServiceOptions& options);
 std::optional<Error> check_extend(Nanos ttl, const Settings& settings);
 std::optional<Error> check_inspect(const Settings& settings);
 std::optional<Error> check_marks(const Settings& settings);

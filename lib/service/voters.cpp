@@ -25,9 +25,9 @@ void Voters::on_node_changed(int index) {
     last_heard = env.event_now();
 }
 
-std::string_view Voters::note() {
+std::string_view Voters::note(Nanos acquired) {
     if (settings.options.label.empty()) return {};
-    const Nanos second = std::chrono::floor<std::chrono::seconds>(env.wall_now());
+    const Nanos second = std::chrono::floor<std::chrono::seconds>(acquired);
     if (std::exchange(noted_at_, second) != second) {
         note_ = holder_note(second, settings.options.label);
     }

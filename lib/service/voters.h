@@ -30,8 +30,8 @@ class Voters {
     }
     int count() const noexcept { return static_cast<int>(nodes.size()); }
     void on_node_changed(int index);
-    /// The note for a lock that is acquired now (nodes::Ask::note).
-    std::string_view note();
+    /// The note for a lock that was acquired at this time of the wall clock (nodes::Ask::note).
+    std::string_view note(Nanos acquired);
 
     quorumlock::env::Env& env;
     const Settings& settings;

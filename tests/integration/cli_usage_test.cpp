@@ -55,12 +55,13 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{"long_resource", {"acquire", kLong, "--nodes", "memory:"}, "5000 bytes"},
         Wrong{"long_resource_of_run", {"run", kLong, "--nodes", "memory:", "--", "true"}, "5000"},
         Wrong{"long_resource_to_inspect", {"inspect", kLong, "--nodes", "memory:"}, "5000 bytes"},
-        Wrong{"ttl_zero", {"acquire", "x", "--ttl", "0", "--nodes", "memory:"}, "10ms to 60s"},
+        Wrong{"ttl_zero", {"acquire", "x", "--ttl", "0", "--nodes", "memory:"}, "10ms to 24h"},
         Wrong{"ttl_negative", {"acquire", "x", "--ttl", "-1s", "--nodes", "memory:"}, "--ttl: -1s"},
-        Wrong{"ttl_short", {"acquire", "x", "--ttl", "9ms", "--nodes", "memory:"}, "10ms to 60s"},
-        Wrong{"ttl_above_max_ttl",
-              {"acquire", "x", "--ttl", "6s", "--max-ttl", "5s", "--nodes", "memory:"},
-              "6s is longer than --max-ttl, which is 5s"},
+        Wrong{"ttl_short", {"acquire", "x", "--ttl", "9ms", "--nodes", "memory:"}, "10ms to 24h"},
+        Wrong{"ttl_above_max_ttl_under_strict",
+              {"acquire", "x", "--ttl", "6s", "--max-ttl", "5s", "--restart-guard", "strict",
+               "--nodes", "memory:"},
+              "max_ttl, which is 5 s"},
         Wrong{"ttl_without_unit", {"acquire", "x", "--ttl", "5", "--nodes", "memory:"}, "unit"},
         Wrong{"ttl_in_parsecs",
               {"acquire", "x", "--ttl", "5 parsecs", "--nodes", "memory:"},
@@ -98,8 +99,8 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{"no_nodes", {"acquire", "x"}, "set QUORUMLOCK_NODES"},
         Wrong{"no_nodes_for_a_trial", {"nodes"}, "quorumlock cluster up --export"},
         Wrong{"ttl_of_a_long_run",
-              {"run", "x", "--ttl", "24h", "--nodes", "memory:", "--", "a"},
-              "run renews the lock"},
+              {"run", "x", "--ttl", "25h", "--nodes", "memory:", "--", "a"},
+              "10ms to 24h"},
         Wrong{"again_without_a_period",
               {"run", "x", "--again", "--nodes", "memory:", "--", "a"},
               "--again needs --once-per"},
@@ -301,7 +302,7 @@ TEST(Cli, takes_nodes_from_flag_before_environment_before_file) {
     EXPECT_EQ(label(cli({"acquire", "x", "--config", file, "--nodes", "memory:?name=flag"}, set)),
               "flag");
     EXPECT_EQ(label(cli({"acquire", "x"}, {{"QUORUMLOCK_CONFIG", file}})), "file");
-    EXPECT_THAT(cli({"acquire", "x", "--ttl", "6s", "--config", file}).err, HasSubstr("5s"));
+    EXPECT_LT(cli({"acquire", "x", "--ttl", "6s", "--config", file}).json()["validity_ms"], 5000);
     const CliEnd longer = cli({"acquire", "x", "--ttl", "6s", "--config", file, "--max-ttl", "7s"});
     EXPECT_EQ(longer.how, "exit code 0") << longer.err;
 }

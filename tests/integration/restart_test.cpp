@@ -107,13 +107,30 @@ TEST_F(Restarts, clients_with_a_small_max_ttl_wait_for_the_locks_of_others) {
     lasting.max_ttl = 1h;
     LockService running = open(brief);
     ASSERT_TRUE(is_ok(running.nodes().get()));
-    ASSERT_EQ(new_client_tries("r", lasting), "granted");
+    ASSERT_TRUE(is_ok(open(lasting).try_acquire("r", {.ttl = 1h}).get()));
     server(0).restart();
     EXPECT_TRUE(
         eventually([&] { return info_of(running, server(0).label()).quarantined > 59min; }));
     server(1).restart();
     LockService later = open(brief);
     EXPECT_GT(info_of(later, server(1).label()).quarantined, 59min);
+    EXPECT_TRUE(
+        says(later.try_acquire("r").get().error(), {"larger max_ttl", "quorumlock:restarts"}));
+}
+
+TEST_F(Restarts, a_large_max_ttl_alone_costs_other_clients_nothing) {
+    start(3);
+    ServiceOptions lasting;
+    lasting.max_ttl = 24h;
+    ASSERT_EQ(new_client_tries("r", lasting), "granted");
+    LockService service = open();
+    const auto lock = service.try_acquire("long", {.ttl = 24h}).get();
+    ASSERT_TRUE(is_ok(lock));
+    server(0).restart();
+    LockService later = open();
+    const Nanos quarantine = info_of(later, server(0).label()).quarantined;
+    EXPECT_GT(quarantine, 0s);
+    EXPECT_LT(quarantine, 62s);
 }
 
 // ---- holders put their keys back ----
@@ -153,7 +170,9 @@ TEST_F(Restarts, more_locks_than_the_backlog_come_back) {
         locks.push_back(service.try_acquire(std::to_string(i), {.ttl = 60s}).get());
     }
     server(0).restart();
-    EXPECT_TRUE(eventually([&] { return server(0).dbsize() == "100"; }));
+    EXPECT_TRUE(eventually([&] {
+        return server(0).command({"EVAL", "return #redis.call('KEYS', '[0-9]*')", "0"}) == "100";
+    }));
 }
 
 TEST_F(Restarts, a_key_from_an_old_snapshot_gets_the_rest_of_its_time) {
@@ -188,8 +207,7 @@ TEST_F(Restarts, a_holder_that_comes_too_late_to_the_only_server_has_lost_its_lo
     LockService service = open_service({way.uri()}), other = open();
     auto taken = service.try_acquire("taken", {.ttl = 60s}).get();
     auto used = service.try_acquire("used", {.ttl = 60s}).get();
-    auto untouched = service.try_acquire("untouched", {.ttl = 60s}).get();
-    ASSERT_TRUE(taken && used && untouched);
+    ASSERT_TRUE(taken && used);
     way.forward_to(free_port());
     server(0).restart();
     const auto theirs = other.acquire("taken", {.ttl = 60s, .wait = 20s}).get();
@@ -198,8 +216,22 @@ TEST_F(Restarts, a_holder_that_comes_too_late_to_the_only_server_has_lost_its_lo
     ASSERT_TRUE(brief && is_ok(brief->release().get()));
     way.forward_to(server(0).port());
     EXPECT_TRUE(eventually([&] { return !taken->held() && !used->held(); }));
-    ASSERT_TRUE(gets_key(0, "untouched"));
-    EXPECT_TRUE(is_ok(untouched->extend(60s).get()));
+}
+
+TEST_F(Restarts, a_broken_lock_of_any_kind_stays_broken_on_the_only_server) {
+    start(1);
+    LockService service = open(), other = open();
+    std::vector<Lock> locks;
+    locks.push_back(service.try_acquire("a", {.ttl = 60s}).get().value());
+    locks.push_back(service.try_acquire("b", {.ttl = 60s, .fence = false}).get().value());
+    locks.push_back(service.try_acquire("c", {.ttl = 60s, .shared = true}).get().value());
+    for (const Lock& lock : locks) {
+        ASSERT_TRUE(is_ok(other.break_lock(lock.resource(), lock.token(), "operator").get()));
+    }
+    server(0).stop();  // It saves its data.
+    server(0).restart();
+    for (const Lock& lock : locks) EXPECT_TRUE(eventually([&] { return !lock.held(); }));
+    EXPECT_TRUE(eventually([&] { return server(0).command({"EXISTS", "a", "b", "c"}) == "0"; }));
 }
 
 }  // namespace quorumlock::testing

@@ -19,6 +19,7 @@ void LeaseWorld::hear_granted(Node& node, std::size_t a) {
                                      [a](const Node& each) { return each.cells[a].granted == 2; });
     if (static_cast<std::size_t>(votes) < kQuorum) return;
     hold(a);
+    if (rules_.trusts_the_whole_ttl) stop(now_.attempts[a].validity);
     for (Node& each : now_.nodes) each.cells[a].granted = 0;  // the client reads no more of them
 }
 

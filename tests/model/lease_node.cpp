@@ -5,7 +5,7 @@ namespace quorumlock::model {
 
 void LeaseWorld::take(Node& node, std::size_t a) {
     node.holder = static_cast<std::uint8_t>(a + 1);
-    start(node.lease);
+    if (!rules_.long_ttl) start(node.lease);
 }
 
 void LeaseWorld::acquire(Node& node, std::size_t a) {
@@ -37,7 +37,7 @@ void LeaseWorld::extend(Node& node, std::size_t a, std::uint8_t round) {
             return;
         }
     }
-    start(node.lease);
+    if (!rules_.long_ttl) start(node.lease);
     if (current && attempt.open && cell.obstacle == 0) cell.extended = 1;
 }
 

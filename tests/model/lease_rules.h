@@ -9,6 +9,7 @@
 // - G3: A first start ends all quarantines. It needs every node to be young.
 // - G5: A holder puts its key back on a node that has restarted. That key counts only in extensions
 //   that begin after the quarantine. A first start leaves the holders time to do so.
+// - E8: Keys may last much longer than a quarantine, but a holder trusts a round only that long.
 #pragma once
 
 #include <cstddef>
@@ -44,6 +45,9 @@ struct LeaseRules {
     bool extends_after_the_validity = false;           // H2 broken
     FirstStart first_start = FirstStart::never;        // G3
     PutBack put_back = PutBack::never;                 // G5
+    /// E8: keys don't expire, and extensions only confirm them.
+    bool long_ttl = false;
+    bool trusts_the_whole_ttl = false;  // E8 broken
 };
 
 }  // namespace quorumlock::model

@@ -41,6 +41,14 @@ TEST(Leases, G1_a_lock_goes_on_where_its_key_came_back) {
     expect_holds<LeaseWorld>(LeaseRules{.restarts = 2, .saves = 2}, 1716258);
 }
 
+TEST(Leases, E8_keys_may_outlast_the_quarantine) {
+    expect_holds<LeaseWorld>(LeaseRules{.restarts = 3, .long_ttl = true}, 1);
+    expect_holds<LeaseWorld>(
+        LeaseRules{
+            .restarts = 2, .saves = 1, .put_back = PutBack::as_an_obstacle, .long_ttl = true},
+        2);
+}
+
 TEST(Leases, G1_three_attempts) {
     expect_holds<LeaseWorld>(LeaseRules{.attempts = 3, .extensions = 2, .restarts = 2}, 87034);
 }
@@ -98,6 +106,7 @@ constexpr const char* kRevived = "a lock that was lost is revived";
 INSTANTIATE_TEST_SUITE_P(
     G, LeaseMistake,
     ::testing::Values(
+        Wrong{"E8_left_out", kTwoHold, 10, {.long_ttl = true, .trusts_the_whole_ttl = true}},
         Wrong{"G1_left_out", kTwoHold, 9, {.quarantine = Quarantine::none}},
         Wrong{"G1_repairs_that_count_at_once",
               kTwoHold,

@@ -39,9 +39,9 @@ void add_cluster(CLI::App& app, Context& context);
 /// Checks that the name has 1..4096 bytes. Rule A1. `option`: where the name was given.
 Result<void> check_resource(std::string_view resource, std::string_view option = "RESOURCE");
 
-/// Parses --ttl: within 10 ms .. max_ttl, and longer than --min-validity. If it is not given,
-/// returns `usual`, or max_ttl if that is shorter. `renewed`: the verb renews the lock, so a short
-/// ttl is enough.
+/// Parses --ttl: within 10 ms .. 24 h, and longer than --min-validity. If it is not given,
+/// returns `usual`, or max_ttl if that is shorter. `renewed`: the verb renews the lock, so strict
+/// allows any TTL.
 Result<Nanos> parse_ttl(const std::string& text, const ServiceOptions& options,
                         bool renewed = false, Nanos usual = AcquireOptions{}.ttl);
 /// If another client holds the lock, the error also suggests --wait, unless it was given.

@@ -145,9 +145,13 @@ std::string_view RedisCommands::encode(const VoteCommand& command) {
     counter_key_ = prefix_;
     append_key(counter_key_, kCounterPrefix, resource);
     if (command.step == Step::raise) {
-        return run(kRaiseScript, kRaiseSha, "2", resource, counter_key_, token,
-                   resp::Decimal(command.counter).view(),
-                   resp::Decimal(whole_ms(counter_life())).view());
+        const resp::Decimal number(command.counter), life(whole_ms(counter_life()));
+        if (command.restarts) {
+            return room_ = resp::command({"EVAL", kRestoreCounterScript, "2", resource,
+                                          counter_key_, token, number.view(), life.view()});
+        }
+        return run(kRaiseScript, kRaiseSha, "2", resource, counter_key_, token, number.view(),
+                   life.view());
     }
     QL_CHECK(command.step == Step::acquire);
     return with_counting(command, [&](const auto&... counting) {

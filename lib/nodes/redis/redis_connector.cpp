@@ -21,6 +21,7 @@ namespace {
 
 /// How long the other addresses of a name may take to reply, besides four round trips.
 constexpr Nanos kOthersMayTake = milliseconds(100);
+constexpr Nanos kLoadedJustNow = milliseconds(500);
 
 std::string being_replaced(const NodeUri& uri) {
     return "the Sentinels are replacing the primary " + uri.primary;
@@ -120,6 +121,7 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
     server_ = handshake_.server();
     if (progress == RedisHandshake::Progress::failed) {
         if (server_.role == "replica") former_.note_replica(server_);
+        if (handshake_.cause().kind == CauseClass::busy) loading_at_ = env_.event_now();
         return address_failed(handshake_.cause());
     }
     if (!sentinels_ || !sentinels_->may_be_outdated(server_.replicas)) return ask_other_addresses();
@@ -179,9 +181,13 @@ void RedisConnector::on_promotion_reply(const resp::Value& reply) {
 
 /// Rules G1, G2: the service decides whether the server may vote, because it knows the other nodes.
 void RedisConnector::admit() {
-    Verdict verdict = events_.on_candidate(
-        {former_.compare(server_, promoted_at_, options_.dates_promotions, env_.event_now()),
-         former_.comparable(server_), promoted_at_});
+    Candidate candidate{
+        former_.compare(server_, promoted_at_, options_.dates_promotions, env_.event_now()),
+        former_.comparable(server_), promoted_at_};
+    // It has refused the attempt before, or was in its first second when this one began.
+    candidate.identity.was_loading = loading_at_ >= greeted_at_ - kLoadedJustNow ||
+                                     candidate.identity.started >= greeted_at_ - seconds(1);
+    Verdict verdict = events_.on_candidate(candidate);
     if (closed()) return;
     if (verdict.refused.kind != CauseClass::none) return address_failed(std::move(verdict.refused));
     former_.admit(server_);
@@ -322,6 +328,7 @@ void RedisConnector::on_alarm() {
     if (phase_ == Phase::waiting) {
         start_attempt();
     } else if (phase_ >= Phase::handshaking && phase_ <= Phase::settling) {
+        loading_at_ = env_.event_now();  // A server that loads its data seldom replies.
         address_failed(
             {CauseClass::unreachable,
              "connected, but the handshake was not answered in time" + session_.place()});

@@ -176,6 +176,7 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     std::optional<Instant> failover_since_;
     RedisHandshake handshake_;
     ServerInfo server_;
+    Instant loading_at_ = Instant::min();  ///< When the server was last too busy for a handshake.
     Instant greeted_at_{};
     Nanos round_trip_{0};
     env::TaskOf<&RedisConnector::on_others_known> others_known_{*this};

@@ -25,6 +25,7 @@ Vote& vote_at(Attempt& attempt, const SimServer& server) {
 
 std::int64_t Commands::promise_of(std::int64_t written, Nanos ttl) const noexcept {
     constexpr std::int64_t kMillion = 1'000'000;
+    ttl = ledger_.plan().trusted(ttl);  // Rule E8
     const std::int64_t ppm = ledger_.plan().drift_ppm;
     const std::int64_t drift = (ttl.count() * ppm + kMillion - 1) / kMillion + 2 * kMilli;
     return written + ttl.count() - drift;
@@ -251,6 +252,7 @@ void Commands::key_loaded(SimServer& server, std::string_view value) {
     Vote& vote = vote_at(*attempt, server);
     vote.there = true;
     vote.returned = vote.release_read;
+    attempt->reloaded = true;
 }
 
 Attempt* Commands::key_gone(SimServer& server, Link* link, std::string_view, std::string_view value,

@@ -116,6 +116,9 @@ void Exclusion::follow(Belief& belief) {
     if (end < belief.validity_end) {
         return verdict_.report("validity", who(belief) + ": an extension shortened the validity");
     }
+    if (end > belief.latest_end && !belief.attempt->reloaded) {
+        return verdict_.report("broken", who(belief) + " was extended after it was broken");
+    }
     belief.validity_end = end;
     belief.until = belief.process->clock().when(end);
     world_.arm(belief, belief.until);
@@ -219,6 +222,8 @@ void Exclusion::check_others(Belief& belief) {
         if (other == &belief || other->end <= belief.begin || belief.end <= other->begin) continue;
         if (!share_a_node(belief, *other)) {
             ++excused_overlaps_;
+            belief.excused.push_back(other);
+            other->excused.push_back(&belief);
             continue;
         }
         verdict_.report("exclusion", "two hold r" + std::to_string(belief.attempt->resource) +
@@ -230,6 +235,37 @@ void Exclusion::votes_changed(Attempt& attempt) {
     if (attempt.belief == nullptr || attempt.belief->over) return;
     check_others(*attempt.belief);
     note_weakness(*attempt.belief);
+    note_break(*attempt.belief);
+}
+
+void Exclusion::note_break(Belief& belief) {
+    if (belief.process == nullptr || belief.latest_end != INT64_MAX) return;
+    const auto deleted = std::count_if(
+        belief.attempt->votes.begin(), belief.attempt->votes.end(), [](const Vote& vote) {
+            return vote.state == Vote::State::excused && !vote.there && !vote.crashed;
+        });
+    if (deleted < ledger_.plan().quorum()) return;
+    // A restart of the only server can lose the counter that shows the break: rule G7.
+    if (ledger_.nodes() == 1 && ledger_.plan().guard == RestartGuard::automatic) return;
+    belief.latest_end =
+        belief.process->reading() + ledger_.plan().trusted(belief.attempt->ttl).count();
+}
+
+void Exclusion::check_excused(const Belief& belief) {
+    for (const Belief* const other : belief.excused) {
+        if (belief.attempt->reloaded || other->attempt->reloaded) continue;
+        const Time begin = std::max(belief.begin, other->begin);
+        const Time end = std::min(belief.end, other->end);
+        const auto outlasts = [&](const Belief& one) {
+            if (one.process == nullptr) return false;  // Other vendors don't extend.
+            const Nanos trusted = ledger_.plan().trusted(one.attempt->ttl);
+            // A clock that is within its bounds is less than a quarter too slow.
+            return end - begin > trusted.count() + trusted.count() / 4;
+        };
+        if (!outlasts(belief) || !outlasts(*other)) continue;
+        verdict_.report("exclusion", who(belief) + " and " + who(*other) + " both held for " +
+                                         text_of(end - begin) + ", longer than any excuse lasts");
+    }
 }
 
 void Exclusion::note_weakness(Belief& belief) {
@@ -260,6 +296,7 @@ void Exclusion::finish(Belief& belief, Time at) {
     end(belief, std::min(at, belief.until));
     world_.disarm(belief);
     std::erase(current_, &belief);
+    check_excused(belief);
     check_backing(belief);
     note_weakness(belief);
     if (at >= belief.until && !belief.let_go && belief.process != nullptr && !is_closed(belief)) {

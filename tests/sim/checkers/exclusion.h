@@ -23,6 +23,12 @@
 // 4. Patience. A lock is given up before the end of its validity only if its service closes, or if
 //    a quorum of nodes no longer has its key: rules E3 and L2. Nodes that may still apply an old
 //    SET (rule N6 without CLIENT KILL) do not count as having it.
+// 5. Broken. Once a quorum of nodes has deleted its key, a belief is extended by no round that
+//    begins later: rule H4.
+// 6. An excused overlap lasts no longer than one round is trusted.
+//
+// The last two leave out keys that came back from a disk. drill_returns.cpp checks those, and the
+// restarts of the only server.
 //
 // The time for which fewer than N-Q+1 nodes back a belief is counted as excused.
 #pragma once
@@ -52,8 +58,11 @@ struct Belief final : public Event {
     Time end = kNever;         ///< When it ended, if it is over.
     std::int64_t ended = 0;    ///< The same by the process's clock.
     Time weak_since = kNever;  ///< Since when too few nodes back it.
-    Time runs_from = 0;        ///< If it is over: when the process could run again.
-    Time stolen = 0;           ///< The time stolen from the process by then.
+    /// If it is broken: the latest end of its validity, by the process's clock.
+    std::int64_t latest_end = INT64_MAX;
+    std::vector<const Belief*> excused;  ///< Those that overlap it with an excuse.
+    Time runs_from = 0;                  ///< If it is over: when the process could run again.
+    Time stolen = 0;                     ///< The time stolen from the process by then.
     bool over = false;
     bool let_go = false;  ///< Its holder released it, or the process died.
 };
@@ -100,6 +109,8 @@ class Exclusion {
     void check_patience(Belief& belief);
     bool share_a_node(const Belief& one, const Belief& two);
     void check_others(Belief& belief);
+    void note_break(Belief& belief);
+    void check_excused(const Belief& belief);
     void note_weakness(Belief& belief);
     void end(Belief& belief, Time at);
     void finish(Belief& belief, Time at);

@@ -64,6 +64,7 @@ struct Attempt {
     bool detached = false;          ///< Its service no longer releases it.
     std::uint32_t released_by = 0;  ///< One bit for each process that was asked to release it.
     bool broken = false;            ///< One of them was asked while somebody held it.
+    bool reloaded = false;          ///< A server has loaded its key from the disk.
     bool renewed = false;           ///< Its holder has asked for renewal.
     bool by_hand = false;           ///< Its holder has extended it with extend().
     /// When its newest EXTEND was written, by its process's clock; 0: none.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/service/core.h"
+
 namespace quorumlock::sim {
 
 SimClient::SimClient(SimService& service, Judge& judge, Bounds& bounds, const Plan& plan, int index)
@@ -261,7 +263,7 @@ void SimClient::ask_for_loss() {
 // ---- holding ----
 
 void SimClient::hold_on() {
-    if (renewal_.on && luck_.chance(1, 4)) {
+    if ((renewal_.on || ttl_ > plan_.trusted(ttl_)) && luck_.chance(1, 4)) {
         // The purpose of renewal: work that takes longer than the lease, whatever goes wrong.
         const Time most = std::min<Time>(plan_.busy / 2, 4 * ttl_.count());
         return later(luck_.between(most / 4, most), Will::use);
@@ -303,12 +305,13 @@ void SimClient::extend() {
 void SimClient::let_go() {
     const std::uint64_t way = luck_.below(16);
     if (way < 9) return release();
-    if (way < 11 && is_open()) return release_by_token();
+    if (way < 11 && is_open() && !detail::Core::check_detach(*lock_)) return release_by_token();
     drop_lock(way == 15);
     later(luck_.scaled(kMilli, 200 * kMilli), Will::think);
 }
 
 void SimClient::drop_lock(bool detached) {
+    detached = detached && !detail::Core::check_detach(*lock_);  // Rule E9
     Attempt* const attempt = attempt_;
     give_up_claim(detached ? Attempt::Claim::left : Attempt::Claim::none);
     call(detached ? "detach" : "~Lock", resource_);

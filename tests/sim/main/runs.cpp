@@ -7,6 +7,7 @@
 #include "tests/sim/main/story.h"
 #include "tests/sim/plan/schedule_plan.h"
 #include "tests/sim/simulation/drill.h"
+#include "tests/sim/simulation/drill_returns.h"
 #include "tests/sim/simulation/schedule.h"
 
 namespace quorumlock::sim {
@@ -19,10 +20,11 @@ Outcome run_world(std::uint64_t seed) {
     return is_drill(seed) ? run_drill(seed, false) : run_seed(seed);
 }
 
-bool schedule_passes(std::uint64_t seed, bool twice) {
-    Outcome outcome = run_schedule(seed, false);
-    if (twice && run_schedule(seed, false).hash != outcome.hash) {
-        outcome.violation = {0, "determinism", "a second run of the schedule went another way"};
+/// For the runs that a seed has beside its world.
+bool passes(Outcome (*run)(std::uint64_t, bool), std::uint64_t seed, bool twice) {
+    Outcome outcome = run(seed, false);
+    if (twice && run(seed, false).hash != outcome.hash) {
+        outcome.violation = {0, "determinism", "a second run beside the world went another way"};
     }
     if (outcome.violation) print_violation(outcome);
     return !outcome.violation;
@@ -46,7 +48,8 @@ void Runs::run(std::uint64_t seed) {
         std::printf("seed %llu: [determinism] a second run went another way\n",
                     static_cast<Printed>(seed));
     }
-    if (SchedulePlan::belongs_to(seed) && !schedule_passes(seed, twice_)) ++violations_;
+    if (SchedulePlan::belongs_to(seed) && !passes(run_schedule, seed, twice_)) ++violations_;
+    if (has_return_drill(seed) && !passes(run_return_drill, seed, twice_)) ++violations_;
     // One hash for all traces, in order. If two programs print the same hash, they did the same.
     hash_ = (hash_ ^ outcome.hash) * 0x100000001b3U;
     grants_ += static_cast<std::uint64_t>(outcome.grants);
@@ -84,6 +87,10 @@ int replay(std::uint64_t seed) {
     if (SchedulePlan::belongs_to(seed) && !outcome.violation) {
         std::printf("--- the schedule\n");
         outcome.violation = print_lines(run_schedule(seed, true)).violation;
+    }
+    if (has_return_drill(seed) && !outcome.violation) {
+        std::printf("--- the drill\n");
+        outcome.violation = print_lines(run_return_drill(seed, true)).violation;
     }
     std::printf("trace: %016llx\n", static_cast<Printed>(outcome.hash));
     std::printf("1 seeds, %d violations, %d grants, %.3f simulated hours, %d faults\n",

@@ -146,6 +146,15 @@ void draw_clients(Plan& plan, Random& random) {
     }
 }
 
+/// Rule E8: TTLs above max_ttl.
+void draw_long_locks(Plan& plan) {
+    Random random(plan.seed, Luck::options, 8);
+    if (plan.dapr || !random.chance(1, 4)) return;
+    const Nanos max_ttl = std::chrono::milliseconds(random.between(1'000, 2'000));
+    for (ProcessPlan& process : plan.processes) process.options.max_ttl = max_ttl;
+    plan.ttls.emplace_back(std::chrono::milliseconds(random.between(2'000, 12'000)));
+}
+
 }  // namespace
 
 Nanos round_limit(const ServiceOptions& options, Nanos ttl) noexcept {
@@ -157,6 +166,10 @@ Nanos round_limit(const ServiceOptions& options, Nanos ttl) noexcept {
 std::int64_t most_ppm(std::uint32_t drift_ppm) noexcept {
     // If both clocks are off by a: (1 + a)(1 - f) <= 1 - a, so a <= f / (2 - f).
     return drift_ppm * kMillion / (2 * kMillion - drift_ppm);
+}
+
+Nanos Plan::trusted(Nanos ttl) const noexcept {
+    return dapr ? ttl : std::min(ttl, processes.front().options.max_ttl);
 }
 
 bool Plan::quarantined() const noexcept {
@@ -219,6 +232,7 @@ Plan Plan::draw(std::uint64_t seed) {
     draw_waiting(plan, waiting);
     Random several(seed, Luck::several);
     draw_several(plan, several);
+    draw_long_locks(plan);
     for (ProcessPlan& process : plan.processes) {  // max_ttl may have grown since draw_rest().
         Nanos& retention = process.options.fence_retention;
         if (retention > Nanos{0}) retention = std::max(retention, 2 * process.options.max_ttl);

@@ -87,6 +87,8 @@ struct Plan {
     std::string key(const std::string& resource) const {
         return dapr ? kDaprKeys + resource : prefix + resource;
     }
+    /// How much of this TTL a holder may trust one round for: rule E8.
+    Nanos trusted(Nanos ttl) const noexcept;
     int quorum() const noexcept { return static_cast<int>(nodes.size()) / 2 + 1; }
     /// Whether restarts without the data excuse nothing, because rule G1 protects every lock.
     bool quarantined() const noexcept;

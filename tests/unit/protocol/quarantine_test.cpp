@@ -79,7 +79,7 @@ struct RestartClient {
     }
     void find_first_start() {
         meet(0, "a", 5s), meet(1, "b", 5s), meet(2, "c", 5s);
-        EXPECT_TRUE(quarantines.decide_first_start(kNow));
+        EXPECT_TRUE(quarantines.decide_first_start(kNow + kShortHeadStart));
     }
     Quarantines quarantines;
 };
@@ -89,7 +89,7 @@ TEST(Quarantines, a_first_start_needs_a_reply_of_every_server) {
     client.meet(0, "a", 5s), client.meet(2, "c", 5s);
     EXPECT_FALSE(client.quarantines.decide_first_start(kNow)) << "the third one may have a lock";
     EXPECT_TRUE(client.quarantines.first_start_lacks_nodes(kNow));
-    client.meet(1, "b", 3s, nullptr, kNow + 20s);
+    client.meet(1, "b", 3s, nullptr, kNow + 19s);
     EXPECT_TRUE(client.quarantines.decide_first_start(kNow + 20s));
     EXPECT_EQ(client.quarantines.review(kNow + 20s).size(), 3U);
     EXPECT_EQ(client.quarantines.quarantined(kNow + 20s), 0U);
@@ -198,12 +198,13 @@ TEST(Quarantines, the_only_server_goes_on_after_a_head_start_for_holders_unless_
     Quarantines quarantines(RestartGuard::automatic, kSpan, 1);
     for (const nodes::ServerIdentity& past : {up_for(5s), restarted(5s), replaced(24h)}) {
         const nodes::Admission quarantine = quarantines.on_handshake(0, past, kNow);
-        EXPECT_LE(quarantine.quarantined_until, kNow);
+        EXPECT_LE(quarantine.quarantined_until, kNow + kLongHeadStart);
         EXPECT_TRUE(quarantine.waived);
     }
-    EXPECT_EQ(quarantines.on_handshake(0, restarted(), kNow).quarantined_until,
+    // It may have loaded its data until now.
+    EXPECT_EQ(quarantines.on_handshake(0, restarted(5s), kNow).quarantined_until,
               kNow + kLongHeadStart);
-    EXPECT_GT(quarantines.on_handshake(0, up_for(0s), kNow).quarantined_until,
+    EXPECT_GT(quarantines.on_handshake(0, up_for(5s), kNow).quarantined_until,
               kNow + kHolderReconnects);
     EXPECT_FALSE(quarantines.on_handshake(0, up_for(24h), kNow).waived);
     Quarantines strict(RestartGuard::strict, kSpan, 1);

@@ -45,7 +45,7 @@ TEST_F(Explanations, an_error_begins_with_the_name_and_has_it_once) {
     EXPECT_THAT(message(locks.extend("orders", token, 1s)), named);
     EXPECT_THAT(message(locks.release("orders", token)), named);
     EXPECT_THAT(message(locks.break_lock("orders", token, "me")), named);
-    EXPECT_THAT(message(lock.extend(1h)), named);
+    EXPECT_THAT(message(lock.extend(25h)), named);
 
     Lock handed = world.try_acquire("video", 60s).value();
     const std::string handover = hand_over(handed).value();

@@ -173,11 +173,11 @@ TEST(service_extend, ttl_out_of_bounds_is_refused_before_anything_is_sent) {
     ServiceWorld world(1);
     world.open();
     auto lock = world.try_acquire("r", 1s);
-    for (const Nanos ttl : {Nanos{0}, Nanos(9ms), Nanos(61s), Nanos(-1s)}) {
+    for (const Nanos ttl : {Nanos{0}, Nanos(9ms), Nanos(25h), Nanos(-1s)}) {
         auto extended = world.after(Nanos{0}, lock->extend(ttl));
         ASSERT_FALSE(extended);
         EXPECT_EQ(extended.error().code(), Errc::invalid_argument);
-        EXPECT_NE(extended.error().message().find("10 ms .. 60 s"), std::string::npos);
+        EXPECT_NE(extended.error().message().find("10 ms .. 24 h"), std::string::npos);
     }
     EXPECT_EQ(world.nodes[0]->count("extend"), 0U);
 }

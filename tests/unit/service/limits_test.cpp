@@ -121,8 +121,8 @@ TEST_F(Limits, of_calls) {
             return error_of(locks->acquire("r", options).get());
         };
     };
-    const char* const ttls = "10 ms .. 60 s";
-    check({"ttl", 10ms, 60s, ttls, acquiring([](auto& o, Nanos value) { o.ttl = value; })});
+    const char* const ttls = "10 ms .. 24 h";
+    check({"ttl", 10ms, 24h, ttls, acquiring([](auto& o, Nanos value) { o.ttl = value; })});
     check({"wait", 0s, limits::kMaxWait, "0 s .. 31536000 s",
            acquiring([](auto& o, Nanos value) { o.wait = value; }), false, true});
     check({"renew.every", 1ms, 15s, "1 ms .. 15 s",
@@ -135,8 +135,8 @@ TEST_F(Limits, of_calls) {
     ASSERT_TRUE(lock);
     const std::string token(lock->token());
     check(
-        {"ttl", 10ms, 60s, ttls, [&](Nanos value) { return error_of(lock->extend(value).get()); }});
-    check({"ttl", 10ms, 60s, ttls,
+        {"ttl", 10ms, 24h, ttls, [&](Nanos value) { return error_of(lock->extend(value).get()); }});
+    check({"ttl", 10ms, 24h, ttls,
            [&](Nanos value) { return error_of(locks->extend("r", token, value).get()); }});
 }
 
@@ -144,16 +144,16 @@ TEST_F(Limits, of_named_locks) {
     auto service = open();
     ASSERT_TRUE(service);
     NamedLocks locks = NamedLocks::over(*service);
-    const char* const ttls = "10 ms .. 60 s";
-    check({"ttl", 10ms, 60s, ttls, [&](Nanos value) {
+    const char* const ttls = "10 ms .. 24 h";
+    check({"ttl", 10ms, 24h, ttls, [&](Nanos value) {
                auto error = error_of(locks.try_acquire("r", value).get());
                (void)locks.release("r").get();
                return error;
            }});
     ASSERT_TRUE(locks.try_acquire("r").get().value());
-    check({"ttl", 10ms, 60s, ttls,
+    check({"ttl", 10ms, 24h, ttls,
            [&](Nanos value) { return error_of(locks.extend("r", value).get()); }});
-    check({"ttl", 10ms, 60s, ttls, [&](Nanos value) {
+    check({"ttl", 10ms, 24h, ttls, [&](Nanos value) {
                return error_of(locks.execute(
                    "x", [] {}, value));
            }});

@@ -207,7 +207,7 @@ TEST_F(NamedLocksInTime, outage_is_an_error_and_not_false) {
 
 TEST_F(NamedLocksInTime, wrong_arguments_are_reported_by_every_verb) {
     EXPECT_TRUE(fails_with(Errc::invalid_argument, now(locks_->try_acquire("", 10s))));
-    EXPECT_TRUE(fails_with(Errc::invalid_argument, now(locks_->try_acquire("r", 61s))));
+    EXPECT_TRUE(fails_with(Errc::invalid_argument, now(locks_->try_acquire("r", 25h))));
     EXPECT_TRUE(fails_with(Errc::invalid_argument, now(locks_->release(""))));
     EXPECT_TRUE(fails_with(Errc::invalid_argument, now(locks_->extend("", 10s))));
     EXPECT_TRUE(fails_with(Errc::invalid_argument, now(locks_->extend("r", 1ms))));

@@ -54,13 +54,13 @@ TEST(FenceRetention, beyond_its_bounds_the_open_fails_and_names_them) {
     EXPECT_THAT(service.error().message(), HasSubstr("fence_retention is 119 s"));
 }
 
-TEST(Ttl, beyond_max_ttl_the_error_names_renewal) {
+TEST(Ttl, beyond_a_day_the_error_names_renewal) {
     const Settings settings = check_options({}).value();
-    const auto longer = check_acquire({.ttl = 24h}, settings);
+    const auto longer = check_acquire({.ttl = 25h}, settings);
     ASSERT_TRUE(longer);
     EXPECT_EQ(longer->message(),
-              "ttl is 86400 s; it must be within 10 ms .. 60 s (max_ttl); "
-              "renew the lock, or raise max_ttl for all clients");
+              "ttl is 90000 s; it must be within 10 ms .. 24 h; "
+              "to hold the lock for longer, renew it");
     EXPECT_THAT(check_acquire({.ttl = 1ms}, settings)->message(), Not(HasSubstr("renew")));
 }
 

@@ -294,7 +294,7 @@ int run_bench(const Context& context, BenchFlags flags) {
     auto settings = context.settings();
     if (!settings) return context.fail("bench", settings.error());
     if (!context.service_flags.contains("label")) settings->service.label.clear();
-    auto ttl = parse_duration("--ttl", flags.ttl, {limits::kMinTtl, settings->service.max_ttl});
+    auto ttl = parse_duration("--ttl", flags.ttl, {limits::kMinTtl, limits::kMaxTtl});
     if (!ttl) return context.fail("bench", ttl.error());
     auto wait = parse_duration("--wait", flags.wait, {Nanos{0}, limits::kMaxWait});
     if (!wait) return context.fail("bench", wait.error());

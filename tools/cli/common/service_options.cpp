@@ -5,6 +5,7 @@
 #include <chrono>
 #include <string>
 
+#include "lib/service/settings.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
 
@@ -85,6 +86,8 @@ Result<void> prefix(ServiceOptions& o, std::string_view /*shown*/, std::string_v
 }
 
 Result<void> fence_retention(ServiceOptions& o, std::string_view shown, std::string_view text) {
+    const Nanos usual = detail::default_fence_retention(o);
+    if (duration(o.fence_retention, shown, text, {usual, usual})) return {};
     return duration(o.fence_retention, shown, text, {2 * o.max_ttl, limits::kMaxWait, true});
 }
 
@@ -104,7 +107,7 @@ Result<void> restart_guard(ServiceOptions& o, std::string_view shown, std::strin
 
 constexpr std::array<ServiceOption, 14> kOptions{{
     {"prefix", "all keys on the servers begin with this, such as app: [none]", prefix},
-    {"max-ttl", "the longest TTL that any client uses, 10ms..24h [60s]", max_ttl},
+    {"max-ttl", "the length of the quarantine after a restart, 10ms..24h [60s]", max_ttl},
     {"fence-retention",
      "how long an unused fencing counter is kept; 0: 1m, or max-ttl if longer [0]",
      fence_retention},

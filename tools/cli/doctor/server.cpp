@@ -277,7 +277,7 @@ class ServerJudge {
         }
         say("keys", Severity::warning,
             std::to_string(facts_.odd_keys.size()) +
-                " key(s) without an expiry time, or longer than --max-ttl, so not set by these "
+                " key(s) without an expiry time, or longer than 24 h, so not set by these "
                 "clients: " +
                 names + "; " + looked,
             "find out what set them, then delete them by hand (DEL); for a lock, use `quorumlock "

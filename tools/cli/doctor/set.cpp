@@ -8,6 +8,7 @@
 
 #include "lib/base/bounds.h"
 #include "lib/protocol/quarantine.h"
+#include "lib/service/long_quarantine_text.h"
 #include "lib/service/settings.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
@@ -257,6 +258,11 @@ class SetJudge {
         }
     }
 
+    std::string why_so_long(const protocol::Quarantines& all, std::size_t node, Instant now) const {
+        if (!all.is_lengthened(static_cast<int>(node), now)) return "";
+        return detail::long_quarantine_text(terms_.service);
+    }
+
     /// Rule G1, as it applies to a service that is opened now.
     void quarantines() {
         const auto settings = detail::check_options(terms_.service);
@@ -296,7 +302,7 @@ class SetJudge {
             waits.push_back(left[i]);
             say(static_cast<int>(i), "guard", Severity::warning,
                 "started recently, and may have lost its locks: it grants no new ones for " +
-                    seconds_text(left[i]) + " more",
+                    seconds_text(left[i]) + " more" + why_so_long(quarantines, i, asked),
                 "wait, and restart no other server before that");
         }
         if (!waits.empty()) young.clear();

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "lib/service/errors.h"
+#include "lib/service/settings.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/interruptible.h"
 #include "tools/cli/common/output.h"
@@ -98,21 +99,17 @@ Result<void> check_resource(std::string_view resource, std::string_view option) 
 Result<Nanos> parse_ttl(const std::string& text, const ServiceOptions& options, bool renewed,
                         Nanos usual) {
     Result<Nanos> ttl = std::min(usual, options.max_ttl);
-    if (!text.empty()) ttl = parse_duration("--ttl", text, {limits::kMinTtl, limits::kMaxMaxTtl});
-    if (!ttl) return parse_duration("--ttl", text, {limits::kMinTtl, options.max_ttl});
+    if (!text.empty()) ttl = parse_duration("--ttl", text, {limits::kMinTtl, limits::kMaxTtl});
+    if (!ttl) return ttl;
     if (*ttl <= options.min_validity) {
         return Error(Errc::invalid_argument,
                      "--min-validity: " + format_duration(options.min_validity) +
                          " is not less than --ttl, which is " + format_duration(*ttl));
     }
-    if (*ttl <= options.max_ttl) return ttl;
-    return Error(
-        Errc::invalid_argument,
-        "--ttl: " + text + " is longer than --max-ttl, which is " +
-            format_duration(options.max_ttl) +
-            (renewed
-                 ? "; run renews the lock until the command ends, so a short --ttl is enough"
-                 : "; use a shorter --ttl, or raise --max-ttl for all clients of these servers"));
+    if (auto error = detail::check_unattended(*ttl, options); error && !renewed) {
+        return Error(error->code(), "--ttl: " + error->message() + ", such as `quorumlock run`");
+    }
+    return ttl;
 }
 
 Result<Nanos> parse_wait(const std::string& text) {
@@ -151,7 +148,7 @@ void add_acquire(CLI::App& app, Context& context) {
     CLI::App* verb = app.add_subcommand(
         "acquire", "Take a lock, print it as one JSON object, and leave it held until it expires");
     verb->add_option("RESOURCE", flags->resource, "the lock's name, 1..4096 bytes")->required();
-    verb->add_option("--ttl", flags->ttl, "how long the lock is held, 10ms..max-ttl [30s]")
+    verb->add_option("--ttl", flags->ttl, "how long the lock is held, 10ms..24h [30s]")
         ->type_name("DURATION");
     verb->add_option("--wait", flags->wait,
                      "how long to wait while another holder has the lock, or forever [0]")
@@ -163,6 +160,8 @@ void add_acquire(CLI::App& app, Context& context) {
                    "--only-token) || exit");
     verb->footer(
         "Prints {\"resource\", \"token\", \"fence\" if there is one, \"validity_ms\", \"nodes\"}.\n"
+        "validity_ms is at most max-ttl: a longer lock is guarded against restarts only that "
+        "long.\n"
         "A name or token that is not UTF-8 is printed as base64 in \"resource_base64\".\n"
         "Nothing renews the lock: see `extend`, or `run`, which holds it as long as a command "
         "runs.");

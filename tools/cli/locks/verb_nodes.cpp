@@ -23,6 +23,7 @@
 #include "tools/cli/common/table.h"
 #include "tools/cli/doctor/findings.h"
 #include "tools/cli/jobs/records.h"
+#include "tools/cli/locks/missing_locks.h"
 #include "tools/cli/locks/node_text.h"
 #include "tools/cli/servers/uris.h"
 #include "tools/cli/verbs.h"
@@ -132,6 +133,7 @@ class RestartWait {
         }
         const auto now = steady_clock::now();
         if (!broken.empty()) {
+            missing_locks_ = {};
             last_broken_ = broken.front().node;
             repaired_ = now + repair_;
         } else if (young.empty() && now < repaired_) {
@@ -141,6 +143,14 @@ class RestartWait {
         }
         broken.insert(broken.end(), young.begin(), young.end());
         return broken;
+    }
+
+    /// A server may have been cut off until just before this command began. If the servers cannot
+    /// be searched, the holders get the time to reconnect, but not beyond `last`.
+    std::vector<NodeReport> lack_locks(steady_clock::time_point last) {
+        if (auto lacking = missing_locks_.look(settings_)) return *std::move(lacking);
+        if (steady_clock::now() >= std::min(last, began_ + seconds(8))) return {};
+        return {{"a server", NodeVote::failed, "may lack locks, and cannot be searched for them"}};
     }
 
     /// Restores the records of jobs, which no client renews. Returns the nodes to wait for.
@@ -163,6 +173,8 @@ class RestartWait {
     const Settings settings_;
     /// Within this time every client reaches a node again, and renews its locks there.
     const Nanos repair_;
+    const steady_clock::time_point began_ = steady_clock::now();
+    MissingLocks missing_locks_;
     std::string last_broken_;
     steady_clock::time_point repaired_{};
 };
@@ -175,6 +187,7 @@ Result<std::vector<NodeInfo>> wait_ready(const Context& context, LockService& se
         if (!nodes) return nodes;
         auto missing = restart.not_yet(*nodes);
         if (!missing) return std::move(missing).error();
+        if (missing->empty()) *missing = restart.lack_locks(last);
         if (missing->empty()) *missing = restart.restore(context, service);
         if (missing->empty()) return nodes;
         const auto now = steady_clock::now();
@@ -257,7 +270,7 @@ void add_nodes(CLI::App& app, Context& context) {
     auto flags = std::make_shared<NodesFlags>();
     CLI::Option* wait = verb->add_flag("--wait-ready", flags->wait_ready,
                                        "wait until the next server may be restarted: all are "
-                                       "ready, and none has started recently");
+                                       "ready and have all locks, and none has started recently");
     verb->add_option("--timeout", flags->timeout, "with --wait-ready: how long to wait")
         ->capture_default_str()
         ->needs(wait);

@@ -76,7 +76,7 @@ void add_extend(CLI::App& app, Context& context) {
     auto flags = std::make_shared<TokenFlags>();
     CLI::App* verb =
         add_verb(app, "extend", "Extend a lock, so that it expires one TTL from now", *flags);
-    verb->add_option("--ttl", flags->ttl, "the new TTL, counted from now, 10ms..max-ttl [30s]")
+    verb->add_option("--ttl", flags->ttl, "the new TTL, counted from now, 10ms..24h [30s]")
         ->type_name("DURATION");
     verb->footer(
         "Never shortens a TTL. Success proves that a quorum holds the token now, not that the\n"

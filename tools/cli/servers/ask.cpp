@@ -143,7 +143,7 @@ nodes::CheckupOptions options_for(const ServiceOptions& service, const DoctorQue
     options.prefix = service.prefix;
     options.scan_pattern = questions.scan_pattern;
     options.scan_limit = questions.scan_limit;
-    options.scan_max_ttl = service.max_ttl;
+    options.scan_max_ttl = limits::kMaxTtl;
     return options;
 }
 

@@ -71,9 +71,9 @@ TEST_P(ProviderTest, options_out_of_their_bounds_are_named) {
     auto short_ttl = service().acquire("r", {.ttl = 9ms}).get();
     ASSERT_TRUE(fails_with(Errc::invalid_argument, short_ttl));
     EXPECT_TRUE(says(short_ttl.error(), {"ttl", "9 ms", "10 ms"}));
-    auto long_ttl = service().acquire("r", {.ttl = 61s}).get();
+    auto long_ttl = service().acquire("r", {.ttl = 25h}).get();
     ASSERT_TRUE(fails_with(Errc::invalid_argument, long_ttl));
-    EXPECT_TRUE(says(long_ttl.error(), {"ttl", "max_ttl"}));
+    EXPECT_TRUE(says(long_ttl.error(), {"ttl", "24 h"}));
     auto wait = service().acquire("r", {.wait = -2s}).get();
     ASSERT_TRUE(fails_with(Errc::invalid_argument, wait));
     EXPECT_TRUE(says(wait.error(), {"wait"}));
