@@ -24,6 +24,7 @@ typedef enum {
     END_JOB,
     JOB_HISTORY,
     INSPECT,
+    OBSERVE_LEADER,
     NODES,
     CLOSE,
     EXTEND_TOKEN,
@@ -286,7 +287,7 @@ static napi_value result_of(napi_env env, Call call, ql_ticket *ticket) {
         }
         return result;
     }
-    if (call == INSPECT) {
+    if (call == INSPECT || call == OBSERVE_LEADER) {
         const ql_inspection *seen = ql_inspection_of(ticket);
         napi_create_object(env, &result);
         set_text(env, result, "holder", seen->holder);
@@ -382,27 +383,43 @@ static napi_value get(napi_env env, napi_value object, const char *name) {
     return value;
 }
 
+// An option that is undefined has its default.
+static int64_t service_time(napi_env env, napi_value options, const char *name) {
+    int64_t number = 0;
+    if (napi_get_value_int64(env, get(env, options, name), &number) != napi_ok) return 0;
+    return number == 0 ? QL_ZERO : number;
+}
+
+static int renewal(napi_env env, napi_value options) {
+    bool on = false;
+    if (napi_get_value_bool(env, get(env, options, "renew"), &on) != napi_ok) return 0;
+    return on ? 1 : QL_RENEW_OFF;
+}
+
 static ql_service *open_with(napi_env env, napi_value uris, napi_value given, ql_error *error) {
     char *texts[] = {string(env, uris, NULL), string(env, get(env, given, "label"), NULL),
                      string(env, get(env, given, "clientName"), NULL),
                      string(env, get(env, given, "prefix"), NULL)};
     ql_service_options options = {
         .size = sizeof options,
-        .max_ttl = integer(env, get(env, given, "maxTtl")),
-        .node_timeout = integer(env, get(env, given, "nodeTimeout")),
-        .connect_timeout = integer(env, get(env, given, "connectTimeout")),
-        .min_validity = integer(env, get(env, given, "minValidity")),
-        .drain_timeout = integer(env, get(env, given, "drainTimeout")),
-        .fence_retention = integer(env, get(env, given, "fenceRetention")),
-        .retry_delay = integer(env, get(env, given, "retryDelay")),
-        .retry_delay_max = integer(env, get(env, given, "retryDelayMax")),
+        .max_ttl = service_time(env, given, "maxTtl"),
+        .node_timeout = service_time(env, given, "nodeTimeout"),
+        .connect_timeout = service_time(env, given, "connectTimeout"),
+        .min_validity = service_time(env, given, "minValidity"),
+        .drain_timeout = service_time(env, given, "drainTimeout"),
+        .fence_retention = service_time(env, given, "fenceRetention"),
+        .retry_delay = service_time(env, given, "retryDelay"),
+        .retry_delay_max = service_time(env, given, "retryDelayMax"),
         .max_backlog = (size_t)integer(env, get(env, given, "maxBacklog")),
         .restart_guard = (ql_restart_guard)integer(env, get(env, given, "restartGuard")),
         .label = texts[1],
         .client_name = texts[2],
         .prefix = texts[3],
         .events = integer(env, get(env, given, "debug")) ? QL_EVENTS_DEBUG : QL_EVENTS_QUEUE};
-    napi_get_value_double(env, get(env, given, "driftFactor"), &options.drift_factor);
+    double drift = 0;
+    if (napi_get_value_double(env, get(env, given, "driftFactor"), &drift) == napi_ok) {
+        options.drift_factor = drift == 0 ? (double)QL_ZERO : drift;
+    }
     ql_service *locks = ql_open(texts[0], &options, error);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) free(texts[i]);
     return locks;
@@ -493,17 +510,17 @@ static ql_ticket *acquire_all(napi_env env, napi_value value, ql_service *locks,
     return ticket;
 }
 
-// args: service, name | names, ttl, wait, renew, renewEvery, maxHold, noFence, and then slots,
-// shared or period, again, runKey
+// args: service, name | names | handover, options, period
 static ql_ticket *acquire(napi_env env, Call call, ql_service *locks, const char *name,
                           const napi_value *args) {
+    const napi_value given = args[2];
     ql_acquire_options options = {.size = sizeof options,
-                                  .ttl = integer(env, args[2]),
-                                  .wait = integer(env, args[3]),
-                                  .renew = (int)integer(env, args[4]),
-                                  .renew_every = integer(env, args[5]),
-                                  .max_hold = integer(env, args[6]),
-                                  .no_fence = (int)integer(env, args[7])};
+                                  .ttl = integer(env, get(env, given, "ttl")),
+                                  .wait = integer(env, get(env, given, "wait")),
+                                  .renew = renewal(env, given),
+                                  .renew_every = integer(env, get(env, given, "every")),
+                                  .max_hold = integer(env, get(env, given, "maxHold")),
+                                  .no_fence = !integer(env, get(env, given, "fence"))};
     if (call == ADOPT) {
         char *handover = string(env, args[1], NULL);
         ql_ticket *ticket = ql_adopt(locks, handover, &options);
@@ -511,15 +528,15 @@ static ql_ticket *acquire(napi_env env, Call call, ql_service *locks, const char
         return ticket;
     }
     if (call == ONCE) {
-        char *key = string(env, args[10], NULL);
-        options.again = (int)integer(env, args[9]);
+        char *key = string(env, get(env, given, "runKey"), NULL);
+        options.again = (int)integer(env, get(env, given, "again"));
         options.run_key = *key == '\0' ? NULL : key;
-        ql_ticket *ticket = ql_once(locks, name, integer(env, args[8]), &options);
+        ql_ticket *ticket = ql_once(locks, name, integer(env, args[3]), &options);
         free(key);
         return ticket;
     }
-    options.slots = (int)integer(env, args[8]);
-    options.shared = (int)integer(env, args[9]);
+    options.slots = (int)integer(env, get(env, given, "slots"));
+    options.shared = (int)integer(env, get(env, given, "shared"));
     if (call == ACQUIRE) return ql_acquire(locks, name, &options);
     return acquire_all(env, args[1], locks, &options);
 }
@@ -564,6 +581,12 @@ static ql_ticket *begin(napi_env env, Call call, Service *service, const napi_va
             return ql_job_history(service->locks, name);
         case INSPECT:
             return ql_inspect(service->locks, name);
+        case OBSERVE_LEADER: {
+            char known[512];
+            const bool knows =
+                napi_get_value_string_utf8(env, args[2], known, sizeof known, NULL) == napi_ok;
+            return ql_observe_leader(service->locks, name, knows ? known : NULL);
+        }
         case NODES:
             return ql_nodes(service->locks);
         case CLOSE:
@@ -584,8 +607,8 @@ static ql_ticket *begin(napi_env env, Call call, Service *service, const napi_va
 
 // CALL(service, name | lock | slot, ...) returns the slot, or undefined if the service is closed.
 static napi_value start(napi_env env, napi_callback_info info) {
-    napi_value args[11], result;
-    size_t argc = 11;
+    napi_value args[4], result;
+    size_t argc = 4;
     void *data;
     napi_get_cb_info(env, info, &argc, args, NULL, &data);
     const Call call = (Call)(intptr_t)data;
@@ -660,6 +683,7 @@ NAPI_MODULE_INIT() {
                      {"endJob", start, END_JOB},
                      {"jobHistory", start, JOB_HISTORY},
                      {"inspect", start, INSPECT},
+                     {"observeLeader", start, OBSERVE_LEADER},
                      {"nodes", start, NODES},
                      {"close", start, CLOSE},
                      {"extendToken", start, EXTEND_TOKEN},

@@ -71,6 +71,11 @@ export interface AcquireOptions {
 
 export interface OnceOptions extends Omit<AcquireOptions, 'slots' | 'shared'> {
   /**
+   * Whether the job gets its lock as an argument. Set it for a job without a required parameter: true
+   * for a wrapper with `...args`, false for `report(day = today)`. Otherwise such a job warns.
+   */
+  passLock?: boolean
+  /**
    * Run the job once for each key, such as '2026-03' or the id of a payment. The period is then how
    * long a key is remembered.
    */
@@ -94,7 +99,7 @@ export interface Locks extends AsyncDisposable {
    * renewed by default. Throws `lost` if it has expired or was released, and `contended` if another
    * receiver has it because the text was delivered twice.
    */
-  adopt(handover: string, options?: Pick<AcquireOptions, 'ttl' | 'renew'>): Promise<Lock>
+  adopt(handover: string | Uint8Array, options?: Pick<AcquireOptions, 'ttl' | 'renew'>): Promise<Lock>
   /**
    * Acquires a lock, calls `work`, and releases the lock. Extends it until then, unless you pass
    * `renew: false`. Returns what `work` returns. Throws what `work` throws, or else a LockError
@@ -110,13 +115,18 @@ export interface Locks extends AsyncDisposable {
    * successful run was invoked less than five sixths of a period before this call, or after it.
    *
    * A run that throws does not count. What it returns does not matter: `false` is a success too. A
-   * job with a required parameter gets the lock, which is always renewed.
+   * job with a required parameter gets the lock, which is always renewed. For other jobs, set `passLock`.
    */
   once(name: string, period: number, job: (lock: Lock) => unknown, options?: OnceOptions): Promise<Run>
   /** The last runs of a job, and whether it is overdue. */
   jobHistory(name: string): Promise<JobHistory>
   /** Takes part in the election `name`. A leader that dies is replaced after `ttl` (10000). */
   elect(name: string, options?: { ttl?: number }): Election
+  /**
+   * Yields who leads the election `name`, and then each change, without taking part. `holder` is null
+   * while nobody leads, and `heldBy` shows the leader's label. Asks the servers twice a second.
+   */
+  observeLeader(name: string, options?: { signal?: AbortSignal }): AsyncGenerator<Inspection, never>
   /** Asks every server who holds a lock. Throws `no_quorum` if too few reply. */
   inspect(name: string): Promise<Inspection>
   /** The state of every server. */
@@ -173,7 +183,7 @@ export interface ElectionEvents {
   elected: (term: number, signal: AbortSignal) => void
   /** It no longer leads. Not emitted after resign(). */
   lost: () => void
-  /** It no longer takes part: an option or a password is wrong, or a listener threw. */
+  /** It no longer takes part: an option or a password is wrong, or a listener threw or rejected. */
   error: (error: Error) => void
 }
 
@@ -193,7 +203,7 @@ export interface Lock extends AsyncDisposable {
   readonly fences: readonly number[]
   /** The place in a semaphore, from 0 to `slots` - 1. null: this is an ordinary lock. */
   readonly slot: number | null
-  /** With the token another process can extend or release the lock. */
+  /** With the token another process can extend or release the lock. With several names, use `tokens`. */
   readonly token: string
   /** The token of each lock, in the order of `names`. */
   readonly tokens: readonly string[]

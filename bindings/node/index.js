@@ -67,9 +67,9 @@ function text(value, what) {
   return value
 }
 
-/** A time in milliseconds. The addon takes whole numbers, and 0 for the default. */
+/** A time in milliseconds. The addon takes whole numbers, and undefined for the default. */
 function time(value, what, least = 1) {
-  if (value === undefined) return 0
+  if (value === undefined) return undefined
   if (typeof value !== 'number' || Number.isNaN(value)) {
     refuse(`${what} must be a number of milliseconds, not ${shown(value)}`)
   }
@@ -89,38 +89,55 @@ function check(options, known, what = 'the options must be') {
 
 const forAll = ['ttl', 'wait', 'renew', 'fence', 'signal']
 const forAcquire = [...forAll, 'slots', 'shared']
-const forOnce = [...forAll, 'runKey', 'again']
+const forOnce = [...forAll, 'runKey', 'again', 'passLock']
 const forRenew = ['every', 'maxHold']
 const forConnect = ['maxTtl', 'nodeTimeout', 'connectTimeout', 'minValidity', 'drainTimeout',
   'fenceRetention', 'restartGuard', 'label', 'driftFactor', 'retryDelay', 'retryDelayMax', 'maxBacklog',
   'clientName', 'prefix', 'debug']
 const restartGuards = ['automatic', 'strict', 'off']
 
-/** The options of an acquire, as the addon wants them. Throws if the signal is aborted. */
-function numbers({ ttl, wait, renew = false, fence = true, signal }) {
+/** Throws if the signal is aborted. */
+function checkSignal(signal) {
   if (signal != null && typeof signal.addEventListener !== 'function') {
     refuse(`signal must be an AbortSignal, not ${shown(signal)}`)
   }
   if (signal?.aborted) throw signal.reason
-  const { every, maxHold } = typeof renew === 'boolean' ? {} : check(renew, forRenew, 'renew must be a boolean or')
-  return [time(ttl, 'ttl', 10), time(wait, 'wait', 0), renew ? 1 : 0, time(every, 'renew.every'),
-    time(maxHold, 'renew.maxHold'), 1 - flag(fence, 'fence')]
+}
+
+/** The options of an acquire, as the addon reads them. */
+function acquireOptions({ ttl, wait, renew, fence = true, signal, slots, shared = false, runKey, again = false }) {
+  checkSignal(signal)
+  const plain = renew === undefined || typeof renew === 'boolean'
+  const { every, maxHold } = plain ? {} : check(renew, forRenew, 'renew must be a boolean or')
+  return {
+    ttl: time(ttl, 'ttl', 10),
+    wait: time(wait, 'wait', 0),
+    renew: plain ? renew : true,
+    every: time(every, 'renew.every'),
+    maxHold: time(maxHold, 'renew.maxHold'),
+    fence: flag(fence, 'fence'),
+    slots,
+    shared: flag(shared, 'shared'),
+    runKey,
+    again: flag(again, 'again'),
+  }
 }
 
 /** The options of connect(), as the addon wants them. */
 function serviceOptions(options) {
-  const { restartGuard = 'automatic', label = '', clientName = 'quorumlock', driftFactor = 0.01,
+  const { restartGuard = 'automatic', label = '', clientName = 'quorumlock', driftFactor,
     maxBacklog = 1024, prefix = '', debug = false, ...times } = check(options, forConnect)
-  for (const name in times) times[name] = time(times[name], name, name === 'minValidity' ? 0 : 1)
+  for (const name in times) times[name] = time(times[name], name, 0)
   const guard = restartGuards.indexOf(restartGuard === 'auto' ? 'automatic' : restartGuard)
   if (guard < 0) refuse(`restartGuard must be one of ${restartGuards.join(', ')}`)
-  if (typeof driftFactor !== 'number') refuse(`driftFactor must be a number, not ${shown(driftFactor)}`)
+  if (driftFactor !== undefined && typeof driftFactor !== 'number') {
+    refuse(`driftFactor must be a number, not ${shown(driftFactor)}`)
+  }
   if (!Number.isInteger(maxBacklog) || maxBacklog < 1) {
     refuse(`maxBacklog must be a positive whole number, not ${shown(maxBacklog)}`)
   }
   return { ...times, restartGuard: guard, label: text(label, 'label'), clientName: text(clientName, 'clientName'),
-    driftFactor: driftFactor === 0 ? Number.MIN_VALUE : driftFactor, maxBacklog, prefix: text(prefix, 'prefix'),
-    debug: flag(debug, 'debug') }
+    driftFactor, maxBacklog, prefix: text(prefix, 'prefix'), debug: flag(debug, 'debug') }
 }
 
 const uriText = (uri, what) => text(uri instanceof URL ? uri.href : uri, what)
@@ -334,6 +351,10 @@ class Lock {
 
 // ---- leader election ----
 
+/** What work throws when its signal is aborted. Some libraries have an error of their own for that. */
+const isAbort = (error, signal) =>
+  signal.aborted && (error?.cause === signal.reason || /Abort|Cancel/.test(error?.name))
+
 class Election extends EventEmitter {
   #lock = null
   #resigned = new AbortController()
@@ -344,13 +365,19 @@ class Election extends EventEmitter {
   #announce = null // Set while no listener knows of the current term.
 
   constructor(service, name, ttl) {
-    super()
+    super({ captureRejections: true })
     this.name = name
     warnOfOtherEvents(this, ['elected', 'lost'])
     this.on('newListener', (event) => {
       if (event !== 'elected') return
       this.#asked = true
-      process.nextTick(() => this.#announce?.())
+      process.nextTick(() => {
+        try {
+          this.#announce?.()
+        } catch (error) {
+          this.#fail(error)
+        }
+      })
     })
     const keepAlive = setInterval(() => {}, 3600_000)
     this.#ended = this.#takePart(service, ttl).catch((error) => {
@@ -382,11 +409,26 @@ class Election extends EventEmitter {
 
   get term() { return this.leads ? this.#lock.fence : 0 }
 
+  /** An async listener has failed. Only those of `elected` have a signal. */
+  [EventEmitter.captureRejectionSymbol](error, event, term, signal) {
+    if (event === 'error') return void Promise.reject(error)
+    if (signal !== undefined && isAbort(error, signal)) return
+    if (!signal?.aborted || this.#resigned.signal.aborted) return void this.#fail(error)
+    process.emitWarning(`The leader of "${this.name}" failed after it had lost term ${term}: ${error?.message}`,
+      { type: 'LockWarning', code: 'QUORUMLOCK_ELECTION' })
+  }
+
+  /** Without a listener for `error`, the rejection stays unhandled. */
+  async #fail(error) {
+    await this.resign()
+    this.emit('error', error)
+  }
+
   async #takePart(service, ttl) {
     const { signal } = this.#resigned
     while (!signal.aborted) {
       const result = await done(service, native.campaign(service.handle, this.name, ttl), signal)
-      if (result.error === 'contended' || result.error === 'expired') continue
+      if (result.error === 'expired') continue // The term ended while the event loop was busy.
       const handle = value(result, this.name)
       const lock = this.#lock = new Lock(service, handle, [this.name])
       const lost = done(service, native.lost(service.handle, handle)).catch(() => {})
@@ -472,23 +514,19 @@ class Locks extends EventEmitter {
 
   async #acquire(name, options) {
     const service = this.#service
-    const { slots, shared = false, renew, signal } = check(options, forAcquire)
+    const { slots, signal } = check(options, forAcquire)
     if (slots !== undefined && !(Number.isInteger(slots) && slots >= 1 && slots <= 1000)) {
       refuse(`slots must be a whole number within 1 .. 1000, not ${shown(slots)}`, RangeError)
     }
     if (!Array.isArray(name)) {
-      const slot = native.acquire(service.handle, text(name, 'the name'), ...numbers(options), slots ?? 0,
-        flag(shared, 'shared'))
+      const slot = native.acquire(service.handle, text(name, 'the name'), acquireOptions(options))
       const handle = value(await done(service, slot, signal), name)
       return new Lock(service, handle, [slots ? native.resource(handle) : name])
     }
     if (slots) refuse('slots is for a single name, not for several')
     if (name.length > 100) refuse(`there are ${name.length} names; 1 .. 100 are possible`, RangeError)
     const names = Array.from(name, (each) => text(each, 'a name'))
-    // Several locks are renewed until you have them all.
-    if (renew === false) options = { ...options, renew: { maxHold: 1 } }
-    const slot = native.acquireAll(service.handle, names.map((each) => `${each}\0`).join(''), ...numbers(options), 0,
-      flag(shared, 'shared'))
+    const slot = native.acquireAll(service.handle, names.map((each) => `${each}\0`).join(''), acquireOptions(options))
     return new Lock(service, value(await done(service, slot, signal), names), names)
   }
 
@@ -499,9 +537,9 @@ class Locks extends EventEmitter {
 
   async #adopt(handover, options) {
     const service = this.#service
-    const { ttl, renew = true } = check(options, ['ttl', 'renew'])
-    const slot = native.adopt(service.handle, text(handover, 'the handover'),
-      ...numbers({ ttl, renew: renew === false ? { maxHold: 1 } : renew }))
+    check(options, ['ttl', 'renew'])
+    if (types.isUint8Array(handover)) handover = new TextDecoder().decode(handover)
+    const slot = native.adopt(service.handle, text(handover, 'the handover'), acquireOptions(options))
     const handle = value(await done(service, slot), handover)
     const names = []
     for (let name; (name = native.resource(handle, names.length)) !== undefined;) names.push(name)
@@ -549,22 +587,27 @@ class Locks extends EventEmitter {
 
   async #once(name, period, job, options) {
     checkRunsWhenCalled(job, 'once(name, period, job)')
-    const { wait = 24 * 3600_000, renew, signal, runKey = '', again = false } = check(options, forOnce)
+    const { wait = 24 * 3600_000, renew, signal, passLock } = check(options, forOnce)
+    const passes = flag(passLock ?? job.length > 0, 'passLock')
     // `runKey: process.env.UNSET` must not mean "no key".
     if ('runKey' in options && text(options.runKey, 'runKey') === '') refuse('runKey is empty')
     if (renew === false) warnOnce('QUORUMLOCK_IGNORED', 'once() always renews its lock, despite `renew: false`.', 'renew')
     const service = this.#service
-    const slot = native.once(service.handle, text(name, 'the name'), ...numbers({ ...options, wait, renew: renew || true }),
-      time(period, 'the period'), flag(again, 'again'), runKey)
+    const slot = native.once(service.handle, text(name, 'the name'), acquireOptions({ ...options, wait, renew: renew || true }),
+      time(period, 'the period'))
     const turn = value(await done(service, slot, signal), name)
     if (!types.isExternal(turn)) return { ran: false, ...turn }
+    // A wrapper with `...args` needs the lock, and `report(day = today)` must not get it. Both have the length 0.
+    if (!passes && passLock === undefined) {
+      warnOnce('QUORUMLOCK_JOB_LOCK', `The job "${name}" runs under its lock, but does not get it as an argument, because ` +
+        'it declares no parameter. Declare one, or set `passLock` to true or false.')
+    }
     // The service keeps the lock, which must not become garbage while the job runs.
     const lock = new Lock(service, turn, [name])
     service.jobs.add(lock)
     try {
       try {
-        // `report(day = today)` does not ask for the lock.
-        warnIfUnfinished(await (job.length > 0 ? job(lock) : job()), name)
+        warnIfUnfinished(await (passes ? job(lock) : job()), name)
       } catch (error) {
         await done(service, native.endJob(service.handle, slot, 0)).catch(() => {})
         throw error
@@ -583,6 +626,18 @@ class Locks extends EventEmitter {
   elect(name, options = {}, work = undefined) {
     checkNoFunction(work, 'elect()', 'listen for the event "elected"')
     return new Election(this.#service, text(name, 'the name'), time(check(options, ['ttl']).ttl, 'ttl', 10))
+  }
+
+  async *observeLeader(name, options = {}) {
+    const service = this.#service
+    const { signal } = check(options, ['signal'])
+    for (let known; ;) {
+      checkSignal(signal)
+      const slot = native.observeLeader(service.handle, text(name, 'the name'), known)
+      const leader = value(await done(service, slot, signal), name)
+      known = leader.holder ?? ''
+      yield leader
+    }
   }
 
   async inspect(name) {

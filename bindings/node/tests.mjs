@@ -79,7 +79,7 @@ async function run(program, ...flags) {
 
 async function play({ options, steps }) {
   const own = await new Servers().start()
-  const service = connect(own.uris, { nodeTimeout: options?.node_timeout })
+  let service = connect(own.uris, { nodeTimeout: options?.node_timeout })
   const named = {}
   const outcome = async (promise, ok = 'ok') => {
     try {
@@ -128,6 +128,27 @@ async function play({ options, steps }) {
       }).then(({ ran }) => (ran ? 'ran' : 'skipped'), (e) => (e === failure ? 'ran' : e.code))
       assert.equal(result, step.expect)
     },
+    password: (step) => own.send(`CONFIG SET requirepass ${step.value}`, step.servers),
+    async open(step) {
+      const camel = ([name, ms]) => [name.replace(/_(.)/g, (_, letter) => letter.toUpperCase()), ms]
+      const replace = async (old) => {
+        service = connect(own.uris, Object.fromEntries(Object.entries(step.options).map(camel)))
+        await old.close()
+      }
+      assert.equal(await outcome(replace(service)), step.expect)
+    },
+    async adopt({ lock, ttl, renew, as, expect }) {
+      named[as] = await outcome(service.adopt(Buffer.from(named[lock].handOver()), { ttl, renew }))
+      assert.equal(typeof named[as] === 'string' ? named[as] : 'ok', expect)
+    },
+    elect({ name, as }) {
+      const election = service.elect(name)
+      named[as] = { election, elected: outcome(once(election, 'elected').then(() => 'yes')) }
+    },
+    leads: async (step) => assert.equal(
+      await Promise.race([named[step.election].elected, sleep(step.within, 'no', { ref: false })]), step.expect),
+    resign: (step) => named[step.election].election.resign(),
+    leader: async (step) => assert.equal((await service.observeLeader(step.name).next()).value.holder !== null, step.expect),
     close: () => service.close(),
   }
   try {
@@ -233,6 +254,15 @@ test('once() runs a job once for each key, whatever it returns', async () => {
   for (const runKey of ['', undefined]) await assert.rejects(locks.once('keys', 60_000, () => {}, { runKey }), /runKey/)
 })
 
+test('a wrapped job gets its lock with passLock, and warns without it', async () => {
+  const job = '(...args) => console.log(typeof args[0]?.fence)'
+  for (const [passLock, printed, warning] of [[true, 'number', /^$/], [false, 'undefined', /^$/], [undefined, 'undefined', /passLock/]]) {
+    const { stdout, stderr } = await run(`await connect('memory:').once('a', 60_000, ${job}, { passLock: ${passLock} })`)
+    assert.equal(stdout.trim(), printed)
+    assert.match(stderr, warning)
+  }
+})
+
 // ---- cancelling ----
 
 test('a signal cancels a waiting acquire with its reason', async () => {
@@ -293,7 +323,7 @@ test('wrong arguments are refused, and the message names them', async () => {
   await refused(() => locks.acquire('a', null), /ttl: 30_000.*null/)
   await refused(() => locks.acquire('a', { ttl: '30s' }), /ttl.*'30s'/)
   for (const ttl of [0, 0.5, -1]) await refused(() => locks.acquire('a', { ttl }), /ttl.*at least 10 ms/)
-  await refused(() => locks.acquire('a', { ttl: 300_000 }), /60 s \(maxTtl\)/)
+  await refused(() => locks.acquire('a', { ttl: 90_000_000 }), /ttl.*within 10 ms/)
   await refused(() => locks.acquire('a', { renew: { every: 0 } }), /renew\.every.*at least 1 ms/)
   for (const slots of [0, 1.5, 2 ** 32]) await refused(() => locks.acquire('a', { slots }), /slots.*1 \.\. 1000/)
   await refused(() => locks.acquire('a', { signal: new AbortController() }), /signal.*AbortSignal/)
@@ -475,8 +505,42 @@ test('one process leads at a time', async () => {
   assert(second.leads && !first.leads)
   await second.resign()
   await gone('leader')
-  const [error] = await once(locks.elect('leader', { ttl: 3600_000 }), 'error')
-  assert.match(error.message, /maxTtl/)
+  const [error] = await once(locks.elect('leader', { ttl: 90_000_000 }), 'error')
+  assert.match(error.message, /ttl/)
+})
+
+test('the end of a term aborts an async listener, which is no failure', async () => {
+  const election = locks.elect('aborted', { ttl: 2000 })
+  let terms = 0
+  election.on('elected', (term, signal) => sleep(60_000, terms++, { signal }))
+  await eventually(() => terms > 0)
+  await servers.send('DEL aborted')
+  await eventually(() => terms > 1)
+  await election.resign()
+})
+
+test('a leader whose listener fails resigns, also if the listener comes late', async () => {
+  const mine = new Error('mine')
+  for (const listener of [async () => { throw mine }, () => { throw mine }]) {
+    const election = locks.elect('fails')
+    await eventually(async () => (await locks.inspect('fails')).holder)
+    assert.deepEqual(await once(election.on('elected', listener), 'error'), [mine])
+    assert.equal(election.leads, false)
+    await gone('fails')
+  }
+})
+
+test('a follower sees who leads', async () => {
+  const other = connect(servers.uris, { label: 'web-1' })
+  const controller = new AbortController()
+  const leaders = locks.observeLeader('observed', { signal: controller.signal })
+  assert.equal((await leaders.next()).value.holder, null)
+  other.elect('observed').on('elected', () => {})
+  assert.match((await leaders.next()).value.heldBy, /web-1/)
+  await other.close()
+  assert.equal((await leaders.next()).value.holder, null)
+  setImmediate(() => controller.abort())
+  await assert.rejects(leaders.next(), { name: 'AbortError' })
 })
 
 // ---- the end of a process, of a worker, and of a lock that nobody needs ----
@@ -589,7 +653,24 @@ test('require() and import give the same', () => {
   assert.equal(createRequire(import.meta.url)('quorumlock').connect, connect)
 })
 
-test('the examples in README.md fit the types and run', async () => {
+/** Runs an example whose work throws, in a process that survives that. */
+async function checkFailingWork(name) {
+  const example = readFileSync(`${name}.mjs`, 'utf8')
+  const failing = example.replace(/console\.log\(|setTimeout\(/g, 'fail(')
+  if (failing === example) return
+  writeFileSync('failing.mjs', failing)
+  const own = await new Servers().start()
+  const { stdout } = await run(`
+    Symbol.asyncDispose ??= Symbol.for('Symbol.asyncDispose')
+    process.env.QUORUMLOCK_NODES = '${own.uris}'
+    globalThis.fail = () => { throw new Error('mine') }
+    const error = await new Promise((resolve) => { process.on('unhandledRejection', resolve); import('./failing.mjs') })
+    const { holder } = await connect().inspect(${example.match(/\.(?:using|acquire|once|elect)\(('.*?')/)[1]})
+    console.log(error.message, holder)`).finally(() => own.stop())
+  assert.equal(stdout, 'mine null\n', example)
+}
+
+test('the examples in README.md fit the types and run, also with work that throws', async () => {
   const examples = [...readFileSync('README.md', 'utf8').matchAll(/```js\n(.*?)```/gs)]
   assert(examples.length >= 4)
   const names = examples.map(([, text], i) => {
@@ -605,6 +686,7 @@ test('the examples in README.md fit the types and run', async () => {
   for (const name of names) {
     const { stdout } = await execute(process.execPath, ['--import', polyfill, `${name}.mjs`])
     outputs.push(stdout)
+    await checkFailingWork(name)
   }
   assert.match(outputs[0], /fencing token \d+\n99\n/)
   assert.match(outputs[2], /^true \d+/)

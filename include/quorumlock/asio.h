@@ -10,10 +10,12 @@
 
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include <quorumlock/detail/asio_waits.h>
+#include <quorumlock/detail/asio_with_lock.h>
 #include <quorumlock/lock_service.h>
 
 namespace quorumlock {
@@ -36,6 +38,21 @@ class AsioLocks {
 
     executor_type get_executor() const noexcept { return executor_; }
     LockService& service() const noexcept { return *locks_; }
+
+#ifdef QUORUMLOCK_ASIO_AWAITS
+    /// Acquires the lock, awaits work(const Lock&), releases the lock, and returns the work's
+    /// value. If the work throws, the lock is released and the exception passes on. If the lock is
+    /// lost, the work is cancelled, where Asio has cancellation. If several threads run the
+    /// context, await this on a strand.
+    ///
+    /// Errors: those of acquire(), and the work did not start. Or `lost`, after the work has ended.
+    template <class F, class T = typename std::invoke_result_t<F&, const Lock&>::value_type>
+    [[nodiscard]] QUORUMLOCK_ASIO::awaitable<Result<T>> with_lock(std::string_view resource,
+                                                                  AcquireOptions options,
+                                                                  F work) const {
+        return detail::asio_with_lock<T>(*this, std::string(resource), options, std::move(work));
+    }
+#endif
 
     /// LockService::acquire(). Completes with a Result<Lock>.
     template <class Token>
@@ -76,7 +93,7 @@ class AsioLocks {
     }
 
     /// Completes with the error `lost` when the lock is lost. It does not complete if you release
-    /// the lock, so cancel it then. `work() || async_lost(lock, use_awaitable)` does that for you.
+    /// the lock, so cancel it then. To stop your work after a loss, use with_lock().
     template <class Token>
     auto async_lost(const Lock& lock, Token&& token) const {
         const Error error(Errc::lost, "the lock on " + std::string(lock.resource()) + " was lost");

@@ -95,6 +95,9 @@ typedef enum ql_event_mode {
     QL_EVENTS_DEBUG = 2  /* The same, with a log line for every call and every reply. */
 } ql_event_mode;
 
+/* In ql_service_options, 0 selects the default. For a time or a drift_factor of zero, use this. */
+#define QL_ZERO INT64_MIN
+
 /* The options of a service. Set `size` to sizeof(ql_service_options), and what you don't need to 0
  * or NULL: that is the default. ServiceOptions in options.h explains each and has the bounds. */
 typedef struct ql_service_options {
@@ -171,6 +174,9 @@ size_t ql_metrics(const ql_service *service, char *text, size_t size);
 
 /* ---- operations ---- */
 
+/* For `renew`: don't extend the lock, although ql_acquire_all() and ql_adopt() do by default. */
+#define QL_RENEW_OFF INT32_MIN
+
 /* The options of one acquire. Set `size` to sizeof(ql_acquire_options), and what you don't need to
  * 0: that is the default. */
 typedef struct ql_acquire_options {
@@ -196,21 +202,25 @@ ql_ticket *ql_acquire(ql_service *service, const char *resource, const ql_acquir
 /* Acquires several locks, all or none: 1 .. 100 names, each one once. Callers that name them in
  * another order do not block each other for ever. The result is one ql_lock that stands for all: it
  * is held as long as all of them are. The locks are renewed, because the first must not expire
- * while you wait for the last. With max_hold = 1 the renewal stops once you have them all. */
+ * while you wait for the last. With QL_RENEW_OFF the renewal stops once you have them all. */
 QL_NODISCARD
 ql_ticket *ql_acquire_all(ql_service *service, const char *const *names, size_t count,
                           const ql_acquire_options *options);
 /* Makes a lock of what ql_hand_over() returned in another process: take it with ql_take_lock(). It
- * is renewed; with max_hold = 1 it is not. Of `options`, only ttl, renew_every and max_hold apply.
+ * is renewed; with QL_RENEW_OFF it is not. Of `options`, only ttl and those of renewal apply.
  * QL_LOST: it has expired or was released. QL_CONTENDED: another receiver has it. */
 QL_NODISCARD
 ql_ticket *ql_adopt(ql_service *service, const char *handover, const ql_acquire_options *options);
 /* Leader election. Waits until this process leads. The result is a renewed lock: you lead while
  * ql_held() returns 1, and ql_fence() is your term. ql_lock_free() resigns. After ql_lost(), and
- * after the results QL_CONTENDED and QL_EXPIRED, call this again. A leader that dies is replaced
- * after `ttl`; 0: 10 s. */
+ * after the result QL_EXPIRED, call this again. Every other error is final, such as
+ * QL_REJECTED_BY_SERVER for a wrong password. A leader that dies is replaced after `ttl`; 0: 10 s.
+ */
 QL_NODISCARD
 ql_ticket *ql_campaign(ql_service *service, const char *name, int64_t ttl);
+/* Finds out who leads, without taking part. The result: ql_inspection_of(). Pass its `holder` as
+ * `known` to wait for a change, or NULL at first. See observe_leader() in election.h. */
+ql_ticket *ql_observe_leader(ql_service *service, const char *name, const char *known);
 /* Extends or releases a lock by its token, for example one that another process acquired. */
 ql_ticket *ql_extend_token(ql_service *service, const char *resource, const char *token,
                            int64_t ttl);

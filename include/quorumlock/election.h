@@ -11,30 +11,37 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <stop_token>
 #include <string>
+#include <string_view>
 
 #include <quorumlock/error.h>
+#include <quorumlock/lock_service.h>
 #include <quorumlock/time.h>
 
 namespace quorumlock {
-
-class LockService;
 
 /// What an Election calls, and how fast a leader is replaced. The functions are called one at a
 /// time on a thread of the service, or in your libuv loop. They must not throw, and should
 /// return soon: while one runs, the next one waits. on_lost does not wait for other callbacks of
 /// the service, so it may run at the same time as these. Don't end another Election in it.
 struct ElectionOptions {
-    /// A leader that dies is replaced after this time. 10 ms .. ServiceOptions::max_ttl.
+    /// A leader that dies is replaced after this time. See AcquireOptions::ttl.
     Nanos ttl = std::chrono::seconds(10);
     /// This process leads now. `term` is larger than that of every leader before. Send it with all
     /// that you write, so that what you write to can refuse a former leader.
     std::function<void(std::uint64_t term)> on_elected{};
     /// This process no longer leads, and takes part again. Not called after resign().
     std::function<void()> on_lost{};
-    /// This process no longer takes part: the service was closed, or an option or a URI is wrong,
-    /// or the nodes cannot renew a lock (Dapr). Without this function, a mistake goes to stderr.
+    /// This process no longer takes part: the service was closed, an option, a URI or the password
+    /// is wrong, or the nodes cannot renew a lock (Dapr). Without this function, a mistake goes to
+    /// stderr.
     std::function<void(const Error& why)> on_end{};
+    /// Like on_elected, for a leader's loop. `stop` is stopped as soon as the term ends, also by
+    /// resign(), and even while this function runs. A loop in here holds up the service's other
+    /// callbacks, but not its renewals; to avoid that, pass `stop` to a thread of your own.
+    std::function<void(std::uint64_t term, std::stop_token stop)> on_term{};
 };
 
 /// Takes part in an election until it is destroyed. While another process leads, or too few servers
@@ -65,5 +72,16 @@ class Election {
     class Candidate;
     std::shared_ptr<Candidate> candidate_;
 };
+
+/// Finds out who leads, without taking part. Inspection::holder is different for each term, and
+/// empty while nobody leads. Inspection::held_by shows the leader's ServiceOptions::label.
+///
+/// Pass the last `holder` as `known` to wait for a change. This asks the servers twice a second,
+/// so it may miss a shorter term, and `stop` may take that long. It waits while too few reply.
+///
+/// Errors: `rejected_by_server`, `unsupported` (Dapr), `cancelled`, `closed`, `invalid_argument`.
+[[nodiscard]] Operation<Inspection> observe_leader(LockService& locks, std::string_view name,
+                                                   std::optional<std::string_view> known = {},
+                                                   std::stop_token stop = {});
 
 }  // namespace quorumlock

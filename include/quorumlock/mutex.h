@@ -18,7 +18,7 @@
 namespace quorumlock {
 
 struct MutexOptions {
-    /// If your process dies, others get the lock after this time. 10 ms .. ServiceOptions::max_ttl.
+    /// If your process dies, others get the lock after this time. See AcquireOptions::ttl.
     Nanos ttl = std::chrono::seconds(30);
     /// Renewal stops this long after the mutex was locked. See Renewal::max_hold.
     Nanos max_hold{0};
@@ -28,10 +28,11 @@ struct MutexOptions {
 /// it. Unlike a local mutex it can be lost, so check held() and send fence() with your writes.
 ///
 /// Threads may share one object. Each must unlock what it has locked; otherwise the program prints
-/// the mistake and aborts. The threads of one object exclude each other even after a loss.
+/// the mistake and aborts. The threads of one object exclude each other even after a loss. If a
+/// thread exits without unlocking, its lock is released, with a warning.
 ///
 /// The functions that lock throw a LockException for every error but a lock that is taken. Its code
-/// is `would_deadlock` if the thread has locked this object already, or is the service's callback
+/// is `would_deadlock` if the thread has locked this name already, or is the service's callback
 /// thread. The LockService must outlive the mutex, and must not be moved.
 class Mutex {
   public:
@@ -88,7 +89,7 @@ class Mutex {
     bool try_for(bool shared, Seconds wait);
 
     class State;
-    std::unique_ptr<State> state_;
+    std::shared_ptr<State> state_;
 };
 
 /// The re-entrant form. The thread that has locked this object may lock it again, and the last

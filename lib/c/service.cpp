@@ -3,11 +3,13 @@
 #include <cerrno>
 #include <cstring>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <system_error>
 #include <utility>
 
+#include <quorumlock/detail/for_c.h>
 #include <quorumlock/detail/own_callbacks.h>
 #include <quorumlock/election.h>
 #include <quorumlock/handover.h>
@@ -27,7 +29,7 @@ namespace {
 Nanos ms(std::int64_t count) { return clamped<std::chrono::milliseconds>(count); }
 
 void set(Nanos& option, std::int64_t given) {
-    if (given != 0) option = ms(given);
+    if (given != 0) option = given == QL_ZERO ? Nanos{0} : ms(given);
 }
 
 /// Copies the caller's struct, whose size depends on the caller's header. If that header is older,
@@ -69,6 +71,7 @@ Result<ServiceOptions> service_options(const Result<ql_service_options>& all) {
     set(options.retry_delay, all->retry_delay);
     set(options.retry_delay_max, all->retry_delay_max);
     if (all->drift_factor != 0) options.drift_factor = all->drift_factor;
+    if (all->drift_factor == static_cast<double>(QL_ZERO)) options.drift_factor = 0;
     if (all->max_backlog != 0) options.max_backlog = all->max_backlog;
     switch (all->restart_guard) {
         case QL_GUARD_AUTOMATIC:
@@ -94,10 +97,12 @@ enum class Takes : std::uint8_t { nothing, slots, run_key };
 /// `given` may be null. An option that the operation cannot honour is refused.
 Result<ql_acquire_options> checked_options(const ql_acquire_options* given, Takes takes) {
     auto all = whole(given, "ql_acquire_options");
-    // C++ reads -1 ms as milliseconds::max(). Here it is likely a deadline that has just passed.
     if (all && (all->wait < 0 || all->max_hold < 0)) {
         return Error(Errc::invalid_argument,
                      std::string(all->wait < 0 ? "wait" : "max_hold") + " must not be negative");
+    }
+    if (all && all->renew == QL_RENEW_OFF && (all->renew_every != 0 || all->max_hold != 0)) {
+        return Error(Errc::invalid_argument, "renew_every or max_hold is set, but renew is off");
     }
     if (all && all->slots != 0 && takes != Takes::slots) {
         return Error(Errc::invalid_argument,
@@ -112,13 +117,29 @@ Result<ql_acquire_options> checked_options(const ql_acquire_options* given, Take
     return all;
 }
 
-AcquireOptions acquire_options(const ql_acquire_options& all) {
+Renewal renewal_of(const ql_acquire_options& all, bool by_default) {
+    if (all.renew == QL_RENEW_OFF) return false;
+    if (all.renew == 0 && all.renew_every == 0 && all.max_hold == 0) return by_default;
+    return {ms(all.renew_every), ms(all.max_hold)};
+}
+
+/// Several locks are always renewed until the caller has them all.
+Result<std::vector<Lock>> end_renewals(Result<std::vector<Lock>> locks) {
+    if (!locks) return locks;
+    for (const Lock& lock : *locks) detail::stop_renewing(lock);
+    return locks;
+}
+
+/// A default TTL follows a smaller max_ttl.
+Nanos ttl_of(std::int64_t given, Nanos by_default, Nanos max_ttl) {
+    return given != 0 ? ms(given) : std::min(by_default, max_ttl);
+}
+
+AcquireOptions acquire_options(const ql_acquire_options& all, Nanos max_ttl) {
     AcquireOptions options;
-    set(options.ttl, all.ttl);
+    options.ttl = ttl_of(all.ttl, options.ttl, max_ttl);
     set(options.wait, all.wait);
-    if (all.renew != 0 || all.renew_every != 0 || all.max_hold != 0) {
-        options.renew = Renewal(ms(all.renew_every), ms(all.max_hold));
-    }
+    options.renew = renewal_of(all, false);
     options.fence = all.no_fence == 0;
     options.shared = all.shared != 0;
     return options;
@@ -149,6 +170,7 @@ struct ql_service {
     std::shared_ptr<c::Desk> desk;
     std::shared_ptr<c::Events> events;
     std::shared_ptr<PrometheusMetrics> metrics;
+    Nanos max_ttl;
 };
 
 struct ql_lock {
@@ -224,11 +246,12 @@ ql_service* ql_open(const char* uris, const ql_service_options* options, ql_erro
         auto metrics = std::make_shared<PrometheusMetrics>();
         all->observer =
             std::make_shared<Observers>(std::vector<std::shared_ptr<Observer>>{metrics, events});
+        const Nanos max_ttl = all->max_ttl;
         auto locks = LockService::open(text(uris), *std::move(all));
         if (!locks) return fail(locks.error());
         desk->runner = detail::run_callbacks_in_callers(*locks);
         return new ql_service{*std::move(locks), std::move(desk), std::move(events),
-                              std::move(metrics)};
+                              std::move(metrics), max_ttl};
     } catch (const std::exception& out_of_memory) {
         return fail(Error(Errc::no_quorum, out_of_memory.what()));
     }
@@ -298,10 +321,11 @@ ql_ticket* ql_acquire(ql_service* service, const char* resource,
         if (!all) return Operation<Lock>::ready(all.error());
         ticket.has_slot = all->slots != 0;
         if (ticket.has_slot) {
-            return service->locks.acquire_slot(text(resource), all->slots, acquire_options(*all),
-                                               stop);
+            return service->locks.acquire_slot(text(resource), all->slots,
+                                               acquire_options(*all, service->max_ttl), stop);
         }
-        return service->locks.acquire(text(resource), acquire_options(*all), stop);
+        return service->locks.acquire(text(resource), acquire_options(*all, service->max_ttl),
+                                      stop);
     });
 }
 
@@ -315,7 +339,10 @@ ql_ticket* ql_acquire_all(ql_service* service, const char* const* names, size_t 
         std::vector<std::string> all_names(names == nullptr ? 0
                                                             : std::min<std::size_t>(count, 101));
         std::transform(names, names + all_names.size(), all_names.begin(), text);
-        return service->locks.acquire_all(std::move(all_names), acquire_options(*all), stop);
+        auto locks = service->locks.acquire_all(std::move(all_names),
+                                                acquire_options(*all, service->max_ttl), stop);
+        if (all->renew != QL_RENEW_OFF) return locks;
+        return detail::and_then<std::vector<Lock>>(std::move(locks), end_renewals);
     });
 }
 
@@ -329,8 +356,8 @@ ql_ticket* ql_adopt(ql_service* service, const char* handover, const ql_acquire_
             return Locks::ready(
                 Error(Errc::invalid_argument, "wait, no_fence and shared are not for ql_adopt()"));
         }
-        AdoptOptions adopting{.renew = Renewal(ms(all->renew_every), ms(all->max_hold))};
-        set(adopting.ttl, all->ttl);
+        AdoptOptions adopting{.renew = renewal_of(*all, true)};
+        adopting.ttl = ttl_of(all->ttl, adopting.ttl, service->max_ttl);
         ticket.has_slot = true;  // If the name is that of a slot.
         return adopt_all(service->locks, text(handover), adopting);
     });
@@ -338,10 +365,18 @@ ql_ticket* ql_adopt(ql_service* service, const char* handover, const ql_acquire_
 
 ql_ticket* ql_campaign(ql_service* service, const char* name, int64_t ttl) {
     return ticket_for(service->desk, text(name), [&](ql_ticket& ticket) {
-        AcquireOptions options{
-            .ttl = ElectionOptions{}.ttl, .wait = limits::kMaxWait, .renew = true};
-        set(options.ttl, ttl);
-        return service->locks.acquire(text(name), options, ticket.begin_acquire());
+        return detail::campaign(service->locks, text(name),
+                                ttl_of(ttl, ElectionOptions{}.ttl, service->max_ttl),
+                                ticket.begin_acquire());
+    });
+}
+
+ql_ticket* ql_observe_leader(ql_service* service, const char* name, const char* known) {
+    return ticket_for(service->desk, text(name), [&](ql_ticket& ticket) {
+        ticket.stop = std::stop_source();
+        std::optional<std::string_view> holder;
+        if (known != nullptr) holder = known;
+        return observe_leader(service->locks, text(name), holder, ticket.stop.get_token());
     });
 }
 
@@ -380,7 +415,7 @@ ql_ticket* ql_once(ql_service* service, const char* job, int64_t period,
     return ticket_for(service->desk, text(job), [&](ql_ticket& ticket) {
         const auto all = checked_options(options, Takes::run_key);
         if (!all) return Operation<detail::JobTurn>::ready(all.error());
-        OnceOptions once = OnceOptions::from(acquire_options(*all));
+        OnceOptions once = OnceOptions::from(acquire_options(*all, service->max_ttl));
         once.key = text(all->run_key);
         once.again = all->again != 0;
         ticket.stop = std::stop_source();

@@ -1,25 +1,30 @@
 #include <quorumlock/mutex.h>
 
+#include <pthread.h>
+
 #include <algorithm>
 #include <atomic>
+#include <condition_variable>
 #include <map>
+#include <memory>
 #include <mutex>
-#include <shared_mutex>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "lib/base/text.h"
 #include "lib/service/service_ref.h"
 
 namespace quorumlock {
 
-class Mutex::State {
+class Mutex::State : public std::enable_shared_from_this<State> {
   public:
-    /// What one thread has locked. Only that thread uses it.
+    /// What one thread has locked. Only that thread changes it.
     struct Hold {
         Lock lock;
         bool shared = false;
         std::size_t depth = 1;
+        bool has_blocked_a_try = false;
     };
 
     State(LockService& locks, std::string name, MutexOptions options, bool recursive)
@@ -40,6 +45,22 @@ class Mutex::State {
         return found == holds_.end() ? nullptr : &found->second;
     }
 
+    void lock_without_limit(bool shared) {
+        if (own_hold() == nullptr) {
+            const std::shared_ptr<State> twin = blocking_twin(shared);
+            if (twin && &twin->locks_ == &locks_) throw LockException(twin_error());
+            if (recursive_ && lock_or_warn(shared)) return;
+        }
+        while (!lock(shared, limits::kMaxWait)) {
+        }
+    }
+
+    bool try_lock(bool shared, Nanos wait) {
+        if (lock(shared, wait)) return true;
+        if (wait == Nanos{0}) check_not_spinning(shared);
+        return false;
+    }
+
     /// False if the lock is taken.
     bool lock(bool shared, Nanos wait) {
         if (Hold* hold = own_hold()) return lock_again(*hold, shared, wait);
@@ -56,18 +77,15 @@ class Mutex::State {
             throw LockException(std::move(lock).error());
         }
         const Nanos left = wait - (BootClock::now() - start);
-        if (!(shared ? gate_.try_lock_shared_for(left) : gate_.try_lock_for(left))) return false;
-        if (!lock->held()) {
-            open_gate(shared);
-            return false;
-        }
-        try {
-            const std::lock_guard guard(mutex_);
-            holds_.emplace(std::this_thread::get_id(), Hold{*std::move(lock), shared});
-        } catch (...) {
-            open_gate(shared);
-            throw;
-        }
+        // A thread that has lost its lock may still be inside. This wait comes after that for the
+        // distributed lock, so the servers decide whose turn it is.
+        std::unique_lock guard(mutex_);
+        const auto may_enter = [&] {
+            return holds_.empty() || (shared && holds_.begin()->second.shared);
+        };
+        if (!hold_ended_.wait_for(guard, left, may_enter) || !lock->held()) return false;
+        this_thread().locked.push_back(weak_from_this());
+        holds_.emplace(std::this_thread::get_id(), Hold{*std::move(lock), shared});
         return true;
     }
 
@@ -76,17 +94,108 @@ class Mutex::State {
         if (hold == nullptr)
             detail::stop("the Mutex " + name_ + " was unlocked by a thread that has not locked it");
         if (--hold->depth > 0) return;
-        Lock lock = std::move(hold->lock);
-        const bool shared = hold->shared;
-        {
-            const std::lock_guard guard(mutex_);
-            holds_.erase(std::this_thread::get_id());
-        }
-        open_gate(shared);
-        (void)lock.release().get();
+        std::erase_if(this_thread().locked, [this](const std::weak_ptr<State>& each) {
+            return each.expired() || each.lock().get() == this;
+        });
+        (void)end_hold(*hold).release().get();
     }
 
   private:
+    /// What one thread has done with all mutexes.
+    struct Thread {
+        std::vector<std::weak_ptr<State>> locked;
+        std::weak_ptr<State> last_refused;
+        int spins = 0;
+    };
+    static constexpr int kMaxSpins = 16;
+    static constexpr Nanos kSuspiciousWait = std::chrono::seconds(10);
+
+    /// Not thread_local: a guard that is static or thread_local would unlock after its destructor.
+    static Thread& this_thread() {
+        static const pthread_key_t key = [] {
+            pthread_key_t made{};
+            if (::pthread_key_create(&made, on_thread_exit) != 0) throw std::bad_alloc();
+            return made;
+        }();
+        if (void* const known = ::pthread_getspecific(key)) return *static_cast<Thread*>(known);
+        auto thread = std::make_unique<Thread>();
+        if (::pthread_setspecific(key, thread.get()) != 0) throw std::bad_alloc();
+        return *thread.release();
+    }
+
+    /// Nobody else may unlock for this thread, and a new thread may get its id.
+    static void on_thread_exit(void* data) {
+        const std::unique_ptr<Thread> thread(static_cast<Thread*>(data));
+        for (const std::weak_ptr<State>& each : thread->locked) {
+            const std::shared_ptr<State> state = each.lock();
+            Hold* const hold = state ? state->own_hold() : nullptr;
+            if (hold == nullptr) continue;
+            detail::ServiceRef::warn("a thread exited without unlocking the Mutex " +
+                                     printable(state->name_) + ", so its lock is released");
+            state->end_hold(*hold);
+        }
+    }
+
+    Lock end_hold(Hold& hold) noexcept {
+        const std::lock_guard guard(mutex_);
+        Lock lock = std::move(hold.lock);
+        holds_.erase(std::this_thread::get_id());
+        hold_ended_.notify_all();
+        return lock;
+    }
+
+    /// Returns a mutex of this name with which this thread keeps itself out.
+    std::shared_ptr<State> blocking_twin(bool shared) const {
+        for (const std::weak_ptr<State>& each : this_thread().locked) {
+            std::shared_ptr<State> twin = each.lock();
+            const Hold* const hold = twin && twin->name_ == name_ ? twin->own_hold() : nullptr;
+            if (hold != nullptr && hold->lock.held() && !(shared && hold->shared)) return twin;
+        }
+        return nullptr;
+    }
+
+    Error twin_error() const {
+        return {Errc::would_deadlock, "this thread locks the name " + printable(name_) +
+                                          " twice; lock each name only once"};
+    }
+
+    /// After a failed try, std::lock() unlocks everything, locks the mutex that failed, and tries
+    /// the others. With one name twice that never ends. A single try must still return false.
+    void check_not_spinning(bool shared) {
+        Thread& thread = this_thread();
+        const std::shared_ptr<State> twin = blocking_twin(shared);
+        const bool fresh = twin && !std::exchange(twin->own_hold()->has_blocked_a_try, true);
+        thread.spins = fresh && twin == thread.last_refused.lock() ? thread.spins + 1 : 0;
+        thread.last_refused = weak_from_this();
+        if (thread.spins < kMaxSpins) return;
+        thread.spins = 0;
+        if (twin.get() != this) throw LockException(twin_error());
+        // With one object, this may also be a program's own check that it has locked.
+        if (!warned_.exchange(true)) detail::ServiceRef::warn(twin_error().message());
+    }
+
+    /// The holder may be waiting for this thread, in the belief that they share the lock.
+    bool lock_or_warn(bool shared) {
+        const std::string holder = local_token();
+        if (holder.empty() || warned_) return false;
+        try {
+            if (lock(shared, kSuspiciousWait)) return true;
+        } catch (const LockException&) {
+            return false;  // The wait without a limit decides which errors are final.
+        }
+        if (holder == local_token() && !warned_.exchange(true)) {
+            detail::ServiceRef::warn("still waiting for the RecursiveMutex " + printable(name_) +
+                                     ", which another thread holds; if that thread waits for this "
+                                     "one, neither can continue");
+        }
+        return false;
+    }
+
+    std::string local_token() {
+        const std::lock_guard guard(mutex_);
+        return holds_.empty() ? "" : std::string(holds_.begin()->second.lock.token());
+    }
+
     bool lock_again(Hold& hold, bool shared, Nanos wait) {
         if (!recursive_ || (hold.shared && !shared)) {
             if (wait == Nanos{0}) return false;
@@ -94,7 +203,8 @@ class Mutex::State {
                 Error(Errc::would_deadlock,
                       "this thread has locked " + name_ +
                           (recursive_ ? " as a reader, and cannot become a writer"
-                                      : " already; use a RecursiveMutex to lock it again")));
+                                      : " already; coroutines and tasks that share a thread need a "
+                                        "Lock each. Only for nested calls, use a RecursiveMutex")));
         }
         if (!hold.lock.held())
             throw LockException(Error(Errc::lost, "the lock on " + name_ + " was lost"));
@@ -102,15 +212,12 @@ class Mutex::State {
         return true;
     }
 
-    void open_gate(bool shared) noexcept { shared ? gate_.unlock_shared() : gate_.unlock(); }
-
     LockService& locks_;
     const std::string name_;
     const MutexOptions options_;
     const bool recursive_;
-    /// Keeps threads out while one that has lost its lock is still inside. It is taken after the
-    /// distributed lock, so the servers decide whose turn it is.
-    std::shared_timed_mutex gate_;
+    std::atomic<bool> warned_ = false;
+    std::condition_variable hold_ended_;
     std::mutex mutex_;  // guards holds_
     std::map<std::thread::id, Hold> holds_;
 };
@@ -119,24 +226,17 @@ Mutex::Mutex(LockService& locks, std::string name, MutexOptions options)
     : Mutex(locks, std::move(name), options, false) {}
 
 Mutex::Mutex(LockService& locks, std::string name, MutexOptions options, bool recursive)
-    : state_(std::make_unique<State>(locks, std::move(name), options, recursive)) {}
+    : state_(std::make_shared<State>(locks, std::move(name), options, recursive)) {}
 
 Mutex::~Mutex() = default;
 
-void Mutex::lock() {
-    while (!state_->lock(false, limits::kMaxWait)) {
-    }
-}
-
-void Mutex::lock_shared() {
-    while (!state_->lock(true, limits::kMaxWait)) {
-    }
-}
+void Mutex::lock() { state_->lock_without_limit(false); }
+void Mutex::lock_shared() { state_->lock_without_limit(true); }
 
 bool Mutex::try_for(bool shared, Seconds wait) {
     const Seconds bounded =
         wait > Seconds(0) ? std::min<Seconds>(wait, limits::kMaxWait) : Seconds(0);
-    return state_->lock(shared, std::min(std::chrono::ceil<Nanos>(bounded), limits::kMaxWait));
+    return state_->try_lock(shared, std::min(std::chrono::ceil<Nanos>(bounded), limits::kMaxWait));
 }
 
 void Mutex::unlock() noexcept { state_->unlock(); }

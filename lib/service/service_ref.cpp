@@ -63,6 +63,14 @@ Operation<Inspection> ServiceRef::inspect(std::string_view resource) const {
     return start_inspect(state_, resource);
 }
 
+Operation<Inspection> ServiceRef::inspect_after(std::string_view resource, Nanos delay) const {
+    if (delay == Nanos{0}) return inspect(resource);
+    return ServiceState::start<Inspection>(state_, Verb::inspect, [&](auto& call, auto& settings) {
+        call.resource.assign(settings.options.prefix, resource);
+        call.wait = delay;
+    });
+}
+
 Operation<MarkReplies> ServiceRef::ask_marks(MarkRequest request) const {
     const std::string& prefix = state_->core().settings().options.prefix;
     for (std::string& name : request.reads) name.insert(0, prefix);

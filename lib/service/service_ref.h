@@ -63,6 +63,8 @@ class ServiceRef {
     Operation<Lock> adopt(std::string_view resource, const Token& token, std::int64_t fence,
                           Nanos ttl, const Renewal& renew, Lock& claim) const;
     Operation<Inspection> inspect(std::string_view resource) const;
+    /// Use a `delay` only after an inspection of this resource has succeeded.
+    Operation<Inspection> inspect_after(std::string_view resource, Nanos delay) const;
     /// Fails only if the nodes cannot be asked: `closed`, `unsupported`. Continues if you drop it.
     Operation<MarkReplies> ask_marks(MarkRequest request) const;
 

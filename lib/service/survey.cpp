@@ -66,7 +66,7 @@ namespace {
 class Inspector final : public Survey {
   public:
     Inspector(Context& context, Operations& operations, OperationState& operation)
-        : Survey(context, operations, operation), notes_(context.labels().size()) {
+        : Survey(context, operations, operation, operation.wait), notes_(context.labels().size()) {
         for (const std::string& label : context.labels()) {
             NodeInspection& node = found_.nodes.emplace_back();
             node.node = label;

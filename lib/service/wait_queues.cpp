@@ -224,6 +224,7 @@ void WaitQueues::on_failed(OperationState& operation, protocol::Waiting::Outcome
     queue.plan.set_round_time(round_takes_);
     queue.plan.on_failed(outcome, now, context_.random());
     end_asking(queue, outcome.refused);
+    if (refusal_ends_wait(operation)) return give_up(operation);
     if (operation.deadline - now > kLastTry) {
         schedule(queue);
     } else if (queue.plan.asked_first() && now < operation.deadline) {
@@ -231,6 +232,23 @@ void WaitQueues::on_failed(OperationState& operation, protocol::Waiting::Outcome
     } else {
         give_up(operation);
     }
+}
+
+/// Rule A11. A wait with a limit reports the refusal at its deadline.
+bool WaitQueues::refusal_ends_wait(const OperationState& operation) {
+    const std::optional<Error>& error = operation.waiter.queue->last_error;
+    if (!error) return false;
+    if (error->code() == Errc::contended) refusals_.on_accepted();
+    const bool limited = operation.wait <= RefusalWatch::kLongestLimit;
+    if (limited || !refuses_client(*error)) return false;
+    for (const NodeReport& node : error->nodes()) {
+        if (!needs_a_person(node.kind)) continue;
+        context_.notice(
+            "the servers refuse this client, so it cannot get the lock that it waits for. " +
+            node.node + ": " + node.cause);
+        break;
+    }
+    return refusals_.on_refused(operation.started, env_.event_now());
 }
 
 /// Rule A9: the caller gets the error of the last round that asked all nodes.
@@ -293,6 +311,7 @@ void WaitQueues::note_round(const Lease& lease) {
 void WaitQueues::on_acquired(OperationState& operation, Lease& lease) {
     WaitQueue& queue = *operation.waiter.queue;
     note_round(lease);
+    refusals_.on_accepted();
     const bool shared = queue.shared;
     if (shared) {
         queue.plan.on_abandoned(env_.event_now());  // The next reader asks at once.

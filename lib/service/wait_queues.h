@@ -16,6 +16,7 @@
 
 #include "lib/base/list.h"
 #include "lib/base/pool.h"
+#include "lib/base/refusal.h"
 #include "lib/base/small_bytes.h"
 #include "lib/env/env.h"
 #include "lib/protocol/waiting.h"
@@ -143,6 +144,7 @@ class WaitQueues final : private WaitQueue::Events {
     int first_node(const WaitQueue& queue) const;
 
     void arm_last_try(OperationState& head);
+    bool refusal_ends_wait(const OperationState& operation);
     void give_up(OperationState& operation);
     void announce(WaitQueue& queue, Nanos time);
     void let_readers_follow(std::string_view resource);
@@ -160,6 +162,7 @@ class WaitQueues final : private WaitQueue::Events {
     protocol::AskWindow window_;
     List<WaitQueue::Slot> slot_queue_;  ///< Queues that wait until the window is not full.
     env::TimerOf<&WaitQueues::give_slots> slot_timer_{*this};
+    RefusalWatch refusals_;
     bool has_waited_ = false;  ///< Only acquires that may wait take turns.
     bool wakes_prepared_ = false;
     Nanos round_takes_{0};  ///< How long an acquire has recently taken until it was decided.

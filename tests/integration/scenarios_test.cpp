@@ -4,6 +4,7 @@
 #include <condition_variable>
 #include <fstream>
 #include <functional>
+#include <future>
 #include <list>
 #include <map>
 #include <mutex>
@@ -11,6 +12,8 @@
 #include <thread>
 
 #include <quorumlock/c.h>
+#include <quorumlock/election.h>
+#include <quorumlock/handover.h>
 #include <quorumlock/lock_service.h>
 #include <quorumlock/testing/conformance/support.h>
 
@@ -36,15 +39,58 @@ class Interface {
     virtual std::string holder(const std::string& name) = 0;
     virtual std::string release_token(const std::string& name, const std::string& token) = 0;
     virtual std::string once(const std::string& job, int period, bool succeeds) = 0;
+    virtual std::string open(const std::string& uris, const json& options) = 0;
+    virtual std::string adopt(const std::string& lock, int ttl, bool renew,
+                              const std::string& as) = 0;
+    virtual void elect(const std::string& name, const std::string& as) = 0;
+    virtual std::string leads(const std::string& election, int within) = 0;
+    virtual void resign(const std::string& election) = 0;
+    virtual bool has_leader(const std::string& name) = 0;
     virtual void close() = 0;
 };
 
 class Cpp final : public Interface {
   public:
-    Cpp(const std::string& uris, const json& options) {
+    std::string open(const std::string& uris, const json& options) override {
         ServiceOptions all;
-        all.node_timeout = milliseconds(options.value("node_timeout", 0));
-        service_.emplace(LockService::open(uris, all).value());
+        const auto set = [&](const char* name, Nanos& option) {
+            if (options.contains(name)) option = milliseconds(options[name].get<int>());
+        };
+        set("max_ttl", all.max_ttl);
+        set("node_timeout", all.node_timeout);
+        set("drain_timeout", all.drain_timeout);
+        set("retry_delay", all.retry_delay);
+        set("retry_delay_max", all.retry_delay_max);
+        auto service = LockService::open(uris, all);
+        if (service) service_.emplace(*std::move(service));
+        return code(service);
+    }
+    std::string adopt(const std::string& lock, int ttl, bool renew,
+                      const std::string& as) override {
+        auto locks = adopt_all(*service_, hand_over(locks_[lock][0]).value(),
+                               {.ttl = milliseconds(ttl), .renew = renew})
+                         .get();
+        if (locks) locks_[as] = *std::move(locks);
+        return code(locks);
+    }
+    void elect(const std::string& name, const std::string& as) override {
+        const auto outcome = std::make_shared<std::promise<std::string>>();
+        outcomes_[as] = outcome->get_future();
+        elections_.try_emplace(
+            as, *service_, name,
+            ElectionOptions{
+                .on_elected = [outcome](std::uint64_t) { outcome->set_value("yes"); },
+                .on_end =
+                    [outcome](const Error& why) { outcome->set_value(errc_name(why.code())); }});
+    }
+    std::string leads(const std::string& election, int within) override {
+        auto& outcome = outcomes_[election];
+        return outcome.wait_for(milliseconds(within)) == std::future_status::ready ? outcome.get()
+                                                                                   : "no";
+    }
+    void resign(const std::string& election) override { elections_.at(election).resign(); }
+    bool has_leader(const std::string& name) override {
+        return !observe_leader(*service_, name).get().value().holder.empty();
     }
     std::string acquire(const json& step, const std::string& as) override {
         const AcquireOptions options{.ttl = milliseconds(step.value("ttl", 30000)),
@@ -122,19 +168,62 @@ class Cpp final : public Interface {
     }
     std::optional<LockService> service_;
     std::map<std::string, std::vector<Lock>> locks_;
+    std::map<std::string, std::future<std::string>> outcomes_;
+    std::map<std::string, Election> elections_;
 };
 
 class C final : public Interface {
   public:
-    C(const std::string& uris, const json& options) {
+    std::string open(const std::string& uris, const json& options) override {
         ql_service_options all = {};
         all.size = sizeof all;
-        all.node_timeout = options.value("node_timeout", 0);
+        const auto set = [&](const char* name, std::int64_t& option) {
+            if (options.contains(name))
+                option = options[name] == 0 ? QL_ZERO : options[name].get<int>();
+        };
+        set("max_ttl", all.max_ttl);
+        set("node_timeout", all.node_timeout);
+        set("drain_timeout", all.drain_timeout);
+        set("retry_delay", all.retry_delay);
+        set("retry_delay_max", all.retry_delay_max);
         ql_error error;
-        service_ = ql_open(uris.c_str(), &all, &error);
-        EXPECT_NE(service_, nullptr) << error.message;
+        ql_service* const service = ql_open(uris.c_str(), &all, &error);
+        if (service == nullptr) return ql_code_name(error.code);
+        ql_service_free(std::exchange(service_, service));
+        return "ok";
+    }
+    std::string adopt(const std::string& lock, int ttl, bool renew,
+                      const std::string& as) override {
+        ql_acquire_options all = {};
+        all.size = sizeof all;
+        all.ttl = ttl;
+        all.renew = renew ? 1 : QL_RENEW_OFF;
+        ql_ticket* const ticket = ql_adopt(service_, ql_hand_over(locks_[lock]), &all);
+        ql_wait(ticket, -1);
+        locks_[as] = ql_take_lock(ticket);
+        return end(ticket);
+    }
+    void elect(const std::string& name, const std::string& as) override {
+        campaigns_[as] = ql_campaign(service_, name.c_str(), 0);
+    }
+    std::string leads(const std::string& election, int within) override {
+        ql_ticket* const ticket = campaigns_[election];
+        if (ql_wait(ticket, within) == 0) return "no";
+        locks_[election] = ql_take_lock(ticket);
+        return locks_[election] != nullptr ? "yes" : ql_code_name(ql_result(ticket));
+    }
+    void resign(const std::string& election) override {
+        ql_lock_free(std::exchange(locks_[election], nullptr));
+    }
+    bool has_leader(const std::string& name) override {
+        ql_ticket* const ticket = ql_observe_leader(service_, name.c_str(), nullptr);
+        ql_wait(ticket, -1);
+        const bool found = *ql_inspection_of(ticket)->holder != '\0';
+        end(ticket);
+        return found;
     }
     ~C() override {
+        for (const auto& [name, ticket] : campaigns_) ql_ticket_free(ticket);
         for (const auto& [name, lock] : locks_) ql_lock_free(lock);
         ql_service_free(service_);
     }
@@ -218,19 +307,20 @@ class C final : public Interface {
     }
     ql_service* service_ = nullptr;
     std::map<std::string, ql_lock*> locks_;
+    std::map<std::string, ql_ticket*> campaigns_;
 };
 
 class Scenario {
   public:
     Scenario(const json& scenario_json, bool in_c) : servers_(start_servers(3)) {
-        std::string uris;
-        for (const auto& server : servers_) uris += (uris.empty() ? "" : ",") + server->uri();
+        for (const auto& server : servers_) uris_ += (uris_.empty() ? "" : ",") + server->uri();
         const json options = scenario_json.value("options", json::object());
         if (in_c) {
-            through_ = std::make_unique<C>(uris, options);
+            through_ = std::make_unique<C>();
         } else {
-            through_ = std::make_unique<Cpp>(uris, options);
+            through_ = std::make_unique<Cpp>();
         }
+        EXPECT_EQ(through_->open(uris_, options), "ok");
         for (const json& step : scenario_json["steps"]) {
             SCOPED_TRACE(step.dump());
             run(step);
@@ -276,6 +366,19 @@ class Scenario {
         } else if (what == "once") {
             EXPECT_EQ(through_->once(step["job"], step["period"], step["succeeds"]),
                       step["expect"]);
+        } else if (what == "open") {
+            EXPECT_EQ(through_->open(uris_, step["options"]), step["expect"]);
+        } else if (what == "adopt") {
+            EXPECT_EQ(through_->adopt(lock, step["ttl"], step["renew"], step["as"]),
+                      step["expect"]);
+        } else if (what == "elect") {
+            through_->elect(step["name"], step["as"]);
+        } else if (what == "leads") {
+            EXPECT_EQ(through_->leads(step["election"], step["within"]), step["expect"]);
+        } else if (what == "resign") {
+            through_->resign(step["election"]);
+        } else if (what == "leader") {
+            EXPECT_EQ(through_->has_leader(step["name"]), step["expect"].get<bool>());
         } else if (what == "close") {
             through_->close();
         } else {
@@ -286,8 +389,10 @@ class Scenario {
         if (what == "freeze") return server.freeze();
         if (what == "resume") return server.resume();
         if (what == "kill") return server.kill9();
-        const std::string key = step["key"];
-        if (what == "set") {
+        const std::string key = step.value("key", "");
+        if (what == "password") {
+            EXPECT_EQ(server.command({"CONFIG", "SET", "requirepass", step["value"]}), "OK");
+        } else if (what == "set") {
             EXPECT_EQ(server.command({"SET", key, step["value"], "PX", step["ttl"].dump()}), "OK");
         } else {
             EXPECT_EQ(what, "delete");
@@ -297,6 +402,7 @@ class Scenario {
     }
 
     std::vector<std::unique_ptr<RedisServer>> servers_;
+    std::string uris_;
     std::unique_ptr<Interface> through_;
 };
 

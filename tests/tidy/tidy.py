@@ -70,7 +70,9 @@ SYSTEM_HEADERS = re.compile(
 TESTING_HEADERS = ("include/quorumlock/testing/",
                    {"gmock/gmock.h", "gtest/gtest.h", "atomic", "thread"})
 # Only programs that use Asio include these.
-ASIO_HEADERS = ("include/quorumlock/detail/asio_", {"asio.hpp", "boost/asio.hpp", "mutex"})
+ASIO_HEADERS = ("include/quorumlock/detail/asio_", {
+    "asio.hpp", "boost/asio.hpp", "mutex",
+    "asio/experimental/awaitable_operators.hpp", "boost/asio/experimental/awaitable_operators.hpp"})
 SYSTEM_WORDS = re.compile(
     r"std::(this_thread\b|j?thread\b|(?:\w+_)?mutex\b|atomic\w*|condition_variable\w*|"
     r"random_device\b|mt19937\w*|rand\b)"

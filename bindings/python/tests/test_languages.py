@@ -37,7 +37,7 @@ def in_cxx(name):
         return set(fields) - ({"shared"} if name == "OnceOptions" else set())  # Always refused.
     public = body(text, f"class {name}").partition("private:")[0]
     methods = set(re.findall(r"^    (?!return)[\w\[][^(\n=]* (\w+)\(", public, re.M))
-    methods |= set(re.findall(rf"(\w+)\({name}& ", headers("jobs", "handover")))
+    methods |= set(re.findall(rf"(\w+)\({name}& ", headers("jobs", "handover", "election"))) - {"Election"}
     return {f"{method}()" for method in methods | {name} & {"Election"}}
 
 

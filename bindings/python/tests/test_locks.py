@@ -117,7 +117,7 @@ def test_acquire_gives_one_lock(locks, name):
 def test_wrong_arguments(locks):
     for wrong in (
         {"ttl": 0},
-        {"ttl": 3600},
+        {"ttl": 90_000},
         {"wait": -1},
         {"wait": 1e300},
         {"slots": 2**32},

@@ -1,7 +1,14 @@
 """The examples in README.md work as they stand, one after the other."""
 
+import ast
 import pathlib
 import re
+from types import SimpleNamespace
+
+import pytest
+from conftest import eventually
+
+import quorumlock
 
 README = pathlib.Path(__file__).parents[1] / "README.md"
 
@@ -17,3 +24,42 @@ def test_examples(servers, capsys):
  "shipping", "leading in term"):
         assert text in printed
     assert len(examples) == 9
+
+
+PAGES = [README, *sorted((README.parents[2] / "docs/guides").glob("*.md"))]
+WORK = ("print", "write_video", "move_money", "asyncio.sleep")
+SNIPPETS = [
+    pytest.param(code, id=f"{page.stem}-{i}")
+    for page in PAGES
+    for i, code in enumerate(re.findall(r"```python\n(.*?)```", page.read_text(), re.DOTALL))
+    if "locks." in code and "def test_" not in code
+]
+
+
+@pytest.mark.parametrize("code", SNIPPETS)
+def test_work_that_raises_leaves_no_lock(new_servers, monkeypatch, code):
+    def held():
+        script = "local n = 0 for _, key in ipairs(redis.call('KEYS', '*')) do "
+        script += "if not key:find('^quorumlock:') then n = n + 1 end end return n"
+        return new_servers.command(range(3), "EVAL", script, "0") != [":0"] * 3
+
+    def fail(*arguments, **keywords):
+        assert held()
+        raise ArithmeticError
+
+    monkeypatch.setenv("QUORUMLOCK_NODES", new_servers.uris)
+    app = SimpleNamespace(task=lambda function: SimpleNamespace(delay=function))
+    for work in WORK:
+        code = code.replace(work + "(", "fail(")
+    failures = []  # Their tracebacks keep the snippet's variables, as an error reporter would.
+    with quorumlock.connect() as locks:
+        names = {"quorumlock": quorumlock, "locks": locks, "app": app, "fail": fail}
+        for statement in ast.parse(code).body:
+            try:
+                exec(ast.unparse(statement), names)
+            except ArithmeticError as failure:
+                failures.append(failure)
+                eventually(lambda: not held(), 8)  # Less than any TTL here.
+            except NameError:  # It needs the result of a statement that has failed.
+                assert failures
+    assert failures

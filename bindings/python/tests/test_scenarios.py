@@ -19,6 +19,7 @@ class Player:
             servers.uris, **{name: ms / 1000 for name, ms in options.items()}
         )
         self.locks = {}
+        self.elections = {}
 
     async def call(self, target, method, *arguments):
         if self.in_asyncio:
@@ -122,6 +123,35 @@ class Player:
             assert not succeeds
         return "ran" if ran else "skipped"
 
+    async def password(self, value, servers):
+        assert set(self.servers.command(servers, "CONFIG", "SET", "requirepass", value)) == {"+OK"}
+        return "ok"
+
+    async def open(self, options):
+        self.service = Player(self.servers, self.in_asyncio, options).service
+        return "ok"
+
+    async def adopt(self, lock, ttl, renew, **rest):
+        start = self.service.adopt(self.locks[lock].hand_over().encode(), ttl / 1000, renew=renew)
+        self.locks[rest["as"]] = await start if self.in_asyncio else start.get()
+        return "ok"
+
+    async def elect(self, name, **rest):
+        self.elections[rest["as"]] = self.service.elect(name)
+        return "ok"
+
+    async def leads(self, election, within):
+        return "yes" if self.elections[election].wait_elected(within / 1000) else "no"
+
+    async def resign(self, election):
+        self.elections[election].resign()
+        return "ok"
+
+    async def leader(self, name):
+        if self.in_asyncio:
+            return bool((await self.service.aobserve_leader(name).__anext__()).holder)
+        return bool(next(self.service.observe_leader(name)).holder)
+
     async def close(self):
         await self.call(self.service, "close")
         return "ok"
@@ -135,5 +165,7 @@ def test_scenario(new_servers, scenario, in_asyncio):
         player = Player(new_servers, in_asyncio, scenario.get("options", {}))
         for step in scenario["steps"]:
             await player.play(step)
+        for election in player.elections.values():
+            election.resign()
 
     asyncio.run(play())

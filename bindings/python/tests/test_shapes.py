@@ -145,7 +145,7 @@ def test_one_process_leads_at_a_time(locks, servers, name):
 
 def test_an_election_reports_why_it_ended(locks, name, caplog):
     with pytest.raises(quorumlock.InvalidArgument, match="ttl"):
-        locks.elect(name, ttl=3600).wait_elected()
+        locks.elect(name, ttl=90_000).wait_elected()
     locks.elect(name, on_elected=lambda term: 1 / 0)
     eventually(lambda: "ZeroDivisionError" in caplog.text)
     with locks.acquire(name, wait=30):

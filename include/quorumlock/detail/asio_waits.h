@@ -120,8 +120,8 @@ class AsioHandler final : public AsioWaitFor<T> {
                           // As every get(), this says `expired` if the executor was too busy for
                           // the lock.
                           result = Operation<T>::ready(std::move(result)).get();
-                          expect_a_look(result, true);
                       }
+                      expect_a_look(result, true);
                       std::move(handler_)(std::move(result));
                   }));
     }

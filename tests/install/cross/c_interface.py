@@ -6,16 +6,32 @@ import subprocess
 
 #: An emulator needs time for the first handshake.
 PATIENT = 60_000
+ZERO, RENEW_OFF = -(2**63), -(2**31)
+SERVICE_TIMES = ("max_ttl", "node_timeout", "connect_timeout", "min_validity", "drain_timeout", "fence_retention",
+                 "retry_delay", "retry_delay_max")
+
+
+def acquire_options(ttl, wait=0, renew=0, slots=0, shared=False):
+    layout = "NqqiqqiiiPi0q"  # ql_acquire_options
+    return struct.pack(layout, struct.calcsize(layout), ttl, wait, renew, 0, 0, 0, slots, shared, 0, 0)
 
 
 class Client:
     def __init__(self, command, uris, node_timeout=5000, env=None):
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=env)
-        self.locks = {}
+        self.uris, self.service, self.locks, self.campaigns = uris, 0, {}, {}
+        assert self.open({"node_timeout": node_timeout}) == "ok"
+
+    def open(self, options):
+        given = {"connect_timeout": PATIENT, **options}
+        times = [(given[name] or ZERO) if name in given else 0 for name in SERVICE_TIMES]
         layout = "N8qdNiPPiP"  # ql_service_options
-        options = struct.pack(layout, struct.calcsize(layout), 0, node_timeout, PATIENT, *[0] * 12)
-        self.service = self.call("ql_open", uris, options, 0)
-        assert self.service
+        service = self.call("ql_open", self.uris, struct.pack(layout, struct.calcsize(layout), *times, *[0] * 7), 0)
+        if not service:
+            return "invalid_argument"
+        self.call("ql_service_free", self.service)
+        self.service = service
+        return "ok"
 
     def __enter__(self):
         return self
@@ -52,8 +68,7 @@ class Client:
         return self.text("ql_code_name", self.number("ql_result", ticket))
 
     def acquire(self, name, ttl=0, wait=0, renew=False, slots=0, shared=False, **rest):
-        layout = "NqqiqqiiiPi0q"  # ql_acquire_options
-        options = struct.pack(layout, struct.calcsize(layout), ttl, wait, renew, 0, 0, 0, slots, shared, 0, 0)
+        options = acquire_options(ttl, wait, renew, slots, shared)
         if isinstance(name, list):
             names = struct.pack(f"{len(name)}P", *(self.call("strdup", each) for each in name))
             ticket = self.call("ql_acquire_all", self.service, names, len(name), options)
@@ -100,6 +115,32 @@ class Client:
             return "skipped"
         outcome = self.wait(self.call("ql_end_job", ticket, int(succeeds)))
         return "ran" if outcome == "ok" else outcome
+
+    def adopt(self, lock, ttl, renew, **rest):
+        options = acquire_options(ttl, renew=1 if renew else RENEW_OFF)
+        ticket = self.call("ql_adopt", self.service, self.call("ql_hand_over", self.locks[lock]), options)
+        outcome = self.wait(ticket)
+        self.locks[rest["as"]] = self.call("ql_take_lock", ticket)
+        return outcome
+
+    def elect(self, name, **rest):
+        self.campaigns[rest["as"]] = self.call("ql_campaign", self.service, name, 0)
+        return "ok"
+
+    def leads(self, election, within):
+        ticket = self.campaigns[election]
+        if not self.number("ql_wait", ticket, within):
+            return "no"
+        self.locks[election] = self.call("ql_take_lock", ticket)
+        return "yes" if self.locks[election] else self.wait(ticket)
+
+    def resign(self, election):
+        return self.release(election)
+
+    def leader(self, name):
+        ticket = self.call("ql_observe_leader", self.service, name, 0)
+        assert self.wait(ticket) == "ok"
+        return self.text("pointer", self.call("ql_inspection_of", ticket)) != ""
 
     def close(self):
         return self.wait(self.call("ql_close", self.service))

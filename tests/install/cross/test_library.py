@@ -25,6 +25,8 @@ BUNDLES = {
 def act_on(server, do, key=None, value=None, ttl=None):
     if do in SIGNALS:
         server.process.send_signal(SIGNALS[do])
+    elif do == "password":
+        assert server.command("CONFIG", "SET", "requirepass", value) == "OK"
     elif do == "set":
         assert server.command("SET", key, value, "PX", ttl) == "OK"
     else:

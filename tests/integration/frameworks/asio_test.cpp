@@ -2,6 +2,7 @@
 #include <quorumlock/asio.h>
 
 #include <optional>
+#include <stdexcept>
 #include <thread>
 
 #include <gtest/gtest.h>
@@ -101,6 +102,34 @@ TEST_F(Asio, coroutines_take_turns_on_one_thread) {
         net::co_spawn(*io, count_under_lock(*locks, counter), net::detached);
     io->run();
     EXPECT_EQ(counter, 20);
+}
+
+/// Returns the work's value, or the name of the error.
+net::awaitable<std::string> run_with_lock(AsioLocks locks, Nanos ttl, Nanos time, bool throws) {
+    const auto work = [&](const Lock& lock) -> net::awaitable<std::string> {
+        net::steady_timer timer(locks.get_executor(), time);
+        co_await timer.async_wait(net::use_awaitable);
+        if (throws) throw std::domain_error("the database is down");
+        co_return std::string(lock.resource());
+    };
+    const auto result = co_await locks.with_lock("r", {.ttl = ttl, .wait = 20s}, work);
+    if (result) co_return *result;
+    co_return errc_name(result.error().code());
+}
+
+TEST_F(Asio, with_lock_releases_after_a_value_an_exception_and_a_loss) {
+    const auto run = [&](Nanos ttl, Nanos time, bool throws) {
+        auto outcome =
+            net::co_spawn(*io, run_with_lock(*locks, ttl, time, throws), net::use_future);
+        io->restart();
+        io->run();
+        EXPECT_EQ(service.inspect("r").get()->holder, "");
+        return outcome.get();
+    };
+    EXPECT_EQ(run(60s, 1ms, false), "r");
+    EXPECT_THROW(run(60s, 1ms, true), std::domain_error);
+    EXPECT_EQ(run(1ms, 1ms, true), "invalid_argument");
+    EXPECT_EQ(run(500ms, QUORUMLOCK_ASIO_CANCELS ? 3600s : 1s, false), "lost");
 }
 #endif
 

@@ -52,7 +52,10 @@ void SeveralClient::note(const char* what) {
 void SeveralClient::poll() {
     if (dead_ || reign_ == nullptr) return;
     const Time at = process_.time();
-    if (election_->leads()) judge_.several.leads(*reign_, at);
+    if (!election_->leads()) return;
+    judge_.several.leads(*reign_, at);
+    if (term_.stop_requested())
+        judge_.verdict.report("leaders", process_.name() + " leads in a term that was stopped");
 }
 
 // ---- what comes next ----
@@ -100,6 +103,8 @@ void SeveralClient::begin_something() {
         take_names(options, {});
     } else if (!hasty && !election_) {
         stand(Nanos(luck_.scaled(50 * kMilli, kLastTtl.count())));
+        observing_ = std::stop_source();
+        if (what == 7) observe({}, observing_.get_token());
     }
 }
 
@@ -176,16 +181,33 @@ void SeveralClient::stand(Nanos ttl) {
     election_service_ = service_.number();
     ElectionOptions options;
     options.ttl = ttl;
-    options.on_elected = [this](std::uint64_t term) {
+    options.on_term = [this](std::uint64_t term, std::stop_token stop) {
+        term_ = std::move(stop);
         if (dead_ || !election_ || !election_->leads()) return;
         note("is elected");
         reign_ = judge_.several.elected(process_, term);
     };
     options.on_lost = [this] {
         if (!dead_) note("no longer leads");
+        if (term_.stop_possible() && !term_.stop_requested())
+            judge_.verdict.report("leaders", process_.name() + " lost a term that was not stopped");
         reign_ = nullptr;
     };
     election_.emplace(service_.locks(), plan_.resources.back(), std::move(options));
+}
+
+void SeveralClient::observe(std::optional<std::string> known, std::stop_token stop) {
+    observe_leader(service_.locks(), plan_.resources.back(), known, stop)
+        .then(guarded([this, known, stop](Result<Inspection> seen) {
+            if (!seen) return;
+            note("sees another leader");
+            if (seen->holder == known ||
+                (!seen->holder.empty() && judge_.ledger.find(seen->holder) == nullptr)) {
+                judge_.verdict.report("leaders",
+                                      process_.name() + " saw a change that did not happen");
+            }
+            if (is_open() && !stop.stop_requested()) observe(seen->holder, stop);
+        }));
 }
 
 // ---- holding ----
@@ -216,6 +238,7 @@ void SeveralClient::drop_all() {
     while (!held_.empty()) drop(0);
     if (!election_) return;
     note("resigns");
+    observing_.request_stop();
     election_.reset();
     reign_ = nullptr;
     judge_.leftovers.unlooked(process_.index(), static_cast<int>(plan_.resources.size()) - 1, -1);

@@ -60,6 +60,8 @@ class SeveralClient {
     }
     void step();
     void begin_something();
+    /// Follows the changes of the leader until this client resigns.
+    void observe(std::optional<std::string> known, std::stop_token stop);
     void later(Time pause);
     /// From now on, any of these locks may be granted before the client knows it.
     void ask(int first, int count);
@@ -87,6 +89,8 @@ class SeveralClient {
     std::optional<Election> election_;
     int election_service_ = 0;
     Reign* reign_ = nullptr;
+    std::stop_token term_;
+    std::stop_source observing_;
     MemberEvent<SeveralClient, &SeveralClient::step> step_{*this};
 };
 

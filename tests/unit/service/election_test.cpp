@@ -3,6 +3,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <future>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lib/recipes/campaign.h"
 #include "tests/support/service_world.h"
 
 namespace quorumlock::testing {
@@ -40,6 +42,10 @@ struct Candidate {
 
 struct ElectionWorld : ServiceWorld {
     ElectionWorld() : ServiceWorld(3, {}, true) { open(); }
+    void reject(CauseClass kind = CauseClass::rejected) {
+        set_all(ScriptedNode::Mode::fail);
+        for (auto* node : nodes) node->cause = {kind, "WRONGPASS"};
+    }
     void lose() {
         scripted.forget("jobs");
         env.advance(1s);
@@ -129,7 +135,7 @@ TEST(Election, ends_with_its_service) {
 
 TEST(Election, ends_where_an_option_is_out_of_its_bounds) {
     ElectionWorld world;
-    Candidate one(world, 1h);
+    Candidate one(world, 25h);
     world.env.run();
     EXPECT_THAT(one.reported, ElementsAre("end: invalid_argument"));
 }
@@ -140,6 +146,108 @@ TEST(Election, ends_where_no_lock_can_ever_be_acquired) {
     Candidate one(world);
     world.env.run();
     EXPECT_THAT(one.reported, ElementsAre("end: no_quorum"));
+}
+
+TEST(Election, ends_if_the_servers_keep_refusing_a_new_client) {
+    ElectionWorld world;
+    world.reject();
+    Candidate one(world);
+    auto limited = world.locks->acquire("other", {.wait = 1min});
+    auto observed = observe_leader(*world.locks, "jobs");
+    world.env.advance(15s);
+    EXPECT_THAT(one.reported, ElementsAre("end: rejected_by_server"));
+    EXPECT_FALSE(limited.done());
+    ASSERT_TRUE(observed.done());
+    EXPECT_EQ(observed.get().error().code(), Errc::rejected_by_server);
+}
+
+TEST(Election, rides_out_a_late_password_and_every_refusal_after_it) {
+    ElectionWorld world;
+    world.reject();
+    Candidate one(world);
+    world.env.advance(9s);
+    world.set_all(ScriptedNode::Mode::normal);
+    world.env.advance(2s);
+    world.reject();
+    world.env.advance(1min);
+    world.set_all(ScriptedNode::Mode::normal);
+    world.env.advance(2s);
+    EXPECT_THAT(one.reported, ElementsAre("elected", "lost", "elected"));
+}
+
+TEST(Election, waits_for_a_replica_to_be_promoted) {
+    ElectionWorld world;
+    world.reject(CauseClass::not_primary);
+    Candidate one(world);
+    world.env.advance(1min);
+    EXPECT_TRUE(one.reported.empty());
+}
+
+TEST(Election, the_command_fails_at_once_unless_it_has_led) {
+    ElectionWorld world;
+    world.reject();
+    const detail::ServiceRef service(*world.locks);
+    auto fresh = detail::campaign(service, "a", {}, {}, detail::OnRefusal::fail_at_once);
+    auto proven = detail::campaign(service, "b", {}, {}, detail::OnRefusal::wait);
+    world.env.run();
+    ASSERT_TRUE(fresh.done());
+    EXPECT_EQ(fresh.get().error().code(), Errc::rejected_by_server);
+    world.env.advance(1min);
+    world.set_all(ScriptedNode::Mode::normal);
+    world.env.advance(2s);
+    EXPECT_TRUE(proven.get());
+}
+
+TEST(Election, a_loss_and_resign_stop_the_leaders_loop) {
+    LockService locks = LockService::open("memory:", {.node_timeout = 20s}).value();
+    for (const bool resigns : {true, false}) {
+        std::promise<void> leading;
+        std::promise<bool> stopped;
+        bool first = true;
+        const auto loop = [&](std::uint64_t, const std::stop_token& stop) {
+            if (!std::exchange(first, false)) return;
+            std::promise<void> ended;
+            const std::stop_callback wake(stop, [&] { ended.set_value(); });
+            leading.set_value();
+            stopped.set_value(ended.get_future().wait_for(10s) == std::future_status::ready);
+        };
+        Election election(locks, "jobs", {.ttl = 1s, .on_term = loop});
+        leading.get_future().wait();
+        if (resigns) {
+            election.resign();
+        } else {
+            (void)locks.break_lock("jobs", locks.inspect("jobs").get()->holder, "a test").get();
+        }
+        EXPECT_TRUE(stopped.get_future().get());
+    }
+}
+
+TEST(Election, an_observer_sees_each_change_and_no_outage) {
+    ElectionWorld world;
+    auto change = observe_leader(*world.locks, "jobs");
+    world.env.run();
+    EXPECT_EQ(change.get()->holder, "");
+    change = observe_leader(*world.locks, "jobs", "");
+    world.env.advance(5s);
+    EXPECT_FALSE(change.done());
+    world.nodes[0]->mode = ScriptedNode::Mode::fail;
+    Candidate one(world, 60s);
+    world.env.advance(2s);
+    const std::string holder = change.get()->holder;
+    EXPECT_NE(holder, "");
+    world.nodes[0]->mode = ScriptedNode::Mode::normal;
+    world.nodes[1]->mode = ScriptedNode::Mode::fail;
+    change = observe_leader(*world.locks, "jobs", holder);
+    world.env.advance(5s);
+    EXPECT_FALSE(change.done()) << "the silent node may have the leader's key";
+    one.election->resign();
+    world.env.advance(2s);
+    EXPECT_EQ(change.get()->holder, "");
+    change = observe_leader(*world.locks, "jobs", "");
+    world.env.advance(1s);
+    world.locks.reset();
+    world.env.run();
+    EXPECT_EQ(change.get().error().code(), Errc::closed);
 }
 
 TEST(Election, a_forked_child_does_not_lead) {

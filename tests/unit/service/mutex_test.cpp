@@ -68,6 +68,31 @@ TEST_F(MutexTest, another_object_of_the_same_name_waits_for_as_long_as_it_is_tol
     EXPECT_TRUE(std::unique_lock(other, std::chrono::sys_seconds::max()));
 }
 
+TEST_F(MutexTest, a_thread_that_locks_one_name_twice_gets_an_error) {
+    Mutex a(locks, "r"), b(locks, "r"), other(locks, "other");
+    RecursiveMutex c(locks, "r");
+    EXPECT_EQ(code_of([&] { const std::scoped_lock guard(a, b); }), Errc::would_deadlock);
+    EXPECT_EQ(code_of([&] { const std::scoped_lock guard(a, other, b, c); }), Errc::would_deadlock);
+    EXPECT_TRUE(is_free("r") && is_free("other"));
+    for (int i = 0; i < 40; ++i) {
+        const std::shared_lock first(a), second(b);
+        EXPECT_FALSE(c.try_lock());
+        EXPECT_EQ(code_of([&] { c.lock(); }), Errc::would_deadlock);
+    }
+}
+
+TEST_F(MutexTest, a_thread_that_exits_leaves_nothing_to_the_next_one_with_its_id) {
+    RecursiveMutex mutex(locks, "r");
+    std::thread([&] { mutex.lock(); }).join();
+    std::thread([&] {
+        EXPECT_FALSE(mutex.held());
+        thread_local std::unique_lock<Mutex> guard;
+        guard = std::unique_lock<Mutex>(mutex, 20s);
+        EXPECT_TRUE(guard);
+    }).join();
+    EXPECT_TRUE(is_free("r"));
+}
+
 TEST_F(MutexTest, readers_share_it) {
     Mutex mutex(locks, "r");
     const std::shared_lock reader(mutex);

@@ -12,6 +12,7 @@
 #include <quorumlock/token.h>
 
 #include "lib/env/system.h"
+#include "lib/recipes/campaign.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/interruptible.h"
@@ -26,10 +27,16 @@ namespace {
 /// does.
 template <class F>
 Result<std::vector<Lock>> acquire_for(const Context& context, LockService& service,
-                                      const RunFlags& flags, AcquireOptions options,
+                                      const RunPlan& plan, const RunFlags& flags,
                                       const std::stop_token& stop, F&& wait) {
+    AcquireOptions options = plan.acquire;
     if (!flags.also.empty()) return wait(service.acquire_all(flags.names(), options, stop));
     const auto acquire = [&] {
+        if (leads(context)) {
+            return wait(detail::campaign(
+                detail::ServiceRef(service), flags.resource, options, stop,
+                plan.has_led ? detail::OnRefusal::wait : detail::OnRefusal::fail_at_once));
+        }
         return wait(flags.slots > 0
                         ? service.acquire_slot(flags.resource, flags.slots, options, stop)
                         : service.acquire(flags.resource, options, stop));
@@ -141,29 +148,6 @@ std::function<bool(int)> signals_that_stop(const Context& context) {
     };
 }
 
-/// Returns true if the servers refuse this client's password, permissions or database. A replica
-/// may be promoted, so that does not count.
-bool refuses_client(const Error& error) {
-    return error.code() == Errc::rejected_by_server &&
-           std::ranges::none_of(error.nodes(), [](const NodeReport& node) {
-               return node.kind == CauseClass::not_primary;
-           });
-}
-
-/// A new `lead` first tries without waiting, so that it does not wait on a wrong configuration.
-template <class F>
-Result<std::vector<Lock>> acquire_or_stand_by(const Context& context, LockService& service,
-                                              const RunPlan& plan, const RunFlags& flags,
-                                              const std::stop_token& stop, F&& wait) {
-    if (leads(context) && !plan.has_led) {
-        AcquireOptions at_once = plan.acquire;
-        at_once.wait = Nanos{0};
-        auto locks = acquire_for(context, service, flags, at_once, stop, wait);
-        if (locks || refuses_client(locks.error())) return locks;
-    }
-    return acquire_for(context, service, flags, plan.acquire, stop, wait);
-}
-
 }  // namespace
 
 bool has_quorum(LockService& service, Refusals& refusals) {
@@ -213,7 +197,7 @@ std::optional<int> take_locks(const Context& context, const RunPlan& plan, const
             ? lock_of_turn(wait(detail::begin_job(service, flags.resource, plan.once_per,
                                                   once_options_of(plan, flags), stop.get_token())),
                            taken)
-            : acquire_or_stand_by(context, service, plan, flags, stop.get_token(), wait);
+            : acquire_for(context, service, plan, flags, stop.get_token(), wait);
     if (interrupted_by) return exit_code_after(*interrupted_by);
     if (!locks) {
         const bool contended = locks.error().code() == Errc::contended;

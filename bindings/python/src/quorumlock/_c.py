@@ -31,6 +31,7 @@ _blocking = ctypes.CDLL(_path)
 
 PENDING, OK, CONTENDED, NOT_HELD, LOST, CLOSED = -1, 0, 1, 4, 6, 8
 EVENTS_QUEUE, EVENTS_DEBUG = 1, 2
+ZERO, RENEW_OFF = -(2**63), -(2**31)
 
 
 def _function(name: str, result: Any, *arguments: Any, library: Any = _quick) -> Callable[..., Any]:
@@ -195,6 +196,7 @@ acquire_all = _function(
 )
 adopt = _function("ql_adopt", Ticket, c_void_p, c_char_p, POINTER(AcquireOptions))
 campaign = _function("ql_campaign", Ticket, c_void_p, c_char_p, c_int64)
+observe_leader = _function("ql_observe_leader", Ticket, c_void_p, c_char_p, c_char_p)
 extend_token = _function("ql_extend_token", Ticket, c_void_p, c_char_p, c_char_p, c_int64)
 release_token = _function("ql_release_token", Ticket, c_void_p, c_char_p, c_char_p)
 break_lock = _function("ql_break_lock", Ticket, c_void_p, c_char_p, c_char_p, c_char_p)

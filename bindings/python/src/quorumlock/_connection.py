@@ -10,10 +10,11 @@ import weakref
 from asyncio import AbstractEventLoop, Future
 from multiprocessing import parent_process
 from multiprocessing.util import Finalize
-from typing import Any, Callable, TypeVar
+from typing import Callable, TypeVar
 
 from . import _c, _exit, _green
 from ._errors import make_error
+from ._holds import Holds
 from ._log import EventLog
 
 T = TypeVar("T")
@@ -73,8 +74,7 @@ class Connection:
         # tasks and locks are deleted.
         self.loops: weakref.WeakValueDictionary[int, Loop] = weakref.WeakValueDictionary()
         self.log = EventLog(self.service)
-        # The Locks of Mutex, by name and owner. A re-entrant acquire adds the same Lock again.
-        self.holds: dict[tuple[str, object], list[Any]] = {}
+        self.holds = Holds()
         self.successors: list[Connection] = []  # In a forked child, the first one replaces this.
         _connections.add(self)
         if parent_process():

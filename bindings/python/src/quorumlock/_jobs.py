@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 from collections.abc import Awaitable
+from concurrent import futures
 from datetime import datetime, timedelta, timezone
 from typing import Any, Callable, NamedTuple
 
@@ -94,6 +96,12 @@ def _call(function: Callable[..., object], lock: Lock) -> object:
     return function()
 
 
+def _futures_in(result: object) -> list[futures.Future[Any]]:
+    """The work that a job has passed to an executor. The run lasts until all of it is done."""
+    results = result if isinstance(result, (list, tuple, set)) else [result]
+    return [each for each in results if isinstance(each, futures.Future)]
+
+
 def _lock_of(turn: _c.Ticket, job: str, connection: Connection) -> Lock:
     handle = _c.job_lock(turn)
     if not handle:
@@ -110,7 +118,10 @@ def run(connection: Connection, turn: _c.Ticket, job: str, function: Callable[..
         return _run_of(turn, ran=False)
     succeeded = False
     try:
-        check_has_run(_call(function, _lock_of(turn, job, connection)), "use aonce()")
+        result = _call(function, _lock_of(turn, job, connection))
+        check_has_run(result, "use aonce()")
+        for future in futures.wait(_futures_in(result)).done:
+            future.result()
         succeeded = True
     finally:
         end = _c.end_job(turn, succeeded)
@@ -129,9 +140,15 @@ async def run_async(
     try:
         result = _call(function, lock)
         if isinstance(result, Awaitable):
-            await result
+            result = await result
         else:
             check_has_run(result, "")
+        if asyncio.isfuture(result):
+            await result
+        if waits := [asyncio.wrap_future(each) for each in _futures_in(result)]:
+            await asyncio.gather(*waits, return_exceptions=True)
+            for each in waits:
+                each.result()
     except BaseException as error:
         ended_by_loss = watch.end(error)
         end = _c.end_job(turn, False)

@@ -16,7 +16,13 @@ from typing import Any, Callable, NoReturn, SupportsIndex, TypeVar, Union, cast
 from . import _c
 from ._connection import Connection
 from ._errors import InvalidArgument, LockLost, NotHeld, check, error_of
-from ._mistakes import dropped_message, question, warn_if_discarded, warn_if_loop_blocked
+from ._mistakes import (
+    dropped_message,
+    question,
+    warn_if_discarded,
+    warn_if_loop_blocked,
+    warn_if_slow,
+)
 
 #: Seconds, or a timedelta.
 Time = Union[float, timedelta]
@@ -34,8 +40,8 @@ def typed(name: str, value: T, *types: type) -> T:
     return value
 
 
-def ms(name: str, time: Time | None) -> int:
-    """The time for the C library, where 0 means the default."""
+def ms(name: str, time: Time | None, zero: int = 1) -> int:
+    """The time for the C library, where 0 means the default. A time of 0 becomes `zero`."""
     if time is None:
         return 0
     if time is True:
@@ -45,7 +51,7 @@ def ms(name: str, time: Time | None) -> int:
     seconds = typed(name, time, float, Real)
     if 2**64 < seconds < float("inf"):
         raise InvalidArgument(f"{name} is too large; to wait forever, pass math.inf")
-    return ceil(min(1e12, max(-1e12, seconds)) * 1000) or 1
+    return ceil(min(1e12, max(-1e12, seconds)) * 1000) or zero
 
 
 def text(name: str, value: str) -> bytes:
@@ -113,7 +119,8 @@ class Lock(_c.Unique):
 
     @property
     def token(self) -> str:
-        """With the token another process can extend or release the lock. See detach()."""
+        """With the token another process can extend or release the lock. See detach(). With several
+        names, it is that of the first: use `names` and `tokens`."""
         return str(_c.token(self._lock).decode())
 
     @property
@@ -355,10 +362,12 @@ class Acquire(_c.Unique):
             warn_if_discarded(caller, dropped_message, lock.name)
         return lock
 
-    def _get(self) -> Lock:
+    def _get(self, if_slow: tuple[int, Callable[[], None]] | None = None) -> Lock:
         connection, ticket = self._start()
         if self._options.wait and asyncio._get_running_loop() is not None:
             warn_if_loop_blocked(connection, ticket, ", ".join(self._names))
+        elif if_slow is not None:
+            warn_if_slow(connection, ticket, *if_slow)
         connection.wait(ticket)
         return self._take(ticket, connection)
 

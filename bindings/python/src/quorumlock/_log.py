@@ -46,7 +46,7 @@ class EventLog:
 
     def follow(self) -> None:
         """Starts the thread, unless it runs."""
-        if self._followed or _is_uwsgi_master():
+        if self._followed or is_uwsgi_master():
             return
         self._followed = True
         thread = threading.Thread(
@@ -75,7 +75,7 @@ class EventLog:
                 return
 
 
-def _is_uwsgi_master() -> bool:
+def is_uwsgi_master() -> bool:
     """uWSGI forks behind Python's back. If a thread had the GIL then, the worker would hang."""
     worker_id = getattr(sys.modules.get("uwsgi"), "worker_id", None)
     return worker_id is not None and worker_id() == 0

@@ -53,11 +53,18 @@ def warn_caller(message: str) -> None:
 
 def warn_if_loop_blocked(connection: Connection, ticket: _c.Ticket, name: str) -> None:
     """For a blocking wait in a coroutine. The holder may be a task that now cannot run."""
-    connection.wait(ticket, 1000)
+    message = f"the wait for the lock {name!r} blocks the event loop: use `async with`"
+    warn_if_slow(connection, ticket, 1, lambda: warn_caller(message))
+
+
+def warn_if_slow(
+    connection: Connection, ticket: _c.Ticket, seconds: int, warn: Callable[[], None]
+) -> None:
+    connection.wait(ticket, seconds * 1000)
     if _c.result(ticket) != _c.PENDING:
         return
     try:
-        warn_caller(f"the wait for the lock {name!r} blocks the event loop: use `async with`")
+        warn()
     except BaseException:
         ticket.free()
         raise
@@ -71,13 +78,12 @@ def warn_if_discarded(caller: FrameType, message: Callable[[str], str], name: st
     if at >= len(code) or code[at] != _POP_TOP or (caller.f_code, at) in _reported:
         return
     _reported.add((caller.f_code, at))
-    # Not warn(), which `-W error` turns into an exception: waiting for a turn this way is valid.
-    warnings.showwarning(
-        RuntimeWarning(message(name)),
-        RuntimeWarning,
-        caller.f_code.co_filename,
-        caller.f_lineno,
-    )
+    place = caller.f_code.co_filename, caller.f_lineno
+    module = caller.f_globals.get("__name__", "<string>")
+    try:
+        warnings.warn_explicit(message(name), RuntimeWarning, *place, module)
+    except RuntimeWarning:  # `-W error`, but waiting for a turn this way is valid.
+        warnings.showwarning(RuntimeWarning(message(name)), RuntimeWarning, *place)
 
 
 def check_runs_when_called(function: object) -> None:

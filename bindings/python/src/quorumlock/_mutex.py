@@ -7,14 +7,17 @@ import functools
 import sys
 import threading
 import warnings
+import weakref
 from concurrent.futures import Future
 from inspect import iscoroutinefunction
-from typing import Any, Callable, NoReturn, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Callable, NoReturn, TypeVar, cast
 
-from . import _c, _green
+from . import _c
 from ._connection import Connection
 from ._errors import Contended, InvalidArgument, LockLost, NotHeld, TimedOut, check
+from ._holds import Hold
 from ._lock import Acquire, Lock, Time, text, typed
+from ._log import logger
 from ._mistakes import (
     check_has_run,
     check_runs_when_called,
@@ -28,11 +31,33 @@ from ._mistakes import (
 
 F = TypeVar("F", bound=Callable[..., Any])
 
+_entering = threading.local()
 
-def _owner() -> object:
-    """The task, greenlet or thread that is running."""
-    task = asyncio.current_task() if asyncio._get_running_loop() else None
-    return task or _green.current() or threading.current_thread()
+
+class _Block:
+    """The __exit__ of one `with` statement, which looks it up just before it calls __enter__, and
+    keeps it until it is left. So a hold ends with its block, even if a signal handler raises
+    before __exit__ can act, or the block ends on another thread."""
+
+    def __init__(self, mutex: Mutex) -> None:
+        self.mutex = mutex
+
+    def __call__(self, kind: object, error: BaseException | None, trace: object) -> None:
+        self.mutex._end(self.mutex._to_release(True, self), error)
+
+
+def _block_of(reference: weakref.ref[Any] | None) -> _Block | None:
+    return None if reference is None else getattr(reference(), "func", None)
+
+
+class _Exit:
+    def __get__(self, mutex: Mutex | None, owner: object = None) -> Callable[..., None]:
+        if mutex is None:
+            return lambda its, *error: _Block(its)(*error)
+        # A traceback may keep the _Block, but not the partial.
+        block = functools.partial(_Block(mutex))
+        _entering.block = weakref.ref(block)
+        return block
 
 
 class _Reminder:
@@ -63,7 +88,6 @@ class Mutex(_c.Unique):
         text("name", name)
         self.name = name
         self._reentrant, self._start, self._connect = reentrant, start, connect
-        self._last_owner: object = None
         self._used = False
         self._reminder: _Reminder | None = None
 
@@ -74,7 +98,7 @@ class Mutex(_c.Unique):
             raise InvalidArgument("can't specify a timeout for a non-blocking call")
         wait = 0 if not blocking else None if timeout == -1 else timeout
         try:
-            self._take(wait)
+            self._take(wait, None, passable=not self._reentrant)
         except (Contended, TimedOut):
             if caller := sys._getframe().f_back:
                 warn_if_discarded(caller, refused_message, self.name)
@@ -83,9 +107,8 @@ class Mutex(_c.Unique):
 
     def release(self) -> None:
         """Raises RuntimeError if you have not acquired the lock, and LockLost if it was lost."""
-        lock, last = self._pop()
-        if last:
-            lock.__exit__(None, None, None)
+        # Any thread may release a threading.Lock.
+        self._end(self._to_release(any_owner=not self._reentrant), None)
 
     @question
     def locked(self) -> bool:
@@ -98,16 +121,16 @@ class Mutex(_c.Unique):
     @question
     def held(self) -> bool:
         """True while this thread, greenlet or task may act as the holder."""
-        locks = self._connect().holds.get((self.name, _owner()))
-        return locks is not None and locks[-1].held()
+        hold = self._own()
+        return hold is not None and hold.lock.held()
 
     @property
     def current(self) -> Lock:
         """The Lock of this thread, greenlet or task, with the fencing token and wait_lost()."""
-        locks = self._connect().holds.get((self.name, _owner()))
-        if locks is None:
+        hold = self._own()
+        if hold is None:
             raise NotHeld(f"the lock {self.name!r} is not held: call acquire() first")
-        return cast(Lock, locks[-1])
+        return hold.lock
 
     def __bool__(self) -> bool:
         """True, as a threading.Lock is. In redlock-py, `if dlm.lock(name, ttl):` has the lock."""
@@ -116,59 +139,113 @@ class Mutex(_c.Unique):
         return True
 
     def __enter__(self) -> Lock:
-        return self._take(None)
+        block = vars(_entering).pop("block", None)
+        ours = (its := _block_of(block)) is not None and its.mutex is self
+        return self._take(None, block if ours else None, passable=True)
 
-    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
-        lock, last = self._pop()
-        if last:
-            lock.__exit__(kind, error, trace)
+    if TYPE_CHECKING:
+
+        def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None: ...
+
+    else:
+        __exit__ = _Exit()
 
     async def __aenter__(self) -> Lock:
         lock = self._again(waits_forever=True)
-        return self._push(await self._start(None).__aenter__() if lock is None else lock)
+        if lock is None:
+            if_slow = self._deadlock_warning()
+            timer = None if if_slow is None else asyncio.get_running_loop().call_later(*if_slow)
+            try:
+                lock = await self._start(None).__aenter__()
+            finally:
+                if timer is not None:
+                    timer.cancel()
+        self._connect().holds.add(Hold(lock, self, None, passable=True))
+        return lock
 
     async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
-        lock, last = self._pop()
-        if last:
-            await lock.__aexit__(kind, error, trace)
+        holds, hold = self._connect().holds, self._to_release(any_owner=True)
+        try:
+            if holds.is_last(hold):
+                await hold.lock.__aexit__(kind, error, trace)
+        finally:
+            holds.end(hold)
 
-    def _take(self, wait: Time | None) -> Lock:
+    def _take(self, wait: Time | None, block: weakref.ref[Any] | None, passable: bool) -> Lock:
         lock = self._again(waits_forever=wait is None)
-        return self._push(self._start(wait).__enter__() if lock is None else lock)
+        if lock is None:
+            if_slow = self._deadlock_warning() if wait is None else None
+            lock = self._start(wait)._get(if_slow).__enter__()
+        holds, hold = self._connect().holds, Hold(lock, self, block, passable)
+        try:
+            holds.add(hold)
+        except BaseException:
+            holds.end(hold)
+            raise
+        return lock
+
+    def _end(self, hold: Hold, error: BaseException | None) -> None:
+        holds = self._connect().holds
+        try:
+            if holds.is_last(hold):
+                hold.lock.__exit__(None, error, None)
+        finally:
+            holds.end(hold)
+
+    def _find(self, condition: Callable[[Hold], bool]) -> Hold | None:
+        return next(filter(condition, self._connect().holds.of(self.name)), None)
+
+    def _own(self) -> Hold | None:
+        return self._find(Hold.is_callers) or self._find(Hold.on_this_runner)
 
     def _again(self, waits_forever: bool) -> Lock | None:
         """The Lock that a re-entrant acquire shares."""
         self._used = True
         if self._reminder is not None:
             self._reminder.due = False
-        locks = self._connect().holds.get((self.name, _owner()))
-        if locks is None:
+        hold = self._find(Hold.is_callers)
+        if hold is None:
             return None
         if not self._reentrant:
-            if waits_forever and locks[-1].held():
-                warn_caller(f"you hold the lock {self.name!r} and now wait for it: use rlock()")
+            if waits_forever and hold.lock.held():
+                warn_caller(
+                    f"you hold the lock {self.name!r} and now wait for it: release it first. "
+                    "rlock() is only for nested calls of one piece of work"
+                )
             return None
-        if not locks[-1].held():
+        if not hold.lock.held():
             raise LockLost(f"the lock {self.name!r} was lost: another client may hold it now")
-        return cast(Lock, locks[-1])
+        return hold.lock
 
-    def _push(self, lock: Lock) -> Lock:
-        self._last_owner = owner = _owner()
-        self._connect().holds.setdefault((self.name, owner), []).append(lock)
-        return lock
+    def _deadlock_warning(self) -> tuple[int, Callable[[], None]] | None:
+        """When and how to warn that the holder may be waiting for this caller."""
+        hold = self._find(lambda each: each.lock.held())
+        if hold is None or hold.is_callers():
+            return None
+        related = hold.in_this_context() or (self._reentrant and hold.on_this_runner())
+        if not related and not self._reentrant:
+            return None
+        token = hold.lock.token  # A reference would keep an abandoned lock alive.
 
-    def _pop(self) -> tuple[Lock, bool]:
-        """The Lock, and whether its outermost acquire has ended."""
-        holds, key = self._connect().holds, (self.name, _owner())
-        if key not in holds and not self._reentrant:  # Any thread may release a threading.Lock.
-            key = (self.name, self._last_owner)
-        locks = holds.get(key)
-        if locks is None:
+        def warn() -> None:
+            if self._find(lambda each: each.lock.token == token):
+                logger.warning(
+                    "quorumlock: still waiting for the lock %r, which another task, thread or pool "
+                    "job of this process holds: if that waits for this one, neither can continue",
+                    self.name,
+                    extra={"event": "warning", "subject": self.name},
+                )
+
+        return 2 if related else 10, warn
+
+    def _to_release(self, any_owner: bool, block: _Block | None = None) -> Hold:
+        hold = None if block is None else self._find(lambda each: _block_of(each.block) is block)
+        hold = hold or self._own()
+        if hold is None and any_owner:
+            hold = self._find(lambda each: each.mutex() is self)
+        if hold is None:
             raise RuntimeError(f"cannot release the lock {self.name!r}: it was not acquired here")
-        lock = locks.pop()
-        if not locks:
-            del holds[key]
-        return lock, lock not in locks
+        return hold
 
 
 class Decorator:

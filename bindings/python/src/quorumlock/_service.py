@@ -5,7 +5,8 @@ from __future__ import annotations
 import contextlib
 import logging
 import sys
-from collections.abc import Iterable
+import threading
+from collections.abc import AsyncIterator, Iterable, Iterator
 from datetime import timedelta
 from inspect import iscoroutinefunction
 from math import inf
@@ -44,7 +45,7 @@ class _TryOptions(TypedDict, total=False):
 
 
 class _OnceOptions(TypedDict, total=False):
-    ttl: Time
+    ttl: Time | None
     wait: Time | None
     max_hold: Time | None
     fence: bool
@@ -74,7 +75,7 @@ class Node(NamedTuple):
 
 
 def _acquire_options(
-    ttl: Time,
+    ttl: Time | None,
     wait: Time | None,
     renew: bool,
     max_hold: Time | None,
@@ -92,8 +93,8 @@ def _acquire_options(
     return _c.AcquireOptions(
         size=_c.sizeof(_c.AcquireOptions),
         ttl=ms("ttl", ttl),
-        wait=ms("wait", wait) if wait != 0 and wait != timedelta() else 0,
-        renew=bool(renew),
+        wait=ms("wait", wait, zero=0),
+        renew=1 if renew else _c.RENEW_OFF,
         renew_every=ms("renew_every", renew_every),
         no_fence=not typed("fence", fence, bool, int),
         max_hold=ms("max_hold", max_hold),
@@ -160,7 +161,7 @@ class LockService(_c.Unique):
     def acquire(
         self,
         name: str | Iterable[str],
-        ttl: Time = 30,
+        ttl: Time | None = None,
         wait: Time | None = 0,
         *,
         renew: bool = True,
@@ -175,7 +176,7 @@ class LockService(_c.Unique):
 
         name: With a list of names, you get all of these locks or none, as one Lock. Callers that
             name them in another order do not block each other for ever.
-        ttl: How long the servers keep the lock if this process dies or cannot reach them.
+        ttl: [30 s] How long the servers keep the lock if this process dies or cannot reach them.
         wait: How long to wait while another client holds the lock. None: without a limit.
         renew: Extend the lock as long as you hold it. With False it ends after the ttl, even if
             your code still runs.
@@ -189,12 +190,10 @@ class LockService(_c.Unique):
         Raises Contended, NoQuorum and other kinds of LockError.
         """
         options = _acquire_options(ttl, wait, renew, max_hold, slots, shared, fence, renew_every)
-        if not renew and not isinstance(name, str):
-            options.max_hold = 1  # Several locks are renewed until you have them all.
         return Acquire(name, options, self._connect)
 
     def try_acquire(
-        self, name: str | Iterable[str], ttl: Time = 30, **options: Unpack[_TryOptions]
+        self, name: str | Iterable[str], ttl: Time | None = None, **options: Unpack[_TryOptions]
     ) -> Lock | None:
         """Like acquire(...).get(), with the same options, but does not wait, and returns None while
         another client holds the lock. Keep the Lock: deleting it releases the lock."""
@@ -207,7 +206,7 @@ class LockService(_c.Unique):
             return None
 
     async def atry_acquire(
-        self, name: str | Iterable[str], ttl: Time = 30, **options: Unpack[_TryOptions]
+        self, name: str | Iterable[str], ttl: Time | None = None, **options: Unpack[_TryOptions]
     ) -> Lock | None:
         start = self._try(name, ttl, options)
         try:
@@ -215,35 +214,41 @@ class LockService(_c.Unique):
         except Contended:
             return None
 
-    def _try(self, name: str | Iterable[str], ttl: Time, options: _TryOptions) -> Acquire:
+    def _try(self, name: str | Iterable[str], ttl: Time | None, options: _TryOptions) -> Acquire:
         if "wait" in options:
             raise TypeError("try_acquire() never waits: to wait, pass `wait` to acquire()")
         return self.acquire(name, ttl, **options)
 
     def adopt(
-        self, handover: str, ttl: Time = 30, *, renew: bool = True, max_hold: Time | None = None
+        self,
+        handover: str | bytes,
+        ttl: Time | None = None,
+        *,
+        renew: bool = True,
+        max_hold: Time | None = None,
     ) -> Acquire:
         """Takes over the lock that Lock.hand_over() described in another process, with its fencing
-        token. Use the result like that of acquire().
+        token and a new owner token. Use the result like that of acquire().
 
-        Raises LockLost if the lock has expired or was released, and Contended if another receiver
-        has it because the text was delivered twice.
+        Raises LockLost if the lock has expired, was released or was adopted before, and Contended
+        if another receiver has it because the text was delivered twice.
         """
         options = _acquire_options(ttl, 0, renew, max_hold)
-        if not renew:
-            options.max_hold = 1
+        if isinstance(handover, (bytes, bytearray)):
+            handover = handover.decode(errors="replace")
         return Acquire((), options, self._connect, text("handover", handover))
 
-    def lock(self, name: str, ttl: Time = 30, *, max_hold: Time | None = None) -> Mutex:
+    def lock(self, name: str, ttl: Time | None = None, *, max_hold: Time | None = None) -> Mutex:
         """The lock `name` in the shape of threading.Lock. Acquires nothing yet."""
         return self._mutex(name, ttl, max_hold, reentrant=False)
 
-    def rlock(self, name: str, ttl: Time = 30, *, max_hold: Time | None = None) -> Mutex:
+    def rlock(self, name: str, ttl: Time | None = None, *, max_hold: Time | None = None) -> Mutex:
         """The same in the shape of threading.RLock: the thread, greenlet or task that holds it may
-        acquire it again, also through another rlock() of this service."""
+        acquire it again, also through another rlock() of this service. A child task may not, and
+        neither may the next request or job on a pool thread."""
         return self._mutex(name, ttl, max_hold, reentrant=True)
 
-    def _mutex(self, name: str, ttl: Time, max_hold: Time | None, reentrant: bool) -> Mutex:
+    def _mutex(self, name: str, ttl: Time | None, max_hold: Time | None, reentrant: bool) -> Mutex:
         def start(wait: Time | None) -> Acquire:
             return self.acquire(name, ttl, wait, max_hold=max_hold)
 
@@ -255,7 +260,7 @@ class LockService(_c.Unique):
     def locked(
         self,
         name: str | list[str] | Callable[..., str | list[str]],
-        ttl: Time = 30,
+        ttl: Time | None = None,
         wait: Time | None = 0,
         *,
         max_hold: Time | None = None,
@@ -276,19 +281,45 @@ class LockService(_c.Unique):
     def elect(
         self,
         name: str,
-        ttl: Time = 10,
+        ttl: Time | None = None,
         *,
         on_elected: Callable[[int], object] | None = None,
         on_lost: Callable[[], object] | None = None,
+        on_term: Callable[[int, threading.Event], object] | None = None,
     ) -> Election:
         """Takes part in the election `name`: at most one process leads at a time. Returns at once.
 
-        ttl: A leader that dies is replaced after this time.
-        on_elected: Gets the term when this process begins to lead. Both functions run on a thread
+        ttl: [10 s] A leader that dies is replaced after this time.
+        on_elected: Gets the term when this process begins to lead. The functions run on a thread
             of the election, one at a time. If one raises an exception, this process resigns.
         on_lost: This process no longer leads, and takes part again.
+        on_term: Like on_elected, for a leader's loop. It also gets an event, which is set as soon
+            as the term ends, also by resign().
         """
-        return Election(self._connect(), name, ttl, on_elected, on_lost)
+        return Election(self._connect(), name, ttl, on_elected, on_lost, on_term)
+
+    def observe_leader(self, name: str) -> Iterator[Inspection]:
+        """Yields who leads the election `name`, and then each change, without taking part. `holder`
+        is None while nobody leads, and `held_by` shows the leader's label. Asks the servers twice
+        a second, and waits while too few reply."""
+        leader = None
+        while True:
+            connection, ticket = self._observe(name, leader)
+            leader = connection.get(ticket, _inspection)
+            yield leader
+
+    async def aobserve_leader(self, name: str) -> AsyncIterator[Inspection]:
+        leader = None
+        while True:
+            connection, ticket = self._observe(name, leader)
+            leader = await connection.get_async(ticket, _inspection)
+            yield leader
+
+    def _observe(self, name: str, last: Inspection | None) -> tuple[Connection, _c.Ticket]:
+        connection = self._connect()
+        connection.log.follow()
+        known = None if last is None else (last.holder or "").encode()
+        return connection, _c.observe_leader(connection.service, text("name", name), known)
 
     def once(
         self,
@@ -296,7 +327,7 @@ class LockService(_c.Unique):
         period: Time,
         function: Callable[[], object] | Callable[[Lock], object],
         *,
-        ttl: Time = 30,
+        ttl: Time | None = None,
         wait: Time | None = timedelta(hours=24),
         max_hold: Time | None = None,
         fence: bool = True,
@@ -307,8 +338,8 @@ class LockService(_c.Unique):
         parameter, or one named `lock`, it gets the job's Lock.
 
         If it raises an exception, the run does not count, and the exception passes on. What it
-        returns does not matter: False is a success too. LockLost: another machine may have run the
-        job at the same time.
+        returns does not matter: False is a success too. Only futures of an executor are waited for,
+        as a part of the run. LockLost: another machine may have run the job at the same time.
 
         wait: How long to wait while another machine runs the job, to take over if that run fails.
         max_hold: Stop extending the lock after this time, in case the job hangs.
@@ -338,7 +369,7 @@ class LockService(_c.Unique):
         job: str,
         period: Time,
         function: object,
-        ttl: Time,
+        ttl: Time | None,
         wait: Time | None,
         max_hold: Time | None,
         fence: bool,
@@ -468,7 +499,7 @@ def connect(
     min_validity: Time | None = None,
     drain_timeout: Time | None = None,
     fence_retention: Time | None = None,
-    drift_factor: float = 0,
+    drift_factor: float | None = None,
     restart_guard: str = "automatic",
     retry_delay: Time | None = None,
     retry_delay_max: Time | None = None,
@@ -501,20 +532,23 @@ def connect(
         restart_guard = "automatic"
     if restart_guard not in guards:
         raise InvalidArgument(f"restart_guard must be one of {guards}")
+    drift = 0.0
+    if drift_factor is not None:
+        drift = typed("drift_factor", drift_factor, float, Real) or _c.ZERO
     options = _c.ServiceOptions(
         size=_c.sizeof(_c.ServiceOptions),
-        max_ttl=ms("max_ttl", max_ttl),
-        node_timeout=ms("node_timeout", node_timeout),
+        max_ttl=ms("max_ttl", max_ttl, _c.ZERO),
+        node_timeout=ms("node_timeout", node_timeout, _c.ZERO),
         connect_timeout=ms("connect_timeout", connect_timeout),
-        min_validity=ms("min_validity", min_validity),
-        drain_timeout=ms("drain_timeout", drain_timeout),
-        fence_retention=ms("fence_retention", fence_retention),
-        drift_factor=typed("drift_factor", drift_factor, float, Real),
+        min_validity=ms("min_validity", min_validity, _c.ZERO),
+        drain_timeout=ms("drain_timeout", drain_timeout, _c.ZERO),
+        fence_retention=ms("fence_retention", fence_retention, _c.ZERO),
+        drift_factor=drift,
         restart_guard=guards.index(restart_guard),
         label=text("label", label),
         prefix=text("prefix", prefix),
-        retry_delay=ms("retry_delay", retry_delay),
-        retry_delay_max=ms("retry_delay_max", retry_delay_max),
+        retry_delay=ms("retry_delay", retry_delay, _c.ZERO),
+        retry_delay_max=ms("retry_delay_max", retry_delay_max, _c.ZERO),
         max_backlog=max(1, min(typed("max_backlog", max_backlog, int), 2**31)),
         client_name=text("client_name", client_name),
         events=_c.EVENTS_DEBUG if logger.isEnabledFor(logging.DEBUG) else _c.EVENTS_QUEUE,

@@ -1,0 +1,79 @@
+// The coroutine behind AsioLocks::with_lock().
+#pragma once
+
+#include <exception>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#include <quorumlock/detail/asio_waits.h>
+#include <quorumlock/lock_service.h>
+
+#if defined(QUORUMLOCK_STANDALONE_ASIO) ? defined(ASIO_HAS_CO_AWAIT) \
+                                        : defined(BOOST_ASIO_HAS_CO_AWAIT)
+#define QUORUMLOCK_ASIO_AWAITS
+
+#if QUORUMLOCK_ASIO_CANCELS && defined(QUORUMLOCK_STANDALONE_ASIO)
+#include <asio/experimental/awaitable_operators.hpp>
+#elif QUORUMLOCK_ASIO_CANCELS
+#include <boost/asio/experimental/awaitable_operators.hpp>
+#endif
+
+namespace quorumlock::detail {
+inline namespace QUORUMLOCK_ASIO_KIND {
+
+#ifdef QUORUMLOCK_STANDALONE_ASIO
+using AsioError = ::asio::system_error;
+#else
+using AsioError = ::boost::system::system_error;
+#endif
+
+/// Runs the work, and keeps how it ended. Never throws, because Asio's || waits for a success.
+template <class T>
+struct AsioWork {
+    template <class F>
+    net::awaitable<void> run(F& work, const Lock& lock) {
+        try {
+            if constexpr (std::is_void_v<T>) {
+                co_await work(lock);
+                result.emplace();
+            } else {
+                result.emplace(co_await work(lock));
+            }
+        } catch (const AsioError& error) {
+            const bool stopped = error.code() == net::error::operation_aborted && !lock.held();
+            if (!stopped) thrown = std::current_exception();
+        } catch (...) {
+            thrown = std::current_exception();
+        }
+    }
+
+    std::optional<Result<T>> result;
+    std::exception_ptr thrown;
+};
+
+template <class T, class Locks, class F>
+net::awaitable<Result<T>> asio_with_lock(Locks locks, std::string name, AcquireOptions options,
+                                         F work) {
+    Result<Lock> lock = co_await locks.async_acquire(name, options, net::use_awaitable);
+    if (!lock) co_return std::move(lock).error();
+    AsioWork<T> ended;
+#if QUORUMLOCK_ASIO_CANCELS
+    using net::experimental::awaitable_operators::operator||;
+    co_await (ended.run(work, *lock) || locks.async_lost(*lock, net::use_awaitable));
+#else
+    co_await ended.run(work, *lock);
+#endif
+    const bool held = lock->held();
+    const Result<void> released = co_await locks.async_get(lock->release(), net::use_awaitable);
+    const bool gone = !released && released.error().code() == Errc::not_held;
+    if (ended.thrown) std::rethrow_exception(ended.thrown);
+    if (held && !gone && ended.result) co_return *std::move(ended.result);
+    co_return Error(Errc::lost, "the lock on " + name + " was lost before the work had finished");
+}
+
+}  // namespace QUORUMLOCK_ASIO_KIND
+}  // namespace quorumlock::detail
+
+#endif

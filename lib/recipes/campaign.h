@@ -1,0 +1,25 @@
+// The wait for a term. Election, the C interface and `quorumlock lead` all stand for election here.
+#pragma once
+
+#include <cstdint>
+#include <stop_token>
+#include <string_view>
+
+#include "lib/service/service_ref.h"
+
+namespace quorumlock::detail {
+
+/// What a candidate does if the servers refuse its password or permissions.
+enum class OnRefusal : std::uint8_t {
+    fail_if_it_lasts,  ///< Rule A11.
+    fail_at_once,      ///< Also if its first try is refused: a supervisor will start it again.
+    wait,              ///< It has led through another service, so its configuration is right.
+};
+
+/// Waits without a limit until this process leads. Every error is final, except that a result that
+/// is taken after its term has ended is `expired` (rule T4).
+Operation<Lock> campaign(const ServiceRef& service, std::string_view name, AcquireOptions options,
+                         const std::stop_token& stop,
+                         OnRefusal on_refusal = OnRefusal::fail_if_it_lasts);
+
+}  // namespace quorumlock::detail
