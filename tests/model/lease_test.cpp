@@ -42,11 +42,11 @@ TEST(Leases, G1_a_lock_goes_on_where_its_key_came_back) {
 }
 
 TEST(Leases, E8_keys_may_outlast_the_quarantine) {
-    expect_holds<LeaseWorld>(LeaseRules{.restarts = 3, .long_ttl = true}, 1);
+    expect_holds<LeaseWorld>(LeaseRules{.restarts = 3, .long_ttl = true}, 23137);
     expect_holds<LeaseWorld>(
         LeaseRules{
             .restarts = 2, .saves = 1, .put_back = PutBack::as_an_obstacle, .long_ttl = true},
-        2);
+        225349);
 }
 
 TEST(Leases, G1_three_attempts) {
