@@ -122,18 +122,25 @@ void Restorer::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
 
 void Restorer::on_extended(Job job, const nodes::Answer& answer) {
     const NodeVote vote = answer.vote;
-    if (vote == NodeVote::granted) return on_present(job);
+    if (vote == NodeVote::granted) {
+        on_present(job);
+        const bool unproven = job.lease->returned.unproven(job.node);
+        if (unproven && context_.servers().quarantines().waives_all()) restore_counter(job);
+        return;
+    }
     if ((vote == NodeVote::refused || vote == NodeVote::absent) && context_.node_count() == 1) {
         return events_->on_taken_over(*job.lease);
     }
     // Rule G1: a quarantined server answers `failed` where it lacks the key.
     const bool lost = answer.cause != nullptr && answer.cause->kind == CauseClass::quarantined;
     if (vote != NodeVote::absent && !lost) return try_later(job);
-    if (context_.servers().quarantines().waives_all() && !can_prove_alone(*job.lease)) {
+    const bool alone = context_.servers().quarantines().waives_all();
+    if (alone && !can_prove_alone(*job.lease)) {
         return events_->on_taken_over(*job.lease);
     }
     job.step = nodes::Step::repair;
     send(job);
+    if (alone) restore_counter(job);  // In the same write, so that no extension comes between them.
 }
 
 void Restorer::on_repaired(Job job, NodeVote vote) {
@@ -145,14 +152,14 @@ void Restorer::on_repaired(Job job, NodeVote vote) {
     on_present(job);
 }
 
-void Restorer::on_present(Job job) {
-    Lease& lease = *job.lease;
-    if (!lease.returned.unproven(job.node)) return;
-    if (context_.servers().quarantines().waives_all()) {
-        job.step = nodes::Step::raise;
-        return send(job);
-    }
-    if (lease.returned.on_present(job.node)) events_->on_key_returned(lease);
+void Restorer::on_present(const Job& job) {
+    const bool needs_round = job.lease->returned.on_present(job.node) && context_.node_count() > 1;
+    if (needs_round) events_->on_key_returned(*job.lease);
+}
+
+void Restorer::restore_counter(Job job) {
+    job.step = nodes::Step::raise;
+    send(job);
 }
 
 /// Rule G7. No other server can vouch for the lock, so its counter must: a restart loses both keys,
@@ -166,10 +173,11 @@ bool Restorer::can_prove_alone(const Lease& lease) const {
 }
 
 void Restorer::on_counter_restored(const Job& job, NodeVote vote) {
-    if (vote == NodeVote::failed || vote == NodeVote::unknown) return try_later(job);
     Lease& lease = *job.lease;
-    if (vote == NodeVote::granted) lease.returned.accept(job.node);
-    if (lease.returned.unproven(job.node)) events_->on_taken_over(lease);
+    if (vote == NodeVote::granted) return lease.returned.accept(job.node);
+    if (!lease.returned.await_round()) return;  // The REPAIR has failed, and is tried again.
+    if (vote == NodeVote::failed || vote == NodeVote::unknown) return try_later(job);
+    events_->on_taken_over(lease);
 }
 
 void Restorer::try_later(Job job) {

@@ -63,7 +63,8 @@ class Restorer final : private nodes::AnswerEvents {
     void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
     void on_extended(Job job, const nodes::Answer& answer);
     void on_repaired(Job job, NodeVote vote);
-    void on_present(Job job);
+    void on_present(const Job& job);
+    void restore_counter(Job job);
     void on_counter_restored(const Job& job, NodeVote vote);
     bool can_prove_alone(const Lease& lease) const;
     void try_later(Job job);

@@ -45,6 +45,7 @@ def test_the_servers_get_the_whole_ttl(servers):
     assert sorted(servers.command("PTTL", "r"))[1] > 86_000_000
 
 
+@pytest.mark.ci
 def test_a_long_quarantine_is_explained_and_can_be_ended(servers):
     assert call(servers, "run", "r", "--ttl", "1h", "--max-ttl", "1h", "--wait", "1m", "--", "true").returncode == 0
     restart(*servers[:2])
