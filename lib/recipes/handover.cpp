@@ -1,4 +1,4 @@
-// Hands locks to another process. Rule P1.
+// Hands locks to another process. Rules P1 to P4.
 #include <quorumlock/handover.h>
 
 #include <algorithm>
@@ -12,6 +12,7 @@
 #include <quorumlock/task.h>
 #include <quorumlock/token.h>
 
+#include "lib/base/encoding.h"
 #include "lib/base/text.h"
 #include "lib/service/errors.h"
 #include "lib/service/service_ref.h"
@@ -23,14 +24,10 @@ namespace {
 /// The text is "ql1:TOKEN:FENCE:NAME,TOKEN:FENCE:NAME", with the names percent-encoded.
 constexpr std::string_view kHandoverPrefix = "ql1:";
 constexpr std::size_t kMaxHandedLocks = 100;
-/// The receiver before this one may have just handed the lock on, and still be releasing its claim.
+/// Another receiver may have just failed or handed the lock on, and still be releasing its claim.
 constexpr Nanos kClaimWait = std::chrono::seconds(1);
-
-struct HandedLock {
-    std::string name;
-    Token token;
-    std::int64_t fence = 0;
-};
+/// A receiver that dies before its swap keeps the others away for this long at most.
+constexpr Nanos kMaxClaimTtl = std::chrono::seconds(30);
 
 std::string handover_entry(const Lock& lock) {
     std::string text = std::string(lock.token()) + ":" + std::to_string(lock.fence()) + ":";
@@ -42,11 +39,21 @@ std::string handover_entry(const Lock& lock) {
     return text;
 }
 
+/// Removes what files, pipes and JSON tools put around a line.
+std::string unwrapped(std::string_view bytes) {
+    using std::string_view_literals::operator""sv;
+    constexpr std::string_view kWrapping = " \t\r\n\"'\0"sv;
+    std::string text = as_utf8(bytes);
+    text.erase(text.find_last_not_of(kWrapping) + 1);
+    return text.erase(0, text.find_first_not_of(kWrapping));
+}
+
 /// The error does not show the text, which may contain a token.
 Result<std::vector<HandedLock>> parse_handover(std::string_view text, const ServiceRef& service) {
     const Error wrong(Errc::invalid_argument, "this is not a text that hand_over() returned");
-    text = trimmed(text);
-    if (!text.starts_with(kHandoverPrefix)) return wrong;
+    const std::string line = unwrapped(text);
+    text = line;
+    if (!text.starts_with(kHandoverPrefix) || !is_name(text, "-_.:,%")) return wrong;
     std::vector<HandedLock> all;
     for (const std::string_view entry : split(text.substr(kHandoverPrefix.size()), ',')) {
         const Cut first = cut(entry, ':');
@@ -55,7 +62,8 @@ Result<std::vector<HandedLock>> parse_handover(std::string_view text, const Serv
         const auto fence = parse_number<std::int64_t>(second.before);
         auto name = percent_decoded(second.after);
         if (!token || !fence || *fence < 0 || !name || service.check_resource(*name) ||
-            all.size() == kMaxHandedLocks) {
+            all.size() == kMaxHandedLocks ||
+            std::ranges::count(all, *token, &HandedLock::token) > 0) {
             return wrong;
         }
         all.push_back({*std::move(name), *token, *fence});
@@ -76,36 +84,68 @@ Error adoption_error(const HandedLock& handed, const Error& why) {
     if (why.code() == Errc::contended) text = "another receiver has adopted this lock";
     if (why.code() == Errc::lost) {
         text =
-            "the lock expired or was released before it was adopted, or the sender has other "
-            "servers or another prefix";
+            "the lock expired, was released or was adopted before, or the sender has other servers "
+            "or another prefix";
     }
-    return {why.code(), printable(handed.name) + ": " + text, why.nodes()};
+    const bool slow = why.code() == Errc::timed_out || why.code() == Errc::expired;
+    return {slow ? Errc::no_quorum : why.code(), printable(handed.name) + ": " + text, why.nodes()};
+}
+
+/// A claim is renewed even if its lock is not, because the receiver may extend that.
+AcquireOptions claim_options(const ServiceRef& service, Nanos ttl) {
+    // Rule P4: without a swap, the claim must outlive the sender's token.
+    const Nanos its_ttl = service.can_swap() ? std::min(ttl, kMaxClaimTtl) : limits::kMaxMaxTtl;
+    return {.ttl = its_ttl, .wait = kClaimWait, .renew = true, .fence = false};
+}
+
+/// Rule P3. In the text's order, so that one receiver gets all claims.
+Task<Result<void>> claim_each(const ServiceRef* service, std::span<HandedLock> all, Nanos ttl) {
+    for (HandedLock& handed : all) {
+        auto claiming = service->acquire(claim_name(handed), claim_options(*service, ttl), {});
+        Result<Lock> claim = co_await claiming;
+        if (!claim && claim.error().code() == Errc::contended && !service->can_swap()) {
+            auto inspecting = service->inspect(handed.name);  // The claim outlives the lock.
+            const Result<Inspection> seen = co_await inspecting;
+            if (seen && seen->check() && seen->votes == 0) claim = Error(Errc::lost, "");
+        }
+        if (!claim) co_return adoption_error(handed, claim.error());
+        handed.claim = *std::move(claim);
+        if (!service->can_swap()) ServiceRef::keep_on_nodes(handed.claim);
+    }
+    co_return Result<void>();
+}
+
+/// All locks of a text fail with the same error. Returns the one that has caused it.
+const HandedLock& cause_among(std::span<const HandedLock> all, const Error& error) {
+    for (const HandedLock& handed : all) {
+        if (handed.error && handed.error->code() == error.code()) return handed;
+    }
+    return all.front();
 }
 
 Unawaited adopt_each(std::shared_ptr<const ServiceRef> service, std::vector<HandedLock> all,
                      AdoptOptions options, OpenOperation<std::vector<Lock>> answer) {
-    std::vector<Lock> locks;
-    for (const HandedLock& handed : all) {
-        // Renewed even if the lock is not, because the receiver may extend that.
-        const AcquireOptions claim_options{
-            .ttl = options.ttl, .wait = kClaimWait, .renew = true, .fence = false};
-        auto claiming = service->acquire(claim_name(handed), claim_options, {});
-        Result<Lock> claim = co_await claiming;
-        auto adopting = claim ? service->adopt(handed.name, handed.token, handed.fence, options.ttl,
-                                               options.renew, *claim)
-                              : Operation<Lock>::ready(claim.error());
-        Result<Lock> lock = co_await adopting;
-        if (!lock) {
-            // Unless one is lost, the others stay on the servers for another try.
-            if (lock.error().code() != Errc::lost) {
-                for (Lock& earlier : locks) earlier.detach();
-            }
-            locks.clear();
-            co_return answer.complete(adoption_error(handed, lock.error()));
-        }
-        locks.push_back(*std::move(lock));
+    auto claiming = claim_each(service.get(), all, options.ttl);
+    Result<void> result = co_await std::move(claiming);
+    std::vector<Operation<Lock>> adoptions;
+    for (HandedLock& handed : all) {
+        handed.all = all;
+        if (result) adoptions.push_back(service->adopt(handed, options.ttl, options.renew));
     }
-    answer.complete(std::move(locks));
+    std::vector<Lock> locks;
+    for (std::size_t i = 0; i < adoptions.size(); ++i) {
+        Operation<Lock> adopting = std::move(adoptions[i]);
+        Result<Lock> lock = co_await adopting;
+        if (lock) {
+            locks.push_back(*std::move(lock));
+        } else if (result) {
+            const Error why = without_name(all[i].name, lock.error());
+            result = adoption_error(cause_among(all, why), why);
+        }
+    }
+    if (result) co_return answer.complete(std::move(locks));
+    for (HandedLock& handed : all) (void)handed.claim.release();
+    answer.complete(std::move(result).error());
 }
 
 Operation<std::vector<Lock>> start_adoption(LockService& locks, std::string_view handover,
@@ -152,6 +192,8 @@ Result<std::string> hand_over(std::span<Lock> locks) {
             return Error(Errc::not_held, printable(std::string(lock.resource())) +
                                              ": the lock is not held, so it cannot be handed over");
         }
+        if (auto refused = detail::ServiceRef::check_detach(lock))
+            return detail::with_name(lock.resource(), *refused);
         text += (&lock == locks.data() ? "" : ",") + detail::handover_entry(lock);
     }
     for (Lock& lock : locks) lock.detach();

@@ -73,6 +73,7 @@ void Core::open() {
 
 void Core::on_node_changed(int index) {
     rounds_.on_node_changed(index);
+    adopter_.on_node_changed();
     restarts_.update();
     consider_running();
     operations_.each([&](OperationState& operation) {
@@ -188,8 +189,8 @@ void Core::dispatch(OperationState& operation) {
     }
     if (operation.verb == Verb::acquire) return acquirer_.start(operation);
     if (operation.verb == Verb::nodes) return list_nodes(operation);
-    if (operation.verb == Verb::adopt || operation.verb == Verb::extend_token ||
-        operation.verb == Verb::release_token)
+    if (operation.verb == Verb::adopt) return adopter_.start(operation);
+    if (operation.verb == Verb::extend_token || operation.verb == Verb::release_token)
         return held_.start_bare(operation);
     operation.survey = Survey::of(context_, operations_, operation);
     operation.survey->start(rounds_.time_limit(settings_.options.max_ttl));
@@ -250,6 +251,7 @@ void Core::start_close() {
     }
     context_.phase = Phase::closing;
     restarts_.close();
+    adopter_.close();
     phase_end_ = env_.event_now() + settings_.options.drain_timeout;
     operations_.each([&](OperationState& operation) {
         if (operation.verb != Verb::close) end_for_close(operation);

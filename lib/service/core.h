@@ -14,6 +14,7 @@
 #include "lib/env/env.h"
 #include "lib/env/runner.h"
 #include "lib/service/acquirer.h"
+#include "lib/service/adopter.h"
 #include "lib/service/burst_queue.h"
 #include "lib/service/context.h"
 #include "lib/service/gauge_watch.h"
@@ -61,6 +62,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     static std::optional<Error> check_detach(const Lock& lock);
     /// Lock::detach() without that check.
     static void detach(Lock& lock) noexcept;
+    /// Sets Lease::stays.
+    static void keep_on_nodes(const Lock& lock) noexcept;
     /// The lock was released because its service was closed.
     static bool was_closed(const Lock& lock) noexcept;
     /// Its holder has released, detached or moved the lock.
@@ -102,6 +105,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     Acquirer acquirer_{context_, operations_, leases_, rounds_, *this};
     RestartWatch restarts_{context_, gauges_, leases_, rounds_};
     HeldLocks held_{context_, gauges_, operations_, leases_, rounds_, acquirer_, restarts_};
+    Adopter adopter_{context_, operations_, leases_, rounds_, acquirer_};
     BurstQueue burst_{context_, leases_, *this};
 
     env::Env& env_;

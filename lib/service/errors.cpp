@@ -49,6 +49,7 @@ std::string cause_of(const NodeReply& reply, const RoundReport& report) {
             if (reply.step == NodeStep::acquire) return "this vote was undone";
             if (reply.step == NodeStep::extend) return "extended";
             if (reply.step == NodeStep::release) return "released";
+            if (reply.step == NodeStep::swap) return "had the sender's token";
             return "its fencing counter was raised, and the grant undone";
         case NodeVote::absent:
             return reply.asked ? "this token does not hold the lock here"

@@ -155,9 +155,6 @@ void HeldLocks::extend(Lease& lease, Nanos ttl, bool renewal) {
 
 void HeldLocks::on_extended(Extension& extension) {
     Lease& lease = extension.lease();
-    if (lease.operation != nullptr && lease.operation->verb == Verb::adopt) {
-        return on_adoption_decided(extension);
-    }
     const protocol::ExtendDecision decision = extension.decision();
     if (decision == protocol::ExtendDecision::extended) {
         restarts_.on_lock_used(lease);
@@ -189,24 +186,6 @@ void HeldLocks::on_extended(Extension& extension) {
         start_extend(waiting, lease);
     }
     leases_.recycle_if_unused(lease);
-}
-
-/// Rule P1: a majority has extended the token, so the lock is valid as after any extension.
-void HeldLocks::on_adoption_decided(Extension& extension) {
-    Lease& lease = extension.lease();
-    OperationState& operation = *lease.operation;
-    if (extension.decision() != protocol::ExtendDecision::extended) {
-        Error error = extend_error(extension.decision(), extension.report());
-        detach_lease(lease, operation);
-        operations_.fail(operation, std::move(error));
-        return leases_.recycle_if_unused(lease);
-    }
-    // The sender may have left the key on any node, with any TTL.
-    lease.may_hold = context_.all_nodes();
-    lease.ttl = settings_.options.max_ttl;
-    lease.claim = new Lock(std::move(*operation.claim));
-    lease.grant(lease.validity_end(), operation.adopted_fence);
-    acquirer_.on_adopted(lease);
 }
 
 /// The lock was given up, so the current extension and those that wait for it fail.

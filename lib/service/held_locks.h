@@ -49,7 +49,6 @@ class HeldLocks final : private LeaseEvents,
     void on_handle_dropped(Lease& lease) override;
     void extend(Lease& lease, Nanos ttl, bool renewal);
     void on_extended(Extension& extension) override;
-    void on_adoption_decided(Extension& extension);
     void fail_extensions(Lease& lease);
     void on_released(Release& release) override;
     void on_taken_over(Lease& lease) override;

@@ -73,7 +73,7 @@ class Lease : public ListHook<Lease> {
         return false;
     }
 
-    /// Of an adopted lock, otherwise null. The handle owns it. Rule P1.
+    /// Of an adopted lock, otherwise null. The handle owns it. Rule P3.
     std::atomic<Lock*> claim{nullptr};
 
     NodeSet holders() const noexcept {
@@ -100,6 +100,7 @@ class Lease : public ListHook<Lease> {
         turn_left = 0;
         keeps_others_waiting = false;
         release_queued = false;
+        stays = false;
         lacks_votes = false;
         held_since = Instant::max();
         holders_.store(0, std::memory_order_relaxed);
@@ -157,6 +158,7 @@ class Lease : public ListHook<Lease> {
     std::int8_t turn_left = 0;
     /// Held, and local waiters are not yet notified of its end.
     bool keeps_others_waiting = false;
+    bool stays = false;           ///< It is never undone: only a release removes it (rule P4).
     bool release_queued = false;  ///< Its release waits in the BurstQueue.
     bool lacks_votes = false;     ///< Some nodes had not granted it when it was won (rule H3).
     Instant held_since = Instant::max();  ///< max(): the observer does not count it as held.

@@ -16,7 +16,7 @@ using detail::Verb;
 
 namespace {
 
-/// Rule P1. Keep the result until the lock's own end is queued, so that the nodes see that first.
+/// Rule P3. Keep the result until the lock's own end is queued, so that the nodes see that first.
 std::unique_ptr<Lock> take_claim(detail::Lease& lease) noexcept {
     if (lease.claim.load(std::memory_order_relaxed) == nullptr) return nullptr;
     return std::unique_ptr<Lock>(lease.claim.exchange(nullptr));
@@ -164,11 +164,18 @@ std::optional<Error> detail::Core::check_detach(const Lock& lock) {
                             service.core().settings().options);
 }
 
+void detail::Core::keep_on_nodes(const Lock& lock) noexcept {
+    lock.lease_->keep->post([lease = lock.lease_] { lease->stays = true; });
+}
+
 /// The handle keeps its lease: other threads may be reading it, and token() points into it.
 void detail::Core::detach(Lock& lock) noexcept {
     Lease* const lease = lock.lease_;
     if (lease == nullptr || !lease->settle(Hold::detached)) return;
     const auto claim = take_claim(*lease);
+    if (claim) {  // Rule P4: the next receiver may need it.
+        lease->keep->post([its = claim->lease_] { its->stays = false; });
+    }
     lease->keep->post([&core = lease->keep->core(), lease] { core.let_go(*lease); });
 }
 

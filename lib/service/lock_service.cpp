@@ -15,6 +15,7 @@
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/uri_forms.h"
 #include "lib/service/errors.h"
+#include "lib/service/joined_names.h"
 #include "lib/service/servers.h"
 #include "lib/service/service_state.h"
 
@@ -268,17 +269,20 @@ Operation<Lock> LockService::try_acquire(std::string_view resource, AcquireOptio
 }
 
 Operation<void> LockService::extend(std::string_view resource, std::string_view token, Nanos ttl) {
-    return start<void>(state(), Verb::extend_token, resource, [&](auto& call, auto& settings) {
-        call.refuse(detail::check_extend(ttl, settings));
-        call.refuse(detail::check_unattended(ttl, settings.options));
-        call.ttl = ttl;
-        set_token(call, token);
-    });
+    auto started =
+        start<void>(state(), Verb::extend_token, resource, [&](auto& call, auto& settings) {
+            call.refuse(detail::check_extend(ttl, settings));
+            call.refuse(detail::check_unattended(ttl, settings.options));
+            call.ttl = ttl;
+            set_token(call, token);
+        });
+    return detail::explain_joined_names(*this, resource, token, std::move(started));
 }
 
 Operation<void> LockService::release(std::string_view resource, std::string_view token) {
-    return start<void>(state(), Verb::release_token, resource,
-                       [&](auto& call, auto&) { set_token(call, token); });
+    auto started = start<void>(state(), Verb::release_token, resource,
+                               [&](auto& call, auto&) { set_token(call, token); });
+    return detail::explain_joined_names(*this, resource, token, std::move(started));
 }
 
 Operation<void> LockService::break_lock(std::string_view resource, std::string_view token,

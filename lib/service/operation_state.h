@@ -25,6 +25,7 @@ namespace quorumlock::detail {
 class Lease;
 class OperationState;
 class Survey;
+struct HandedLock;
 struct MarkExchange;
 
 /// What an operation needs from its service. ServiceState implements it.
@@ -52,7 +53,7 @@ enum class Verb : std::uint8_t {
     extend_lock,
     release_lock,
     extend_token,
-    adopt,  ///< extend_token, and the result is a Lock
+    adopt,
     release_token,
     inspect,
     nodes,
@@ -131,8 +132,7 @@ class OperationState final : public ListHook<OperationState> {
     bool advises_wait = false;  ///< acquire: the user could have set `wait`, and has not.
     SmallBytes resource;
     Token token;
-    std::int64_t adopted_fence = 0;
-    Lock* claim = nullptr;  ///< adopt: moved to the new Lock if it succeeds.
+    HandedLock* handed = nullptr;  ///< For Verb::adopt.
     Nanos ttl{0};
     Nanos wait{0};
     Renewal renew;

@@ -47,6 +47,7 @@ Extension& Rounds::extension(Lease& lease, Extension::Events& events) {
 }
 
 void Rounds::undo(Lease& lease) {
+    if (lease.stays) return forget(lease);
     lease.may_hold.each(
         [&](int i) { voters_.node(i).undo(lease.resource(), lease.token(), lease.ttl); });
     forget(lease);

@@ -1,5 +1,5 @@
 // A round asks the nodes one question about a lease, and gives their answers to a protocol machine
-// until that has decided. There are three kinds: Attempt, Extension and Release. Rounds starts and
+// until that has decided. The kinds are Attempt, Extension, Release and Swap. Rounds starts and
 // ends them. They know nothing about operations, waiters or callers. On the loop.
 //
 // A lease has a round until the last answer has arrived or was given up. Most locks are only held
@@ -252,7 +252,7 @@ class Rounds {
         return attempts_.bytes() + extensions_.bytes() + releases_.bytes();
     }
 
-  private:
+    /// Like attempt(), for any kind of round.
     template <class Kind>
     Kind& take(Pool<Kind>& pool, Lease& lease, typename Kind::Events& events) {
         if (lease.round != nullptr) lease.round->end();
@@ -263,6 +263,7 @@ class Rounds {
         return round;
     }
 
+  private:
     Voters voters_;
     Pool<Attempt> attempts_;
     Pool<Extension> extensions_;

@@ -16,6 +16,7 @@ const std::string& ServiceRef::process() const noexcept {
 }
 int ServiceRef::node_count() const noexcept { return state_->core().node_count(); }
 int ServiceRef::quorum() const noexcept { return protocol::quorum(node_count()); }
+bool ServiceRef::can_swap() const noexcept { return state_->core().settings().abilities.swap; }
 
 AcquireOptions ServiceRef::bounded(AcquireOptions options) noexcept {
     options.wait = bounded_wait(options.wait);
@@ -41,21 +42,20 @@ std::optional<Error> ServiceRef::check_marks() const {
     return detail::check_marks(state_->core().settings());
 }
 
+std::optional<Error> ServiceRef::check_detach(const Lock& lock) { return Core::check_detach(lock); }
+
 Operation<Lock> ServiceRef::acquire(std::string_view resource, const AcquireOptions& options,
                                     const std::stop_token& stop) const {
     return start_acquire(state_, resource, options, stop);
 }
 
-Operation<Lock> ServiceRef::adopt(std::string_view resource, const Token& token, std::int64_t fence,
-                                  Nanos ttl, const Renewal& renew, Lock& claim) const {
+Operation<Lock> ServiceRef::adopt(HandedLock& handed, Nanos ttl, const Renewal& renew) const {
     return ServiceState::start<Lock>(state_, Verb::adopt, [&](auto& call, auto& settings) {
-        call.resource.assign(settings.options.prefix, resource);
-        call.token = token;
-        call.shared = token.shared();
-        call.adopted_fence = fence;
+        call.resource.assign(settings.options.prefix, handed.name);
+        call.handed = &handed;
+        call.shared = handed.token.shared();
         call.ttl = ttl;
         call.renew = bounded_renewal(renew);
-        call.claim = &claim;
     });
 }
 
@@ -106,6 +106,8 @@ void ServiceRef::observe(std::string_view resource, const ExecuteEvent& event) c
 void ServiceRef::end_renewals_by(const Lock& lock, Instant end) noexcept {
     Core::end_renewals_by(lock, end);
 }
+
+void ServiceRef::keep_on_nodes(const Lock& lock) noexcept { Core::keep_on_nodes(lock); }
 
 bool ServiceRef::was_given_up(const Lock& lock) noexcept { return Core::was_given_up(lock); }
 

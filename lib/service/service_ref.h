@@ -15,6 +15,7 @@
 #include <quorumlock/observer.h>
 #include <quorumlock/token.h>
 
+#include "lib/service/handed_lock.h"
 #include "lib/service/marks.h"
 
 namespace quorumlock::detail {
@@ -43,6 +44,8 @@ class ServiceRef {
     const std::string& process() const noexcept;
     int node_count() const noexcept;
     int quorum() const noexcept;
+    /// Returns true if a majority of the nodes can replace a token.
+    bool can_swap() const noexcept;
 
     /// Replaces the times that mean "forever" with those that the service uses for it.
     static AcquireOptions bounded(AcquireOptions options) noexcept;
@@ -54,14 +57,13 @@ class ServiceRef {
     std::optional<Error> check_acquire(const AcquireOptions& options) const;
     std::optional<Error> check_extend(Nanos ttl) const;
     std::optional<Error> check_marks() const;
+    static std::optional<Error> check_detach(const Lock& lock);
 
     Operation<Lock> acquire(std::string_view resource, const AcquireOptions& options,
                             const std::stop_token& stop) const;
-    /// Extends the lock with this token, and makes a Lock of it. The arguments must be valid.
-    /// `claim` must outlive the operation. On success the new Lock takes it, and ends it with
-    /// itself.
-    Operation<Lock> adopt(std::string_view resource, const Token& token, std::int64_t fence,
-                          Nanos ttl, const Renewal& renew, Lock& claim) const;
+    /// Call it for each of `handed.all`, with valid arguments. These must outlive all of the
+    /// operations, which succeed or fail together.
+    Operation<Lock> adopt(HandedLock& handed, Nanos ttl, const Renewal& renew) const;
     Operation<Inspection> inspect(std::string_view resource) const;
     /// Use a `delay` only after an inspection of this resource has succeeded.
     Operation<Inspection> inspect_after(std::string_view resource, Nanos delay) const;
@@ -88,6 +90,8 @@ class ServiceRef {
 
     /// Renewals of the lock stop at `end` at the latest.
     static void end_renewals_by(const Lock& lock, Instant end) noexcept;
+    /// From now on only release() releases the lock: not its destructor, nor closing the service.
+    static void keep_on_nodes(const Lock& lock) noexcept;
     /// Returns true if its holder has released, detached or moved the lock.
     static bool was_given_up(const Lock& lock) noexcept;
 

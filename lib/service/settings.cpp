@@ -102,12 +102,13 @@ Result<Settings> check_options(const ServiceOptions& o) {
 }
 
 Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::Node>>& nodes) {
-    int extend = 0, inspect = 0;
+    int extend = 0, inspect = 0, swaps = 0;
     settings.abilities.fence = settings.abilities.marks = settings.abilities.shared = true;
     for (const auto& node : nodes) {
         const nodes::Abilities its = node->abilities();
         extend += its.extend ? 1 : 0;
         inspect += its.inspect ? 1 : 0;
+        swaps += its.swap ? 1 : 0;
         if (its.repairs()) settings.repairers.add(static_cast<int>(&node - nodes.data()));
         settings.abilities.fence = settings.abilities.fence && its.fence;
         settings.abilities.marks = settings.abilities.marks && its.marks;
@@ -119,6 +120,7 @@ Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::
     const int needed = protocol::quorum(static_cast<int>(nodes.size()));
     settings.abilities.extend = extend >= needed;
     settings.abilities.inspect = inspect >= needed;
+    settings.abilities.swap = swaps >= needed;
     return settings;
 }
 

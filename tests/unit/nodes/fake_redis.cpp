@@ -78,6 +78,7 @@ const Script* find_script(std::string_view word) {
         {nodes::kRaiseScript, nodes::kRaiseSha, "RAISE", "2"},
         {nodes::kFindDeleteScript, "", "FIND_DELETE", "0"},
         {nodes::kInspectScript, "", "INSPECT", "1"},
+        {nodes::kSwapScript, "", "SWAP", "1"},
         {nodes::kPromotionScript, "", "PROMOTION", "1"},
     };
     for (const Script& script : kScripts) {

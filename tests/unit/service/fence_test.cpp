@@ -78,17 +78,26 @@ TEST_F(ServiceFence, a_renewed_lock_renews_its_counter_before_it_expires) {
     EXPECT_EQ(node(0).counters["r"], 7);
 }
 
-TEST_F(ServiceFence, an_adopted_lock_writes_no_number) {
+TEST_F(ServiceFence, an_adopted_lock_writes_no_number_that_no_server_has) {
     open({6, 6, 6});
     auto lock = world->try_acquire("r", 30s);
     ASSERT_TRUE(lock);
     const std::string text = hand_over(*lock).value();
-    node(0).counters["r"] = 3;
+    for (int i = 0; i < 3; ++i) node(i).counters["r"] = 3;
     auto adopted = world->after(2s, adopt(*world->locks, text, {.renew = true}));
     ASSERT_TRUE(adopted) << adopted.error();
     world->env.advance(5min);
     EXPECT_TRUE(adopted->held());
     EXPECT_EQ(node(0).counters["r"], 3) << "a damaged text could name any number";
+}
+
+TEST_F(ServiceFence, an_adopted_lock_keeps_a_counter_that_a_server_has_confirmed) {
+    open({6, 6, 6});
+    Lock lock = world->try_acquire("r", 30s).value();
+    node(0).counters["r"] = 3;
+    lock = world->after(2s, adopt(*world->locks, hand_over(lock).value())).value();
+    world->env.advance(1min);
+    EXPECT_EQ(node(0).counters["r"], 7);
 }
 
 TEST_F(ServiceFence, an_unresponsive_raise_has_a_time_limit_of_its_own_and_is_undone) {

@@ -1,0 +1,79 @@
+// Hand-over on real servers, as a user with the documented permissions. Rules P1 to P3.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <fstream>
+#include <iterator>
+#include <memory>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include <quorumlock/testing/conformance/support.h>
+
+#include "tests/support/custody.h"
+#include "tests/support/redis_server.h"
+
+namespace quorumlock::testing {
+namespace {
+
+using namespace std::chrono_literals;
+
+class RealHandover : public ::testing::Test {
+  protected:
+    void SetUp() override {
+        std::ifstream page(QUORUMLOCK_PROJECT "/docs/operations/permissions.md");
+        std::string line;
+        while (std::getline(page, line) && !line.starts_with("ACL SETUSER")) {
+        }
+        std::erase(line, '\'');
+        std::istringstream in(line);
+        const std::vector<std::string> acl(std::istream_iterator<std::string>(in), {});
+        for (const auto& server : servers_) {
+            ASSERT_EQ(server->command(acl), "OK");
+            uris_.push_back("redis://locks:PASSWORD@" + server->label());
+        }
+    }
+    LockService connect(const std::string& label) { return open_service(uris_, {.label = label}); }
+
+  private:
+    std::vector<std::unique_ptr<RedisServer>> servers_ = start_servers(3);
+    std::vector<std::string> uris_;
+};
+
+TEST_F(RealHandover, each_kind_gets_the_receivers_token_label_and_ttl) {
+    LockService sender = connect("web");
+    LockService receiver = connect("worker");
+    for (const auto kind : {LockKind::plain, LockKind::reader, LockKind::slot, LockKind::names}) {
+        auto sent = acquire_kind(sender, kind, {.ttl = 1h, .wait = 30s}).get().value();
+        const std::string text = hand_over(sent).value();
+        auto locks = adopt_all(receiver, text).get().value();
+        EXPECT_EQ(locks[0].fence(), sent[0].fence());
+        EXPECT_FALSE(sender.release(sent[0].resource(), sent[0].token()).get());
+        const Inspection seen = sender.inspect(locks[0].resource()).get().value();
+        EXPECT_EQ(seen.holder, locks[0].token());
+        EXPECT_THAT(seen.held_by, ::testing::HasSubstr("(worker)"));
+        EXPECT_LE(seen.remaining, 31s);
+        for (Lock& lock : locks) EXPECT_TRUE(is_ok(lock.release().get()));
+        EXPECT_EQ(adopt_all(receiver, text).get().error().code(), Errc::lost);
+    }
+}
+
+TEST_F(RealHandover, a_shared_lock_expires_with_its_last_reader) {
+    LockService locks = connect("");
+    Lock other =
+        locks.acquire("orders:1", {.ttl = 10min, .wait = 30s, .shared = true}).get().value();
+    Lock sent = locks.acquire("orders:1", {.ttl = 1h, .shared = true}).get().value();
+    const auto remaining = [&] { return locks.inspect("orders:1").get().value().remaining; };
+    Lock adopted = adopt(locks, hand_over(sent).value()).get().value();
+    EXPECT_GT(remaining(), 5min);
+    EXPECT_LE(remaining(), 11min);
+    EXPECT_TRUE(is_ok(other.release().get()));
+    EXPECT_LE(remaining(), 31s);
+    EXPECT_TRUE(is_ok(adopted.release().get()));
+    EXPECT_TRUE(is_ok(locks.try_acquire("orders:1").get()));
+}
+
+}  // namespace
+}  // namespace quorumlock::testing
