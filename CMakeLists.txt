@@ -87,6 +87,8 @@ endif()
 add_library(quorumlock::quorumlock ALIAS quorumlock)
 quorumlock_library_options(quorumlock)
 target_compile_definitions(quorumlock PRIVATE QUORUMLOCK_DAPR=$<BOOL:${QUORUMLOCK_DAPR}>)
+# It must come before the standard headers.
+target_compile_options(quorumlock PRIVATE "SHELL:-include \"${PROJECT_SOURCE_DIR}/lib/base/visible_atomics.h\"")
 if(QUORUMLOCK_DAPR OR QUORUMLOCK_TELEMETRY)
     # Headers only, and in no header of ours: nobody who links us has to know of it.
     target_include_directories(quorumlock SYSTEM PRIVATE

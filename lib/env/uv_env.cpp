@@ -58,7 +58,7 @@ UvEnv::UvEnv(TurnEvents& events)
 UvEnv::~UvEnv() {
     if (own_loop_ != nullptr && handles_ != 0 && !closing_) close_handles({});
     QL_CHECK(handles_ == 0);
-    if (own_loop_ != nullptr) QL_CHECK(uv_loop_close(own_loop_.get()) == 0);
+    if (own_loop_ != nullptr) QL_CHECK(os::close_loop(*own_loop_) == 0);
 }
 
 int UvEnv::open(uv_loop_t* loop) {

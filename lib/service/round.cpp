@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/text.h"
+#include "lib/env/lasting.h"
 #include "lib/service/errors.h"
 #include "lib/service/observations.h"
 
@@ -116,7 +117,7 @@ void Round::keep_details(int node, const nodes::Answer& answer) {
     its.subscribed = answer.reports_change();
     its.note.assign(answer.note);
     its.party = party_of(answer);
-    static const Cause kNone;
+    const auto& kNone = env::lasting([] { return Cause{}; });
     its.cause = answer.cause != nullptr ? *answer.cause : kNone;
 }
 
@@ -330,10 +331,13 @@ Nanos Extension::whole_ttl() const { return std::max(ttl_, lease_->expiry() - en
 
 /// Rules G5 and H4: a key that was put back keeps others away before it is a vote.
 const nodes::Answer& Extension::as_vote(int node, const nodes::Answer& answer) {
-    static const Cause kPutBack{CauseClass::quarantined,
-                                "restarted and lost this lock, which is back but has no vote yet"};
-    static const Cause kRepaired{CauseClass::busy,
-                                 "had lost this lock, which is back but has no vote yet"};
+    const auto& kPutBack = env::lasting([] {
+        return Cause{CauseClass::quarantined,
+                     "restarted and lost this lock, which is back but has no vote yet"};
+    });
+    const auto& kRepaired = env::lasting([] {
+        return Cause{CauseClass::busy, "had lost this lock, which is back but has no vote yet"};
+    });
     static const nodes::Answer kObstacle{.vote = NodeVote::failed, .cause = &kPutBack};
     static const nodes::Answer kUnproven{.vote = NodeVote::failed, .cause = &kRepaired};
     if (answer.vote != NodeVote::granted) return answer;

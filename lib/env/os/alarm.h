@@ -28,4 +28,7 @@ class Alarm {
     Ring ring_ = nullptr;
 };
 
+/// uv_loop_close(), in a way that a program's ThreadSanitizer can follow.
+int close_loop(uv_loop_t& loop) noexcept;
+
 }  // namespace quorumlock::env::os

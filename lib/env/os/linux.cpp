@@ -24,6 +24,8 @@ quorumlock::Instant quorumlock::BootClock::now() noexcept {
     return Instant(std::chrono::seconds(now.tv_sec) + Nanos(now.tv_nsec));
 }
 
+extern "C" [[gnu::weak, gnu::visibility("default")]] void __sanitizer_syscall_pre_impl_close(long);
+
 namespace quorumlock::env::os {
 
 namespace {
@@ -92,6 +94,18 @@ void Alarm::close(uv_close_cb closed) noexcept {
     const int fd = descriptor_of(handle());
     uv_close(handle(), closed);
     ::close(fd);
+}
+
+/// libuv closes its descriptors with a raw system call. The sanitizer would miss that, and report a
+/// race with the thread that gets one of their numbers next.
+int close_loop(uv_loop_t& loop) noexcept {
+    const int descriptors[]{loop.backend_fd, loop.async_io_watcher.fd, loop.signal_pipefd[0],
+                            loop.signal_pipefd[1]};
+    for (const int fd : descriptors) {
+        if (__sanitizer_syscall_pre_impl_close != nullptr && fd >= 0)
+            __sanitizer_syscall_pre_impl_close(fd);
+    }
+    return uv_loop_close(&loop);
 }
 
 ssize_t read_random(void* to, std::size_t size) noexcept { return getrandom(to, size, 0); }

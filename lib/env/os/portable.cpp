@@ -183,4 +183,6 @@ void name_thread([[maybe_unused]] pthread_t thread, [[maybe_unused]] const char*
 #endif
 }
 
+int close_loop(uv_loop_t& loop) noexcept { return uv_loop_close(&loop); }
+
 }  // namespace quorumlock::env::os

@@ -7,6 +7,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/text.h"
+#include "lib/env/lasting.h"
 #include "lib/nodes/redis/record_text.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/nodes/redis/redis_replies.h"
@@ -399,7 +400,9 @@ void RedisNode::on_plain_acquire_reply(const resp::Value& reply) {
     entry.is.restarts = result->started;
     entry.is.after_set = result->may_be_locked;
     if (sender_.repeat_by_script()) return;
-    static const Cause kNotCounted{CauseClass::busy, "gave no fencing token in time"};
+    const auto& kNotCounted = env::lasting([] {
+        return Cause{CauseClass::busy, "gave no fencing token in time"};
+    });
     finish({.vote = NodeVote::unknown, .cause = &kNotCounted});
 }
 

@@ -5,6 +5,7 @@
 
 #include "lib/base/bounds.h"
 #include "lib/base/text.h"
+#include "lib/env/lasting.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
 
@@ -16,8 +17,12 @@ namespace {
 
 /// Why the key that refuses an acquire cannot be one of our locks. Null if it can.
 const Cause* foreign_key_cause(bool is_string, std::int64_t remaining) {
-    static const Cause kTyped{CauseClass::wrong_data, "the key is not a string"};
-    static const Cause kEndless{CauseClass::wrong_data, "the key never expires"};
+    const auto& kTyped = env::lasting([] {
+        return Cause{CauseClass::wrong_data, "the key is not a string"};
+    });
+    const auto& kEndless = env::lasting([] {
+        return Cause{CauseClass::wrong_data, "the key never expires"};
+    });
     if (!is_string) return &kTyped;
     return remaining == -1 ? &kEndless : nullptr;
 }
@@ -64,7 +69,9 @@ std::optional<Answer> vote_in(const resp::Value& reply, const Outstanding& entry
     if (entry.step == Step::extend && reply.integer == 0 && quarantined) {
         // Rule G1: the restart has lost the key, but the lock may still be valid. Another client's
         // key proves that it is lost.
-        static const Cause kLost{CauseClass::quarantined, "restarted, and has lost this lock"};
+        const auto& kLost = env::lasting([] {
+            return Cause{CauseClass::quarantined, "restarted, and has lost this lock"};
+        });
         return Answer{.vote = NodeVote::failed, .cause = &kLost};
     }
     if (reply.integer == 1) return vote(NodeVote::granted);
@@ -91,8 +98,9 @@ std::optional<Answer> data_in(const resp::Value& reply, const Outstanding& entry
         return data_in(parts[0], entry, quarantined, clock, text);
     }
     if (entry.step == Step::read_mark && reply.type == Type::nil) {
-        static const Cause kLost{CauseClass::busy,
-                                 "restarted, and may have lost the record of a run"};
+        const auto& kLost = env::lasting([] {
+            return Cause{CauseClass::busy, "restarted, and may have lost the record of a run"};
+        });
         if (quarantined) return Answer{.vote = NodeVote::failed, .cause = &kLost};  // Rule G1
         return Answer{.vote = NodeVote::absent};
     }
