@@ -67,6 +67,11 @@ worker.wait()
     static bool shows(std::uint16_t port, const std::string& path, const std::string& text) {
         return eventually([&] { return page(port, path).find(text) != std::string::npos; });
     }
+    void redis_cli(const std::string& commands) const {
+        Process client({"redis-cli", "-u", server_.uri()}, {.input = commands});
+        EXPECT_EQ(end_of(client).how, "exit code 0");
+    }
+    void lock_out() const { redis_cli("CONFIG SET requirepass new\nCLIENT KILL USER default\n"); }
     bool is_locked() { return server_.command({"EXISTS", "x"}) == "1"; }
 
     static constexpr const char* kIdle = "echo self $$; exec sleep 600";
@@ -243,6 +248,19 @@ TEST_F(CliService, failures_count_once_the_service_has_started) {
     EXPECT_EQ(std::filesystem::file_size(log), 7U);
 }
 
+TEST_F(CliService, a_reload_gets_the_grace_of_a_start) {
+    const std::string check =
+        "cd " + dir_.path() +
+        "; echo >>log; n=$(wc -l <log); "
+        "if [ $n = 2 ]; then kill -HUP $PPID; sleep 600; fi; [ $n = 1 ] || [ $n = 6 ]";
+    auto one = start("lead",
+                     {"--check", "[ -e " + dir_.file("go") + " ] || exit; " + check,
+                      "--check-interval", "10ms", "--check-grace", "1h", "--check-failures", "1"},
+                     "trap '' HUP; touch " + dir_.file("go") + "; sleep 600");
+    EXPECT_EQ(end_of(*one).how, "exit code 74");
+    EXPECT_EQ(std::filesystem::file_size(dir_.file("log")), 7U);
+}
+
 TEST_F(CliService, checks_do_not_cut_a_shutdown_short) {
     const std::uint16_t port = free_port();
     auto one = start("lead",
@@ -298,6 +316,46 @@ TEST_F(CliService, silent_and_wrong_clients_keep_no_probe_out) {
     for (const int each : silent) ::close(each);
 }
 
+TEST_F(CliService, a_standby_reports_a_revoked_password) {
+    (void)server_.command({"SET", "x", "another holder", "EX", "600"});
+    const std::uint16_t port = free_port();
+    auto one = start("lead", {"--listen", std::to_string(port)}, kIdle);
+    ASSERT_TRUE(says(*one, "waiting to take over"));
+    lock_out();
+    EXPECT_TRUE(shows(port, "/health", "503 no quorum\n"));
+    EXPECT_TRUE(says(*one, "the servers refuse this client")) << one->err();
+}
+
+TEST_F(CliService, a_long_ttl_lasts_until_max_hold) {
+    auto one = start("run", {"--max-ttl", "2s", "--ttl", "1h", "--max-hold", "5s"}, kIdle);
+    ASSERT_TRUE(one->wait_for_out("self "));
+    EXPECT_GT(std::stoi(server_.command({"TTL", "x"})), 3000);
+    EXPECT_THAT(end_of(*one).err, HasSubstr("your --max-hold of 5s is over"));
+    EXPECT_FALSE(is_locked());
+}
+
+TEST_F(CliService, the_guard_trusts_a_long_ttl_only_for_max_ttl) {
+    auto one = start("run", {"--max-ttl", "2s", "--ttl", "1h"}, kIdle);
+    const pid_t self = pid_from(*one, "self ");
+    ASSERT_GT(self, 0);
+    one->signal(SIGSTOP);
+    EXPECT_TRUE(is_gone_within(self, std::chrono::seconds(20)));
+    one->signal(SIGCONT);
+    EXPECT_EQ(end_of(*one).how, "exit code 74");
+    EXPECT_FALSE(is_locked());
+}
+
+TEST_F(CliService, a_leader_with_a_long_ttl_stops_in_an_outage_and_leads_again_after_it) {
+    auto one = start("lead", {"--max-ttl", "2s", "--ttl", "1h"}, kIdle);
+    const pid_t self = pid_from(*one, "self ");
+    ASSERT_GT(self, 0);
+    lock_out();
+    ASSERT_TRUE(says(*one, "waiting for the servers")) << one->err();
+    EXPECT_TRUE(is_gone(self));
+    redis_cli("AUTH new\nCONFIG SET requirepass ''\n");
+    EXPECT_TRUE(one->wait_for_out("\nself ")) << one->err();
+}
+
 TEST_F(CliService, wrong_options_get_one_line) {
     for (const auto& [flags, text] :
          {std::pair{Words{"--listen", server_.label()}, "in use"},
@@ -305,6 +363,7 @@ TEST_F(CliService, wrong_options_get_one_line) {
           {Words{"--listen", "localhost"}, "--listen: localhost: write PORT"},
           {Words{"--signal-to", "main"}, "main is not one of all, command"},
           {Words{"--check-interval", "1s"}, "--check-interval requires --check"},
+          {Words{"--ttl", "1h", "--kill-after", "31s"}, "half of --max-ttl"},
           {Words{"--check", ""}, "no value"},
           {Words{"--check", "true", "--check-timeout", "0"}, "--check-timeout"}}) {
         const CliEnd end = end_of(*start("lead", flags, "true"));

@@ -2,6 +2,7 @@
 
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -22,6 +23,13 @@ void HealthCheck::begin(pid_t command, Instant now) {
     if (options_.command.empty()) return;
     spec_.environment.emplace_back("QUORUMLOCK_PID", std::to_string(command));
     next_ = now + options_.interval;
+    counts_from_ = now + options_.grace;
+}
+
+void HealthCheck::on_reload(Instant now) {
+    if (options_.grace == Nanos{0} || !std::exchange(passed_, false)) return;
+    kill_running();  // Its success would end the grace.
+    next_ = std::max(next_, now + options_.interval);
     counts_from_ = now + options_.grace;
 }
 
@@ -67,6 +75,7 @@ void HealthCheck::kill_running() {
 void HealthCheck::count(const std::string& failure) {
     if (failure.empty()) {
         failures_ = 0;
+        passed_ = true;
         counts_from_ = started_;
         return on_result_(failure);
     }

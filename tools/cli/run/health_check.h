@@ -33,6 +33,8 @@ class HealthCheck {
 
     /// The first check runs after one interval.
     void begin(pid_t command, Instant now);
+    /// A healthy command gets its grace again: Celery, for example, restarts at SIGHUP.
+    void on_reload(Instant now);
     /// Kills the running check, and starts no more.
     void stop();
     /// When to call advance() next.
@@ -52,6 +54,7 @@ class HealthCheck {
     pid_t running_ = -1;
     Instant next_ = Instant::max(), started_{}, counts_from_{};
     int failures_ = 0;
+    bool passed_ = false;  ///< Since the start or the last reload.
 };
 
 }  // namespace quorumlock::cli

@@ -29,7 +29,8 @@ void add_lead_options(CLI::App& verb, RunFlags& flags) {
         ->transform(decimal_within(1, 1000))
         ->needs(check);
     verb.add_option("--check-grace", flags.check_grace,
-                    "time for the command to start: until a check passes, failures don't count "
+                    "time for the command to start, also after SIGHUP: until a check passes, "
+                    "failures don't count "
                     "for this long, 0..24h [0]")
         ->type_name("DURATION")
         ->needs(check);

@@ -180,6 +180,7 @@ void Supervisor::on_signal(int signal, Instant now) {
                 (void)signal_all(SIGCONT);  // A stopped command must get it too.
                 return;
             }
+            if (options_.check != nullptr) options_.check->on_reload(now);
             if (status_) relay_.notify_heirs(signal);
             [[fallthrough]];
         case SIGUSR1:

@@ -177,6 +177,7 @@ std::optional<int> take_locks(const Context& context, const RunPlan& plan, const
             if (foreign) {
                 stop.request_stop();
             } else if (!flags.quiet) {
+                if (leads(context)) meanwhile.warnings.show();
                 context.notice(why_waiting(context, flags, service, refusals));
             }
         };

@@ -11,6 +11,7 @@
 #include <quorumlock/lock_service.h>
 #include <quorumlock/observer.h>
 
+#include "tools/cli/common/warnings.h"
 #include "tools/cli/run/plan.h"
 
 namespace quorumlock::cli {
@@ -63,6 +64,7 @@ bool has_quorum(LockService& service, Refusals& refusals);
 struct Meanwhile {
     SignalSource& signals;
     GuardedCommand& command;  ///< Not started yet. It reaps orphans.
+    Warnings& warnings;       ///< A standby prints them.
     SideJob side;
 };
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "tools/cli/common/warnings.h"
 #include "tools/cli/run/finish.h"
 #include "tools/cli/run/flock_options.h"
+#include "tools/cli/run/late_release.h"
 #include "tools/cli/run/lead_options.h"
 #include "tools/cli/run/lead_status.h"
 #include "tools/cli/run/messages.h"
@@ -95,9 +97,10 @@ Ending supervise(const Context& context, const RunPlan& plan, const RunFlags& fl
 }
 
 /// Returns nullopt if this machine no longer leads. `blocked` outlives one term, so that no signal
-/// has its default effect between two of them.
+/// has its default effect between two of them. `lost_token` is that of the term before.
 std::optional<int> run_once(const Context& context, const RunFlags& flags,
-                            std::optional<SignalSource>& blocked, LeadStatus& status) {
+                            std::optional<SignalSource>& blocked, LeadStatus& status,
+                            std::string& lost_token) {
     auto plan = plan_run(context, flags);
     if (!plan) return context.fail(context.chosen_verb, plan.error());
     plan->has_led = blocked.has_value();
@@ -117,10 +120,14 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags,
     auto service = LockService::open(plan->settings.nodes, plan->settings.service);
     if (!service) return context.fail(context.chosen_verb, service.error());
 
+    std::jthread releasing;
+    if (plan->has_led && plan->acquire.ttl > plan->settings.service.max_ttl) {
+        releasing = release_when_possible(*service, flags.resource, lost_token);
+    }
     const auto role = [&] {
         return has_quorum(*service, *refusals) ? LeadRole::standby : LeadRole::no_quorum;
     };
-    const Meanwhile meanwhile{signals, command, status.serving(role)};
+    const Meanwhile meanwhile{signals, command, warnings, status.serving(role)};
     Taken taken;
     if (const auto code = take_locks(context, *plan, flags, *service, *refusals, meanwhile, taken))
         return *code;
@@ -135,6 +142,7 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags,
     const Ending ending =
         supervise(context, *plan, flags, {locks, *service, *refusals, signals, command, status});
     if (taken.turn) record(context, flags, *taken.turn, locks.front(), ending);
+    lost_token = locks.front().token();
     const int code = finish(context, *plan, locks, ending);
     if (leads(context) && ending.lock_lost && !ending.asked_to_end && !ending.unhealthy)
         return std::nullopt;
@@ -152,7 +160,8 @@ int run_run(Context context, const RunFlags& flags) {
     }
     std::optional<int> code;
     std::optional<SignalSource> signals;
-    while (!code) code = run_once(context, flags, signals, status);
+    std::string lost_token;
+    while (!code) code = run_once(context, flags, signals, status, lost_token);
     return *code;
 }
 
