@@ -15,8 +15,29 @@ CORRECTED = {
     "python": {},
     "node": {},
 }
+# Tests that need a TTL that is too long get one above today's limit: the old text, and the new one.
+LONGER_TTLS = {
+    '"ttl": 90000,': '"ttl": 90000000,',
+    '{"ttl": 3600}': '{"ttl": 90000}',
+    "ttl=3600)": "ttl=90000)",
+    r"{ ttl: 300_000 }), /60 s \(maxTtl\)/": "{ ttl: 90_000_000 }), /24 h/",
+    "{ ttl: 3600_000 }), 'error')\n  assert.match(error.message, /maxTtl/)":
+        "{ ttl: 90_000_000 }), 'error')\n  assert.match(error.message, /24 h/)",
+}
 # A process warns only once, and in the tests of 0.2.0 the garbage of an earlier test may use up that warning.
 ALONE = "a forgotten lock is neither released nor renewed, and there is a warning"
+
+
+def old_bindings(version, directory):
+    for part in ("bindings", "docs", "include"):
+        shutil.copytree(releases.sources(version) / part, directory / "old" / part)
+    old = directory / "old/bindings"
+    for path in (old / "scenarios.json", old / "node/tests.mjs", *old.glob("python/tests/test_*.py")):
+        text = path.read_text()
+        for before, after in LONGER_TTLS.items():
+            text = text.replace(before, after)
+        path.write_text(text)
+    return old
 
 
 def test_python(version, directory):
@@ -26,11 +47,11 @@ def test_python(version, directory):
               "-c", ROOT / "tests/constraints.txt", "pytest", "uvloop", "gevent", "pyuwsgi", built("python", directory))
     output_of(interpreter, "-m", "pytest", "-q", "-p", "no:cacheprovider",
               *(f"--deselect=tests/{name}" for name in CORRECTED["python"]),
-              cwd=releases.sources(version) / "bindings/python")
+              cwd=old_bindings(version, directory) / "python")
 
 
 def test_node(version, directory):
-    old = releases.sources(version) / "bindings"
+    old = old_bindings(version, directory)
     (directory / "package.json").write_text('{ "private": true }')
     for name in ("node/tests.mjs", "node/README.md", "scenarios.json"):
         shutil.copy(old / name, directory)

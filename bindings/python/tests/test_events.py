@@ -74,7 +74,7 @@ def test_an_error_that_is_raised_is_no_warning(caplog):
     caplog.set_level(logging.DEBUG, "quorumlock")
     with quorumlock.connect("memory:") as locks, pytest.raises(quorumlock.InvalidArgument):
         with locks.acquire("fine"):
-            locks.acquire("wrong", ttl=3600).get()
+            locks.acquire("wrong", ttl=90_000).get()
     assert "acquire fine: ok" in caplog.text and "acquire wrong: invalid_argument" in caplog.text
     assert max(record.levelno for record in caplog.records) == logging.INFO
 
