@@ -143,7 +143,11 @@ static void on_lock_collected(napi_env env, void *lock, void *hint) {
         napi_call_function(env, tell, tell, 1, &name, NULL);
         napi_close_handle_scope(env, scope);
     }
-    ql_lock_free(lock);
+    if (ql_held(lock)) {  // `strict` has refused to detach it, and freeing it would release it.
+        quorumlock_stop_renewing(lock);
+    } else {
+        ql_lock_free(lock);
+    }
 }
 
 // onForgotten(tell)

@@ -11,7 +11,7 @@ export function connect(uris?: Uri | readonly Uri[], options?: ConnectOptions): 
 export type Uri = string | { readonly href: string }
 
 export interface ConnectOptions {
-  /** [60000] The longest ttl that any client of these servers uses. Give all clients the same value. */
+  /** [60000] The quarantine of a server after its restart. Give all clients the same value. */
   maxTtl?: number
   /** [a twentieth of the ttl, 5 .. 500] How long to wait for a server's reply. */
   nodeTimeout?: number

@@ -322,6 +322,7 @@ class Lock {
 
   handOver() {
     const handover = native.handOver(this.#handle)
+    this.#checkDetached()
     if (handover === undefined) {
       throw new LockError({ error: 'not_held', message: `${this.name}: the lock is not held, so it cannot be handed over` })
     }
@@ -330,8 +331,15 @@ class Lock {
   }
 
   detach() {
-    this.#released = true
     native.detach(this.#handle)
+    this.#checkDetached()
+    this.#released = true
+  }
+
+  #checkDetached() {
+    if (!this.held) return
+    refuse(`${this.name}: restartGuard "strict" cannot guard a detached lock that has more than maxTtl left; ` +
+      'use a shorter ttl', RangeError)
   }
 
   /** Releases the lock unless you did. Throws `lost` if it was lost before. */

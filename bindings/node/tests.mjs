@@ -421,6 +421,14 @@ test('several locks follow renew: false', async () => {
   await eventually(() => !lock.held)
 })
 
+test('strict refuses to leave a long lock alone', async () => {
+  const strict = connect('memory:', { restartGuard: 'strict' })
+  await strict.using('long', { ttl: 300_000 }, (lock) => {
+    for (const method of ['detach', 'handOver']) assert.throws(() => lock[method](), /maxTtl/)
+  })
+  await strict.close()
+})
+
 test('names and tokens release any detached lock', async () => {
   for (const lock of [await locks.acquire('detach', { slots: 2 }), await locks.acquire(['detach 1', 'detach 2'])]) {
     lock.detach()

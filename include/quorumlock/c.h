@@ -102,7 +102,7 @@ typedef enum ql_event_mode {
  * or NULL: that is the default. ServiceOptions in options.h explains each and has the bounds. */
 typedef struct ql_service_options {
     size_t size;
-    int64_t max_ttl;         /* [60000] The longest ttl of any client of these servers. */
+    int64_t max_ttl;         /* [60000] The quarantine of a server after its restart. */
     int64_t node_timeout;    /* [by ttl] How long to wait for a server's reply. */
     int64_t connect_timeout; /* [1000] How long the first operations wait for the connections. */
     int64_t min_validity;    /* [0] A lock that is valid for less than this is not acquired. */
@@ -385,7 +385,9 @@ ql_ticket *ql_release(ql_lock *lock);
 /* Done with QL_LOST when the lock is lost: at the latest when its time is over by the local clock,
  * even if all servers hang. Done with QL_OK when you release, detach or free it before that. */
 ql_ticket *ql_lost(ql_lock *lock);
-/* Gives the lock up without releasing it. It ends when its ttl ends, or by its token. */
+/* Gives the lock up without releasing it. It ends when its ttl ends, or by its token.
+ * QL_GUARD_STRICT refuses this and ql_hand_over() while more than max_ttl is left: ql_held() then
+ * stays 1. */
 void ql_detach(ql_lock *lock);
 /* Detaches the lock, and returns a line of ASCII for ql_adopt(), or NULL if the lock is not held.
  * Nobody renews the lock until it is adopted. Treat the text as a secret. */

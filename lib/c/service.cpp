@@ -535,8 +535,15 @@ ql_ticket* ql_lost(ql_lock* lock) {
 }
 
 void ql_detach(ql_lock* lock) {
+    const auto refused =
+        std::find_if_not(lock->locks.begin(), lock->locks.end(), detail::may_detach);
+    if (refused != lock->locks.end()) return refused->detach();  // It only warns.
     lock->watches().end(*lock->desk);
     for (Lock& each : lock->locks) each.detach();
+}
+
+void quorumlock_stop_renewing(ql_lock* lock) {
+    for (const Lock& each : lock->locks) detail::stop_renewing(each);
 }
 
 const char* ql_hand_over(ql_lock* lock) try {

@@ -11,6 +11,8 @@ extern "C" {
 /// cannot watch a descriptor. Any thread may make that call, with a mutex held, so `wake` must not
 /// block or call the library. With NULL, no call runs any more once this function returns.
 void quorumlock_wake_with(ql_service* service, void (*wake)(void*), void* argument);
+/// The lock stays held until its TTL expires.
+void quorumlock_stop_renewing(ql_lock* lock);
 
 #ifdef __cplusplus
 }

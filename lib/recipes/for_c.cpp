@@ -12,4 +12,6 @@ Operation<Lock> campaign(const LockService& locks, std::string_view name, Nanos 
 
 void stop_renewing(const Lock& lock) noexcept { ServiceRef::end_renewals_by(lock, Instant{}); }
 
+bool may_detach(const Lock& lock) noexcept { return !ServiceRef::check_detach(lock); }
+
 }  // namespace quorumlock::detail

@@ -197,6 +197,15 @@ def test_the_default_ttl_follows_a_smaller_max_ttl():
             assert all(locks.inspect(each).remaining <= 8 for each in ("leader", "mutex", "lock"))
 
 
+def test_strict_refuses_to_leave_a_long_lock_alone():
+    with quorumlock.connect("memory:", restart_guard="strict") as locks:
+        with locks.acquire(["a", "b"], ttl=300) as lock:
+            for leave in (lock.detach, lock.hand_over):
+                with pytest.raises(quorumlock.InvalidArgument, match="max_ttl"):
+                    leave()
+        assert locks.inspect("a").holder is None
+
+
 def test_warnings_follow_the_filters(locks, name):
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("ignore")

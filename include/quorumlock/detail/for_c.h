@@ -13,5 +13,7 @@ Operation<Lock> campaign(const LockService& locks, std::string_view name, Nanos 
                          const std::stop_token& stop);
 /// The lock stays held until its TTL expires.
 void stop_renewing(const Lock& lock) noexcept;
+/// Returns false if RestartGuard::strict would refuse Lock::detach().
+bool may_detach(const Lock& lock) noexcept;
 
 }  // namespace quorumlock::detail

@@ -151,14 +151,23 @@ class Lock(_c.Unique):
 
     def detach(self) -> None:
         """Forgets the lock without releasing it. It ends with its ttl, or by its token."""
-        self._given_up = True
         _c.detach(self._lock)
+        self._check_detached()
+        self._given_up = True
+
+    def _check_detached(self) -> None:
+        if self.held():
+            raise InvalidArgument(
+                f'{self.name}: restart_guard "strict" cannot guard a detached lock that has more '
+                "than max_ttl left; use a shorter ttl"
+            )
 
     def hand_over(self) -> str:
         """Detaches the lock, and returns a text for LockService.adopt() in another process. Treat
         it as a secret. Nobody renews the lock until it is adopted, so extend() it first if that may
         take longer than `remaining`."""
         handover: bytes | None = _c.hand_over(self._lock)
+        self._check_detached()
         if handover is None:
             raise NotHeld(f"the lock {self.name!r} is not held, so it cannot be handed over")
         self._given_up = True

@@ -512,7 +512,7 @@ def connect(
     label: Others see who holds a lock: this text, the host and the process id.
     prefix: All keys on the servers begin with it, such as "app:". Clients that share locks need
         the same prefix.
-    max_ttl: [60 s] The longest ttl of any client of these servers.
+    max_ttl: [60 s] The quarantine of a server after its restart. It limits only the default ttl.
     node_timeout: [a twentieth of the ttl] How long to wait for a server's reply.
     connect_timeout: [1 s] How long the first operations wait for the connections.
     min_validity: [0] A lock that is valid for less than this is not acquired.
