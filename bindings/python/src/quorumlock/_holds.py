@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import _thread
 import asyncio
 import contextvars
-import inspect
+import sys
 import threading
 import time
 import weakref
@@ -32,7 +33,7 @@ def _runner() -> Any:
 
 def _pool_job() -> Future[Any] | None:
     """The job that this thread of a ThreadPoolExecutor runs. Its jobs share one context."""
-    frame = inspect.currentframe()
+    frame = sys._getframe().f_back  # Its own frame would be a cycle that keeps the Lock.
     while frame is not None:
         if frame.f_globals.get("__name__") == "concurrent.futures.thread":
             future = getattr(frame.f_locals.get("self"), "future", None)
@@ -96,7 +97,7 @@ class Holds:
     def __init__(self) -> None:
         self._mutex = threading.RLock()  # The garbage collector may end a hold anywhere.
         self._by_name: dict[str, list[Hold]] = {}
-        self._sweeper: threading.Thread | None = None
+        self._sweeping = False
 
     def of(self, name: str) -> list[Hold]:
         """Newest first."""
@@ -108,7 +109,7 @@ class Holds:
     def add(self, hold: Hold) -> None:
         with self._mutex:
             self._by_name.setdefault(hold.lock.name, []).append(hold)
-            if (self._sweeper is None or not self._sweeper.is_alive()) and not is_uwsgi_master():
+            if not self._sweeping and not is_uwsgi_master():
                 self._start_sweeper()
 
     def is_last(self, hold: Hold) -> bool:
@@ -132,12 +133,11 @@ class Holds:
                 self._by_name.pop(hold.lock.name, None)
 
     def _start_sweeper(self) -> None:
-        sweeper = threading.Thread(target=self._sweep, name="quorumlock-holds", daemon=True)
-        try:
-            sweeper.start()
+        try:  # Thread.start() breaks if a signal handler raises in it.
+            _thread.start_new_thread(self._sweep, ())
         except RuntimeError:  # The interpreter exits, or has no thread left.
             return
-        self._sweeper = sweeper
+        self._sweeping = True
 
     def _sweep(self) -> None:
         while True:
@@ -145,7 +145,7 @@ class Holds:
             with self._mutex:
                 names = list(self._by_name)
                 if not names:
-                    self._sweeper = None
+                    self._sweeping = False
                     return
             for name in names:
                 self._check_owners(name)
@@ -156,7 +156,8 @@ class Holds:
             if hold.block is not None or not (ended or hold.job_has_ended()):
                 continue
             if ended and (not hold.passable or hold.mutex() is None):
-                _report(hold, "the lock is released")
+                if self.is_last(hold):
+                    _report(hold, "the lock is released")
                 self._forget(hold)  # Deletes the Lock, unless the program has kept it.
             elif hold.patience > 0:
                 hold.patience -= _SWEEP_SECONDS

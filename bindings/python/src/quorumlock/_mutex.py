@@ -176,11 +176,12 @@ class Mutex(_c.Unique):
         if lock is None:
             if_slow = self._deadlock_warning() if wait is None else None
             lock = self._start(wait)._get(if_slow).__enter__()
-        holds, hold = self._connect().holds, Hold(lock, self, block, passable)
+        hold = None
         try:
-            holds.add(hold)
-        except BaseException:
-            holds.end(hold)
+            hold = Hold(lock, self, block, passable)
+            lock._connection.holds.add(hold)
+        except BaseException:  # Of a signal handler. Its traceback would keep the Lock.
+            lock._connection.holds.end(hold or Hold(lock, self, block, passable))
             raise
         return lock
 
