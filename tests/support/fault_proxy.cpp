@@ -105,6 +105,7 @@ struct FaultProxy::Impl {
     }
 
     std::uint16_t server_port;
+    std::uint16_t other_port = 0;
     int listener = -1;
     int wake_fd = -1;
     std::thread thread;
@@ -131,6 +132,7 @@ void FaultProxy::Impl::accept_one() {
     }
     c.server = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     const sockaddr_in to = loopback(server_port);
+    if (other_port != 0) std::swap(server_port, other_port);
     if (::connect(c.server, reinterpret_cast<const sockaddr*>(&to), sizeof to) != 0) {
         drop(c, true);
         return;
@@ -326,6 +328,11 @@ void FaultProxy::set(Fault fault, unsigned amount) {
 void FaultProxy::forward_to(std::uint16_t server_port) {
     std::lock_guard lock(impl_->mutex);
     impl_->server_port = server_port;
+}
+
+void FaultProxy::alternate_with(std::uint16_t other_port) {
+    std::lock_guard lock(impl_->mutex);
+    impl_->other_port = other_port;
 }
 
 void FaultProxy::reset_clients() {

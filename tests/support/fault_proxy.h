@@ -47,6 +47,8 @@ class FaultProxy {
     void set(Fault fault, unsigned amount = 0);
     /// Forwards new connections to another server. Existing ones stay.
     void forward_to(std::uint16_t server_port);
+    /// Forwards every second new connection to another server, as a load balancer does.
+    void alternate_with(std::uint16_t other_port);
     /// Resets the existing clients. Requests kept by hold_requests stay, and so do the server's
     /// ends of these connections.
     void reset_clients();

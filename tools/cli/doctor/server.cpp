@@ -28,6 +28,7 @@ class ServerJudge {
             !wrong.empty() && node_.kind != "cluster") {
             return say("role", Severity::error, std::move(wrong));
         }
+        address();
         keys();
         lock();
         if (facts_.info.empty()) return;  // judge_rights() reports that
@@ -62,6 +63,14 @@ class ServerJudge {
         say("reach", Severity::warning,
             std::string(text) + ", and counts as unresponsive after " + format_duration(patience),
             "fix the network, or raise --node-timeout");
+    }
+
+    void address() {
+        if (facts_.primaries < 2) return;
+        say("address", Severity::error,
+            "leads to " + std::to_string(facts_.primaries) +
+                " independent servers, and each of them grants the same lock",
+            "name each server by a name or address of its own, without a load balancer");
     }
 
     /// If a certificate is refused or expired, the connection fails, and reach says why.

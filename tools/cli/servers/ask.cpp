@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "lib/nodes/redis/seed_question.h"
 #include "tools/cli/common/own_loop.h"
 #include "tools/cli/servers/redis_checkup.h"
+#include "tools/cli/servers/server_count.h"
 #include "tools/cli/servers/uris.h"
 
 namespace quorumlock::cli {
@@ -56,7 +58,11 @@ class Checkups final : private nodes::CheckupEvents {
     std::chrono::seconds wall() {
         return std::chrono::floor<std::chrono::seconds>(loop_.env().wall_now());
     }
-    const nodes::RedisFacts& facts(std::size_t i) const { return all_[i]->facts(); }
+    nodes::RedisFacts facts(std::size_t i) const {
+        nodes::RedisFacts found = all_[i]->facts();
+        if (counts_.contains(i)) found.primaries = counts_.at(i).primaries();
+        return found;
+    }
 
   private:
     struct Cluster final : nodes::SeedQuestion::Events {
@@ -85,13 +91,24 @@ class Checkups final : private nodes::CheckupEvents {
         std::vector<std::size_t> members;
     };
 
+    /// The servers are counted last and in turn, so that the many connections disturb no
+    /// measurement, and need few files.
     void on_checked() override {
-        if (--open_ == 0) loop_.end();
+        if (--open_ > 0) return;
+        nodes::CheckupEvents& events = *this;
+        for (std::size_t i = 0; i < all_.size(); ++i) {
+            if (all_[i]->facts().failed.kind != CauseClass::none || counts_.contains(i)) continue;
+            counts_.try_emplace(i, *all_[i], loop_.env(), events);
+            ++open_;
+            return;
+        }
+        loop_.end();
     }
 
     OwnLoop loop_;
     std::vector<std::unique_ptr<nodes::RedisCheckup>> all_;
     std::vector<std::unique_ptr<Cluster>> clusters_;
+    std::map<std::size_t, nodes::ServerCount> counts_;  ///< By the index in all_.
     int open_ = 0;
 };
 

@@ -48,6 +48,12 @@ class RedisCheckup final : private QuestionEvents {
     void start();
     const RedisFacts& facts() const noexcept { return facts_; }
     const NodeUri& uri() const noexcept { return questions_.uri(); }
+    const std::vector<std::string>& addresses() const noexcept {
+        return questions_.session().addresses();
+    }
+    Nanos time_limit() const noexcept { return options_.time_limit; }
+    /// A key that nobody else uses.
+    const std::string& probe_key() const noexcept { return probe_key_; }
 
   private:
     enum class Part : std::uint8_t {

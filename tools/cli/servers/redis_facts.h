@@ -92,6 +92,7 @@ struct RedisFacts {
     std::string scan_refused;
     std::vector<OddKey> odd_keys;
     std::vector<RecordEntry> record;  ///< The restart record.
+    std::size_t primaries = 0;  ///< How many were seen behind its name or address. 0: not known.
 
     /// A field of INFO. Empty if the server did not report it.
     std::string_view field(std::string_view key) const;
