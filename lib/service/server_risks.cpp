@@ -17,7 +17,8 @@ std::vector<std::string> risks_of(const std::string& label, const nodes::ServerI
                 : "";
         risks.push_back(label + " does not report " + std::string(server.hidden) +
                         " in INFO, so a restart or failover may go unnoticed"
-                        ". It then gets no quarantine, and a lock may have two holders." +
+                        ". It then gets no quarantine, and a lock may have two holders."
+                        " If its clock is behind afterwards, a fencing token may be too small." +
                         eviction + " To accept this, set restart_guard (--restart-guard) to off");
     }
     return risks;

@@ -20,7 +20,10 @@ class FakeSentinel {
 
     std::string primary = "10.0.0.1";
     int epoch = 0;
-    std::vector<std::string> others;  ///< The addresses of the other Sentinels.
+    std::vector<std::string>
+        others;      ///< The other Sentinels: their addresses, which are their ids too.
+    std::string id;  ///< The reply to SENTINEL MYID. Empty: it is forbidden.
+    std::string flags_of_others = "sentinel";
     bool silent = false;
     bool allows_subscribe = true;
     bool allows_state = true;  ///< SENTINEL MASTER
@@ -77,13 +80,17 @@ class FakeSentinel {
         }
         if (has(command, "SENTINELS")) {
             std::string all = "*" + std::to_string(others.size()) + "\r\n";
-            for (const auto& other : others) all += resp::command({"ip", other, "port", "26379"});
+            for (const auto& other : others) {
+                all += resp::command(
+                    {"ip", other, "port", "26379", "runid", other, "flags", flags_of_others});
+            }
             return all;
         }
         if (has(command, "SUBSCRIBE") && allows_subscribe) {
             return "*3\r\n$9\r\nsubscribe\r\n$13\r\n+try-failover\r\n:1\r\n"
                    "*3\r\n$9\r\nsubscribe\r\n$14\r\n+switch-master\r\n:2\r\n";
         }
+        if (has(command, "MYID") && !id.empty()) return "+" + id + "\r\n";
         if (has(command, "PING")) return resp::command({"pong", ""});
         return "-NOPERM this user has no permissions to run this command\r\n";
     }

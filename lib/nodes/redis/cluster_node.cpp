@@ -105,6 +105,10 @@ void ClusterNode::open(int index, NodeEvents& events) {
 bool ClusterNode::on_seed_reply(const resp::Value& reply, const NodeUri& seed) {
     const std::vector<SlotRange> ranges = slot_ranges(reply, seed);
     if (ranges.empty()) return false;
+    // Rule N15: only a member of the URI may lead to another cluster.
+    const bool configured = std::ranges::count(uri_.seeds, HostAndPort{seed.host, seed.port}) > 0;
+    if (!configured && ids_.is_foreign(reply)) return false;
+    ids_ = ClusterIds(reply);
     map_question_.also_ask(all_members(ranges));  // Rule N13
     owners_.fill(-1);
     for (const SlotRange& range : ranges) {
@@ -118,8 +122,7 @@ bool ClusterNode::on_seed_reply(const resp::Value& reply, const NodeUri& seed) {
         const auto last = std::find(owners_.rbegin(), owners_.rend(), static_cast<std::int16_t>(m));
         members_[m].owns = last != owners_.rend();
         const auto slot = owners_.rend() - last - 1;
-        const bool needs_keys = options_.dates_promotions || !options_.record_key.empty();
-        if (!needs_keys || !members_[m].owns || slot == members_[m].last_slot) continue;
+        if (!members_[m].owns || slot == members_[m].last_slot) continue;
         members_[m].last_slot = slot;
         const std::string tag = ":" + tag_of_slot(static_cast<std::size_t>(slot));
         members_[m].node->keep_promotion_at(promotion_key(options_) + tag);
@@ -127,9 +130,11 @@ bool ClusterNode::on_seed_reply(const resp::Value& reply, const NodeUri& seed) {
             members_[m].node->keep_record_at(options_.record_key + tag);
     }
     mapped_ = true;
-    outdated_ = false;
+    // The member that has replied may be the one that is cut off, so another one is asked too.
+    outdated_ = outdated_ && map_question_.doubts_list();
     cause_ = {};
-    if (!ready()) look_again(kLookAgain);
+    for (const Member& member : members_) member.node->set_named(member.owns);  // Rule N15
+    if (!ready() || outdated_) look_again(kLookAgain);
     send_waiting();
     events_->on_node_changed(index_);
     return true;
@@ -167,6 +172,7 @@ int ClusterNode::member_at(const std::string& host, std::uint16_t port) {
     members_.push_back({{host, port}, std::make_unique<RedisNode>(std::move(uri), options_, env_)});
     RedisNode& node = *members_.back().node;
     NodeEvents& events = *this;
+    node.expect_cluster(ids_);
     node.open(member, events);
     node.trust_clock(clock_trusted_);
     if (watched_) node.prepare_wake();
@@ -335,6 +341,9 @@ bool ClusterNode::moved(std::uint32_t place, const Refusal& refusal) {
     const std::string host = target.host.empty() ? at(question.member).place.host : target.host;
     const int owner = member_at(host, target.port);
     RedisNode& node = *at(owner).node;
+    // Rule N15: ASK names a server without slots for one attempt to connect.
+    node.set_named(true);
+    node.set_named(refusal.for_good || at(owner).owns);
     if (refusal.for_good) {
         owner_of(question) = static_cast<std::int16_t>(owner);
         at(owner).owns = true;

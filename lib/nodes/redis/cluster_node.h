@@ -11,6 +11,7 @@
 
 #include <quorumlock/node.h>
 
+#include "lib/nodes/redis/cluster_ids.h"
 #include "lib/nodes/redis/redis_node.h"
 #include "lib/nodes/redis/seed_question.h"
 
@@ -119,6 +120,7 @@ class ClusterNode final : public Node,
     NodeEvents* events_ = nullptr;
     int index_ = 0;
     SeedQuestion map_question_;
+    ClusterIds ids_;  ///< From the last map.
     env::TimerOf<&ClusterNode::on_alarm> alarm_{*this};
     std::vector<Member> members_;             ///< In the order of their discovery.
     std::array<std::int16_t, 16384> owners_;  ///< By slot. Negative: not known.

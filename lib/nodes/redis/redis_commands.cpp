@@ -60,6 +60,10 @@ KeyValue split_value(std::string_view value) noexcept {
 }
 
 Proposal RedisCommands::propose(const Ask& ask, const ServerClock& clock, Instant now) {
+    if (!proposes_ && clock.lag(now) > Nanos{0}) {  // Rule F11
+        const Nanos ahead = clock.lag(now) + clock.lead();
+        return {in_us(clock.to_server(now) + ahead), ahead + ServerClock::kMaxLead};
+    }
     if (!proposes_ || !clock.is_reliable()) return {};
     // A little less than the age at which count.lua starts a counter again.
     const Nanos young = std::min<Nanos>(retention_, std::chrono::minutes(1)) - 2 * clock.lead() -
@@ -74,7 +78,7 @@ Proposal RedisCommands::propose(const Ask& ask, const ServerClock& clock, Instan
 /// A late SET is harmless only if no client's counter has a shorter life. So this is the default,
 /// which no other default is below.
 bool RedisCommands::expects_new_name(const PlainAcquire& history) const noexcept {
-    return retention_ == kDefaultRetention && history.has_streak(streak_);
+    return proposes_ && retention_ == kDefaultRetention && history.has_streak(streak_);
 }
 
 /// The expiry is absolute. So if the SET comes after a larger counter has expired, its own counter

@@ -98,6 +98,7 @@ class RedisCommands {
           proposes_(nodes > 1),
           streak_(streak) {}
     Nanos counter_life() const noexcept { return 2 * retention_; }
+    bool has_one_node() const noexcept { return !proposes_; }
     /// ServiceOptions::prefix. Resources begin with it already. All other keys need it in front.
     const std::string& prefix() const noexcept { return prefix_; }
 
@@ -110,8 +111,8 @@ class RedisCommands {
     }
 
     CounterStart& counter_start() noexcept { return counter_start_; }
-    /// The proposal for the server with this clock. A single node needs none, nor does a name whose
-    /// counter is young.
+    /// The proposal for the server with this clock. A name whose counter is young needs none, nor
+    /// does a single node, unless its clock lags (rule F11).
     Proposal propose(const Ask& ask, const ServerClock& clock, Instant now);
     /// A server has counted a grant.
     void note_count(std::string_view resource, std::int64_t number) noexcept {

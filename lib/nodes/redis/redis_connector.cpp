@@ -63,6 +63,7 @@ void RedisConnector::reconnect(Cause why, Instant last_alive, bool at_once) {
         unkillable_ = true;
     }
     session_.drop();
+    name_.stop();
     former_.note_end(last_alive);
     cause_ = std::move(why);
     wait_for_next_attempt(at_once);
@@ -73,7 +74,13 @@ void RedisConnector::skip_pause() {
         env_.arm(alarm_, env_.event_now());
 }
 
+void RedisConnector::set_named(bool named) {
+    const bool resumes = !std::exchange(named_, named) && named;
+    if (resumes && phase_ == Phase::waiting) start_attempt();
+}
+
 void RedisConnector::close() {
+    name_.stop();
     phase_ = Phase::closed;
     others_.reset();
     if (sentinels_) sentinels_->stop();
@@ -85,6 +92,11 @@ void RedisConnector::close() {
 // ---- an attempt, step by step ----
 
 void RedisConnector::start_attempt() {
+    env_.disarm(alarm_);
+    if (!named_) {  // Rule N15
+        cause_ = {CauseClass::unreachable, "is no longer a primary of the cluster"};
+        return events_.on_attempt_failed(cause_);
+    }
     attempt_cause_ = {};
     Cause why;
     if (!session_.read_password(why)) return address_failed(std::move(why));
@@ -150,13 +162,33 @@ void RedisConnector::on_others_known() {
                  "name or address of its own"});
     }
     others_.reset();
+    if (!former_.may_have_only_restarted(server_, env_.event_now())) return date_promotion();
+    phase_ = Phase::examining;  // within the handshake's time limit
+    session_.write(resp::command({"INFO", "stats", "commandstats"}));
+}
+
+/// Rule G8. Redis 6.2 replies with an error, and there a primary takes no history from its file.
+void RedisConnector::on_statistics(const resp::Value& reply) {
+    server_.was_replica = !never_replicated(reply.text);
     date_promotion();
+}
+
+/// Rule F11. Among several nodes, the proposal of rule F7 makes up for a clock.
+bool RedisConnector::clock_is_behind() const {
+    if (!options_.commands || !options_.commands->has_one_node() || server_.wall_us <= 0)
+        return false;
+    const Nanos greeted = env_.wall_now() - (env_.now() - greeted_at_);
+    return server_.wall_us < in_us(greeted - ServerClock::kMinLag);
 }
 
 void RedisConnector::date_promotion() {
     promoted_at_.reset();
-    if (!options_.dates_promotions || !server_.was_replica) return admit();
-    promoted_at_ = env_.event_now();
+    if (!server_.was_replica) return admit();
+    if (options_.dates_promotions) promoted_at_ = env_.event_now();
+    if (former_.known() && former_.replication_id() != server_.replication_id) {
+        server_.promotion_seen = env_.event_now();
+    }
+    if (!options_.dates_promotions && !clock_is_behind()) return admit();
     if (promotion_key_.empty()) return admit();
     phase_ = Phase::dating;  // within the handshake's time limit
     session_.write(
@@ -168,14 +200,18 @@ void RedisConnector::date_promotion() {
 void RedisConnector::on_promotion_reply(const resp::Value& reply) {
     if (reply.type == Type::error) {
         if (classify(reply.text).what == ServerError::noperm) {
-            add_remark(server_.note, "it was promoted, and may not record when (allow the key " +
-                                         promotion_key_ +
-                                         "), so each program that starts waits a quarantine");
+            add_remark(
+                server_.note,
+                "it was promoted, and may not record when (allow the key " + promotion_key_ +
+                    (options_.dates_promotions
+                         ? "), so each program that starts waits a quarantine"
+                         : "), and its clock is behind, so a fencing token may be too small"));
         }
         return admit();
     }
     if (reply.type != Type::integer || reply.integer < 0) return address_failed(bad_reply());
-    promoted_at_ = env_.event_now() - clamped<milliseconds>(reply.integer);
+    server_.promotion_seen = env_.event_now() - clamped<milliseconds>(reply.integer);
+    if (options_.dates_promotions) promoted_at_ = server_.promotion_seen;
     admit();
 }
 
@@ -242,6 +278,7 @@ void RedisConnector::become_ready(Former former) {
     unreachable_backoff_.reset();
     rejected_backoff_.reset();
     cause_ = {};
+    name_.start(session_, server_.run_id);
     events_.on_ready(former);
 }
 
@@ -275,6 +312,11 @@ void RedisConnector::on_primary_deposed() {
     others_.reset();
     session_.drop();
     wait_for_next_attempt(false);
+}
+
+/// Rule N16
+void RedisConnector::on_name_moved() {
+    events_.on_deposed({CauseClass::broken, uri_.host + " leads to another server now"});
 }
 
 void RedisConnector::on_disconnected(const Cause& cause) {
@@ -320,6 +362,7 @@ void RedisConnector::on_heard() {
 void RedisConnector::on_reply(const resp::Value& reply) {
     if (phase_ == Phase::ready) return events_.on_reply(reply);
     if (phase_ == Phase::settling) return on_kill_reply(reply);
+    if (phase_ == Phase::examining) return on_statistics(reply);
     if (phase_ == Phase::dating) return on_promotion_reply(reply);
     on_handshake_reply(reply);
 }

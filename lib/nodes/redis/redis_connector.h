@@ -5,7 +5,7 @@
 //  2. Connect, and read the server's identity in the handshake. If it lacks a replica, ask the
 //     Sentinels again.
 //  3. Check that the name's other addresses lead to the same server.
-//  4. Find out when the server was promoted.
+//  4. Find out whether and when the server was promoted.
 //  5. Ask the owner whether the server may vote.
 //  6. Kill the former connection.
 #pragma once
@@ -23,6 +23,7 @@
 #include "lib/base/backoff.h"
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/name_watch.h"
 #include "lib/nodes/redis/other_addresses.h"
 #include "lib/nodes/redis/redis_handshake.h"
 #include "lib/nodes/redis/redis_session.h"
@@ -57,7 +58,7 @@ class ConnectorEvents {
     virtual void on_heard() = 0;
     virtual void on_reply(const resp::Value& reply) = 0;
     virtual void on_broken(const Cause& cause) = 0;
-    /// Like on_broken(), but the Sentinels are replacing the server.
+    /// Like on_broken(), but the Sentinels are replacing the server, or its name has moved.
     virtual void on_deposed(const Cause& cause) = 0;
 
   protected:
@@ -99,6 +100,11 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     /// Problems that do not keep the server from voting.
     std::string remarks() const;
 
+    /// See RedisHandshake::expect_cluster().
+    void expect_cluster(const ClusterIds& ids) noexcept { handshake_.expect_cluster(ids); }
+    /// Says whether the cluster names this address. If it does not, an open connection stays, but
+    /// no new one is made. Rule N15.
+    void set_named(bool named);
     /// Sets the key in which this cluster member records its promotion. See NodeOptions.
     void keep_promotion_at(std::string key) { promotion_key_ = std::move(key); }
     /// Likewise for the restart record.
@@ -130,7 +136,8 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
         connecting,   ///< step 1: the name, and the connect
         handshaking,  ///< steps 2 and 3
         confirming,   ///< step 2: the Sentinels again
-        dating,       ///< step 4
+        examining,    ///< step 4: whether
+        dating,       ///< step 4: when
         settling,     ///< step 6
         ready,
         closed,
@@ -143,6 +150,8 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     void on_handshake_reply(const resp::Value& reply);
     void ask_other_addresses();
     void on_others_known();
+    void on_statistics(const resp::Value& reply);
+    bool clock_is_behind() const;
     void date_promotion();
     void on_promotion_reply(const resp::Value& reply);
     void admit();
@@ -154,6 +163,7 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     void on_no_primary(const Cause& cause) override;
     void on_failover_pending() override;
     void on_primary_deposed() override;
+    void on_name_moved();
     void on_disconnected(const Cause& cause) override;
     void address_failed(Cause cause);
     void end_attempt();
@@ -181,6 +191,9 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     Nanos round_trip_{0};
     env::TaskOf<&RedisConnector::on_others_known> others_known_{*this};
     std::unique_ptr<OtherAddresses> others_;
+    env::TaskOf<&RedisConnector::on_name_moved> name_moved_{*this};
+    NameWatch name_{uri_, options_.connect_timeout, env_, name_moved_};
+    bool named_ = true;
     std::string promotion_key_;           ///< Empty: not known.
     std::string record_key_;              ///< Likewise.
     std::optional<Instant> promoted_at_;  ///< See Candidate.

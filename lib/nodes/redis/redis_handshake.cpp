@@ -38,6 +38,13 @@ bool was_replica(std::string_view info) {
     return info_field(info, "master_replid2").find_first_not_of('0') != std::string_view::npos;
 }
 
+bool never_replicated(std::string_view info) {
+    return info_field(info, "total_net_repl_input_bytes") == "0" &&
+           info_field(info, "cmdstat_replicaof").empty() &&
+           info_field(info, "cmdstat_slaveof").empty() &&
+           info_field(info, "cmdstat_cluster|failover").empty();
+}
+
 std::optional<std::int64_t> replica_departures(std::string_view info) {
     const auto full = parse_number<std::uint32_t>(info_field(info, "sync_full"));
     const auto partial = parse_number<std::uint32_t>(info_field(info, "sync_partial_ok"));
@@ -122,6 +129,7 @@ std::string RedisHandshake::begin(const NodeUri& uri, std::string_view password,
     for (const auto script : {kReleaseScript, kExtendScript, kAcquireScript, kRaiseScript}) {
         say(Part::load_script, {"SCRIPT", "LOAD", script});
     }
+    if (cluster_ != nullptr && cluster_->known()) say(Part::slots, {"CLUSTER", "SLOTS"});
     if (!record_key.empty()) say(Part::record, {"GET", record_key});
     return out;
 }
@@ -137,8 +145,9 @@ RedisHandshake::Progress RedisHandshake::on_reply(const resp::Value& reply) {
         if (read && !server_.run_id.empty()) server_.record = std::string(reply.text);
         return Progress::done;
     }
-    const bool good =
-        reply.type == resp::Type::error ? take_error(part, reply.text) : take(part, reply);
+    const bool good = part == Part::slots               ? take_slots(reply)
+                      : reply.type == resp::Type::error ? take_error(part, reply.text)
+                                                        : take(part, reply);
     if (!good) return Progress::failed;
     return next_ == parts_.size() ? Progress::done : Progress::more;
 }
@@ -184,6 +193,16 @@ bool RedisHandshake::take(Part part, const resp::Value& reply) {
     return part != Part::info_replication || take_replication(reply.text);
 }
 
+/// Rule N15
+bool RedisHandshake::take_slots(const resp::Value& reply) {
+    if (!cluster_->is_foreign(reply)) return true;
+    if (reply.type == resp::Type::error) {
+        const Cause cause = cause_of(reply.text);
+        return fail(cause.kind, cause.text);
+    }
+    return fail(CauseClass::unreachable, "a server outside the cluster has this address now");
+}
+
 bool RedisHandshake::take_server(std::string_view info) {
     const std::string_view redis = info_field(info, "redis_version");
     const std::string_view valkey = info_field(info, "valkey_version");
@@ -206,7 +225,12 @@ bool RedisHandshake::take_server(std::string_view info) {
 bool RedisHandshake::take_replication(std::string_view info) {
     server_.role = one_line(info_field(info, "role"));
     server_.replication_id = one_line(info_field(info, "master_replid"));
-    server_.was_replica = was_replica(info);
+    server_.was_replica = server_.has_history = was_replica(info);
+    const std::int64_t history_end = info_number(info, "second_repl_offset", 0);
+    if (history_end > 0) {
+        server_.backlog_start =
+            info_number(info, "repl_backlog_first_byte_offset", 0) - history_end;
+    }
     server_.shows_promotions =
         !server_.replication_id.empty() && !info_field(info, "master_replid2").empty();
     server_.replicas = info_number(info, "connected_slaves", 0);
@@ -220,6 +244,16 @@ bool RedisHandshake::take_replication(std::string_view info) {
 bool RedisHandshake::fail(CauseClass kind, std::string text) {
     cause_ = {kind, std::move(text)};
     return false;
+}
+
+/// A promoted replica has older bytes in its backlog, until writes push them out. From then on,
+/// only a client that has seen the restart trusts the statistics.
+bool FormerServer::may_have_only_restarted(const ServerInfo& server, Instant now) const {
+    if (!server.has_history || server.backlog_start < 0 || was_replica_here(server)) return false;
+    if (server.run_id == run_id_ && server.replication_id != replication_id_) return false;
+    if (server.backlog_start == 0) return true;
+    return comparable(server) && server.run_id != run_id_ && server.uptime_s >= 0 &&
+           now - clamped<std::chrono::seconds>(server.uptime_s) >= until_ - std::chrono::seconds(1);
 }
 
 ServerIdentity FormerServer::compare(const ServerInfo& server, std::optional<Instant> promoted_at,
@@ -243,7 +277,7 @@ ServerIdentity FormerServer::compare(const ServerInfo& server, std::optional<Ins
     if (promoted_at && !identity.again) {
         identity.replaced = true;
         identity.replaced_at = *promoted_at;
-    } else if (identity.replaced && !was_replica_here(server) && !server.was_replica &&
+    } else if (identity.replaced && !was_replica_here(server) && !server.has_history &&
                !promotions_are_dated) {
         // The server was never a replica, so it has no former primary that could still grant
         // locks.

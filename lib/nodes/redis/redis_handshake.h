@@ -12,6 +12,7 @@
 #include <quorumlock/node.h>
 
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/cluster_ids.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/resp/reader.h"
 
@@ -30,9 +31,14 @@ std::string_view run_id_in(std::string_view info);
 /// clock, so it says less than 0 after that was set back; this returns 0 then.
 std::int64_t uptime_seconds(std::string_view info);
 
-/// INFO replication: was this process a replica, or has it loaded the file of one? The server
-/// forgets it repl-backlog-ttl (an hour by default) after its last replica has left.
+/// INFO replication: was this process a replica, or has it loaded the file of a server that took
+/// part in replication? The server forgets it repl-backlog-ttl (an hour by default) after its last
+/// replica has left.
 bool was_replica(std::string_view info);
+
+/// INFO stats commandstats: this process has received nothing from a primary, and nobody has
+/// changed its role. CONFIG RESETSTAT makes it look so too. Rule G8.
+bool never_replicated(std::string_view info);
 
 /// INFO replication and stats: how often a replica has left this server, also one that connected
 /// since the last INFO. Null: the stats are missing.
@@ -56,8 +62,12 @@ struct ServerInfo {
     std::string run_id;          ///< Likewise.
     std::int64_t client_id = 0;  ///< Of this connection. 0: not known, so it cannot be killed.
     std::string replication_id;  ///< Changes with a promotion or a first replica. Empty: not known.
-    bool shows_promotions = false;             ///< It reports master_replid and master_replid2.
-    bool was_replica = false;                  ///< See was_replica().
+    bool shows_promotions = false;  ///< It reports master_replid and master_replid2.
+    bool has_history = false;       ///< See was_replica().
+    bool was_replica = false;  ///< Likewise, unless rule G8 has found that it only loaded a file.
+    /// Where the backlog begins, relative to the end of that history. Negative also without one.
+    std::int64_t backlog_start = -1;
+    std::optional<Instant> promotion_seen{};   ///< When a client first saw it promoted. Rule F11.
     std::int64_t replicas = 0;                 ///< How many are connected to it.
     std::optional<std::int64_t> departures{};  ///< See replica_departures().
     std::int64_t uptime_s = -1;           ///< In whole seconds, may be one too many. -1: not known.
@@ -82,6 +92,8 @@ class RedisHandshake {
     /// Starts again, and returns the bytes to send. Without a password there is no AUTH.
     std::string begin(const NodeUri& uri, std::string_view password, const std::string& client_name,
                       std::string_view record_key = {});
+    /// From now on, the server must be a member of this cluster. `ids` must outlive the handshake.
+    void expect_cluster(const ClusterIds& ids) noexcept { cluster_ = &ids; }
     /// Call it for each reply, in order. After `failed`, cause() is the reason, in one line without
     /// secrets.
     Progress on_reply(const resp::Value& reply);
@@ -101,16 +113,19 @@ class RedisHandshake {
         info_replication,
         info_memory,
         load_script,
+        slots,
         record,
     };
 
     bool take(Part part, const resp::Value& reply);
     bool take_error(Part part, std::string_view text);
+    bool take_slots(const resp::Value& reply);
     bool take_server(std::string_view info);
     bool take_replication(std::string_view info);
     bool fail(CauseClass kind, std::string text);
 
     bool in_cluster_ = false;
+    const ClusterIds* cluster_ = nullptr;
     std::string place_;  ///< For messages.
     std::vector<Part> parts_;
     std::size_t next_ = 0;
@@ -126,6 +141,8 @@ class FormerServer {
     /// `promotions_are_dated`: promotions are recorded, so an older one would be known.
     ServerIdentity compare(const ServerInfo& server, std::optional<Instant> promoted_at,
                            bool promotions_are_dated, Instant now) const;
+    /// Returns true if the server's history may be that of a file that it has loaded. Rule G8.
+    bool may_have_only_restarted(const ServerInfo& server, Instant now) const;
     /// Returns true if the run_ids of both servers are known.
     bool comparable(const ServerInfo& server) const noexcept {
         return !run_id_.empty() && !server.run_id.empty();

@@ -60,6 +60,9 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     Ticket ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) override {
         return ask_by({}, ask, to, tag);
     }
+    /// For a cluster member. See RedisConnector.
+    void expect_cluster(const ClusterIds& ids) noexcept { connector_.expect_cluster(ids); }
+    void set_named(bool named) { connector_.set_named(named); }
     /// Sets the key in which this cluster member records its promotion. See NodeOptions.
     void keep_promotion_at(std::string key) { connector_.keep_promotion_at(std::move(key)); }
     /// Likewise for the restart record.

@@ -20,6 +20,7 @@ SeedQuestion::SeedQuestion(const NodeUri& uri, std::string command, Nanos limit,
       events_(events) {}
 
 void SeedQuestion::also_ask(const std::vector<HostAndPort>& places) {
+    listed_at_ = env_.event_now();
     places_.resize(named_);
     for (const HostAndPort& place : places) {
         if (std::ranges::count(places_, place) == 0) places_.push_back(place);
@@ -29,7 +30,9 @@ void SeedQuestion::also_ask(const std::vector<HostAndPort>& places) {
 void SeedQuestion::ask() {
     stop();
     asking_ = true;
-    ++first_;
+    constexpr Nanos kListLasts = std::chrono::seconds(2);
+    doubts_list_ = places_.size() > named_ && env_.event_now() - listed_at_ > kListLasts;
+    first_ = doubts_list_ ? 0 : ++turn_;
     asked_ = failed_ = 0;
     cause_ = {};
     ask_next();

@@ -37,13 +37,15 @@ class SeedQuestion final {
                  Events& events);
 
     /// Starts with a different server each time, because the last one may have been wrong. The
-    /// reply comes later.
+    /// reply comes later. If the list of also_ask() is old, those of the URI come first: rule N15.
     void ask();
     /// No event follows.
     void stop();
     bool asking() const noexcept { return asking_; }
     /// From now on, asks these servers as well as those in the URI. Replaces the last such list.
     void also_ask(const std::vector<HostAndPort>& places);
+    /// Returns true if the last ask() has put the servers of also_ask() last.
+    bool doubts_list() const noexcept { return doubts_list_; }
 
   private:
     /// The question to one server.
@@ -77,6 +79,9 @@ class SeedQuestion final {
     std::deque<Call> calls_;  ///< Reused: a call cannot be destroyed from within its events.
     env::TimerOf<&SeedQuestion::ask_next> moment_{*this};
     std::size_t first_ = 0, asked_ = 0, failed_ = 0;
+    std::size_t turn_ = 0;
+    Instant listed_at_{};
+    bool doubts_list_ = false;
     bool asking_ = false;
     Cause cause_;
 };

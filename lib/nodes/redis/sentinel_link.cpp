@@ -1,5 +1,6 @@
 #include "lib/nodes/redis/sentinel_link.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string_view>
 #include <utility>
@@ -38,9 +39,15 @@ bool has_flag(const resp::Value& server, std::string_view flag) {
     return sentinel_field(server, "flags").find(flag) != std::string_view::npos;
 }
 
+void take_id(const resp::Value& server, SentinelReport& report) {
+    const std::string_view id = sentinel_field(server, "runid");
+    if (!id.empty()) report.ids.emplace_back(id);
+}
+
 /// SENTINEL MASTER describes the old primary until the failover has ended. GET-MASTER-ADDR-BY-NAME
 /// names the new one as soon as Sentinel has seen the promotion, and the epoch changes then too.
 void take_state(const resp::Value& primary, SentinelReport& report) {
+    take_id(primary, report);
     report.epoch = parse_number<std::int64_t>(sentinel_field(primary, "config-epoch")).value_or(-1);
     report.replicas = parse_number<std::int64_t>(sentinel_field(primary, "num-slaves")).value_or(0);
     report.failing_over =
@@ -49,9 +56,12 @@ void take_state(const resp::Value& primary, SentinelReport& report) {
 
 void take_others(const resp::Value& all, SentinelReport& report) {
     for (std::size_t i = 0; all.type == resp::Type::array && i < all.size; ++i) {
-        HostAndPort place = place_of(all.elements[i]);
-        if (place.host.empty() || place.port == 0 || has_flag(all.elements[i], "s_down")) continue;
-        report.others.push_back(std::move(place));
+        const resp::Value& other = all.elements[i];
+        HostAndPort place = place_of(other);
+        if (place.host.empty() || place.port == 0) continue;
+        take_id(other, report);
+        report.others.push_back({std::move(place), std::string(sentinel_field(other, "runid")),
+                                 has_flag(other, "s_down")});
     }
 }
 
@@ -71,7 +81,12 @@ void SentinelLink::point_to(const HostAndPort& place) {
     access_.host = place.host;
     access_.port = place.port;
     named_before_.reset();
-    late = false;
+    awaited = late = due = met_stranger_ = false;
+}
+
+void SentinelLink::expect(const SentinelPeer& peer, const SentinelReport& source) {
+    expected_id_ = peer.id;
+    source_ids_ = source.ids;
 }
 
 void SentinelLink::stop() {
@@ -82,6 +97,7 @@ void SentinelLink::stop() {
 }
 
 void SentinelLink::ask() {
+    due = false;
     if (asking()) return;
     // A subscribed connection takes no commands, so it is replaced.
     const bool reuses = polls();
@@ -103,16 +119,20 @@ void SentinelLink::on_connected() {
     std::string bytes;
     if (append_auth(bytes, access_, session_.password())) parts_.push_back(Part::auth);
     write_question(std::move(bytes));
-    session_.write(resp::command({"SENTINEL", "SENTINELS", name_}) +
-                   resp::command({"SUBSCRIBE", kFailoverBegins, kFailoverEnds}));
-    parts_.insert(parts_.end(), {Part::others, Part::subscribe});
+    session_.write(resp::command({"SUBSCRIBE", kFailoverBegins, kFailoverEnds}));
+    parts_.push_back(Part::subscribe);
 }
 
 void SentinelLink::write_question(std::string bytes) {
     draft_ = {};
     resp::append_command(bytes, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", name_});
     resp::append_command(bytes, {"SENTINEL", "MASTER", name_});
-    parts_.insert(parts_.end(), {Part::address, Part::state});
+    resp::append_command(bytes, {"SENTINEL", "SENTINELS", name_});
+    parts_.insert(parts_.end(), {Part::address, Part::state, Part::others});
+    if (expected_id_) {
+        resp::append_command(bytes, {"SENTINEL", "MYID"});
+        parts_.push_back(Part::id);
+    }
     session_.write(bytes);
     env_.arm(alarm_, env_.event_now() + limit_);
 }
@@ -141,11 +161,24 @@ bool SentinelLink::take(Part part, const resp::Value& reply) {
     }
     if (part == Part::state) take_state(reply, draft_);
     if (part == Part::others) take_others(reply, draft_);
+    if (part == Part::id && !refused) draft_.own_id = reply.text;
     if (part == Part::subscribe) subscribed_ = !refused;
     return true;
 }
 
+/// Rule N14. A Sentinel that may not say its id must know a process that its source knows.
+bool SentinelLink::is_expected(const SentinelReport& report) const {
+    if (!expected_id_ || expected_id_->empty()) return true;
+    if (!report.own_id.empty()) return report.own_id == *expected_id_;
+    return std::ranges::find_first_of(report.ids, source_ids_) != report.ids.end();
+}
+
 void SentinelLink::deliver() {
+    met_stranger_ = !is_expected(draft_);
+    if (met_stranger_) {
+        return fail({CauseClass::unreachable,
+                     session_.where() + ": another Sentinel has this address now"});
+    }
     phase_ = subscribed_ ? Phase::listening : Phase::polling;
     env_.arm(alarm_, env_.event_now() + (subscribed_ ? kSentinelPing : kSentinelPoll));
     const bool differs = named_before_ && *named_before_ != draft_.primary;
@@ -192,7 +225,7 @@ void SentinelLink::fail(Cause cause) {
     stop();
     awaited = false;
     if (cause_.kind == CauseClass::none) cause_ = std::move(cause);
-    env_.arm(alarm_, env_.event_now() + backoff_.take(env_.random_u64()));
+    if (!expected_id_) env_.arm(alarm_, env_.event_now() + backoff_.take(env_.random_u64()));
     events_.on_sentinel_reply(*this, false);
 }
 

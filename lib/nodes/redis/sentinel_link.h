@@ -15,6 +15,13 @@
 
 namespace quorumlock::nodes {
 
+/// A Sentinel, as another one describes it.
+struct SentinelPeer {
+    HostAndPort place{};
+    std::string id{};
+    bool down = false;
+};
+
 /// What one Sentinel knows.
 struct SentinelReport {
     HostAndPort primary{};
@@ -22,7 +29,9 @@ struct SentinelReport {
     std::int64_t epoch = -1;
     bool failing_over = false;  ///< A replica may be a primary already, and is not announced yet.
     std::int64_t replicas = 0;  ///< Includes those that are down.
-    std::vector<HostAndPort> others{};  ///< The other Sentinels, if it was asked for them.
+    std::vector<SentinelPeer> others{};
+    std::vector<std::string> ids{};  ///< Of the primary and the other Sentinels.
+    std::string own_id{};            ///< Empty: it was not asked, or SENTINEL MYID is forbidden.
 };
 
 class SentinelLink final : private SessionEvents {
@@ -45,8 +54,15 @@ class SentinelLink final : private SessionEvents {
     /// Sets the Sentinel's address. Call it before ask().
     void point_to(const HostAndPort& place);
     HostAndPort place() const { return {access_.host, access_.port}; }
-    /// Gets a new report, unless one is on its way. After a failure, the link tries again by
-    /// itself.
+    /// The address is from `source`. Any Sentinel there other than `peer` is a failure. Rule N14.
+    void expect(const SentinelPeer& peer, const SentinelReport& source);
+    bool expects(const SentinelPeer& peer) const {
+        return peer.place == place() && peer.id == expected_id_;
+    }
+    /// The last reply came from a Sentinel other than the expected one.
+    bool met_stranger() const noexcept { return met_stranger_; }
+    /// Gets a new report, unless one is on its way. After a failure, a link to a Sentinel of the
+    /// URI tries again by itself.
     void ask();
     /// No event follows.
     void stop();
@@ -63,15 +79,17 @@ class SentinelLink final : private SessionEvents {
     // For the owner. A reply clears both, and a failure the first.
     bool awaited = false;  ///< The owner needs a newer report.
     bool late = false;     ///< It has kept the owner waiting before.
+    bool due = false;      ///< It is to be asked when its source names it again. ask() clears this.
 
   private:
     enum class Phase : std::uint8_t { off, asking, listening, polling };
-    enum class Part : std::uint8_t { auth, address, state, others, subscribe };
+    enum class Part : std::uint8_t { auth, address, state, others, id, subscribe };
 
     void on_connected() override;
     void write_question(std::string bytes);
     void on_reply(const resp::Value& reply) override;
     bool take(Part part, const resp::Value& reply);
+    bool is_expected(const SentinelReport& report) const;
     void deliver();
     void on_message(const resp::Value& reply);
     void on_alarm();
@@ -94,6 +112,9 @@ class SentinelLink final : private SessionEvents {
     SentinelReport draft_;
     std::optional<SentinelReport> report_;
     std::optional<HostAndPort> named_before_;
+    std::optional<std::string> expected_id_;  ///< Null: the address is from the URI.
+    std::vector<std::string> source_ids_;     ///< SentinelReport::ids of the address's source.
+    bool met_stranger_ = false;
     Cause cause_;
 };
 

@@ -11,7 +11,6 @@ namespace quorumlock::nodes {
 
 namespace {
 
-constexpr std::size_t kMaxSentinels = 16;
 /// A Sentinel promotes a replica at least two ticks of its timer, 100 ms, after a failover begins.
 constexpr Nanos kReportLasts = std::chrono::milliseconds(50);
 /// All Sentinels name a promoted replica within this time.
@@ -22,17 +21,12 @@ bool has_fresh_report(const SentinelLink& link) { return link.report() && !link.
 }  // namespace
 
 SentinelWatch::SentinelWatch(const NodeUri& uri, Nanos limit, env::Env& env, Events& events)
-    : uri_(uri), limit_(limit), env_(env), events_(events) {
-    SentinelLink::Events& self = *this;
-    for (const HostAndPort& place : uri.seeds) {
-        links_.emplace_back(uri, limit, env, self).point_to(place);
-    }
-}
+    : limit_(limit), env_(env), events_(events), roster_(uri, limit, env, *this) {}
 
 void SentinelWatch::stop() {
     locating_ = trusted_ = false;
     env_.disarm(moment_);
-    for (SentinelLink& link : links_) link.stop();
+    roster_.stop();
 }
 
 // ---- where the primary is ----
@@ -43,15 +37,12 @@ void SentinelWatch::locate() {
     asked_at_ = env_.event_now();
     env_.disarm(moment_);
     cause_ = {};
-    for (SentinelLink& link : links_) {
-        link.awaited = true;
-        link.ask();
-    }
+    roster_.ask_all();
 }
 
 void SentinelWatch::on_sentinel_reply(SentinelLink& link, bool differs) {
     const std::optional<SentinelReport>& report = link.report();
-    if (report && std::ranges::count(uri_.seeds, link.place()) > 0) discover(report->others);
+    roster_.on_reply(link);
     if (!locating_) {
         if (!report || report->epoch < located_.epoch) return;
         const bool news = differs || report->epoch > located_.epoch;
@@ -66,27 +57,6 @@ void SentinelWatch::on_sentinel_reply(SentinelLink& link, bool differs) {
     const Instant now = env_.event_now();
     if (any && !moment_.armed()) {
         env_.arm(moment_, now + kSeedMoment + std::min(2 * (now - asked_at_), limit_ / 4));
-    }
-}
-
-/// Any Sentinel may run a failover, so those that the URI leaves out are asked too.
-void SentinelWatch::discover(const std::vector<HostAndPort>& others) {
-    if (others.size() < uri_.seeds.size()) return;
-    const auto is_gone = [&](const SentinelLink& link) {
-        return !link.report() && std::ranges::count(others, link.place()) == 0;
-    };
-    for (const HostAndPort& place : others) {
-        if (std::ranges::any_of(links_, [&](auto& link) { return link.place() == place; }))
-            continue;
-        const auto gone =
-            std::find_if(links_.begin() + std::ssize(uri_.seeds), links_.end(), is_gone);
-        if (gone == links_.end() && links_.size() >= kMaxSentinels) return;
-        SentinelLink::Events& self = *this;
-        SentinelLink& link =
-            gone != links_.end() ? *gone : links_.emplace_back(uri_, limit_, env_, self);
-        link.point_to(place);
-        link.awaited = true;
-        link.ask();
     }
 }
 

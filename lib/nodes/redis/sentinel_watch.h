@@ -10,11 +10,11 @@
 #include <deque>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/sentinel_link.h"
+#include "lib/nodes/redis/sentinel_roster.h"
 
 namespace quorumlock::nodes {
 
@@ -54,16 +54,15 @@ class SentinelWatch final : private SentinelLink::Events {
   private:
     void on_sentinel_reply(SentinelLink& link, bool differs) override;
     void on_failover(const std::optional<HostAndPort>& to) override;
-    void discover(const std::vector<HostAndPort>& others);
     void decide();
     const SentinelReport* newest_report();
     void depose();
 
-    const NodeUri& uri_;
     const Nanos limit_;
     env::Env& env_;
     Events& events_;
-    std::deque<SentinelLink> links_;  ///< Those of the URI come first.
+    SentinelRoster roster_;
+    std::deque<SentinelLink>& links_ = roster_.links();
     env::TimerOf<&SentinelWatch::decide> moment_{*this};
     bool locating_ = false;
     Instant asked_at_{};

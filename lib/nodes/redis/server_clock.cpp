@@ -11,16 +11,29 @@ namespace quorumlock::nodes {
 
 namespace {
 constexpr Nanos kMaxClockError = std::chrono::seconds(10);
-}
+/// Rule F11. A client whose own clock is wrong moves a counter no further ahead than this.
+constexpr Nanos kMaxPromotionLag = std::chrono::minutes(2);
+}  // namespace
 
 void ServerClock::set(const ServerInfo& server, Nanos round_trip) {
     known_ = true;
     trip_ = round_trip;
     read_own();
+    const Nanos former_base = ahead_ ? server_base_ : own_base_;
     server_base_ = own_base_;
     if (server.wall_us <= 0) return;
     ahead_ = clamped<std::chrono::microseconds>(server.wall_us) - env_.wall_now();
     server_base_ += *ahead_;
+    if (!server.promotion_seen) return;
+    note_lag(former_base - server_base_, *server.promotion_seen);
+}
+
+void ServerClock::note_lag(Nanos behind, Instant promoted) {
+    // After a second failover, the numbers of the first primary may still be the largest.
+    behind += lag(env_.event_now());
+    if (behind < kMinLag || behind > kMaxPromotionLag) return;
+    lag_ = behind;
+    lags_until_ = promoted + kCutOffPrimaryGrants + behind;
 }
 
 void ServerClock::correct(std::int64_t ms, Instant asked) {
@@ -48,11 +61,13 @@ bool ServerClock::is_reliable() const noexcept {
 std::int64_t ServerClock::first_sure_count(const ServerInfo& server,
                                            std::optional<Instant> promoted_at,
                                            Nanos counter_life) const {
+    // Rule F10: it may lose counts at any time, even behind a proxy that keeps the connection.
+    if (!hidden_fields(server).empty()) return kMaxFence;
     const Instant now = env_.event_now();
     Nanos sure = to_server(now);
-    if (server.was_replica) {
+    if (server.has_history) {
         // The former primary may go on counting for a while, and its numbers must stay lower.
-        sure += kCutOffPrimaryGrants - (now - promoted_at.value_or(now));
+        sure += kCutOffPrimaryGrants + lag(now) - (now - promoted_at.value_or(now));
     } else {
         // The true uptime may be a second shorter. But the result is never in the future, because
         // counts from now on are certain.
@@ -60,7 +75,7 @@ std::int64_t ServerClock::first_sure_count(const ServerInfo& server,
             clamped<std::chrono::seconds>(std::max<std::int64_t>(server.uptime_s - 1, 0));
         counter_life =
             std::max<Nanos>(counter_life, std::chrono::hours(2));  // Older clients' default
-        if (server.uptime_s < 0 || up >= counter_life) return 0;
+        if (up >= counter_life) return 0;
         sure -= up;
     }
     return in_us(sure);

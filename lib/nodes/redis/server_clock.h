@@ -1,5 +1,5 @@
 // Converts between the time of the loop and two wall clocks: this machine's and one server's. Rules
-// F3, F5 and F7.
+// F3, F5, F7, F10 and F11.
 #pragma once
 
 #include <algorithm>
@@ -21,6 +21,8 @@ constexpr std::int64_t in_us(Nanos time) noexcept { return time.count() / 1000; 
 class ServerClock {
   public:
     static constexpr Nanos kMaxLead = std::chrono::seconds(1);
+    /// Rule F11: no failover is fast enough for a smaller difference of the clocks to matter.
+    static constexpr Nanos kMinLag = std::chrono::milliseconds(100);
 
     /// `env` must outlive the clock.
     explicit ServerClock(env::Env& env) : env_(env) {}
@@ -58,16 +60,23 @@ class ServerClock {
     Nanos lead() const noexcept {
         return std::min(2 * trip_ + std::chrono::milliseconds(2), kMaxLead);
     }
+    /// Rule F11: how far the former primary's clock may be ahead. Zero once this server's clock
+    /// has passed all numbers that the former primary can have given.
+    Nanos lag(Instant now) const noexcept { return now < lags_until_ ? lag_ : Nanos{0}; }
     /// Rule F3: counters below this may lack the last counts. In us of the server's clock.
     std::int64_t first_sure_count(const ServerInfo& server, std::optional<Instant> promoted_at,
                                   Nanos counter_life) const;
 
   private:
+    void note_lag(Nanos behind, Instant promoted);
+
     env::Env& env_;
     std::optional<Nanos> ahead_;
     Nanos server_base_{0};  ///< The server's wall clock minus event_now().
     Nanos own_base_{0};     ///< This machine's wall clock minus event_now().
     Nanos trip_{0};         ///< The average round trip.
+    Nanos lag_{0};
+    Instant lags_until_{};
     bool known_ = false;
     bool trusted_ = false;
 };

@@ -74,7 +74,9 @@ class RedisNodeProposal : public RedisNodeTest {
         options.commands = std::make_shared<RedisCommands>(60s, "", 3);
     }
     void open_with_clock(Nanos ahead) {
-        redis.server_lines = "server_time_usec:" + clock(ahead) + "\r\n";
+        redis.server_lines =
+            "server_time_usec:" + clock(ahead) + "\r\nuptime_in_seconds:100000\r\n";
+        redis.replication += "master_replid:a\r\nmaster_replid2:0\r\n";
         open();
     }
     std::string clock(Nanos ahead) const { return std::to_string(in_us(env.wall_now() + ahead)); }

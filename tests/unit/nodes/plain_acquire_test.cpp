@@ -19,6 +19,8 @@ class PlainAcquireTest : public RedisNodeTest {
     /// Opens a node that has just seen enough new names.
     void SetUp() override {
         env.wall_offset += 24h;
+        redis.server_lines = "uptime_in_seconds:100000\r\n";
+        redis.replication += "master_replid:a\r\nmaster_replid2:0\r\n";
         options.commands = std::make_shared<RedisCommands>(retention(), "", 3);
         open();
         for (int i = 0; i < PlainAcquire::kStreak; ++i) {
@@ -82,7 +84,8 @@ TEST_F(PlainAcquireTest, a_name_gets_no_proposal_while_its_counter_is_young) {
     acquire_fenced();
     reply(only_locked);
     (void)redis.take();
-    redis.reply(":" + std::to_string(proposal - 5) + "\r\n");
+    redis.reply(":" + std::to_string(proposal - 6) + "\r\n");
+    EXPECT_TRUE(has_proposal(proposal - 5));
     env.advance(50s);
     EXPECT_FALSE(has_proposal(proposal - 4));
     env.advance(9s);

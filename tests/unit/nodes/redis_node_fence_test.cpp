@@ -26,7 +26,9 @@ class RedisNodeFence : public RedisNodeTest {
         return std::to_string((env.wall_now() - behind).count() / 1'000'000'000);
     }
     /// The arguments after the TTL, if the server must check its clock against this machine's.
-    std::string counting(Nanos behind = Nanos{0}, const std::string& from = "0") const {
+    /// By default the scripted server hides its age, so every counter starts again (rule F10).
+    std::string counting(Nanos behind = Nanos{0},
+                         const std::string& from = "9007199254740991") const {
         return seconds(behind) + " " + from + " 0 14400000";
     }
     void raise(char who, std::uint32_t tag, std::int64_t counter) {
@@ -131,7 +133,8 @@ TEST_F(RedisNodeFence, a_clock_that_is_off_starts_no_counter_unless_others_agree
     node->trust_clock(true);
     acquire_fenced('b', 2);
     env.run();
-    EXPECT_THAT(redis.take(), ElementsAre(EndsWith(seconds(s(3600)) + " 0 1 14400000")));
+    EXPECT_THAT(redis.take(),
+                ElementsAre(EndsWith(seconds(s(3600)) + " 9007199254740991 1 14400000")));
 }
 
 TEST_F(RedisNodeFence, a_counter_stands_in_the_same_cluster_slot_as_its_lock) {
@@ -398,7 +401,7 @@ TEST_F(RedisNodeFence, a_promotion_that_cannot_be_dated_counts_as_new) {
 TEST_F(RedisNodeFence, a_promoted_server_takes_no_counter_from_before) {
     // Rule F3
     redis.replication = history("promoted", "of-the-primary");
-    redis.server_lines = "server_time_usec:90000000\r\n";
+    redis.server_lines = "server_time_usec:90000000\r\nuptime_in_seconds:30\r\n";
     open();
     acquire_fenced('a', 1);
     env.run();
@@ -408,11 +411,24 @@ TEST_F(RedisNodeFence, a_promoted_server_takes_no_counter_from_before) {
 
 // A server that restarts with its data may lack the last increments.
 TEST_F(RedisNodeFence, a_server_that_has_restarted_takes_no_counter_from_before) {
+    redis.replication = history("one");
     redis.server_lines = "server_time_usec:90000000\r\nuptime_in_seconds:30\r\n";
     open();
     acquire_fenced('a', 1);
     env.run();
     EXPECT_THAT(redis.take(), ElementsAre(EndsWith(counting({}, "61000000"))));
+}
+
+// Rule F10
+TEST_F(RedisNodeFence, an_old_server_keeps_its_counters_only_if_it_would_show_a_promotion) {
+    redis.server_lines = "uptime_in_seconds:100000\r\n";
+    for (const bool shows : {false, true}) {
+        if (shows) redis.replication = history("one");
+        open();
+        acquire_fenced('a', 1);
+        env.run();
+        EXPECT_THAT(redis.take(), ElementsAre(EndsWith(shows ? counting({}, "0") : counting())));
+    }
 }
 
 TEST_F(RedisNodeFence, a_primary_without_its_replicas_is_looked_for_anew) {

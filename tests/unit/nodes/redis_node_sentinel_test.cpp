@@ -1,4 +1,4 @@
-// A node that finds its server through Sentinels. Rules N12 and N13.
+// A node that finds its server through Sentinels. Rules N12 to N14.
 #include <array>
 
 #include "tests/support/fake_sentinel.h"
@@ -18,6 +18,7 @@ class RedisNodeSentinel : public RedisNodeTest {
         uri = parse_node_uri("redis+sentinel://10.0.1.0,10.0.1.1,10.0.1.2/main").value();
         redis.run_ids[kNew] = "run-2";
         set_replicas(1);
+        for (std::size_t i = 0; i < 3; ++i) sentinels[i].id = "10.0.1." + std::to_string(i);
         env.on_sent = [this, server = env.on_sent](testing::FakeConnection& connection) {
             if (connection.to.port != testing::FakeSentinel::kPort) {
                 if (before_server) before_server();
@@ -208,6 +209,94 @@ TEST_F(RedisNodeSentinel, silence_of_all_sentinels_is_reported) {
     env.advance(s(1));
     EXPECT_TRUE(node->settled());
     EXPECT_THAT(cause(), HasSubstr("no Sentinel says where the primary main is: no answer from"));
+}
+
+/// The URI names only the first Sentinel.
+class LearnedSentinels : public RedisNodeSentinel {
+  protected:
+    LearnedSentinels() {
+        uri.seeds.resize(1);
+        sentinels[0].others = {"10.0.1.1", "10.0.1.2"};
+    }
+    void give_the_last_address_to_a_stranger(const std::string& id) {
+        sentinels[2] = {};
+        sentinels[2].id = id;
+        sentinels[2].switch_to(kNew, 7);
+        for (const auto& connection : std::vector(env.connections)) {
+            if (connection->to.address == "10.0.1.2" && connection->alive()) connection->close();
+        }
+    }
+    auto connections_to_the_last() const {
+        return std::ranges::count_if(env.connections,
+                                     [](auto& each) { return each->to.address == "10.0.1.2"; });
+    }
+};
+
+TEST_F(LearnedSentinels, a_dropped_address_gets_no_connection) {
+    open();
+    sentinels[0].others.pop_back();
+    give_the_last_address_to_a_stranger("stranger");
+    env.advance(s(60));
+    EXPECT_EQ(connections_to_the_last(), 1);
+    EXPECT_EQ(voter(), kOld);
+    sentinels[0].silent = true;
+    sentinels[1].begin_failover();
+    env.advance(s(60));
+    EXPECT_EQ(connections_to_the_last(), 1) << "while the seed is silent";
+}
+
+TEST_F(LearnedSentinels, the_address_of_a_dead_one_gets_no_connection) {
+    open();
+    sentinels[0].flags_of_others = "s_down,sentinel";
+    give_the_last_address_to_a_stranger("stranger");
+    env.advance(s(60));
+    EXPECT_EQ(connections_to_the_last(), 1);
+    sentinels[1].switch_to(kNew, 1);
+    env.advance(ms(200));
+    EXPECT_EQ(voter(), kNew) << "the one that replies still counts";
+}
+
+TEST_F(LearnedSentinels, a_stranger_at_a_named_address_overrules_nobody) {
+    open();
+    for (const char* id : {"stranger", ""}) {
+        give_the_last_address_to_a_stranger(id);
+        env.advance(s(60));
+        EXPECT_EQ(voter(), kOld) << id;
+    }
+    EXPECT_EQ(identities.size(), 1U);
+}
+
+TEST_F(LearnedSentinels, one_that_may_not_say_its_id_is_known_by_its_peers) {
+    sentinels[2].id.clear();
+    sentinels[2].others = {"10.0.1.0", "10.0.1.1"};
+    open();
+    sentinels[2].switch_to(kNew, 1);
+    env.advance(ms(100));
+    EXPECT_EQ(voter(), kNew);
+}
+
+TEST_F(LearnedSentinels, they_stand_in_for_a_silent_seed) {
+    open();
+    sentinels[0].silent = true;
+    sentinels[1].switch_to(kNew, 1);
+    env.advance(ms(600));
+    EXPECT_EQ(voter(), kNew);
+    env.advance(s(120));
+    sentinels[2].switch_to(kOld, 2);
+    env.advance(ms(200));
+    EXPECT_EQ(voter(), kOld);
+}
+
+TEST_F(LearnedSentinels, they_are_learned_again_after_a_reset) {
+    open();
+    const auto others = std::exchange(sentinels[0].others, {});
+    env.advance(s(31));
+    sentinels[0].others = others;
+    env.advance(s(3));
+    EXPECT_EQ(connections_to_the_last(), 2);
+    sentinels[2].begin_failover();
+    env.run();
+    EXPECT_EQ(voter(), "none");
 }
 
 }  // namespace

@@ -68,8 +68,9 @@ local function finish_count()
         return give_up(redis.error_reply(message))
     end
 
-    local starts = not wrong_clock and (number < now - max_age or (unsure and number < now))
-    if starts then number = accepted and now + lead or now end
+    local start = accepted and now + lead or now
+    local starts = not wrong_clock and (number < now - max_age or (unsure and number < start))
+    if starts then number = start end
     -- The counter expires only after the clock has passed it.
     local px = string.format('%.0f', life_ms + math.max(number - now, 0) / 1000)
     local stored = redis.pcall('SET', counter, string.format('%.0f', number), 'PX', px)
