@@ -1,6 +1,8 @@
 #include "tests/sim/checkers/fences.h"
 
+#include <algorithm>
 #include <charconv>
+#include <cstdlib>
 
 #include "lib/nodes/redis/redis_commands.h"
 
@@ -17,10 +19,15 @@ std::string counter_at(int node, int resource, std::int64_t number) {
 
 Fences::Fences(const Ledger& ledger, Verdict& verdict)
     : verdict_(verdict), granted_(ledger.plan().resources.size()) {
-    for (std::size_t i = 0; i < granted_.size(); ++i) {
-        const Plan& plan = ledger.plan();
-        std::string key = plan.prefix + nodes::counter_key(plan.prefix + plan.resources[i]);
-        keys_.emplace(std::move(key), static_cast<int>(i));
+    const Plan& plan = ledger.plan();
+    std::vector<std::string> names = plan.resources;
+    names.insert(names.end(), {kSharedName, kLead});
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        keys_.emplace(plan.prefix + nodes::counter_key(plan.prefix + names[i]),
+                      static_cast<int>(i));
+    }
+    for (const Fault& fault : plan.faults) {
+        if (fault.kind == FaultKind::client_wall) client_shift_ += std::abs(fault.start - kSecond);
     }
 }
 
@@ -38,7 +45,7 @@ void Fences::granted(const SimProcess& process, const Lock& lock, int resource,
     auto& numbers = granted_[static_cast<std::size_t>(resource)];
     const auto [found, fresh] = numbers.emplace(fence, lock.token().substr(0, 6));
     for (auto& [where, counter] : counters_) check_start(counter, where.first, where.second);
-    if (rewound_.contains(resource)) return;
+    if (excuses(fence)) return;
     if (!fresh) {
         verdict_.report("fences", who + " was granted the number " + std::to_string(fence) +
                                       ", as was token " + found->second);
@@ -57,6 +64,7 @@ void Fences::key_set(SimServer& server, std::string_view key, std::string_view v
     std::int64_t number = 0;
     std::from_chars(value.data(), value.data() + value.size(), number);
     Counter& counter = counters_[{server.index(), resource}];
+    note_number(server, counter, number);
     const bool replaces_first =
         counter.created_at == server.wall() && (counter.value == 1 || number == server.wall());
     if (!counter.there || replaces_first) {
@@ -75,6 +83,17 @@ void Fences::key_set(SimServer& server, std::string_view key, std::string_view v
     counter.most = std::max(counter.most, number);
 }
 
+void Fences::note_number(SimServer& server, Counter& counter, std::int64_t number) {
+    // Rule F9: a plain SET may start a counter below the clock.
+    counter.least_since = std::min(counter.least_since, in_plain_set_ ? number : server.wall());
+    if (number > counter.lost) return;
+    const Time now = server.clock().when(server.wall() * kMicro);
+    const Time off = std::abs((server.wall() - kWallStart) * kMicro - now) + client_shift_;
+    if (number >= counter.least_since || off > 9 * kSecond) {
+        excused_.insert(static_cast<std::uint64_t>(number));
+    }
+}
+
 void Fences::check_start(Counter& counter, int node, int resource) {
     if (!counter.created_at) return;
     const bool below_expired =
@@ -84,7 +103,6 @@ void Fences::check_start(Counter& counter, int node, int resource) {
                                       ", but a counter never starts below its clock, " +
                                       std::to_string(*counter.created_at));
     }
-    if (counter.value <= counter.most) rewound_.insert(resource);
     counter.most = std::max(counter.most, counter.value);
     counter.created_at.reset();
 }
@@ -96,7 +114,8 @@ void Fences::key_loaded(SimServer& server, std::string_view key, std::string_vie
     check_start(counter, server.index(), found->second);
     counter.there = true;
     std::from_chars(value.data(), value.data() + value.size(), counter.value);
-    if (counter.value < counter.most) rewound_.insert(found->second);
+    counter.lost = counter.most;
+    counter.least_since = server.wall();
 }
 
 void Fences::key_gone(SimServer& server, std::string_view key, bool expired) {
@@ -114,6 +133,8 @@ void Fences::key_gone(SimServer& server, std::string_view key, bool expired) {
         counter.expired_at = server.wall();
     }
     counter.there = false;
+    counter.lost = counter.most;
+    counter.least_since = server.wall();
 }
 
 }  // namespace quorumlock::sim

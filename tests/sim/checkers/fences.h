@@ -4,9 +4,9 @@
 //   down (rules F1 to F3, F7). It expires only after the clock has passed it (rule F4). A plain
 //   SET may start it below the clock, but never below a counter that has expired (rule F9).
 // - No two grants of a resource have the same number, and a grant that was requested after another
-//   was returned has a larger one (rules F1, F2). This holds as long as counters last. If a server
-//   loses a counter and starts it no higher than it once was, because of its clock, the resource is
-//   no longer checked, and is counted.
+//   was returned has a larger one (rules F1, F2). A number is excused only if a server that has
+//   lost a counter gives it again because of a clock: its own had not passed that number, or is too
+//   far off to start a counter (rule F5). Every other number is still checked.
 // - Numbers follow the order of holding: a holder that excludes all others has a larger number than
 //   all before it. This is not required of a grant that excuses two holders.
 #pragma once
@@ -40,8 +40,8 @@ class Fences {
     void key_loaded(SimServer& server, std::string_view key, std::string_view value);
     void key_gone(SimServer& server, std::string_view key, bool expired);
 
-    /// The number of resources of which a counter has started too low.
-    int rewound() const noexcept { return static_cast<int>(rewound_.size()); }
+    /// Returns true if a clock explains why this number may be too small.
+    bool excuses(std::uint64_t number) const { return excused_.contains(number); }
 
   private:
     struct Counter {
@@ -53,7 +53,10 @@ class Fences {
         std::int64_t value = 0, most = 0;
         std::int64_t expired = 0;  ///< The value of the last one that expired.
         WallMicros expired_at = 0;
+        std::int64_t lost = 0;       ///< The largest number that the server has forgotten.
+        WallMicros least_since = 0;  ///< The earliest reading of its clock since then.
     };
+    void note_number(SimServer& server, Counter& counter, std::int64_t number);
     void check_start(Counter& counter, int node, int resource);
 
     Verdict& verdict_;
@@ -62,7 +65,8 @@ class Fences {
     std::map<std::string, int, std::less<>> keys_;
     std::map<std::pair<int, int>, Counter> counters_;            ///< By node and resource.
     std::vector<std::map<std::uint64_t, std::string>> granted_;  ///< By resource: number -> token.
-    std::set<int> rewound_;
+    std::set<std::uint64_t> excused_;
+    Time client_shift_ = 0;  ///< The most by which faults set a client's clock.
 };
 
 }  // namespace quorumlock::sim

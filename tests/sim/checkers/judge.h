@@ -37,7 +37,7 @@ class Judge final : public ServerEvents, public DaprEvents {
           answers(ledger, verdict),
           fences(ledger, verdict),
           several(plan, fences, verdict),
-          sharing(plan, verdict),
+          sharing(plan, fences, verdict),
           world_(world) {}
 
     Verdict verdict;

@@ -25,7 +25,7 @@ void Several::took_place(Belief* belief) {
 
 Reign* Several::elected(const SimProcess& process, std::uint64_t term) {
     const auto before = [term](const Reign& reign) { return reign.term >= term; };
-    if (judged() && fences_.rewound() == 0 && std::any_of(reigns_.begin(), reigns_.end(), before)) {
+    if (judged() && !fences_.excuses(term) && std::any_of(reigns_.begin(), reigns_.end(), before)) {
         verdict_.report("leaders", process.name() + " was elected for term " +
                                        std::to_string(term) + ", and there was a later one");
     }

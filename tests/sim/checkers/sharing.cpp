@@ -9,34 +9,17 @@ namespace {
 /// A share that ended this long ago cannot overlap a new one.
 constexpr Time kForgetShares = 10 * kSecond;
 
-/// Whether a server may lose its counters, or start new ones at a wrong clock.
-bool spoils_numbers(const Fault& fault) {
-    switch (fault.kind) {
-        case FaultKind::crash_keep:
-        case FaultKind::crash_lose:
-        case FaultKind::restart_storm:
-        case FaultKind::readonly:
-        case FaultKind::wall_forward:
-        case FaultKind::wall_back:
-            return true;
-        default:
-            return false;
-    }
-}
-
 }  // namespace
 
-Sharing::Sharing(const Plan& plan, Verdict& verdict)
-    : verdict_(verdict),
+Sharing::Sharing(const Plan& plan, const Fences& fences, Verdict& verdict)
+    : fences_(fences),
+      verdict_(verdict),
       // A failover may lose a lock, and a service that never connected to the former server cannot
       // know of it.
-      judges_holders_(plan.strict && std::none_of(plan.faults.begin(), plan.faults.end(),
-                                                  [](const Fault& fault) {
-                                                      return fault.kind == FaultKind::readonly &&
-                                                             fault.flag;
-                                                  })),
-      judges_numbers_(judges_holders_ &&
-                      std::none_of(plan.faults.begin(), plan.faults.end(), spoils_numbers)) {}
+      judges_holders_(plan.strict &&
+                      std::none_of(plan.faults.begin(), plan.faults.end(), [](const Fault& fault) {
+                          return fault.kind == FaultKind::readonly && fault.flag;
+                      })) {}
 
 Time Sharing::end_of(const Share& share) {
     if (share.end != kNever) return share.end;
@@ -62,7 +45,7 @@ Share* Sharing::granted(SimProcess& process, const Lock& lock, bool reads) {
     check(share);
     if (lock.fence() == 0) return &share;
     const std::uint64_t before = reads ? written_ : std::max(read_, written_);
-    if (judges_numbers_ && lock.fence() <= before) {
+    if (judges_holders_ && lock.fence() <= before && !fences_.excuses(lock.fence())) {
         verdict_.report("sharing", process.name() + " got the fencing number " +
                                        std::to_string(lock.fence()) + " behind " +
                                        std::to_string(before));

@@ -3,8 +3,7 @@
 // - While a writer believes that it holds the lock, nobody else does. Checked if no fault of the
 //   run excuses two holders.
 // - A writer has a larger fencing number than all readers and writers before it. A reader has a
-//   larger one than all writers before it. Checked if no server loses its counters or has its clock
-//   set.
+//   larger one than all writers before it. Checked likewise, unless Fences excuses the number.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +12,7 @@
 
 #include <quorumlock/lock.h>
 
+#include "tests/sim/checkers/fences.h"
 #include "tests/sim/checkers/verdict.h"
 #include "tests/sim/plan/plan.h"
 #include "tests/sim/world/sim_process.h"
@@ -32,7 +32,7 @@ struct Share {
 
 class Sharing {
   public:
-    Sharing(const Plan& plan, Verdict& verdict);
+    Sharing(const Plan& plan, const Fences& fences, Verdict& verdict);
 
     /// `lock` must not move until let_go().
     Share* granted(SimProcess& process, const Lock& lock, bool reads);
@@ -47,8 +47,9 @@ class Sharing {
     static void finish(Share& share);
     void check(Share& share);
 
+    const Fences& fences_;
     Verdict& verdict_;
-    bool judges_holders_, judges_numbers_;
+    bool judges_holders_;
     std::list<Share> shares_;
     std::vector<Share*>
         open_;  ///< Those of `shares_` that have not ended, or only since the last grant.

@@ -37,12 +37,20 @@ void ProcessIdentity::on_replica() {
 }
 
 void ProcessIdentity::on_synced() {
+    history_from_file = false;
     has_backlog = true;
     replication_id = hex_digits(luck_, 40);
     earlier_replication_id.assign(40, '0');
 }
 
+void ProcessIdentity::on_loaded(const ProcessIdentity& writer) {
+    if (!writer.has_backlog) return;
+    has_backlog = history_from_file = true;
+    earlier_replication_id = writer.replication_id;
+}
+
 void ProcessIdentity::on_promoted() {
+    history_from_file = false;
     earlier_replication_id = replication_id;
     replication_id = hex_digits(luck_, 40);
 }
@@ -120,7 +128,10 @@ void RedisCore::execute(Client& client, const Words& words) {
 void RedisCore::answer(Client& client, const CommandRow* row, const Words& words) {
     ReplyWriter reply(client.output);
     if (state.sentinel && is_word(words.front(), "sentinel")) {
-        return answer_as_sentinel(*state.sentinel, words, reply);
+        return answer_as_sentinel(*state.sentinel, identity.run_id, words, reply);
+    }
+    if (!state.shard.empty() && is_word(words.front(), "cluster")) {
+        return answer_cluster_slots(state.shard, reply);
     }
     if (row == nullptr) return reply.error(unknown_command(words));
     if (!row->takes(words.size())) {
@@ -165,7 +176,9 @@ void RedisCore::restart(bool keep_data, std::uint64_t run_seed, WallMicros now) 
     clients.clear();
     tracking.clear();
     scripts.clear();
+    const ProcessIdentity former = identity;
     identity = ProcessIdentity(run_seed, now);
+    if (keep_data) identity.on_loaded(former);
     set_now(now);
     if (!keep_data) flush_all(Gone::crashed, 0);
 }

@@ -27,12 +27,15 @@ struct ProcessIdentity {
     void on_replica();
     /// The data of a primary have replaced the server's own.
     void on_synced();
+    /// It has started with the snapshot of this process.
+    void on_loaded(const ProcessIdentity& writer);
     void on_promoted();
 
     std::string run_id, replication_id;  ///< 40 hex digits each.
     /// The replication id before the promotion. Zeroes if there was none.
     std::string earlier_replication_id;
-    bool has_backlog = false;  ///< True once the server had a replica, or was one.
+    bool has_backlog = false;        ///< True once the server had a replica, or was one.
+    bool history_from_file = false;  ///< earlier_replication_id is not that of a promotion.
     std::uint32_t pid;
     WallMicros started;
 

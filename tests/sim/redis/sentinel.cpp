@@ -15,8 +15,9 @@ void write_texts(ReplyWriter& reply, std::initializer_list<std::string_view> tex
 
 }  // namespace
 
-void answer_as_sentinel(const SentinelView& view, const Words& words, ReplyWriter& reply) {
-    const std::string_view subcommand = words.size() == 3 ? words[1] : std::string_view{};
+void answer_as_sentinel(const SentinelView& view, std::string_view id, const Words& words,
+                        ReplyWriter& reply) {
+    const std::string_view subcommand = words.size() >= 2 ? words[1] : std::string_view{};
     if (is_word(subcommand, "get-master-addr-by-name")) {
         write_texts(reply, {view.promoted.empty() ? view.primary : view.promoted, "6379"});
     } else if (is_word(subcommand, "master")) {
@@ -25,11 +26,28 @@ void answer_as_sentinel(const SentinelView& view, const Words& words, ReplyWrite
                             "config-epoch", std::to_string(view.epoch), "num-slaves", "1"});
     } else if (is_word(subcommand, "sentinels")) {
         reply.array(view.others.size());
-        for (const std::string& other : view.others) {
-            write_texts(reply, {"ip", other, "port", "6379", "flags", "sentinel"});
+        for (const KnownPeer& other : view.others) {
+            write_texts(reply, {"ip", other.address, "runid", other.run_id, "port", "6379", "flags",
+                                "sentinel"});
         }
+    } else if (is_word(subcommand, "myid")) {
+        if (!view.no_myid) return reply.bulk(id);
+        reply.error("NOPERM this user has no permissions to run the 'sentinel|myid' command");
     } else {
         reply.error("ERR the simulation lacks this subcommand of SENTINEL");
+    }
+}
+
+void answer_cluster_slots(const std::vector<KnownPeer>& shard, ReplyWriter& reply) {
+    reply.array(1);
+    reply.array(2 + shard.size());
+    reply.integer(0);
+    reply.integer(16383);
+    for (const KnownPeer& member : shard) {
+        reply.array(3);
+        reply.bulk(member.address);
+        reply.integer(6379);
+        reply.bulk(member.run_id);
     }
 }
 

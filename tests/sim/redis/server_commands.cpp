@@ -65,6 +65,7 @@ void add_stats(const RedisCore& server, InfoText& info) {
     info.section("Stats");
     info.line("sync_full", server.state.syncs);
     info.line("sync_partial_ok", 0);
+    if (server.identity.history_from_file) info.line("total_net_repl_input_bytes", 0);
 }
 
 void add_replication(const RedisCore& server, InfoText& info) {
@@ -80,6 +81,9 @@ void add_replication(const RedisCore& server, InfoText& info) {
     info.line("master_failover_state", "no-failover");
     info.line("master_replid", server.identity.replication_id);
     info.line("master_replid2", server.identity.earlier_replication_id);
+    if (!server.identity.history_from_file) return;
+    info.line("second_repl_offset", 1);
+    info.line("repl_backlog_first_byte_offset", 1);
 }
 
 struct Section {

@@ -53,13 +53,19 @@ class SimRedisEvents {
     ~SimRedisEvents() = default;
 };
 
+/// Another Sentinel, or a member of a cluster.
+struct KnownPeer {
+    std::string address, run_id;
+};
+
 /// What a Sentinel knows of the primary that it monitors. All servers have port 6379.
 struct SentinelView {
     std::string primary;
     std::string promoted;  ///< The replica that its failover has promoted. Empty: none yet.
     bool failing_over = false;
     int epoch = 0;
-    std::vector<std::string> others;  ///< The other Sentinels.
+    std::vector<KnownPeer> others;  ///< The other Sentinels.
+    bool no_myid = false;           ///< -NOPERM for SENTINEL MYID
 };
 
 /// The command that deletes a key if it has a value: that of Redis 8.4, or that of Valkey 9.
@@ -88,6 +94,8 @@ struct SimRedisState {
     int replicas = 0;                      ///< connected_slaves in INFO
     int syncs = 0;                         ///< sync_full in INFO
     std::optional<SentinelView> sentinel;  ///< With it, the server has the command SENTINEL.
+    /// For CLUSTER SLOTS: the primary that has all slots, and then its replicas.
+    std::vector<KnownPeer> shard;
 };
 
 class SimRedis {

@@ -21,6 +21,10 @@ Outcome run_drill(std::uint64_t seed, bool telling);
 Outcome run_failover_drill(std::uint64_t seed, bool telling);
 /// Rules G3 and G4 (drill_restarts.cpp).
 Outcome run_restart_drill(std::uint64_t seed, bool telling);
+/// Rules N14 to N16 (drill_addresses.cpp).
+Outcome run_address_drill(std::uint64_t seed, bool telling);
+/// Rules G8, F10 and F11 (drill_one_server.cpp).
+Outcome run_one_server_drill(std::uint64_t seed, bool telling);
 
 class Drill {
   public:
@@ -32,6 +36,7 @@ class Drill {
 
     Time now() const { return stage.world.now(); }
     SimServer& server(int index) { return *stage.servers[static_cast<std::size_t>(index)]; }
+    KnownPeer peer(int index) { return {Stage::address_of(index), server(index).redis().run_id()}; }
 
     /// The process acquires this lock, and keeps it.
     void hold(int process, const std::string& name, const AcquireOptions& options);

@@ -64,7 +64,7 @@ class FailoverDrill {
             SentinelView& view = state(sentinel).sentinel.emplace();
             view.primary = Stage::address_of(0);
             for (const int other : kSentinels) {
-                if (other != sentinel) view.others.push_back(Stage::address_of(other));
+                if (other != sentinel) view.others.push_back(drill_.peer(other));
             }
         }
         if (luck_.chance(1, 3)) drill_.server(luck_.pick(kSentinels)).freeze();

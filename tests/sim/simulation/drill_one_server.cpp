@@ -1,0 +1,78 @@
+// The only server restarts or is replaced, so no other server makes up for what it has lost.
+#include <chrono>
+#include <cstdint>
+
+#include "tests/sim/simulation/drill.h"
+
+namespace quorumlock::sim {
+
+namespace {
+
+constexpr Nanos kOneServerTtl = std::chrono::seconds(2);
+
+/// Rule G8: the holder keeps its lock.
+void restart_after_a_backup(Drill& drill) {
+    drill.hold(0, Drill::kContested, {.ttl = 3 * kOneServerTtl, .renew = true});
+    drill.pass(kSecond, 3 * kSecond);
+    drill.announce("a backup, and then a clean restart");
+    drill.server(0).redis().serve_replica();
+    drill.pass(0, 3 * kSecond);
+    drill.server(0).crash(false);
+    drill.pass(50 * kMilli, kSecond);
+    drill.server(0).start_again(true);
+    drill.pass(10 * kSecond, 10 * kSecond);
+    if (!drill.holds(0)) drill.verdict.report("loss", "the job has lost its lock");
+}
+
+/// Rule F10
+void load_a_snapshot_without_info(Drill& drill) {
+    drill.server(0).redis().state.no_info = true;
+    drill.stage.processes[0]->wall_shift = drill.luck.between(-kMinute, kMinute);
+    drill.contend(0, kOneServerTtl);
+    drill.await_grant(5 * kSecond);
+    drill.server(0).save();
+    drill.pass(3 * kSecond, 6 * kSecond);
+    drill.announce("a crash, and a restart from the snapshot");
+    drill.server(0).crash(false);
+    drill.pass(10 * kMilli, kSecond);
+    drill.server(0).start_again(true, true);
+    drill.await_grant(10 * kSecond);
+}
+
+/// Rule F11. The replica lacks the counter. The next program may not have seen the former primary.
+void promote_a_late_clock(Drill& drill) {
+    const bool stays = drill.luck.chance(1, 2);
+    if (stays) {
+        drill.contend(0, kOneServerTtl);
+    } else {
+        drill.hold(0, Drill::kContested, {.ttl = kOneServerTtl});
+    }
+    drill.pass(3 * kSecond, 4 * kSecond);
+    drill.server(0).crash(false);
+    drill.pass(500 * kMilli, kSecond);
+    drill.announce("a replica whose clock is behind is promoted");
+    SimServer& replica = drill.server(1);
+    replica.jump(-drill.luck.scaled(5'000'000, 100'000'000));
+    replica.redis().state.readonly = true;
+    replica.redis().promote();
+    drill.stage.network.add_address(Stage::address_of(0), 6379, &replica, false);
+    if (!stays) drill.contend(1, kOneServerTtl);
+    drill.pass(20 * kSecond, 40 * kSecond);
+    drill.await_grant(5 * kSecond);
+}
+
+}  // namespace
+
+Outcome run_one_server_drill(std::uint64_t seed, bool telling) {
+    const std::uint64_t kind = seed / 128 % 3;
+    Plan plan = Drill::draw_plan(seed, 2, 2);
+    plan.uri = "redis://" + Stage::address_of(0);
+    if (kind == 0) plan.processes[0].options.restart_guard = RestartGuard::strict;
+    Drill drill(plan, telling);
+    if (kind == 0) restart_after_a_backup(drill);
+    if (kind == 1) load_a_snapshot_without_info(drill);
+    if (kind == 2) promote_a_late_clock(drill);
+    return drill.finish();
+}
+
+}  // namespace quorumlock::sim
