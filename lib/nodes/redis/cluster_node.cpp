@@ -6,6 +6,8 @@
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
 
+#include "lib/env/lasting.h"
+
 namespace quorumlock::nodes {
 
 namespace {
@@ -308,7 +310,9 @@ void ClusterNode::on_answer(std::uint32_t place, const Answer& answer) {
     if (question.plain.step == Step::release) {
         at(asked).node->undo(question.resource, question.token, question.plain.ttl);
     }
-    static const Cause kMoving{CauseClass::busy, "its slot is moving to another server"};
+    const auto& kMoving = env::lasting([] {
+        return Cause{CauseClass::busy, "its slot is moving to another server"};
+    });
     deliver(place, {.vote = NodeVote::failed, .cause = &kMoving});
 }
 
@@ -427,7 +431,9 @@ void ClusterNode::close() {
     env_.disarm(alarm_);
     map_question_.stop();
     for (const Member& member : members_) member.node->close();
-    static const Cause kClosed{CauseClass::closed, "the service is closed"};
+    const auto& kClosed = env::lasting([] {
+        return Cause{CauseClass::closed, "the service is closed"};
+    });
     for (const std::uint32_t place : std::exchange(waiting_, {})) {
         on_answer(place, {.vote = NodeVote::failed, .cause = &kClosed});
     }
