@@ -28,7 +28,7 @@ class Relay final : private FaultEvents {
     Outcome run() {
         for (const auto& service : stage_.services) service->open();
         pass(kSecond);
-        interrupt_one_adoption();
+        if (luck_.chance(2, 3)) interrupt_one_adoption();
         for (int i = 0; i < kGrants; ++i) {
             stage_.at(kFaultsFrom + luck_.between(0, plan_.busy), [this] { acquire(); });
         }
@@ -167,7 +167,7 @@ class Relay final : private FaultEvents {
     /// A holder that has lost its lock cleans up late, like any other.
     void work(int process, Holding holding) {
         const Time pause = luck_.scaled(kSecond, 3 * kSecond);
-        if (luck_.chance(1, 12)) service(process).process().pause(now() + pause);
+        if (luck_.chance(1, 6)) service(process).process().pause(now() + pause);
         const Time end = now() + luck_.scaled(100 * kMicro, 3 * kSecond);
         stage_.at(end, [this, process, holding] {
             if (service(process).process().dead()) return;
@@ -178,16 +178,18 @@ class Relay final : private FaultEvents {
 
     void enqueue(const std::string& text) {
         Time when = now() + luck_.scaled(100 * kMicro, 500 * kMilli);
-        for (int left = luck_.number(1, 3); left > 0; --left) {
+        for (int left = luck_.number(2, 3); left > 0; --left) {
             stage_.at(when, [this, text] { deliver(text); });
-            if (luck_.chance(2, 3)) when += luck_.scaled(10 * kMilli, 4 * kSecond);
+            if (luck_.chance(2, 3)) when += luck_.between(0, 2 * kSecond);
         }
     }
 
     void deliver(const std::string& text) {
         const int process = any_process();
         if (service(process).process().dead()) return;
-        adopt_at(process, text, {.ttl = any_ttl(), .renew = luck_.chance(3, 4)}, true);
+        // With a short TTL, a receiver's claim can lapse while the sender's TTL would still run.
+        const Nanos ttl = luck_.chance(1, 2) ? Nanos(400 * kMilli) : any_ttl();
+        adopt_at(process, text, {.ttl = ttl, .renew = luck_.chance(3, 4)}, true);
         if (!luck_.chance(1, 8)) return;
         stage_.at(now() + luck_.scaled(200 * kMicro, 50 * kMilli),
                   [this, process] { lose_replies(process); });
