@@ -137,11 +137,12 @@ Nanos ttl_of(std::int64_t given, Nanos by_default, Nanos max_ttl) {
 
 AcquireOptions acquire_options(const ql_acquire_options& all, Nanos max_ttl) {
     AcquireOptions options;
-    options.ttl = ttl_of(all.ttl, options.ttl, max_ttl);
-    set(options.wait, all.wait);
-    options.renew = renewal_of(all, false);
-    options.fence = all.no_fence == 0;
-    options.shared = all.shared != 0;
+    auto& [ttl, wait, renew, fence, shared] = options;  // A new option fails to compile here.
+    ttl = ttl_of(all.ttl, ttl, max_ttl);
+    set(wait, all.wait);
+    renew = renewal_of(all, false);
+    fence = all.no_fence == 0;
+    shared = all.shared != 0;
     return options;
 }
 

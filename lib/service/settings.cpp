@@ -5,6 +5,7 @@
 #include <cmath>
 #include <cstdio>
 
+#include "lib/base/option_ranges.h"
 #include "lib/base/text.h"
 #include "lib/protocol/quorum.h"
 
@@ -15,11 +16,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr std::size_t kMinBacklog = 16;
-constexpr std::size_t kMaxBacklog = 1'000'000;
-constexpr std::size_t kMaxClientName = 64;
-constexpr double kMaxDriftFactor = 0.5;
-constexpr Nanos kMaxPause = seconds(60);
 constexpr std::array<Nanos, 9> kUnits{
     std::chrono::microseconds(1), milliseconds(1),        seconds(1),
     std::chrono::minutes(1),      std::chrono::hours(1),  std::chrono::days(1),
@@ -58,40 +54,33 @@ std::optional<Error> check_range(const char* name, Nanos value, Nanos least, Nan
 }
 
 std::optional<Error> check_times(const ServiceOptions& o) {
-    using namespace limits;
-    auto error = check_range("max_ttl", o.max_ttl, kMinTtl, kMaxMaxTtl);
-    if (error) return error;
-    const auto check = [&](const char* name, Nanos value, Nanos least, Nanos most) {
-        if (!error) error = check_range(name, value, least, most);
-    };
-    if (o.node_timeout != Nanos{0})
-        check("node_timeout", o.node_timeout, kMinNodeTimeout, kMaxNodeTimeout);
-    check("connect_timeout", o.connect_timeout, kMinNodeTimeout, kMaxNodeTimeout);
-    check("min_validity", o.min_validity, Nanos{0}, o.max_ttl);
-    check("retry_delay", o.retry_delay, Nanos{0}, kMaxPause);
-    check("retry_delay_max", o.retry_delay_max, o.retry_delay, kMaxPause);
-    if (o.fence_retention != Nanos{0} && o.fence_retention != default_fence_retention(o))
-        check("fence_retention", o.fence_retention, 2 * o.max_ttl, kMaxWait);
-    check("drain_timeout", o.drain_timeout, Nanos{0}, kMaxPause);
-    return error;
+    for (const option_ranges::Time& time : option_ranges::kTimes) {
+        if (time.zero_is_automatic && o.*time.field == Nanos{0}) continue;
+        const Nanos least = time.not_below != nullptr ? o.*time.not_below : time.least;
+        const Nanos most = time.not_above != nullptr ? o.*time.not_above : time.most;
+        if (auto error = check_range(time.name, o.*time.field, least, most)) return error;
+    }
+    if (o.fence_retention == Nanos{0} || o.fence_retention == default_fence_retention(o))
+        return std::nullopt;
+    return check_range("fence_retention", o.fence_retention, 2 * o.max_ttl, limits::kMaxWait);
 }
 
 }  // namespace
 
 Result<Settings> check_options(const ServiceOptions& o) {
     if (auto e = check_times(o)) return *e;
-    if (!(o.drift_factor >= 0.0 && o.drift_factor <= kMaxDriftFactor)) {
+    if (!(o.drift_factor >= 0.0 && o.drift_factor <= option_ranges::kMaxDriftFactor)) {
         std::array<char, 32> text{};
         (void)std::snprintf(text.data(), text.size(), "%g", o.drift_factor);
         return bad("drift_factor is " + std::string(text.data()) + "; it must be within 0 .. 0.5");
     }
-    if (o.max_backlog < kMinBacklog || o.max_backlog > kMaxBacklog) {
+    if (o.max_backlog < option_ranges::kMinBacklog || o.max_backlog > option_ranges::kMaxBacklog) {
         return bad("max_backlog is " + std::to_string(o.max_backlog) +
                    "; it must be within 16 .. 1000000");
     }
     const bool printable = std::all_of(o.client_name.begin(), o.client_name.end(),
                                        [](char c) { return c > ' ' && c < 0x7f; });
-    if (o.client_name.size() > kMaxClientName || !printable) {
+    if (o.client_name.size() > option_ranges::kMaxClientName || !printable) {
         return bad("client_name must be up to 64 printable ASCII characters without spaces");
     }
     Settings settings{o, static_cast<std::uint32_t>(std::lround(o.drift_factor * 1e6))};

@@ -2,17 +2,15 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <string>
 
+#include "lib/base/option_ranges.h"
 #include "lib/service/settings.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
 
 namespace quorumlock::cli {
 namespace {
-
-using std::chrono::seconds;
 
 Result<void> duration(Nanos& into, std::string_view shown, std::string_view text, Bounds bounds) {
     auto value = parse_duration(shown, text, bounds);
@@ -21,45 +19,21 @@ Result<void> duration(Nanos& into, std::string_view shown, std::string_view text
     return {};
 }
 
-Result<void> max_ttl(ServiceOptions& o, std::string_view shown, std::string_view text) {
-    return duration(o.max_ttl, shown, text, {limits::kMinTtl, limits::kMaxMaxTtl});
-}
-
-Result<void> node_timeout(ServiceOptions& o, std::string_view shown, std::string_view text) {
-    return duration(o.node_timeout, shown, text,
-                    {limits::kMinNodeTimeout, limits::kMaxNodeTimeout, true});
-}
-
-Result<void> connect_timeout(ServiceOptions& o, std::string_view shown, std::string_view text) {
-    return duration(o.connect_timeout, shown, text,
-                    {limits::kMinNodeTimeout, limits::kMaxNodeTimeout});
-}
-
-Result<void> min_validity(ServiceOptions& o, std::string_view shown, std::string_view text) {
-    return duration(o.min_validity, shown, text, {Nanos{0}, limits::kMaxMaxTtl});
+template <option_ranges::TimeField Field>
+Result<void> time_flag(ServiceOptions& o, std::string_view shown, std::string_view text) {
+    constexpr option_ranges::Time kRange = option_ranges::of(Field);
+    return duration(o.*Field, shown, text, {kRange.least, kRange.most, kRange.zero_is_automatic});
 }
 
 Result<void> drift_factor(ServiceOptions& o, std::string_view shown, std::string_view text) {
-    auto value = parse_fraction(shown, text, 0.0, 0.5);
+    auto value = parse_fraction(shown, text, 0.0, option_ranges::kMaxDriftFactor);
     if (!value) return std::move(value).error();
     o.drift_factor = *value;
     return {};
 }
 
-Result<void> retry_delay(ServiceOptions& o, std::string_view shown, std::string_view text) {
-    return duration(o.retry_delay, shown, text, {Nanos{0}, seconds(60)});
-}
-
-Result<void> retry_delay_max(ServiceOptions& o, std::string_view shown, std::string_view text) {
-    return duration(o.retry_delay_max, shown, text, {Nanos{0}, seconds(60)});
-}
-
-Result<void> drain_timeout(ServiceOptions& o, std::string_view shown, std::string_view text) {
-    return duration(o.drain_timeout, shown, text, {Nanos{0}, seconds(60)});
-}
-
 Result<void> max_backlog(ServiceOptions& o, std::string_view shown, std::string_view text) {
-    auto value = parse_integer(shown, text, 16, 1'000'000);
+    auto value = parse_integer(shown, text, option_ranges::kMinBacklog, option_ranges::kMaxBacklog);
     if (!value) return std::move(value).error();
     o.max_backlog = static_cast<std::size_t>(*value);
     return {};
@@ -67,7 +41,8 @@ Result<void> max_backlog(ServiceOptions& o, std::string_view shown, std::string_
 
 Result<void> client_name(ServiceOptions& o, std::string_view shown, std::string_view text) {
     const auto allowed = [](char c) { return c > ' ' && c < 0x7f; };
-    if (text.empty() || text.size() > 64 || !std::all_of(text.begin(), text.end(), allowed)) {
+    if (text.empty() || text.size() > option_ranges::kMaxClientName ||
+        !std::all_of(text.begin(), text.end(), allowed)) {
         return Error(Errc::invalid_argument,
                      std::string(shown) + ": use 1 to 64 printable ASCII characters, no spaces");
     }
@@ -107,18 +82,25 @@ Result<void> restart_guard(ServiceOptions& o, std::string_view shown, std::strin
 
 constexpr std::array<ServiceOption, 14> kOptions{{
     {"prefix", "all keys on the servers begin with this, such as app: [none]", prefix},
-    {"max-ttl", "the length of the quarantine after a restart, 10ms..24h [60s]", max_ttl},
+    {"max-ttl", "the length of the quarantine after a restart, 10ms..24h [60s]",
+     time_flag<&ServiceOptions::max_ttl>},
     {"fence-retention",
      "how long an unused fencing counter is kept; 0: 1m, or max-ttl if longer [0]",
      fence_retention},
     {"restart-guard", "quarantine restarted servers: auto, strict, off [auto]", restart_guard},
-    {"node-timeout", "how long to wait for a server's reply; 0: about TTL/20 [0]", node_timeout},
-    {"connect-timeout", "how long to wait for the first connections [1s]", connect_timeout},
-    {"min-validity", "fail an acquire that leaves less time than this [0]", min_validity},
+    {"node-timeout", "how long to wait for a server's reply; 0: about TTL/20 [0]",
+     time_flag<&ServiceOptions::node_timeout>},
+    {"connect-timeout", "how long to wait for the first connections [1s]",
+     time_flag<&ServiceOptions::connect_timeout>},
+    {"min-validity", "fail an acquire that leaves less time than this [0]",
+     time_flag<&ServiceOptions::min_validity>},
     {"drift-factor", "how much clocks may differ in speed, 0..0.5 [0.01]", drift_factor},
-    {"retry-delay", "first pause between two attempts [10ms]", retry_delay},
-    {"retry-delay-max", "the longest pause between two attempts [200ms]", retry_delay_max},
-    {"drain-timeout", "how long to wait at exit for pending releases [1s]", drain_timeout},
+    {"retry-delay", "first pause between two attempts [10ms]",
+     time_flag<&ServiceOptions::retry_delay>},
+    {"retry-delay-max", "the longest pause between two attempts [200ms]",
+     time_flag<&ServiceOptions::retry_delay_max>},
+    {"drain-timeout", "how long to wait at exit for pending releases [1s]",
+     time_flag<&ServiceOptions::drain_timeout>},
     {"max-backlog", "commands that may wait for an unresponsive node [1024]", max_backlog},
     {"client-name", "shown by CLIENT LIST on the servers [quorumlock]", client_name},
     {"label", "shown to others who want the lock, with host and process id [quorumlock]", label},
