@@ -13,7 +13,7 @@ namespace quorumlock::option_ranges {
 inline constexpr std::size_t kMinBacklog = 16;
 inline constexpr std::size_t kMaxBacklog = 1'000'000;
 inline constexpr std::size_t kMaxClientName = 64;
-inline constexpr double kMaxDriftFactor = 0.5;
+inline constexpr int kMaxDriftPpm = 500'000;
 inline constexpr Nanos kMaxPause = std::chrono::seconds(60);
 
 using TimeField = Nanos ServiceOptions::*;

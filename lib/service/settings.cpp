@@ -69,7 +69,7 @@ std::optional<Error> check_times(const ServiceOptions& o) {
 
 Result<Settings> check_options(const ServiceOptions& o) {
     if (auto e = check_times(o)) return *e;
-    if (!(o.drift_factor >= 0.0 && o.drift_factor <= option_ranges::kMaxDriftFactor)) {
+    if (!(o.drift_factor >= 0.0 && o.drift_factor <= option_ranges::kMaxDriftPpm / 1e6)) {
         std::array<char, 32> text{};
         (void)std::snprintf(text.data(), text.size(), "%g", o.drift_factor);
         return bad("drift_factor is " + std::string(text.data()) + "; it must be within 0 .. 0.5");

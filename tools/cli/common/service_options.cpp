@@ -26,7 +26,7 @@ Result<void> time_flag(ServiceOptions& o, std::string_view shown, std::string_vi
 }
 
 Result<void> drift_factor(ServiceOptions& o, std::string_view shown, std::string_view text) {
-    auto value = parse_fraction(shown, text, 0.0, option_ranges::kMaxDriftFactor);
+    auto value = parse_fraction(shown, text, 0.0, option_ranges::kMaxDriftPpm / 1e6);
     if (!value) return std::move(value).error();
     o.drift_factor = *value;
     return {};

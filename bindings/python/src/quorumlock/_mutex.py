@@ -194,7 +194,10 @@ class Mutex(_c.Unique):
             holds.end(hold)
 
     def _find(self, condition: Callable[[Hold], bool]) -> Hold | None:
-        return next(filter(condition, self._connect().holds.of(self.name)), None)
+        for hold in self._connect().holds.of(self.name):
+            if condition(hold):
+                return hold
+        return None
 
     def _own(self) -> Hold | None:
         return self._find(Hold.is_callers) or self._find(Hold.on_this_runner)
