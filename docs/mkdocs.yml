@@ -39,6 +39,7 @@ nav:
       - start/first-hour.md
       - guarantees.md
   - Guides:
+      - guides/patterns.md
       - guides/run-once.md
       - guides/leader.md
       - guides/database-row.md

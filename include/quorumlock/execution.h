@@ -17,12 +17,11 @@
 
 namespace quorumlock {
 
-namespace detail {
-struct ExecutionAccess;
-}  // namespace detail
-
 /// Says whether a function f ran under the lock, and what it returned. T is the type that f
 /// returns, without reference and const. Not thread-safe.
+///
+/// If f did not run and you never ask ran() or held(), a warning goes to stderr, once per process.
+/// The same holds for an error of execute() that you never look at.
 template <class T = void>
 class [[nodiscard]] Execution {
   public:
@@ -32,11 +31,14 @@ class [[nodiscard]] Execution {
     Execution() = default;
 
     /// Returns true if f was called. False: somebody else held the lock.
-    bool ran() const noexcept { return ran_; }
-    explicit operator bool() const noexcept { return ran_; }
+    bool ran() const noexcept {
+        skipped_.clear();
+        return ran_;
+    }
+    explicit operator bool() const noexcept { return ran(); }
     /// Returns true if the lock was still held when f returned or threw. False: it had expired, was
     /// lost or was released, so another holder may have been active at the same time.
-    bool held() const noexcept { return held_; }
+    bool held() const noexcept { return ran() && held_; }
 
     /// Returns what f returned. If f threw, throws that exception. If f did not run, prints the
     /// mistake and aborts.
@@ -65,6 +67,7 @@ class [[nodiscard]] Execution {
     bool held_ = false;
     std::optional<value_type> value_;
     std::exception_ptr exception_;
+    detail::SkipNotice skipped_;
 };
 
 }  // namespace quorumlock

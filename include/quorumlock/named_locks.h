@@ -5,7 +5,8 @@
 //       ship_order();
 //       locks->release("orders:42").get();
 //   }
-//   locks->execute("orders:42", [] { ship_order(); });
+//   auto shipped = locks->execute("orders:42", [] { ship_order(); }, {.wait = 5s});
+//   if (!shipped || !shipped->ran()) retry_later();
 #pragma once
 
 #include <concepts>
@@ -53,6 +54,7 @@ class NamedLocks final : public NamedLocksInterface {
     NamedLocks& operator=(NamedLocks&&) noexcept;
     ~NamedLocks() override;
 
+    using NamedLocksInterface::try_acquire;
     [[nodiscard]] Operation<bool> try_acquire(std::string_view resource,
                                               Nanos expiry = kDefaultExpiry,
                                               std::stop_token stop = {}) override;
@@ -61,9 +63,13 @@ class NamedLocks final : public NamedLocksInterface {
     Operation<bool> extend(std::string_view resource, Nanos expiry = kDefaultExpiry) override;
 
   protected:
-    [[nodiscard]] Operation<detail::RunHoldPtr> acquire_for_run(std::string_view resource,
-                                                                Nanos expiry,
-                                                                std::stop_token stop) override;
+    [[nodiscard]] Operation<bool> try_acquire_with(std::string_view resource,
+                                                   const NamedLockOptions& options,
+                                                   std::stop_token stop) override;
+    [[nodiscard]] Operation<detail::RunHoldPtr> hold_for_run(std::string_view resource,
+                                                             const NamedLockOptions& options,
+                                                             bool takes_lock,
+                                                             std::stop_token stop) override;
 
   private:
     explicit NamedLocks(std::shared_ptr<detail::NamedTable> table);

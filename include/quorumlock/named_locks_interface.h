@@ -7,6 +7,7 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <functional>
 #include <memory>
 #include <stop_token>
@@ -17,23 +18,35 @@
 #include <quorumlock/detail/run_under_lock.h>
 #include <quorumlock/execution.h>
 #include <quorumlock/operation.h>
+#include <quorumlock/options.h>
 #include <quorumlock/time.h>
 
 namespace quorumlock {
+
+/// The options of try_acquire() and execute(): `{.expiry = 10s, .wait = 5s}`.
+struct NamedLockOptions {
+    Nanos expiry = std::chrono::seconds(60);
+    /// How long to wait while somebody holds the lock. That may be another thread that uses the
+    /// same object. Zero: don't wait.
+    Nanos wait{0};
+    /// Extends the lock until it is released. `expiry` is then how long a crash keeps others out.
+    /// Dapr cannot do it (`unsupported`).
+    Renewal renew{};
+};
 
 /// NamedLocks implements this interface with real servers, and testing/mock_named_locks.h has a
 /// GoogleMock double. Every method returns an Operation that has already started: `.get()` blocks,
 /// `co_await` suspends, `.then(f)` calls back.
 ///
 /// In all methods `resource` has 1 .. 4096 bytes, and `expiry` is the time after which the lock
-/// ends by itself: 10 ms .. ServiceOptions::max_ttl. Other values are `invalid_argument`. Locks are
+/// ends by itself: 10 ms .. 24 h. Other values are `invalid_argument`. Locks are
 /// not re-entrant: you cannot acquire a name twice.
 ///
 /// A Result<bool> does not convert to bool, because an error and the answer false are different.
 /// Write `locks.try_acquire(name).get().value()` if you don't expect errors.
 class NamedLocksInterface {
   public:
-    static constexpr Nanos kDefaultExpiry = std::chrono::seconds(60);
+    static constexpr Nanos kDefaultExpiry = NamedLockOptions{}.expiry;
 
     virtual ~NamedLocksInterface() = default;
 
@@ -45,6 +58,13 @@ class NamedLocksInterface {
     [[nodiscard]] virtual Operation<bool> try_acquire(std::string_view resource,
                                                       Nanos expiry = kDefaultExpiry,
                                                       std::stop_token stop = {}) = 0;
+    /// The same with options. false: somebody still held the lock at the end of `wait`.
+    // The overloads with options are templates, so that `{30s}` is an expiry and not ambiguous.
+    template <std::same_as<NamedLockOptions> Options = NamedLockOptions>
+    [[nodiscard]] Operation<bool> try_acquire(std::string_view resource, Options options,
+                                              std::stop_token stop = {}) {
+        return try_acquire_with(resource, options, std::move(stop));
+    }
     /// Releases the lock that this object acquired under this name, on whichever thread. true: it
     /// was held until now. false: it had expired, was lost or was never acquired here. Locks of
     /// others are not touched. But if your lock has expired and another thread has acquired the
@@ -63,26 +83,36 @@ class NamedLocksInterface {
     /// Execution for what it returns. If f throws, the lock is released and the exception passes
     /// on.
     ///
-    /// f may have a parameter of type std::stop_token. It is stopped when the lock is lost, at the
-    /// latest after `expiry`: only extend() prolongs the lock. An ordinary f runs on this thread.
-    /// If f is a coroutine, it runs on the service's callback thread. `stop` cancels the acquire,
-    /// not f.
+    /// f may take a Lock&, for fence(), held() and lost(). Don't move that lock. Or f may take just
+    /// the std::stop_token of lost(). The lock is lost after `expiry` at the latest, unless you
+    /// call extend() or set `renew`. An ordinary f runs on this thread. If f is a coroutine, it
+    /// runs on the service's callback thread. `stop` cancels the acquire, not f.
     ///
     /// Errors: those of try_acquire(), and `would_deadlock` on the callback thread.
     template <class F>
     auto execute(std::string_view resource, F&& f, Nanos expiry = kDefaultExpiry,
                  std::stop_token stop = {}) -> Result<Execution<detail::ValueUnderLock<F>>> {
-        using Answer = Execution<detail::ValueUnderLock<F>>;
-        auto asked = acquire_for_run(resource, expiry, std::move(stop));
+        return execute(resource, std::forward<F>(f), NamedLockOptions{expiry}, std::move(stop));
+    }
+    /// The same with options, to wait for the lock or to renew it while f runs.
+    template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
+    auto execute(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
+        -> Result<Execution<detail::ValueUnderLock<F>>> {
+        using Value = detail::ValueUnderLock<F>;
+        auto asked = hold_for_run(resource, options, detail::TakesLock<F>, std::move(stop));
         if constexpr (detail::Awaitable<detail::Called<std::decay_t<F>>>) {
             // f must not run if nobody can wait for it.
-            if (detail::must_not_block(asked)) return detail::would_deadlock_error();
-            return detail::run_later(std::move(asked), std::forward<F>(f)).get();
+            if (detail::must_not_block(asked)) {
+                return detail::ExecutionAccess::skipped<Value>(resource,
+                                                               detail::would_deadlock_error());
+            }
+            return detail::run_later(resource, std::move(asked), std::forward<F>(f)).get();
         } else {
             auto hold = asked.get();
-            if (!hold) return std::move(hold).error();
-            Answer execution;
-            if (*hold == nullptr) return execution;
+            if (!hold || *hold == nullptr) {
+                return detail::ExecutionAccess::skipped<Value>(resource, std::move(hold));
+            }
+            Execution<Value> execution;
 #ifdef __cpp_exceptions
             try {
                 detail::ExecutionAccess::run(execution, f, **hold);
@@ -110,8 +140,17 @@ class NamedLocksInterface {
     auto execute_async(std::string_view resource, F&& f, Nanos expiry = kDefaultExpiry,
                        std::stop_token stop = {})
         -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
-        return detail::Started<Execution<detail::ValueUnderLock<F>>, F>(detail::run_later(
-            acquire_for_run(resource, expiry, std::move(stop)), std::forward<F>(f)));
+        return execute_async(resource, std::forward<F>(f), NamedLockOptions{expiry},
+                             std::move(stop));
+    }
+    /// The same with options.
+    template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
+    auto execute_async(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
+        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
+        auto asked =
+            hold_for_run(resource, options, detail::TakesLock<std::decay_t<F>>, std::move(stop));
+        return detail::Started<Execution<detail::ValueUnderLock<F>>, F>(
+            detail::run_later(resource, std::move(asked), std::forward<F>(f)));
     }
 
   protected:
@@ -119,11 +158,22 @@ class NamedLocksInterface {
     NamedLocksInterface(const NamedLocksInterface&) = default;
     NamedLocksInterface& operator=(const NamedLocksInterface&) = default;
 
+    /// Override this if your class can wait or renew. The default calls try_acquire() once. It
+    /// warns if it should have waited, and returns `unsupported` for `renew`.
+    [[nodiscard]] virtual Operation<bool> try_acquire_with(std::string_view resource,
+                                                           const NamedLockOptions& options,
+                                                           std::stop_token stop);
+
     /// How execute() acquires and releases. The default calls try_acquire() and release(), so you
     /// need not implement it. This object must then exist until f has returned.
     [[nodiscard]] virtual Operation<detail::RunHoldPtr> acquire_for_run(std::string_view resource,
                                                                         Nanos expiry,
                                                                         std::stop_token stop);
+    /// The same with options. The default calls acquire_for_run(), or try_acquire_with() to wait or
+    /// renew. It has no Lock, so it returns `unsupported` if f takes one.
+    [[nodiscard]] virtual Operation<detail::RunHoldPtr> hold_for_run(
+        std::string_view resource, const NamedLockOptions& options, bool takes_lock,
+        std::stop_token stop);
 };
 
 }  // namespace quorumlock

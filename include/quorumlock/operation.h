@@ -174,6 +174,7 @@ class QUORUMLOCK_WARN_IF_UNUSED Operation {
             if constexpr (requires { result->exception(); }) {
                 if (result && result->exception())
                     return promise.set_exception(result->exception());
+                detail::expect_a_look(result, true);
             }
             promise.set_value(std::move(result));
         });

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include <quorumlock/detail/skip_notice.h>
 #include <quorumlock/detail/warnings.h>
 #include <quorumlock/error.h>
 
@@ -88,6 +89,13 @@ template <class T>
 inline constexpr bool kIsExecution = false;
 template <class T>
 inline constexpr bool kIsExecution<Execution<T>> = true;
+struct ExecutionAccess;
+
+/// What warns if nobody looks at a Result<T>.
+template <class T>
+using UnreadOf =
+    std::conditional_t<HoldsLock<T>, Unread,
+                       std::conditional_t<kIsExecution<T>, SkipNotice, std::false_type>>;
 
 #ifdef QUORUMLOCK_COMPAT_0_1
 template <class T>
@@ -121,7 +129,7 @@ auto transformed(F&& f, Value&&... value) {
 template <class T>
 void expect_a_look([[maybe_unused]] Result<T>& result,
                    [[maybe_unused]] bool also_at_success) noexcept {
-    if constexpr (HoldsLock<T>) result.expect_a_look(also_at_success);
+    if constexpr (HoldsLock<T> || kIsExecution<T>) result.expect_a_look(also_at_success);
 }
 
 }  // namespace detail
@@ -231,17 +239,19 @@ class [[nodiscard]] Result {
     T value_or_throw() && requires detail::MustBeKept<T> { return std::move(value_or_throw()); }
 
   private:
+    friend struct detail::ExecutionAccess;
     template <class U>
     friend void detail::expect_a_look(Result<U>& result, bool also_at_success) noexcept;
     /// The caller has to look at this result: see Unread.
-    void expect_a_look(bool also_at_success) noexcept {
+    void expect_a_look([[maybe_unused]] bool also_at_success) noexcept {
+        if constexpr (detail::kIsExecution<T>) unread_.restore();
         if constexpr (detail::HoldsLock<T>) {
             if (!error_ && also_at_success) unread_.set(detail::kUnreadSuccess);
             if (error_ && error_->code() != Errc::cancelled) unread_.set(error_->code());
         }
     }
     const std::optional<Error>& look() const noexcept {
-        if constexpr (detail::HoldsLock<T>) unread_.clear();
+        if constexpr (detail::HoldsLock<T> || detail::kIsExecution<T>) unread_.clear();
         return error_;
     }
     T& checked() {
@@ -252,8 +262,7 @@ class [[nodiscard]] Result {
     // destroyed variant would yield a null pointer then.
     std::optional<T> value_;
     std::optional<Error> error_;
-    [[no_unique_address]] std::conditional_t<detail::HoldsLock<T>, detail::Unread, std::false_type>
-        unread_;
+    [[no_unique_address]] detail::UnreadOf<T> unread_;
 };
 
 #undef QUORUMLOCK_RELEASED_AT_ONCE

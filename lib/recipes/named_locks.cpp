@@ -1,5 +1,6 @@
 // NamedLocks: keeps the held locks by name, and turns the results of the nodes into true and false.
 #include <algorithm>
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -31,16 +32,11 @@ class NamedTable {
 
     const ServiceRef& service() const noexcept { return service_; }
 
-    /// Returns true if the name is held now. Removes an expired entry.
+    /// Returns true if the name is held now. A lost lock keeps its entry: its holder may still be
+    /// working, and dropping it would free its keys before their expiry.
     bool holds(std::string_view name) {
-        LockPtr dead;  // destroyed after the mutex is unlocked
-        const std::lock_guard lock(mutex_);
-        const auto found = entries_.find(name);
-        if (found == entries_.end()) return false;
-        if (found->second->held()) return true;
-        dead = std::move(found->second);
-        entries_.erase(found);
-        return false;
+        const LockPtr lock = find(name);
+        return lock != nullptr && lock->held();
     }
 
     /// Keeps an acquired lock under its name. Returns null if the lock is contended, and other
@@ -52,21 +48,23 @@ class NamedTable {
         }
         auto kept = std::make_shared<Lock>(std::move(lock).value());
         std::vector<LockPtr> dead;
-        const std::lock_guard guard(mutex_);
+        LockPtr replaced;
+        std::unique_lock guard(mutex_);
         if (closed_) return closed_error();
         LockPtr& entry = entries_[std::string(kept->resource())];
         // The nodes lost their data and granted the lock twice. Here the first holder keeps it.
         if (entry != nullptr && entry->held()) return LockPtr();
-        dead.push_back(std::exchange(entry, kept));
+        replaced = std::exchange(entry, kept);
         if (entries_.size() >= sweep_at_) {
             std::erase_if(entries_, [&](const auto& each) {
-                const bool ended = !each.second->held();
+                const bool ended = each.second.use_count() == 1 && !each.second->held();
                 if (ended) dead.push_back(each.second);
                 return ended;
             });
             sweep_at_ = std::max(kFirstSweep, 2 * entries_.size());
         }
-
+        guard.unlock();
+        for (const LockPtr& each : dead) each->detach();  // See holds().
         return kept;
     }
 
@@ -157,6 +155,7 @@ class NamedRunHold final : public RunHold {
     ~NamedRunHold() override { (void)table_->take(lock_); }
 
     std::stop_token lost() const override { return lock_->lost(); }
+    Lock* lock() const override { return lock_.get(); }
 
     Operation<bool> end() override {
         const ServiceRef& service = table_->service();
@@ -183,22 +182,24 @@ class NamedRunHold final : public RunHold {
     const Nanos expiry_;
 };
 
-/// Acquires a lock, unless its name is held here. The entry is made only when the caller takes the
-/// result, so a dropped acquire leaves none.
+/// Acquires a lock, unless its name is held here and the caller does not wait. The entry is made
+/// only when the caller takes the result, so a dropped acquire leaves none.
 template <class T, class F>
 Operation<T> acquire(const std::shared_ptr<NamedTable>& table, std::string_view resource,
-                     Nanos expiry, const std::stop_token& stop, F answer) {
+                     const NamedLockOptions& options, const std::stop_token& stop, F answer) {
     const auto& service = table->service();
     // A cancelled acquire returns `cancelled`, even if the name is held.
-    if (!service.forked() && !stop.stop_requested() && table->holds(resource)) {
+    if (options.wait == Nanos{0} && !service.forked() && !stop.stop_requested() &&
+        table->holds(resource)) {
         AcquireEvent event;  // contended, and no node was asked
-        event.ttl = expiry;
+        event.ttl = options.expiry;
         event.error = Errc::contended;
         service.observe(resource, event);
         return service.done<T>(answer(Result<LockPtr>(LockPtr())));
     }
     return detail::and_then<T>(
-        service.acquire(resource, {.ttl = expiry}, stop),
+        service.acquire(
+            resource, {.ttl = options.expiry, .wait = options.wait, .renew = options.renew}, stop),
         [table, answer = std::move(answer)](Result<Lock> lock) mutable -> Result<T> {
             return answer(table->admit(std::move(lock)));
         });
@@ -247,20 +248,27 @@ void NamedLocks::end() noexcept {
 
 Operation<bool> NamedLocks::try_acquire(std::string_view resource, Nanos expiry,
                                         std::stop_token stop) {
+    return try_acquire_with(resource, {.expiry = expiry}, std::move(stop));
+}
+
+Operation<bool> NamedLocks::try_acquire_with(std::string_view resource,
+                                             const NamedLockOptions& options,
+                                             std::stop_token stop) {
     if (table_ == nullptr) return Operation<bool>::ready(detail::moved_from_error());
-    return acquire<bool>(table_, resource, expiry, stop, [](Result<LockPtr> lock) -> Result<bool> {
+    return acquire<bool>(table_, resource, options, stop, [](Result<LockPtr> lock) -> Result<bool> {
         if (!lock) return std::move(lock).error();
         return *lock != nullptr;
     });
 }
 
-Operation<RunHoldPtr> NamedLocks::acquire_for_run(std::string_view resource, Nanos expiry,
-                                                  std::stop_token stop) {
+Operation<RunHoldPtr> NamedLocks::hold_for_run(std::string_view resource,
+                                               const NamedLockOptions& options, bool /*takes_lock*/,
+                                               std::stop_token stop) {
     if (table_ == nullptr) return Operation<RunHoldPtr>::ready(detail::moved_from_error());
     const ServiceRef& service = table_->service();
     return acquire<RunHoldPtr>(
-        table_, resource, expiry, stop,
-        [table = table_, name = std::string(resource), expiry,
+        table_, resource, options, stop,
+        [table = table_, name = std::string(resource), expiry = options.expiry,
          started = service.now()](Result<LockPtr> lock) -> Result<RunHoldPtr> {
             if (!lock || *lock == nullptr) {
                 std::optional<Errc> error;
@@ -301,12 +309,8 @@ Operation<bool> NamedLocks::extend(std::string_view resource, Nanos expiry) {
     if (lock == nullptr || !lock->held()) return service.done<bool>(false);
     auto extending = lock->extend(expiry);
     return detail::and_then<bool>(
-        std::move(extending),
-        [table = table_, lock = std::move(lock)](Result<void> extended) -> Result<bool> {
-            auto answer =
-                extended ? Result<bool>(lock->held()) : held_or(std::move(extended).error());
-            if (answer.has_value() && !*answer) (void)table->take(lock);
-            return answer;
+        std::move(extending), [lock = std::move(lock)](Result<void> extended) {
+            return extended ? Result<bool>(lock->held()) : held_or(std::move(extended).error());
         });
 }
 
@@ -333,18 +337,58 @@ class ByName final : public detail::RunHold {
     bool ended_ = false;
 };
 
+Operation<RunHoldPtr> hold_by_name(NamedLocksInterface& locks, std::string_view resource,
+                                   Operation<bool> acquiring) {
+    return detail::and_then<RunHoldPtr>(
+        std::move(acquiring),
+        [&locks, name = std::string(resource)](Result<bool> acquired) -> Result<RunHoldPtr> {
+            if (!acquired.has_value()) return std::move(acquired).error();
+            if (!*acquired) return RunHoldPtr();
+            return RunHoldPtr(std::make_unique<ByName>(locks, name));
+        });
+}
+
 }  // namespace
 
-Operation<detail::RunHoldPtr> NamedLocksInterface::acquire_for_run(std::string_view resource,
-                                                                   Nanos expiry,
-                                                                   std::stop_token stop) {
-    return detail::and_then<detail::RunHoldPtr>(
-        try_acquire(resource, expiry, std::move(stop)),
-        [this, name = std::string(resource)](Result<bool> acquired) -> Result<detail::RunHoldPtr> {
-            if (!acquired.has_value()) return std::move(acquired).error();
-            if (!*acquired) return detail::RunHoldPtr();
-            return detail::RunHoldPtr(std::make_unique<ByName>(*this, name));
-        });
+Operation<bool> NamedLocksInterface::try_acquire_with(std::string_view resource,
+                                                      const NamedLockOptions& options,
+                                                      std::stop_token stop) {
+    if (options.renew.on) {
+        return Operation<bool>::ready(Error(
+            Errc::unsupported,
+            "this subclass of NamedLocksInterface cannot renew; override try_acquire_with()"));
+    }
+    auto acquiring = try_acquire(resource, options.expiry, std::move(stop));
+    if (options.wait == Nanos{0}) return acquiring;
+    return detail::and_then<bool>(std::move(acquiring), [](Result<bool> acquired) {
+        static std::atomic<bool> warned{false};
+        if (acquired.has_value() && !*acquired && !warned.exchange(true)) {
+            ServiceRef::warn(
+                "this subclass of NamedLocksInterface cannot wait, so it tried only once; override "
+                "try_acquire_with()");
+        }
+        return acquired;
+    });
+}
+
+Operation<RunHoldPtr> NamedLocksInterface::acquire_for_run(std::string_view resource, Nanos expiry,
+                                                           std::stop_token stop) {
+    return hold_by_name(*this, resource, try_acquire(resource, expiry, std::move(stop)));
+}
+
+Operation<RunHoldPtr> NamedLocksInterface::hold_for_run(std::string_view resource,
+                                                        const NamedLockOptions& options,
+                                                        bool takes_lock, std::stop_token stop) {
+    if (takes_lock) {
+        return Operation<RunHoldPtr>::ready(
+            Error(Errc::unsupported,
+                  "this subclass of NamedLocksInterface has no Lock to pass to the function; use "
+                  "NamedLocks or MockNamedLocks"));
+    }
+    if (options.wait == Nanos{0} && !options.renew.on) {
+        return acquire_for_run(resource, options.expiry, std::move(stop));
+    }
+    return hold_by_name(*this, resource, try_acquire_with(resource, options, std::move(stop)));
 }
 
 }  // namespace quorumlock

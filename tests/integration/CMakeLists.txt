@@ -16,7 +16,7 @@ add_dependencies(integration_tests early_exit moving_name)
 target_compile_definitions(integration_tests PRIVATE QUORUMLOCK_EARLY_EXIT="$<TARGET_FILE:early_exit>"
     QUORUMLOCK_SCENARIOS="${PROJECT_SOURCE_DIR}/bindings/scenarios.json")
 if(TARGET example_fence_file)
-    add_dependencies(integration_tests example_fence_file example_fence_redis_key example_fence_sqlite)
+    add_dependencies(integration_tests example_fence_file example_fence_redis_key example_fence_sqlite example_patterns)
     target_compile_definitions(integration_tests PRIVATE QUORUMLOCK_EXAMPLES="$<TARGET_FILE_DIR:example_fence_file>")
 endif()
 if(TARGET quorumlock_cli)

@@ -109,7 +109,7 @@ FRONT_FILES = {
 # Pages whose C++ is taken from the examples, so that it is compiled and run.
 SNIPPET_PAGES = {"docs/start/first-lock.md", "docs/reference/cpp.md",
                  *(f"docs/guides/{name}.md" for name in ("from-dotnet", "leader", "long-jobs", "own-node", "run-once",
-                                                         "testing", "waiting"))}
+                                                         "patterns", "testing", "waiting"))}
 
 SAFETY_PAGE = "docs/internals/safety.md"
 HAZARD_ROW = re.compile(r"\| (\d+) \|(.*)")

@@ -8,11 +8,14 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
+#include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
 #include <quorumlock/detail/open_operation.h>
 #include <quorumlock/execution.h>
+#include <quorumlock/lock.h>
 #include <quorumlock/operation.h>
 #include <quorumlock/task.h>
 
@@ -24,6 +27,8 @@ class RunHold {
     virtual ~RunHold() = default;
     /// Is stopped when the lock is lost. May be a token that is never stopped.
     virtual std::stop_token lost() const = 0;
+    /// Not null if the hold was acquired for a function that takes the lock.
+    virtual Lock* lock() const { return nullptr; }
     /// Releases the lock. True if it was held until then. Call it once.
     virtual Operation<bool> end() = 0;
 };
@@ -48,14 +53,19 @@ concept Awaitable = requires(A&& awaited) {
     awaiter_of(std::forward<A>(awaited)).await_resume();
 };
 
-/// f() or, where it takes one, f(lost).
+template <class F>
+concept TakesLock = !std::is_invocable_v<F&> && !std::is_invocable_v<F&, std::stop_token>;
+
+/// f(), f(lost) or f(lock).
 template <class F>
 decltype(auto) call(F& f, const RunHold& hold) {
     if constexpr (std::is_invocable_v<F&>) {
         return f();
+    } else if constexpr (TakesLock<F>) {
+        static_assert(std::is_invocable_v<F&, Lock&>,
+                      "execute() calls f(), f(std::stop_token lost) or f(Lock& lock)");
+        return f(*hold.lock());
     } else {
-        static_assert(std::is_invocable_v<F&, std::stop_token>,
-                      "execute() calls f() or f(std::stop_token lost)");
         return f(hold.lost());
     }
 }
@@ -77,6 +87,19 @@ using ValueUnderLock = typename ValueOf<Called<std::decay_t<F>>>::type;
 // ---- running it ----
 
 struct ExecutionAccess {
+    /// The result if `hold` is an error or null, so that f does not run.
+    template <class T>
+    static Result<Execution<T>> skipped(std::string_view resource, Result<RunHoldPtr> hold) {
+        if (hold) {
+            Execution<T> execution;
+            execution.skipped_ = SkipNotice(resource, Errc::contended);
+            return execution;
+        }
+        const Errc why = hold.error().code();
+        Result<Execution<T>> failed(std::move(hold).error());
+        if (why != Errc::cancelled) failed.unread_ = SkipNotice(resource, why);
+        return failed;
+    }
     template <class T, class F>
     static void run(Execution<T>& execution, F& f, const RunHold& hold) {
         execution.ran_ = true;
@@ -121,51 +144,50 @@ struct OnServiceThread {
 };
 
 template <class T, class F>
-Unawaited run_async(Operation<RunHoldPtr> asked, std::optional<F> f,
+Unawaited run_async(std::string resource, Operation<RunHoldPtr> asked, std::optional<F> f,
                     OpenOperation<Execution<T>> answer) {
     // NOLINTNEXTLINE(bugprone-use-after-move): the check takes a suspension for a loop.
     Result<RunHoldPtr> hold = co_await OnServiceThread<RunHoldPtr>(std::move(asked));
-    if (!hold) {
+    if (!hold || *hold == nullptr) {
         f.reset();
-        answer.complete(std::move(hold).error());
+        answer.complete(ExecutionAccess::skipped<T>(resource, std::move(hold)));
         co_return;
     }
     Execution<T> execution;
-    if (*hold != nullptr) {
 #ifdef __cpp_exceptions
-        try {
+    try {
 #endif
-            if constexpr (!Awaitable<Called<F>>) {
-                ExecutionAccess::run(execution, *f, **hold);
-            } else if constexpr (std::is_void_v<T>) {
-                auto& value = ExecutionAccess::begin(execution);
-                co_await call(*f, **hold);
-                value.emplace();
-            } else {
-                auto& value = ExecutionAccess::begin(execution);
-                value.emplace(co_await call(*f, **hold));
-            }
-#ifdef __cpp_exceptions
-        } catch (...) {
-            ExecutionAccess::threw(execution);
+        if constexpr (!Awaitable<Called<F>>) {
+            ExecutionAccess::run(execution, *f, **hold);
+        } else if constexpr (std::is_void_v<T>) {
+            auto& value = ExecutionAccess::begin(execution);
+            co_await call(*f, **hold);
+            value.emplace();
+        } else {
+            auto& value = ExecutionAccess::begin(execution);
+            value.emplace(co_await call(*f, **hold));
         }
-#endif
-        const Result<bool> held = co_await OnServiceThread<bool>((*hold)->end());
-        ExecutionAccess::ended(execution, held);
-        hold->reset();
+#ifdef __cpp_exceptions
+    } catch (...) {
+        ExecutionAccess::threw(execution);
     }
+#endif
+    const Result<bool> held = co_await OnServiceThread<bool>((*hold)->end());
+    ExecutionAccess::ended(execution, held);
+    hold->reset();
     f.reset();  // what it captured is destroyed before the caller hears of the end
     answer.complete(std::move(execution));
 }
 
 /// Runs f on the callback thread when `asked` is done.
 template <class F>
-auto run_later(Operation<RunHoldPtr> asked, F&& f) {
+auto run_later(std::string_view resource, Operation<RunHoldPtr> asked, F&& f) {
     using Value = ValueUnderLock<F>;
     std::optional<std::decay_t<F>> kept(std::forward<F>(f));
     OpenOperation<Execution<Value>> answer(asked);
     auto handle = answer.handle();
-    run_async<Value, std::decay_t<F>>(std::move(asked), std::move(kept), std::move(answer));
+    run_async<Value, std::decay_t<F>>(std::string(resource), std::move(asked), std::move(kept),
+                                      std::move(answer));
     return handle;
 }
 

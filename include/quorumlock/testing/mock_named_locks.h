@@ -4,6 +4,7 @@
 //   EXPECT_CALL(locks, try_acquire("orders:42", _, _)).WillOnce(Contended());
 #pragma once
 
+#include <memory>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include <gmock/gmock.h>
 
 #include <quorumlock/error.h>
+#include <quorumlock/lock_service.h>
 #include <quorumlock/named_locks_interface.h>
 
 namespace quorumlock::testing {
@@ -20,6 +22,9 @@ namespace quorumlock::testing {
 /// mocked: they call try_acquire(), run the function if that returns true, and call release(),
 /// whose result is Execution::held(). Operations are done at once, and then() and coroutines run on
 /// the calling thread. The mock must exist until all functions that it runs have ended.
+///
+/// A call with options reaches the mocked try_acquire() once, with its expiry: that answer stands
+/// for the whole wait. A function that takes a Lock gets one that is held, from `memory:`.
 class MockNamedLocks : public NamedLocksInterface {
   public:
     MockNamedLocks() {
@@ -32,6 +37,42 @@ class MockNamedLocks : public NamedLocksInterface {
                 (override));
     MOCK_METHOD(Operation<bool>, release, (std::string_view), (override));
     MOCK_METHOD(Operation<bool>, extend, (std::string_view, Nanos), (override));
+    using NamedLocksInterface::try_acquire;
+
+  protected:
+    Operation<bool> try_acquire_with(std::string_view resource, const NamedLockOptions& options,
+                                     std::stop_token stop) override {
+        return try_acquire(resource, options.expiry, std::move(stop));
+    }
+    Operation<detail::RunHoldPtr> hold_for_run(std::string_view resource,
+                                               const NamedLockOptions& options, bool takes_lock,
+                                               std::stop_token stop) override {
+        auto asked = NamedLocksInterface::hold_for_run(resource, options, false, std::move(stop));
+        if (!takes_lock) return asked;
+        return detail::and_then<detail::RunHoldPtr>(
+            std::move(asked), [name = std::string(resource)](Result<detail::RunHoldPtr> hold) {
+                if (hold && *hold != nullptr)
+                    *hold = std::make_unique<HoldWithLock>(std::move(*hold), name);
+                return hold;
+            });
+    }
+
+  private:
+    class HoldWithLock final : public detail::RunHold {
+      public:
+        HoldWithLock(detail::RunHoldPtr mocked, std::string_view name)
+            : mocked_(std::move(mocked)),
+              lock_(service_.acquire(name, {.renew = true}).get().value_or(Lock())) {}
+
+        std::stop_token lost() const override { return lock_.lost(); }
+        Lock* lock() const override { return &lock_; }
+        Operation<bool> end() override { return mocked_->end(); }
+
+      private:
+        detail::RunHoldPtr mocked_;
+        LockService service_ = LockService::open("memory:").value();
+        mutable Lock lock_;
+    };
 };
 
 // Actions for WillOnce and WillRepeatedly, for each of the three methods.

@@ -116,6 +116,7 @@ void SimClient::acquire_by_name() {
             ->execute_async(
                 name(), [] {}, ttl_)
             .then(guarded([this](const Result<Execution<void>>& result) {
+                if (result) (void)result->ran();
                 finish("execute by name", result ? nullptr : &result.error());
                 end_by_name();
             }));
@@ -163,7 +164,7 @@ void SimClient::block_in_vain() {
     bool ran = false;
     const auto run = [&ran] { ran = true; };
     if (luck_.chance(1, 2)) {
-        (void)named_->execute(name(), run, ttl_);
+        (void)named_->execute(name(), run, ttl_).has_value();
     } else {
         (void)service_.locks().with_lock(name(), {.ttl = ttl_}, [&run](Lock&) { run(); });
     }
