@@ -534,6 +534,7 @@ static ql_ticket *acquire(napi_env env, Call call, ql_service *locks, const char
     if (call == ONCE) {
         char *key = string(env, get(env, given, "runKey"), NULL);
         options.again = (int)integer(env, get(env, given, "again"));
+        options.parallel = integer(env, get(env, given, "parallel"));
         options.run_key = *key == '\0' ? NULL : key;
         ql_ticket *ticket = ql_once(locks, name, integer(env, args[3]), &options);
         free(key);

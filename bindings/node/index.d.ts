@@ -82,6 +82,8 @@ export interface OnceOptions extends Omit<AcquireOptions, 'slots' | 'shared'> {
   runKey?: string
   /** [false] Run the job even if it has already run. */
   again?: boolean
+  /** [false] Let runs with different run keys overlap. A caller without this option still runs alone. */
+  parallel?: boolean
 }
 
 /** The connections to the servers, and the locks that you hold. */

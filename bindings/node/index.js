@@ -89,7 +89,7 @@ function check(options, known, what = 'the options must be') {
 
 const forAll = ['ttl', 'wait', 'renew', 'fence', 'signal']
 const forAcquire = [...forAll, 'slots', 'shared']
-const forOnce = [...forAll, 'runKey', 'again', 'passLock']
+const forOnce = [...forAll, 'runKey', 'again', 'parallel', 'passLock']
 const forRenew = ['every', 'maxHold']
 const forConnect = ['maxTtl', 'nodeTimeout', 'connectTimeout', 'minValidity', 'drainTimeout',
   'fenceRetention', 'restartGuard', 'label', 'driftFactor', 'retryDelay', 'retryDelayMax', 'maxBacklog',
@@ -105,7 +105,7 @@ function checkSignal(signal) {
 }
 
 /** The options of an acquire, as the addon reads them. */
-function acquireOptions({ ttl, wait, renew, fence = true, signal, slots, shared = false, runKey, again = false }) {
+function acquireOptions({ ttl, wait, renew, fence = true, signal, slots, shared = false, runKey, again = false, parallel = false }) {
   checkSignal(signal)
   const plain = renew === undefined || typeof renew === 'boolean'
   const { every, maxHold } = plain ? {} : check(renew, forRenew, 'renew must be a boolean or')
@@ -120,6 +120,7 @@ function acquireOptions({ ttl, wait, renew, fence = true, signal, slots, shared 
     shared: flag(shared, 'shared'),
     runKey,
     again: flag(again, 'again'),
+    parallel: flag(parallel, 'parallel'),
   }
 }
 

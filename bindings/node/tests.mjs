@@ -244,6 +244,16 @@ test('once() passes the lock to a job that takes it, and reports its loss', asyn
   assert(ran)
 })
 
+test('once() runs different keys side by side', async () => {
+  let started = 0
+  const job = async () => {
+    for (started++; started < 3;) await sleep(10)
+  }
+  const runs = await Promise.all([...'abcabc'].map((runKey) => locks.once('side by side', 60_000, job, { runKey, parallel: true })))
+  assert.equal(runs.filter((run) => run.ran).length, 3)
+  await assert.rejects(locks.once('side by side', 60_000, job, { parallel: true }), /needs a run key/)
+})
+
 test('once() runs a job once for each key, whatever it returns', async () => {
   const ran = []
   for (const runKey of ['a', 'b', 'a']) ran.push((await locks.once('keys', 60_000, () => false, { runKey })).ran)

@@ -192,6 +192,9 @@ typedef struct ql_acquire_options {
     /* Only for ql_once(): */
     const char *run_key; /* [none] Run the job once for each key, such as "2026-03". */
     int again;           /* [0] 1: run the job even if it has already run. */
+    /* [0] 1: runs with different keys may overlap. An int would lie in the padding of older
+     * programs. */
+    int64_t parallel;
 } ql_acquire_options;
 
 /* Acquires the lock `resource` (1 .. 4096 bytes). `options` may be NULL. The result is a lock: take

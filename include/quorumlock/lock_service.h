@@ -130,6 +130,9 @@ struct OnceOptions {
     /// how long the key is remembered after its run. Up to 256 bytes. Empty: no key.
     std::string key{};
     bool again = false;  ///< Runs the job even if it has already run.
+    /// Lets runs with different keys overlap. Needs a `key`. A caller without this option still
+    /// runs alone.
+    bool parallel = false;
 
     static const OnceOptions& from(const OnceOptions& options) { return options; }
     /// The defaults of an acquire would break a job. So renewal is always on, and if neither `wait`

@@ -111,6 +111,9 @@ Result<ql_acquire_options> checked_options(const ql_acquire_options* given, Take
     if (all && (all->run_key != nullptr || all->again != 0) && takes != Takes::run_key) {
         return Error(Errc::invalid_argument, "run_key and again are for ql_once()");
     }
+    if (all && all->parallel != 0 && takes != Takes::run_key) {
+        return Error(Errc::invalid_argument, "parallel is for ql_once()");
+    }
     if (all && all->run_key != nullptr && *all->run_key == '\0') {
         return Error(Errc::invalid_argument, "run_key is empty");
     }
@@ -419,6 +422,7 @@ ql_ticket* ql_once(ql_service* service, const char* job, int64_t period,
         OnceOptions once = OnceOptions::from(acquire_options(*all, service->max_ttl));
         once.key = text(all->run_key);
         once.again = all->again != 0;
+        once.parallel = all->parallel != 0;
         ticket.stop = std::stop_source();
         return detail::begin_job(service->locks, text(job), ms(period), once,
                                  ticket.stop.get_token());

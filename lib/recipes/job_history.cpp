@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -43,7 +44,7 @@ bool has_result(const StoredRun& run) {
     return run.outcome == RunOutcome::succeeded || run.outcome == RunOutcome::failed;
 }
 
-/// Returns each run once, newest first. Only the newest one can still be running.
+/// Returns each run once, newest first. Only the newest one and parallel ones can still be running.
 std::vector<StoredRun> runs_in(const RecordSet& records, std::string_view job) {
     std::vector<StoredRun> runs;
     for (const RecordSet::Version& version : records.versions()) {
@@ -61,7 +62,8 @@ std::vector<StoredRun> runs_in(const RecordSet& records, std::string_view job) {
         runs.insert(place, *std::move(plain));
     }
     for (std::size_t i = 1; i < runs.size(); ++i) {
-        if (!has_result(runs[i])) runs[i].outcome = RunOutcome::abandoned;
+        if (!has_result(runs[i]) && runs[i].key_hash.empty())
+            runs[i].outcome = RunOutcome::abandoned;
     }
     return runs;
 }
@@ -104,6 +106,10 @@ JobHistory history_of(const std::vector<StoredRun>& runs, Instant now) {
     return history;
 }
 
+std::string lock_of_run(const std::string& job, const StoredRun& run) {
+    return run.key_hash.empty() ? job : key_lock_name(job, run.key_hash);
+}
+
 bool may_hold(const Result<Inspection>& seen, const StoredRun& run) {
     if (!seen || !seen->check()) return true;
     return std::ranges::any_of(seen->nodes, [&run](const NodeInspection& node) {
@@ -112,8 +118,8 @@ bool may_hold(const Result<Inspection>& seen, const StoredRun& run) {
 }
 
 Unawaited read_history(ServiceRef service, std::string job, OpenOperation<JobHistory> answer) {
-    std::string without_lock;  // The id of a run that had no result, and then no lock.
-    for (;;) {
+    std::set<std::string> without_lock;  // The ids of runs that had no result, and then no lock.
+    for (bool first = true;; first = false) {
         auto reading = read_records(service, history_names(job));
         Result<RecordSet> records = co_await reading;
         if (!records) co_return answer.complete(std::move(records).error());
@@ -122,14 +128,17 @@ Unawaited read_history(ServiceRef service, std::string job, OpenOperation<JobHis
         [[maybe_unused]] const Result<void> restored = co_await restoring;
         if (auto unknown = records->check()) co_return answer.complete(*std::move(unknown));
         std::vector<StoredRun> runs = runs_in(*records, job);
-        const bool open = !runs.empty() && runs.front().outcome == RunOutcome::running;
-        if (open && runs.front().id == without_lock) runs.front().outcome = RunOutcome::abandoned;
-        if (open && without_lock.empty()) {
-            auto inspecting = service.inspect(job);
-            const Result<Inspection> seen = co_await inspecting;
-            if (!may_hold(seen, runs.front())) without_lock = runs.front().id;
-            if (!without_lock.empty()) continue;  // It may have ended since the read.
+        std::vector<std::pair<const StoredRun*, Operation<Inspection>>> open;
+        for (StoredRun& run : runs) {
+            if (run.outcome != RunOutcome::running) continue;
+            if (without_lock.contains(run.id)) run.outcome = RunOutcome::abandoned;
+            if (first) open.emplace_back(&run, service.inspect(lock_of_run(job, run)));
         }
+        for (auto& each : open) {
+            const Result<Inspection> seen = co_await each.second;
+            if (!may_hold(seen, *each.first)) without_lock.insert(each.first->id);
+        }
+        if (first && !without_lock.empty()) continue;  // They may have ended since the read.
         co_return answer.complete(history_of(runs, service.now()));
     }
 }

@@ -44,6 +44,10 @@ std::uint64_t next_number(const Invocation& call, const RecordSet& records) {
     return static_cast<std::uint64_t>(std::max(call.service.wall_now(), Nanos{0}) / 1ms);
 }
 
+bool may_overlap(const StoredRun& one, const StoredRun& other) {
+    return !one.key_hash.empty() && !other.key_hash.empty() && one.key_hash != other.key_hash;
+}
+
 void add_write(MarkRequest& request, const Invocation& call, std::string name, nodes::Mark mark) {
     request.writes.push_back(
         {std::move(name), std::move(mark), NodeSet::first(call.service.node_count())});
@@ -112,10 +116,14 @@ Unawaited record_and_release(std::shared_ptr<JobRun> run, JobResult result,
 
 }  // namespace
 
-JobRun::JobRun(Invocation invocation, Lock its_lock, const RecordSet& records)
-    : call(std::move(invocation)), lock(std::move(its_lock)), until_(history_end(call, records)) {
+JobRun::JobRun(Invocation invocation, JobLocks locks, const RecordSet& records)
+    : call(std::move(invocation)),
+      lock(std::move(locks.job)),
+      on_loss_(locks.key ? lock.lost() : std::stop_token(), LetKeyExpire{locks.key}),
+      until_(history_end(call, records)) {
     run_.number = next_number(call, records);
-    run_.id = lock.token().substr(0, 8);
+    run_.id = (locks.key ? *locks.key : lock).token().substr(0, 8);
+    if (locks.key) run_.key_hash = key_hash(call.options.key);
     run_.invoked = call.at;
     run_.waited = call.service.now() - call.at;
     run_.period = call.period;
@@ -126,14 +134,19 @@ JobRun::JobRun(Invocation invocation, Lock its_lock, const RecordSet& records)
     MarkRequest request;
     // This caller has the lock, so a run without a result has lost it.
     if (const StoredRun* const before = newest_run(records);
-        before != nullptr && before->outcome == RunOutcome::running) {
+        before != nullptr && before->outcome == RunOutcome::running &&
+        !may_overlap(*before, run_)) {
         StoredRun abandoned = *before;
         abandoned.outcome = RunOutcome::abandoned;
         add_write(request, call, failure_name(call.job), mark_of(abandoned, until_));
     }
     add_history(request, call, run_, until_);
-    (void)call.service.ask_marks(std::move(request));  // The job does not wait for its history.
+    request.quorum_is_enough = locks.numbering.held();
+    auto writing = call.service.ask_marks(std::move(request));  // The job does not wait for this.
+    if (locks.key) writing.then([numbering = std::move(locks.numbering)](const auto&) {});
 }
+
+void JobRun::LetKeyExpire::operator()() const noexcept { ServiceRef::end_renewals_by(*key, {}); }
 
 Run JobRun::summary() const {
     // Only a run that does not count has 0, however long it took.

@@ -2,27 +2,19 @@
 #pragma once
 
 #include <memory>
-#include <string>
+#include <stop_token>
 
 #include <quorumlock/detail/job_turn.h>
 
+#include "lib/recipes/job_locks.h"
 #include "lib/recipes/record_set.h"
 
 namespace quorumlock::detail {
 
-/// One call of begin_job().
-struct Invocation {
-    ServiceRef service;
-    std::string job;
-    Nanos period;
-    OnceOptions options;
-    Instant at;
-};
-
 class JobRun {
   public:
-    /// Starts the run. `records` were read while `its_lock` was held.
-    JobRun(Invocation invocation, Lock its_lock, const RecordSet& records);
+    /// Starts the run. `records` were read while `locks` were held.
+    JobRun(Invocation invocation, JobLocks locks, const RecordSet& records);
 
     Run summary() const;
     /// Returns the marks that record the result. Call it once.
@@ -34,6 +26,13 @@ class JobRun {
     Lock lock;
 
   private:
+    /// A run that hangs after a loss, or beyond `max_hold`, must not keep its key's lock.
+    struct LetKeyExpire {
+        std::shared_ptr<Lock> key;
+        void operator()() const noexcept;
+    };
+
+    std::stop_callback<LetKeyExpire> on_loss_;
     StoredRun run_;
     Instant until_;  ///< When the records of its start end.
 };

@@ -59,10 +59,6 @@ class Patience {
     Instant outage_end_;
 };
 
-AcquireOptions acquire_options_of(const OnceOptions& options, Nanos wait) {
-    return {.ttl = options.ttl, .wait = wait, .renew = options.renew, .fence = options.fence};
-}
-
 std::optional<Error> check_invocation(const Invocation& call) {
     const OnceOptions& options = call.options;
     if (call.period < kShortestPeriod || call.period > kLongestPeriod) {
@@ -77,8 +73,17 @@ std::optional<Error> check_invocation(const Invocation& call) {
                                                  " bytes; it may have at most 256");
     }
     if (auto wrong = call.service.check_resource(call.job)) return wrong;
+    if (options.parallel && options.key.empty()) {
+        return Error(Errc::invalid_argument,
+                     "parallel needs a run key: only runs with different keys may overlap");
+    }
+    if (options.parallel &&
+        key_lock_name(call.job, key_hash("")).size() > limits::kMaxResourceBytes) {
+        return Error(Errc::invalid_argument,
+                     "with parallel, a job's name may have at most 4064 bytes");
+    }
     if (auto wrong = call.service.check_marks()) return wrong;
-    return call.service.check_acquire(acquire_options_of(options, options.wait));
+    return call.service.check_acquire(call.acquire_options(options.wait));
 }
 
 std::vector<std::string> names_to_read(const Invocation& call) {
@@ -112,12 +117,12 @@ std::optional<JobTurn> skip(const Invocation& call, const RecordSet& records, bo
 }
 
 /// Rule O1
-Result<JobTurn> decide(const Invocation& call, Result<Lock> lock, const RecordSet& records) {
+Result<JobTurn> decide(const Invocation& call, Result<JobLocks> lock, const RecordSet& records) {
     (void)records.restore();
     if (auto skipped = skip(call, records, lock.has_value())) return *std::move(skipped);
     if (!lock) return std::move(lock).error();
     if (auto unknown = records.check()) return *std::move(unknown);
-    if (!lock->held()) return ended_early_error(*lock);  // Another machine may run the job.
+    if (!lock->job.held()) return ended_early_error(lock->job);  // Another machine may run the job.
     return JobTurn(std::make_shared<JobRun>(call, *std::move(lock), records));
 }
 
@@ -130,8 +135,8 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
     for (;;) {
         const Nanos slice = patience.next_slice(service.now());
         const Instant slice_end = service.now() + slice;
-        auto acquiring = service.acquire(call->job, acquire_options_of(call->options, slice), stop);
-        Result<Lock> lock = co_await acquiring;
+        auto acquiring = acquire_job_locks(*call, slice, stop);
+        Result<JobLocks> lock = co_await acquiring;
         // An acquire gives up a little early if there is no time for another attempt.
         const bool slice_used = !lock && lock.error().code() != Errc::expired;
         const Instant now = slice_used ? std::max(service.now(), slice_end) : service.now();

@@ -73,17 +73,26 @@ std::string key_name(std::string_view job, std::string_view key) {
     return record_name(job, "key=" + escaped_key(key));
 }
 
+std::string key_hash(std::string_view key) { return to_hex(stable_hash(key), 16); }
+
+std::string key_lock_name(std::string_view job, std::string_view hash) {
+    return record_name(job, "run=").append(hash);
+}
+
+std::string numbering_lock_name(std::string_view job) { return record_name(job, "number"); }
+
 std::string_view job_of_record(std::string_view name) noexcept {
     return name.substr(0, name.rfind(kRecordInfix));
 }
 
 /// "run1 NUMBER ID OUTCOME EXIT_CODE LIFE WAITED DURATION PERIOD COUNTS STARTED =KEY BY". Times are
-/// in ms, and "-" is no value. LIFE is the time from the invocation to the end of the mark.
+/// in ms, and "-" is no value. LIFE is the time from the invocation to the end of the mark. The
+/// ID of a parallel run ends in "@KEY_HASH".
 nodes::Mark mark_of(const StoredRun& run, Instant until) {
     std::string text(kRunFormat);
     const auto add = [&text](std::string_view field) { text.append(" ").append(field); };
     add(std::to_string(run.number));
-    add(run.id);
+    add(run.key_hash.empty() ? run.id : run.id + "@" + run.key_hash);
     add(run_outcome_name(run.outcome));
     add(run.exit_code ? std::to_string(*run.exit_code) : "-");
     add(ms_text(until - run.invoked));
@@ -115,7 +124,8 @@ std::optional<StoredRun> stored_run_in(const nodes::Mark& mark) {
         return std::nullopt;
     }
     return StoredRun{.number = *number,
-                     .id = std::string(fields[2]),
+                     .id = std::string(cut(fields[2], '@').before),
+                     .key_hash = std::string(cut(fields[2], '@').after),
                      .outcome = *outcome,
                      .exit_code = parse_number<int>(fields[4]),
                      .invoked = mark.until - *life,

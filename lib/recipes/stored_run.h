@@ -6,6 +6,8 @@
 //   JOB#quorumlock:failure   the last failed run
 //   JOB#quorumlock:0 .. 11   the last runs, by their numbers
 //   JOB#quorumlock:key=KEY   the run that counts for this run key
+//
+// Parallel runs also take the locks JOB#quorumlock:run=HASH and JOB#quorumlock:number.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +29,7 @@ constexpr Nanos counts_for(Nanos period) { return period / 6 * 5; }
 struct StoredRun {
     std::uint64_t number = 0;  ///< One more than that of the run before.
     std::string id{};          ///< The beginning of its lock's token.
+    std::string key_hash{};  ///< Only a parallel run has one. `id` is then that of the key's lock.
     RunOutcome outcome = RunOutcome::running;
     std::optional<int> exit_code{};
     /// Stored as the distance from the mark's end, so the machines' wall clocks don't matter.
@@ -50,6 +53,10 @@ std::string success_name(std::string_view job);
 std::string failure_name(std::string_view job);
 std::string history_name(std::string_view job, std::uint64_t number);
 std::string key_name(std::string_view job, std::string_view key);
+
+std::string key_hash(std::string_view key);
+std::string key_lock_name(std::string_view job, std::string_view hash);
+std::string numbering_lock_name(std::string_view job);
 
 nodes::Mark mark_of(const StoredRun& run, Instant until);
 /// Returns nullopt if the mark has another format.

@@ -64,6 +64,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     static void detach(Lock& lock) noexcept;
     /// Sets Lease::stays.
     static void keep_on_nodes(const Lock& lock) noexcept;
+    /// See ServiceRef::rest_on().
+    static void rest_on(Lock& lock, std::shared_ptr<Lock> basis);
     /// The lock was released because its service was closed.
     static bool was_closed(const Lock& lock) noexcept;
     /// Its holder has released, detached or moved the lock.

@@ -149,6 +149,7 @@ class Lease : public ListHook<Lease> {
     protocol::ReturnedKeys returned;
 
     // ---- owned by the front, Acquirer and HeldLocks ----
+    std::shared_ptr<Lock> basis;               ///< see ServiceRef::rest_on(); the handle owns it
     std::shared_ptr<ServiceState> keep;        ///< set while a handle exists
     std::unique_ptr<LossNotice> loss_notice;   ///< guarded by ServiceState::lost_mutex_
     OperationState* operation = nullptr;       ///< waits for the current round; may be null

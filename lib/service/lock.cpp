@@ -26,6 +26,7 @@ std::unique_ptr<Lock> take_claim(detail::Lease& lease) noexcept {
 void drop_handle(detail::Lease* lease) noexcept {
     lease->end_hold(Hold::let_go);
     const auto claim = take_claim(*lease);
+    lease->basis.reset();
     // Keeps the service alive until this call has ended.
     std::shared_ptr<ServiceState> keep = std::move(lease->keep);
     if (keep->runner().forked()) {
@@ -70,11 +71,14 @@ Nanos Lock::remaining() const noexcept {
     if (lease_ == nullptr || lease_->hold() != Hold::held || lease_->keep->runner().forked()) {
         return Nanos{0};
     }
-    return std::max(Nanos{0}, lease_->validity_end() - lease_->keep->env().now());
+    if (lease_->basis && !lease_->basis->held()) return Nanos{0};
+    return std::max(Nanos{0}, validity_end() - lease_->keep->env().now());
 }
 
 Instant Lock::validity_end() const noexcept {
-    return lease_ == nullptr ? Instant{} : lease_->validity_end();
+    if (lease_ == nullptr) return {};
+    const Instant own = lease_->validity_end();
+    return lease_->basis ? std::min(own, lease_->basis->validity_end()) : own;
 }
 
 std::uint64_t Lock::fence() const noexcept {
@@ -120,6 +124,7 @@ std::stop_token Lock::lost() const {
 
 Operation<void> Lock::extend(Nanos ttl) {
     if (has_no_lock(lease_)) return no_lock(*this);
+    if (lease_->basis) (void)lease_->basis->extend(ttl);
     return ServiceState::start<void>(lease_->keep, Verb::extend_lock,
                                      [&](auto& call, auto& settings) {
                                          call.lease = lease_;
@@ -133,8 +138,14 @@ Operation<void> Lock::release() {
     lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
     if (has_no_lock(lease_)) return no_lock(*this);
     const auto claim = take_claim(*lease_);
+    if (lease_->basis) (void)lease_->basis->release();
     return ServiceState::start<void>(lease_->keep, Verb::release_lock,
                                      [&](auto& call, auto&) { call.lease = lease_; });
+}
+
+void detail::Core::rest_on(Lock& lock, std::shared_ptr<Lock> basis) {
+    lock.lease_->keep->share_lost_token(*lock.lease_, *basis->lease_);
+    lock.lease_->basis = std::move(basis);
 }
 
 bool detail::Core::was_given_up(const Lock& lock) noexcept {
@@ -177,6 +188,7 @@ void detail::Core::detach(Lock& lock) noexcept {
         lease->keep->post([its = claim->lease_] { its->stays = false; });
     }
     lease->keep->post([&core = lease->keep->core(), lease] { core.let_go(*lease); });
+    if (lease->basis) detach(*lease->basis);
 }
 
 void Lock::detach() noexcept {

@@ -127,7 +127,8 @@ Result<LockService> LockService::open(std::vector<std::string> uris, ServiceOpti
 }
 
 Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceOptions options,
-                                         const NodeWatch& watch, bool admits_unguarded) {
+                                         const NodeWatch& watch, bool admits_unguarded,
+                                         std::optional<int> database) {
     if (uris.empty() && options.nodes.empty()) {
         uris = detail::split_uris(env::read_variable("QUORUMLOCK_NODES").bytes);
     }
@@ -161,6 +162,7 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
         detail::record_key_for(options, parsed->size() + options.nodes.size()),
         guards};
     for (auto& uri : *parsed) {
+        if (database) uri.database = *database;
         auto node = nodes::make_node(std::move(uri), node_options, loop.env());
         nodes.push_back(watch ? watch(std::move(node), loop.env()) : std::move(node));
     }

@@ -103,6 +103,10 @@ void ServiceRef::observe(std::string_view resource, const ExecuteEvent& event) c
         observations->add(state_->core().settings().options.prefix + std::string(resource), event);
 }
 
+void ServiceRef::rest_on(Lock& lock, std::shared_ptr<Lock> basis) {
+    Core::rest_on(lock, std::move(basis));
+}
+
 void ServiceRef::end_renewals_by(const Lock& lock, Instant end) noexcept {
     Core::end_renewals_by(lock, end);
 }

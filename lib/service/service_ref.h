@@ -88,6 +88,10 @@ class ServiceRef {
     void observe(std::string_view resource, const AcquireEvent& event) const;
     void observe(std::string_view resource, const ExecuteEvent& event) const;
 
+    /// From now on `lock` is valid no longer than `basis`, and reports the loss of either.
+    /// Extending, releasing or detaching it does the same to `basis`. Nobody else may have seen the
+    /// two yet. Ask `lock.held()` afterwards, because an earlier loss is not reported.
+    static void rest_on(Lock& lock, std::shared_ptr<Lock> basis);
     /// Renewals of the lock stop at `end` at the latest.
     static void end_renewals_by(const Lock& lock, Instant end) noexcept;
     /// From now on only release() releases the lock: not its destructor, nor closing the service.

@@ -98,6 +98,13 @@ std::stop_token ServiceState::lost_token(Lease& lease) {
     return stopped.get_token();
 }
 
+void ServiceState::share_lost_token(Lease& one, Lease& other) {
+    const std::lock_guard lock(lost_mutex_);
+    one.loss_notice = std::make_unique<LossNotice>();
+    other.loss_notice = std::make_unique<LossNotice>();
+    other.loss_notice->source = one.loss_notice->source;
+}
+
 bool ServiceState::on_lost(Lease& lease) {
     std::unique_lock lock(lost_mutex_);
     LossNotice* const notice = lease.loss_notice.release();

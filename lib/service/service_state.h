@@ -90,6 +90,8 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     }
 
     std::stop_token lost_token(Lease& lease);
+    /// Gives two leases one such token, in place of any that they had.
+    void share_lost_token(Lease& one, Lease& other);
     ServiceStats stats();
 
     /// Closes the service, for ~LockService. `self` keeps it alive until everything is closed.
@@ -143,7 +145,9 @@ using NodeWatch =
 /// For our own measurements. Calls `watch` for the node of each URI, in order. If `watch` is empty,
 /// this does the same as LockService::open().
 /// `admits_unguarded`: even `strict` takes servers that may hide a restart. Take no lock then.
+/// `database` replaces that of each URI.
 Result<LockService> open_watched(std::vector<std::string> uris, ServiceOptions options,
-                                 const NodeWatch& watch, bool admits_unguarded = false);
+                                 const NodeWatch& watch, bool admits_unguarded = false,
+                                 std::optional<int> database = {});
 
 }  // namespace quorumlock::detail

@@ -3,9 +3,11 @@
 #include <gtest/gtest.h>
 
 #include <csignal>
+#include <filesystem>
 #include <fstream>
 
 #include "tests/integration/cli_program.h"
+#include "tests/support/fault_proxy.h"
 #include "tests/support/redis_server.h"
 #include "tests/support/service_fixture.h"
 
@@ -131,6 +133,101 @@ TEST_F(CliJobs, doctor_warns_if_no_server_saves_the_records) {
     EXPECT_THAT(call({"doctor"}).out, Not(HasSubstr("records: ")));
     everywhere({"ACL", "SETUSER", "default", "-config"});
     EXPECT_THAT(call({"doctor"}).out, HasSubstr("unknown whether a server saves its data"));
+}
+
+TEST_F(CliJobs, a_check_of_named_jobs_scans_nothing_and_notices_missing_records) {
+    run("a", "1h", 0);
+    run("b", "1h", 0);
+    EXPECT_EQ(call({"jobs", "a", "b", "--forget"}).how, "exit code 64");
+    EXPECT_EQ(call({"jobs", "--check", "a", "b"}).how, "exit code 0");
+    EXPECT_EQ(call({"jobs", "--check", "a", "b", "c"}).how, "exit code 1");
+    everywhere({"FLUSHALL"});
+    EXPECT_EQ(call({"jobs", "--check", "a", "b"}).how, "exit code 1");
+    EXPECT_THAT(servers_[0]->command({"INFO", "commandstats"}), Not(HasSubstr("cmdstat_scan")));
+}
+
+TEST_F(CliJobs, parallel_keys_overlap_and_each_runs_once) {
+    const TempDir dir;
+    // No run exits before all four have started.
+    const char* const job =
+        R"sh(echo >>"$0"; until [ "$(wc -l <"$0")" -ge 4 ]; do sleep 0.1; done)sh";
+    std::vector<std::unique_ptr<Process>> machines;
+    for (const char* key : {"1", "2", "{3}", "4", "1", "2", "{3}", "4"}) {
+        machines.push_back(std::make_unique<Process>(
+            cli_argv(with_nodes({"run", "pay", "--once-per", "7d", "--run-key", key, "--parallel",
+                                 "--", "sh", "-c", job, dir.file("runs")})),
+            cli_options()));
+    }
+    for (const auto& machine : machines) EXPECT_EQ(end_of(*machine).how, "exit code 0");
+    EXPECT_EQ(std::filesystem::file_size(dir.file("runs")), 4U);
+    EXPECT_EQ(call({"jobs", "pay", "--check"}).how, "exit code 0");
+    EXPECT_EQ(call({"list"}).out, "no locks found\n");
+    EXPECT_THAT(call({"run", "pay", "--parallel", "--", "true"}).err, HasSubstr("needs --run-key"));
+}
+
+TEST_F(CliJobs, wait_ready_copies_the_records_of_every_prefix) {
+    const auto pay_all = [this] {
+        std::string paid;
+        for (const char* database : {"", "/3"}) {
+            std::vector<std::string> uris = uris_of(servers_);
+            for (std::string& uri : uris) uri += database;
+            for (const char* prefix : {"shop:", "x:quorumlock:done:"}) {
+                const CliEnd end = cli({"run", "pay", "--nodes", joined(uris), "--prefix", prefix,
+                                        "--max-ttl", "1s", "--node-timeout", "400ms", "--once-per",
+                                        "7d", "--run-key", "1", "--", "printf", "x"});
+                EXPECT_EQ(end.how, "exit code 0") << end.err;
+                paid += end.out;
+            }
+        }
+        return paid;
+    };
+    const auto wait_ready = [this] {
+        Process ready(cli_argv(with_nodes(
+                          {"nodes", "--wait-ready", "--max-ttl", "1s", "--node-timeout", "400ms"})),
+                      cli_options());
+        (void)ready.wait(std::chrono::seconds(60));
+        EXPECT_EQ(end_of(ready).how, "exit code 0") << ready.err();
+        return ready.err();
+    };
+    EXPECT_EQ(pay_all(), "xxxx");
+    servers_[0]->restart();
+    servers_[1]->restart();
+    EXPECT_THAT(wait_ready(), Not(HasSubstr("records")));
+    (void)servers_[2]->command({"FLUSHALL"});
+    EXPECT_EQ(pay_all(), "");
+    everywhere({"ACL", "SETUSER", "default", "resetkeys", "~[^s]*"});
+    EXPECT_THAT(wait_ready(), HasSubstr("with the prefix \"shop:\""));
+}
+
+TEST(CliJobsFailover, a_success_is_recorded_however_far_the_new_clock_is_behind) {
+    for (const char* seconds : {"0.05", "8", "3000000"}) {
+        SCOPED_TRACE(seconds);
+        const TempDir dir;
+        const std::string program = dir.write(
+            "server",
+            std::string("#!/bin/sh\nLD_PRELOAD=" QUORUMLOCK_CLOCK_SHIFT " CLOCK_SHIFT_S=-") +
+                seconds + " exec redis-server \"$@\"\n");
+        std::filesystem::permissions(program, std::filesystem::perms::owner_all);
+        RedisServer primary({.config = {"repl-diskless-sync-delay 0"}});
+        const RedisServer replica({.replica_of = primary.port(), .program = program});
+        FaultProxy endpoint(primary.port());
+        LockService locks = LockService::open(endpoint.uri()).value();
+        ASSERT_TRUE(locks.once("j", std::chrono::hours(1), [] {})->ran);
+        const auto fail_over = [&] {
+            EXPECT_TRUE(eventually([&] {
+                return replica.command({"GET", "quorumlock:done:{j#quorumlock:last}"})
+                           .find(" running ") != std::string::npos;
+            }));
+            primary.kill9();
+            (void)replica.command({"REPLICAOF", "NO", "ONE"});
+            endpoint.forward_to(replica.port());
+        };
+        ASSERT_TRUE(is_ok(locks.once("j", std::chrono::hours(1), fail_over, {.again = true})));
+        const std::string last = replica.command({"GET", "quorumlock:done:{j#quorumlock:last}"});
+        EXPECT_THAT(last, HasSubstr(" succeeded "));
+        EXPECT_EQ(replica.command({"GET", "quorumlock:done:{j#quorumlock:success}"}), last);
+        EXPECT_EQ(cli({"jobs", "j", "--check", "--nodes", endpoint.uri()}).how, "exit code 0");
+    }
 }
 
 }  // namespace

@@ -136,6 +136,14 @@ TEST_F(Operations, a_server_is_replaced_under_the_same_name) {
     LongLock lock(uris, contention_);
     contention_.start(8, uris);
     ASSERT_NO_FATAL_FAILURE(wait_one_quarantine(uris));
+    const auto command = [&](std::vector<std::string> args) {
+        args.insert(args.begin(), {"--nodes", joined(uris), "--node-timeout", "400ms", "--max-ttl",
+                                   std::to_string(max_ttl().count()) + "ms"});
+        Process process(cli_argv(args), cli_options());
+        (void)process.wait(60s);
+        EXPECT_EQ(end_of(process).how, "exit code 0") << process.err();
+    };
+    command({"run", "job", "--prefix", "a:", "--once-per", "1h", "--", "true"});
     servers[4]->stop();             // step 1
     const RedisServer fresh;        // step 2
     name.forward_to(fresh.port());  // step 3
@@ -143,7 +151,8 @@ TEST_F(Operations, a_server_is_replaced_under_the_same_name) {
         return cause_of(uris, name.label()).find("may have lost its locks") != std::string::npos;
     }));
     EXPECT_TRUE(eventually([&] { return lock.has_votes(4); })) << "it has no vote yet";
-    ASSERT_NO_FATAL_FAILURE(wait_one_quarantine(uris));  // step 4
+    command({"nodes", "--wait-ready"});  // step 4
+    EXPECT_EQ(fresh.command({"EXISTS", "a:quorumlock:done:{a:job}"}), "1");
     EXPECT_TRUE(lock.held());
     EXPECT_TRUE(eventually([&] { return lock.has_votes(5); }));
     EXPECT_EQ(fresh.command({"EXISTS", "long"}), "1");

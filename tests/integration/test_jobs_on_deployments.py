@@ -48,6 +48,9 @@ def check_records(machines: Machines) -> None:
     for key in ("2026-03", "2026-03", "{x}", "{x}"):
         machines.run("monthly", "--run-key", key)
     assert machines.runs().count("monthly") == 2, machines.runs()
+    for key in ("{x}", "y", "y"):
+        machines.run("monthly", "--run-key", key, "--parallel")
+    assert machines.runs().count("monthly") == 3, machines.runs()
     machines.call("jobs", "--check")
     machines.call("run", "failing", "--once-per", "1h", "--", "false", code=1)
     machines.call("jobs", "--check", code=1)

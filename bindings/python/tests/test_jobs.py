@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 import pytest
@@ -77,3 +78,15 @@ def test_errors_name_the_lock(locks, name):
         locks.once(name, 60, print, wait=0)
     with locks.acquire(name, wait=30), pytest.raises(quorumlock.Contended, match="option wait"):
         locks.acquire(name).get()
+
+
+def test_different_keys_run_side_by_side(locks, name):
+    together = threading.Barrier(3, timeout=30)
+
+    def run(key):
+        return locks.once(name, 60, together.wait, run_key=key, parallel=True).ran
+
+    with ThreadPoolExecutor(6) as pool:
+        assert sum(pool.map(run, "abcabc")) == 3
+    with pytest.raises(quorumlock.InvalidArgument, match="needs a run key"):
+        asyncio.run(locks.aonce(name, 60, print, parallel=True))

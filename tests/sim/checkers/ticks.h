@@ -2,6 +2,7 @@
 // the servers recorded. tests/sim/plan/schedule_plan.h has the assumptions.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,14 +17,18 @@ class Ticks {
 
     bool done(int tick) const { return done_[static_cast<std::size_t>(tick)]; }
 
-    void started(int tick) {
-        if (running_) report(tick, "starts while another run is under way");
+    /// Only parallel runs of different ticks may overlap.
+    void started(int tick, bool parallel) {
+        for (const auto& [other, is_parallel] : running_) {
+            if (other != tick && parallel && is_parallel) continue;
+            report(tick, "starts while another run is under way");
+        }
         if (done(tick)) report(tick, "runs again after it has succeeded");
-        running_ = true;
+        running_[tick] = parallel;
     }
     /// The job has ended, or its machine was killed.
     void ended(int tick, bool succeeded) {
-        running_ = false;
+        running_.erase(tick);
         if (succeeded) done_[static_cast<std::size_t>(tick)] = true;
     }
     void skipped(int tick) {
@@ -43,7 +48,7 @@ class Ticks {
 
     Verdict& verdict_;
     std::vector<bool> done_;
-    bool running_ = false;
+    std::map<int, bool> running_;  ///< By tick: whether the run is parallel.
 };
 
 }  // namespace quorumlock::sim

@@ -67,6 +67,8 @@ SchedulePlan SchedulePlan::draw(std::uint64_t seed) {
         process.options.drift_factor = 0.05;
     }
     draw_schedule_faults(plan, random);
+    schedule.parallel = schedule.keyed && random.chance(2, 3);
+    if (random.chance(1, 2)) schedule.clocks_back = random.scaled(20 * kMilli, 2 * kSecond);
     return schedule;
 }
 

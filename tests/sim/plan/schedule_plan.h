@@ -7,7 +7,8 @@
 // - A machine is killed only while its job runs, not between the job's end and the record.
 // - A quorum is never missing for as long as a lock has left.
 // - Servers lose their data one at a time, and the records are restored before the next one does.
-// - Clocks may show any time, and differ in speed by up to 5 %. Nobody sets a server's clock.
+// - Clocks may show any time, and differ in speed by up to 5 %. The servers' clocks go back
+//   at most once, by up to 2 s, as after a failover.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +31,8 @@ struct SchedulePlan {
     Plan world;
     bool keyed = false;       ///< Each tick has a run key.
     bool odd_clocks = false;  ///< Clocks are too far off for fencing tokens.
+    bool parallel = false;    ///< Most invocations let their run keys overlap.
+    Time clocks_back = 0;     ///< By how much the servers' clocks go back during one run.
 
     /// Returns true if this seed has a schedule, in addition to its ordinary world.
     static bool belongs_to(std::uint64_t seed) { return seed % 16 == 0; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <list>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -56,6 +57,8 @@ class Schedule final : private FaultEvents {
         int tick;
         Time invoked;
         int number;
+        bool parallel;
+        bool over = false;  ///< It has recorded its result, or was killed.
     };
 
     static Time time_of(int tick) { return 5 * kSecond + tick * kPeriod; }
@@ -84,20 +87,22 @@ class Schedule final : private FaultEvents {
         options.ttl = Nanos(SchedulePlan::kTtl);
         options.fence = !plan_.odd_clocks;
         if (plan_.keyed) options.key = key_of(tick);
+        options.parallel = plan_.parallel && luck_.chance(3, 4);
         const Nanos period(plan_.keyed ? 2 * plan_.world.busy : kPeriod);
         detail::begin_job(service(machines_[machine]).locks(), kJob, period, options)
-            .then([this, machine, tick, invoked = now()](Result<detail::JobTurn> turn) {
+            .then([this, machine, tick, invoked = now(),
+                   parallel = options.parallel](Result<detail::JobTurn> turn) {
                 if (over_) return;
                 if (!turn) return ticks_.gave_up(tick, turn.error().to_string());
                 note(machine, tick, turn->must_run() ? "runs" : "skips");
                 if (!turn->must_run()) return ticks_.skipped(tick);
-                jobs_.push_back({*std::move(turn), machine, tick, invoked, ++runs_});
+                jobs_.push_back({*std::move(turn), machine, tick, invoked, ++runs_, parallel});
                 start(jobs_.back());
             });
     }
 
     void start(Job& job) {
-        ticks_.started(job.tick);
+        ticks_.started(job.tick, job.parallel);
         int& failures = failures_[static_cast<std::size_t>(job.tick)];
         const bool may_fail =
             failures + 1 < SchedulePlan::kMachines && now() < time_of(job.tick) + kPeriod / 3;
@@ -106,7 +111,26 @@ class Schedule final : private FaultEvents {
             fate = Fate::killed;
         }
         if (fate != Fate::succeeds) ++failures;
-        stage_.at(draw_end(job, fate), [this, &job, fate] { end(job, fate); });
+        const Time last = draw_end(job, fate);
+        stage_.at(last, [this, &job, fate] { end(job, fate); });
+        if (fate == Fate::succeeds && job.tick == SchedulePlan::kTicks - 2 &&
+            plan_.clocks_back > 0) {
+            stage_.at(luck_.between(now(), last), [this] { set_clocks_back(); });
+        }
+    }
+
+    /// The clients reconnect, and find the same data beside another clock.
+    void set_clocks_back() {
+        for (const auto& server : stage_.servers) {
+            server->jump(-plan_.clocks_back / kMicro);
+            server->end_idle(0);
+        }
+    }
+
+    bool is_alone_on_its_machine(const Job& job) const {
+        return std::ranges::none_of(jobs_, [&job](const Job& other) {
+            return &other != &job && other.machine == job.machine && !other.over;
+        });
     }
 
     Time draw_end(const Job& job, Fate fate) {
@@ -126,18 +150,21 @@ class Schedule final : private FaultEvents {
         const bool succeeded = fate == Fate::succeeds;
         note(job.machine, job.tick, succeeded ? "succeeds" : "fails or is killed");
         ticks_.ended(job.tick, succeeded);
-        if (fate == Fate::killed) {
+        if (fate == Fate::killed && is_alone_on_its_machine(job)) {
+            job.over = true;
             service(machines_[job.machine]).process().die();
             machines_[job.machine] = open(next_process_++);
             return;
         }
         // The exit code identifies the run in the history.
         job.turn.end({.succeeded = succeeded, .exit_code = job.number})
-            .then([this, tick = job.tick](const Result<Once>& ended) {
-                if (!ended && !over_) ticks_.gave_up(tick, ended.error().to_string());
+            .then([this, &job](const Result<Once>& ended) {
+                if (over_) return;
+                job.over = true;
+                if (!ended) ticks_.gave_up(job.tick, ended.error().to_string());
             });
         if (!succeeded) return;
-        last_success_ = job.number;
+        successes_.insert(job.number);
         invoke_straggler(job);
     }
 
@@ -160,6 +187,8 @@ class Schedule final : private FaultEvents {
     void on_fault_over(const Fault& fault) override {
         if (fault.kind != FaultKind::crash_lose || over_) return;
         restore(detail::success_name(kJob));
+        for (std::size_t i = 0; i < JobHistory::kMaxRuns; ++i)
+            restore(detail::history_name(kJob, i));
         for (int tick = 0; plan_.keyed && time_of(tick) < now(); ++tick) {
             restore(detail::key_name(kJob, key_of(tick)));
         }
@@ -169,13 +198,24 @@ class Schedule final : private FaultEvents {
     void on_death(int) override {}
     void on_new_password(int, bool) override {}
 
+    bool has_recent_successes(const JobHistory& history) const {
+        return std::ranges::all_of(successes_, [&](int number) {
+            return runs_ - number >= static_cast<int>(JobHistory::kMaxRuns) ||
+                   std::ranges::any_of(history.runs, [number](const RunRecord& run) {
+                       return run.exit_code == number;
+                   });
+        });
+    }
+
     void check_history() {
+        if (successes_.empty()) return;  // Ticks has reported that.
         job_history(service(0).locks(), kJob).then([this](const Result<JobHistory>& history) {
             history_is_right_ = history && history->last_success && !history->failing() &&
-                                history->last_success->exit_code == last_success_;
+                                history->last_success->exit_code == *successes_.rbegin() &&
+                                has_recent_successes(*history);
         });
         stage_.run_until(now() + kMinute, &verdict_);
-        if (!history_is_right_) verdict_.report("ticks", "the history lacks the last success");
+        if (!history_is_right_) verdict_.report("ticks", "the history lacks a success");
     }
 
     Outcome take_apart() {
@@ -205,7 +245,7 @@ class Schedule final : private FaultEvents {
     std::list<Job> jobs_;
     int next_process_ = 1;
     int runs_ = 0;
-    int last_success_ = 0;
+    std::set<int> successes_;
     bool history_is_right_ = false;
     bool over_ = false;
 };

@@ -1,5 +1,6 @@
 #include "tools/cli/jobs/job_text.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <ctime>
@@ -18,7 +19,7 @@ namespace {
 using nlohmann::ordered_json;
 
 bool is_running(const JobHistory& history) {
-    return !history.runs.empty() && history.runs.front().outcome == RunOutcome::running;
+    return std::ranges::count(history.runs, RunOutcome::running, &RunRecord::outcome) > 0;
 }
 
 /// That of the newest run that has one.

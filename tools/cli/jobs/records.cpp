@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -11,6 +12,7 @@
 #include <quorumlock/jobs.h>
 
 #include "lib/service/errors.h"
+#include "lib/service/service_state.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/servers/job_records.h"
 #include "tools/cli/verbs.h"
@@ -47,6 +49,38 @@ void add_obstacles(const Error& error, std::vector<NodeReport>& obstacles) {
 bool any_refused(const std::vector<NodeReport>& nodes) {
     return std::ranges::any_of(
         nodes, [](const NodeReport& node) { return node.kind == CauseClass::rejected; });
+}
+
+/// Returns what has kept it from restoring these records.
+std::vector<NodeReport> restore_each(LockService& service, const std::set<std::string>& names) {
+    std::vector<NodeReport> obstacles;
+    for_each_name(
+        names,
+        [&service](const std::string& name) { return detail::restore_record(service, name); },
+        [&obstacles](const std::string&, const Result<void>& restored) {
+            if (!restored) add_obstacles(restored.error(), obstacles);
+            // This user may be allowed to restore the other records.
+            return std::ranges::all_of(obstacles, needs_a_person, &NodeReport::kind);
+        });
+    return obstacles;
+}
+
+std::vector<NodeReport> restore_in_scope(Settings settings, const RecordScope& scope,
+                                         const std::set<std::string>& names) {
+    settings.service.prefix = scope.prefix;
+    // This service takes no lock, and must leave that application's restart record alone.
+    settings.service.restart_guard = RestartGuard::off;
+    settings.service.on_warning = [](std::string_view) {};
+    auto service =
+        detail::open_watched(settings.nodes, settings.service, nullptr, false, scope.database);
+    auto obstacles =
+        service ? restore_each(*service, names)
+                : std::vector<NodeReport>{{"all servers", NodeVote::failed,
+                                           service.error().message(), CauseClass::rejected}};
+    std::string where = "with the prefix \"" + one_line(scope.prefix) + "\"";
+    if (scope.database) where += " in database " + std::to_string(*scope.database);
+    for (NodeReport& node : obstacles) node.cause = where + ": " + node.cause;
+    return obstacles;
 }
 
 }  // namespace
@@ -92,21 +126,21 @@ Result<std::vector<NamedJob>> read_jobs(LockService& service, const std::set<std
 }
 
 std::vector<NodeReport> restore_records(const Settings& settings, LockService& service) {
-    std::set<std::string> names;
-    auto searched = search_records(settings, [&names](std::string_view name) {
-        names.emplace(name);
-        return AfterRecord::go_on;
-    });
+    std::map<RecordScope, std::set<std::string>> by_scope;
+    auto searched =
+        search_all_records(settings, [&](const RecordScope& scope, std::string_view name) {
+            by_scope[scope].emplace(name);
+            return AfterRecord::go_on;
+        });
     if (!searched) return {};  // Nodes of this kind have no records.
     std::vector<NodeReport> obstacles = *std::move(searched);
-    for_each_name(
-        names,
-        [&service](const std::string& name) { return detail::restore_record(service, name); },
-        [&obstacles](const std::string&, const Result<void>& restored) {
-            if (!restored) add_obstacles(restored.error(), obstacles);
-            // This user may be allowed to restore the other records.
-            return std::ranges::all_of(obstacles, needs_a_person, &NodeReport::kind);
-        });
+    for (const auto& [scope, names] : by_scope) {
+        const bool is_own = !scope.database && scope.prefix == settings.service.prefix;
+        const auto more =
+            is_own ? restore_each(service, names) : restore_in_scope(settings, scope, names);
+        obstacles.insert(obstacles.end(), more.begin(), more.end());
+        if (!std::ranges::all_of(obstacles, needs_a_person, &NodeReport::kind)) break;
+    }
     return obstacles;
 }
 

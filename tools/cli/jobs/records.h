@@ -20,7 +20,8 @@ bool has_job_records(const Settings& settings);
 /// Errors: those of job_history().
 Result<std::vector<NamedJob>> read_jobs(LockService& service, const std::set<std::string>& names);
 
-/// Copies each record to the servers that lack it. Returns what has kept it from that, if anything.
+/// Copies the records of every application to the servers that lack them. Returns what has kept it
+/// from that, if anything.
 std::vector<NodeReport> restore_records(const Settings& settings, LockService& service);
 
 /// Deletes the records of these jobs, and returns those that had any. Errors: no_quorum unless all

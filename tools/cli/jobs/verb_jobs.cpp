@@ -51,6 +51,9 @@ int run_jobs(const Context& context, const JobsFlags& flags) {
     if (flags.prometheus && context.json) {
         return context.usage("jobs", "--prometheus and --json exclude each other");
     }
+    // An unquoted name with a space must not delete the records of two other jobs.
+    if (flags.forget && flags.names.size() > 1)
+        return context.usage("jobs", "--forget takes one NAME");
     for (const std::string& name : flags.names) {
         if (auto good = check_resource(name, "NAME"); !good)
             return context.fail("jobs", good.error());
@@ -78,11 +81,15 @@ int run_jobs(const Context& context, const JobsFlags& flags) {
 void add_jobs(CLI::App& app, Context& context) {
     auto flags = std::make_shared<JobsFlags>();
     CLI::App* verb = app.add_subcommand("jobs", "Show whether the jobs of --once-per have run");
-    CLI::Option* names = verb->add_option_function<std::string>(
-        "NAME", [flags](const std::string& name) { flags->names = {name}; },
-        "show the last runs of this job; without it, all jobs");
-    CLI::Option* check = verb->add_flag("--check", flags->check,
-                                        "exit with 1 if a job is overdue or its last run failed");
+    CLI::Option* names = verb->add_option_function<std::vector<std::string>>(
+        "NAME",
+        [flags](const std::vector<std::string>& all) {
+            flags->names.insert(all.begin(), all.end());
+        },
+        "show the last runs of these jobs; without a name, search all keys for jobs");
+    CLI::Option* check = verb->add_flag(
+        "--check", flags->check,
+        "exit with 1 if a job is overdue, its last run failed, or NAME has no records");
     CLI::Option* metrics =
         verb->add_flag("--prometheus", flags->prometheus, "print metrics for a textfile collector");
     verb->add_flag("--forget", flags->forget,

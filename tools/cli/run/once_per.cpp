@@ -30,6 +30,8 @@ void add_once_per_options(CLI::App& verb, RunFlags& flags) {
             "with --once-per: run the job once for each TEXT, such as the month; PERIOD is how "
             "long TEXT is remembered")
         ->type_name("TEXT");
+    verb.add_flag("--parallel", flags.parallel,
+                  "with --run-key: runs with different keys may overlap");
     verb.add_flag("--count-failures", flags.count_failures,
                   "with --once-per: a failed run counts too");
     verb.add_flag("--again", flags.again,
@@ -37,6 +39,10 @@ void add_once_per_options(CLI::App& verb, RunFlags& flags) {
 }
 
 Result<void> plan_once_per(const RunFlags& flags, RunPlan& plan) {
+    if (flags.parallel && !flags.run_key) {
+        return Error(Errc::invalid_argument,
+                     "--parallel needs --run-key: only runs with different keys may overlap");
+    }
     if (!flags.once_per.empty()) {
         auto period = parse_duration("--once-per", flags.once_per,
                                      {std::chrono::seconds(1), std::chrono::hours(24 * 366)});
@@ -72,7 +78,8 @@ OnceOptions once_options_of(const RunPlan& plan, const RunFlags& flags) {
             .renew = plan.acquire.renew,
             .fence = plan.acquire.fence,
             .key = flags.run_key.value_or(""),
-            .again = flags.again};
+            .again = flags.again,
+            .parallel = flags.parallel};
 }
 
 void explain_skip(const Context& context, const RunPlan& plan, const RunFlags& flags,

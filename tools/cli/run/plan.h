@@ -23,6 +23,7 @@ struct RunFlags {
     int check_failures = 3;
     bool quiet = false, count_failures = false, again = false;
     std::optional<std::string> run_key;
+    bool parallel = false;
     int slots = 0;  ///< 0: an ordinary lock.
     bool shared = false;
     std::vector<std::string> also;

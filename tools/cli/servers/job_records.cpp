@@ -1,10 +1,12 @@
 #include "tools/cli/servers/job_records.h"
 
+#include <algorithm>
 #include <list>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "lib/base/text.h"
 #include "lib/nodes/redis/cluster_node.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -28,11 +30,22 @@ std::string_view record_name_of(std::string_view key, std::string_view prefix) {
     return name.substr(prefix.size());
 }
 
+/// Passes the key on if it is a record. The prefix itself may contain kMarkPrefix.
+AfterRecord report_record(std::string_view key, std::optional<int> database,
+                          const OnRecord& on_record) {
+    for (std::size_t at = 0; (at = key.find(nodes::kMarkPrefix, at)) != key.npos; ++at) {
+        const std::string_view prefix = key.substr(0, at), name = record_name_of(key, prefix);
+        if (!name.empty()) return on_record({database, std::string(prefix)}, name);
+    }
+    return AfterRecord::go_on;
+}
+
 /// What the scans of all servers share.
 struct RecordScans {
-    const std::function<AfterRecord(std::string_view)>& on_record;
+    const OnRecord& on_record;
     const Nanos time_limit;
-    const std::string& prefix;
+    const std::string pattern;
+    const bool every_database;
     OwnLoop& loop;
     int open = 0;
     bool stopped = false;
@@ -61,18 +74,22 @@ class RecordScan final : private nodes::QuestionEvents {
             questions_.ask({"SELECT", resp::Decimal(database).view()});
         }
         cursor_ = "0";
+        awaits_info_ = all_.every_database;
+        if (awaits_info_) questions_.ask({"INFO", "keyspace"});
         next_batch();
     }
 
-    void on_answer(std::size_t /*index*/, const resp::Value& reply) override {
+    void on_answer(std::size_t index, const resp::Value& reply) override {
+        const bool is_select = index == 0 && questions_.uri().database != 0;
+        if (!is_select && std::exchange(awaits_info_, false)) return take_databases(reply.text);
         if (reply.type == resp::Type::error) return end(nodes::cause_of(reply.text));
         if (reply.type != resp::Type::array || reply.size != 2) return;  // SELECT, DEL
         if (reply.elements[0].text != "0") cursor_ = std::string(reply.elements[0].text);
         awaits_keys_ = false;
         const resp::Value& keys = reply.elements[1];
         for (std::size_t i = 0; i < keys.size && !all_.stopped; ++i) {
-            const std::string_view name = record_name_of(keys.elements[i].text, all_.prefix);
-            const AfterRecord then = name.empty() ? AfterRecord::go_on : all_.on_record(name);
+            const AfterRecord then =
+                report_record(keys.elements[i].text, database_, all_.on_record);
             if (then == AfterRecord::remove) to_remove_.emplace_back(keys.elements[i].text);
             all_.stopped = then == AfterRecord::stop;
         }
@@ -80,17 +97,31 @@ class RecordScan final : private nodes::QuestionEvents {
 
     void on_batch_answered() override {
         if (awaits_keys_) return end({CauseClass::broken, "SCAN got a reply of the wrong type"});
+        if (!all_.stopped && !cursor_ && to_remove_.empty() && !other_databases_.empty()) {
+            database_ = other_databases_.back();
+            other_databases_.pop_back();
+            questions_.ask({"SELECT", resp::Decimal(*database_).view()});
+            cursor_ = "0";
+        }
         if (all_.stopped || (!cursor_ && to_remove_.empty())) return end({});
         next_batch();
     }
 
     void on_failed(const Cause& cause) override { end(cause); }
 
+    /// Lines such as "db3:keys=7". A refusal has none.
+    void take_databases(std::string_view info) {
+        for (const std::string_view line : split(info, '\n')) {
+            if (!line.starts_with("db")) continue;
+            const auto number = parse_number<int>(cut(line.substr(2), ':').before);
+            if (number && *number != questions_.uri().database) other_databases_.push_back(*number);
+        }
+    }
+
     void next_batch() {
         for (const std::string& key : std::exchange(to_remove_, {})) questions_.ask({"DEL", key});
         if (const auto cursor = std::exchange(cursor_, std::nullopt)) {
-            const std::string pattern = all_.prefix + std::string(nodes::kMarkPrefix) + "*";
-            questions_.ask({"SCAN", *cursor, "MATCH", pattern, "COUNT", "500"});
+            questions_.ask({"SCAN", *cursor, "MATCH", all_.pattern, "COUNT", "500"});
             awaits_keys_ = true;
         }
         questions_.send();
@@ -110,7 +141,9 @@ class RecordScan final : private nodes::QuestionEvents {
     nodes::RedisQuestions questions_;
     std::optional<std::string> cursor_;  ///< Of the next SCAN. nullopt: there is none.
     std::vector<std::string> to_remove_;
-    bool awaits_keys_ = false;
+    std::vector<int> other_databases_;  ///< Those that are still to be searched.
+    std::optional<int> database_;       ///< nullopt: that of the URI.
+    bool awaits_keys_ = false, awaits_info_ = false;
 };
 
 /// Scans each primary of a cluster.
@@ -142,10 +175,8 @@ class ClusterRecordScan final : private nodes::SeedQuestion::Events {
     std::list<RecordScan> scans_;
 };
 
-}  // namespace
-
-Result<std::vector<NodeReport>> search_records(
-    const Settings& settings, const std::function<AfterRecord(std::string_view name)>& on_record) {
+Result<std::vector<NodeReport>> scan_for_records(const Settings& settings, bool every_scope,
+                                                 const OnRecord& on_record) {
     const auto uris = parse_nodes(settings.nodes);
     if (!uris) return uris.error();
     for (const nodes::NodeUri& uri : *uris) {
@@ -154,7 +185,14 @@ Result<std::vector<NodeReport>> search_records(
     }
     OwnLoop loop;
     if (auto opened = loop.open(); !opened) return std::move(opened).error();
-    RecordScans all{on_record, settings.service.connect_timeout, settings.service.prefix, loop};
+    // Otherwise nothing says which databases of two servers belong together.
+    const bool same_database = std::ranges::all_of(*uris, [&uris](const nodes::NodeUri& uri) {
+        return !uri.is_cluster() && uri.database == uris->front().database;
+    });
+    const std::string prefix_pattern = every_scope ? "*" : settings.service.prefix;
+    RecordScans all{on_record, settings.service.connect_timeout,
+                    prefix_pattern + std::string(nodes::kMarkPrefix) + "*",
+                    every_scope && same_database, loop};
     std::vector<Cause> failures(uris->size());
     std::list<RecordScan> servers;
     std::list<ClusterRecordScan> clusters;
@@ -173,6 +211,20 @@ Result<std::vector<NodeReport>> search_records(
         reports.push_back({(*uris)[i].label, NodeVote::failed, failures[i].text, failures[i].kind});
     }
     return reports;
+}
+
+}  // namespace
+
+Result<std::vector<NodeReport>> search_records(
+    const Settings& settings, const std::function<AfterRecord(std::string_view name)>& on_record) {
+    return scan_for_records(settings, false, [&](const RecordScope& scope, std::string_view name) {
+        return scope.prefix == settings.service.prefix ? on_record(name) : AfterRecord::go_on;
+    });
+}
+
+Result<std::vector<NodeReport>> search_all_records(const Settings& settings,
+                                                   const OnRecord& on_record) {
+    return scan_for_records(settings, true, on_record);
 }
 
 }  // namespace quorumlock::cli

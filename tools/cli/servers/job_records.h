@@ -2,6 +2,8 @@
 #pragma once
 
 #include <functional>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -20,5 +22,19 @@ enum class AfterRecord { go_on, remove, stop };
 /// Errors: invalid_argument, and unsupported for Dapr.
 Result<std::vector<NodeReport>> search_records(
     const Settings& settings, const std::function<AfterRecord(std::string_view name)>& on_record);
+
+/// Where an application keeps its records.
+struct RecordScope {
+    std::optional<int> database;  ///< nullopt: that of the URIs.
+    std::string prefix;
+
+    auto operator<=>(const RecordScope&) const = default;
+};
+using OnRecord = std::function<AfterRecord(const RecordScope& scope, std::string_view name)>;
+
+/// The same for the records of every prefix. If all URIs name the same database, it searches the
+/// other databases too.
+Result<std::vector<NodeReport>> search_all_records(const Settings& settings,
+                                                   const OnRecord& on_record);
 
 }  // namespace quorumlock::cli

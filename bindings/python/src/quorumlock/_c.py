@@ -114,6 +114,7 @@ class AcquireOptions(Structure):
         ("shared", c_int),
         ("run_key", c_char_p),
         ("again", c_int),
+        ("parallel", c_int64),
     ]
 
 

@@ -51,6 +51,7 @@ class _OnceOptions(TypedDict, total=False):
     fence: bool
     run_key: str | None
     again: bool
+    parallel: bool
 
 
 class Inspection(NamedTuple):
@@ -333,6 +334,7 @@ class LockService(_c.Unique):
         fence: bool = True,
         run_key: str | None = None,
         again: bool = False,
+        parallel: bool = False,
     ) -> Run:
         """Calls the function once per `period` on all machines together. If it has a required
         parameter, or one named `lock`, it gets the job's Lock.
@@ -346,13 +348,14 @@ class LockService(_c.Unique):
         run_key: Run the job once for each key, such as "2026-03" or the id of a payment. `period`
             is then how long a key is remembered.
         again: Run the job even if it has already run.
+        parallel: Let runs with different run keys overlap. A caller without it still runs alone.
 
         aonce() awaits what the function returns, and cancels it if the lock is lost.
         """
         if iscoroutinefunction(function):
             raise TypeError("function must not be a coroutine function: use aonce()")
         connection, turn = self._begin(
-            job, period, function, ttl, wait, max_hold, fence, run_key=run_key, again=again
+            job, period, function, ttl, wait, max_hold, fence, run_key, again, parallel
         )
         return _jobs.run(connection, turn, job, function)
 
@@ -375,11 +378,13 @@ class LockService(_c.Unique):
         fence: bool,
         run_key: str | None,
         again: bool,
+        parallel: bool,
     ) -> tuple[Connection, _c.Ticket]:
         options = _acquire_options(ttl, wait, True, max_hold, fence=fence)
         check_runs_when_called(function)
         options.run_key = None if run_key is None else text("run_key", run_key)
         options.again = bool(typed("again", again, bool, int))
+        options.parallel = bool(typed("parallel", parallel, bool, int))
         connection = self._connect()
         connection.log.follow()
         turn = _c.once(connection.service, text("job", job), ms("period", period), options)

@@ -1,12 +1,28 @@
--- Writes a job's run record: its expiry in ms of the server's clock, a space and a text. A record
--- that expires later is kept.
+-- Writes a job's run record: its expiry in ms of the server's clock, a space and a text. A newer
+-- record is kept. Rule O5.
 --#include errors
 --#include replies
 
 local key, expiry, text = KEYS[1], ARGV[1], ARGV[2]
 
-local record = redis.pcall('GET', key)
-if failed(record) then return record end
-if record and tonumber(string.match(record, '^%d+') or 0) >= tonumber(expiry) then return DONE end
-local stored = redis.pcall('SET', key, expiry .. ' ' .. text, 'PXAT', expiry)
+-- Orders the runs of a history: by their numbers, and a result after its start. Expiries cannot,
+-- because a promoted replica has records that another clock has dated.
+local function rank(record)
+    local number, outcome = string.match(record, '^%d+ run1 (%d+) %S+ (%a+)')
+    return number and 2 * tonumber(number) + (outcome == 'running' and 0 or 1)
+end
+
+local function replaces(new, old)
+    local of_run_key = string.find(key, '#quorumlock:key=', 1, true)
+    local new_rank, old_rank = rank(new), rank(old)
+    if new_rank and old_rank and new_rank ~= old_rank and not of_run_key then
+        return new_rank > old_rank
+    end
+    return tonumber(expiry) > tonumber(string.match(old, '^%d+') or 0)
+end
+
+local old, new = redis.pcall('GET', key), expiry .. ' ' .. text
+if failed(old) then return old end
+if old and not replaces(new, old) then return DONE end
+local stored = redis.pcall('SET', key, new, 'PXAT', expiry)
 return failed(stored) and stored or DONE
