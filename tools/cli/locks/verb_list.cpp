@@ -263,7 +263,7 @@ void add_list(CLI::App& app, Context& context) {
                    "token too");
     verb->footer(
         "The holder has the last fencing token or a smaller one. The next one gets a larger one.\n"
-        "It reads the first 33 bytes of every string key that matches PATTERN. On a server with\n"
+        "It checks every string key that matches PATTERN. On a server with\n"
         "millions of other keys, give a PATTERN.\n"
         "Prints a table, or one JSON object with --json: {\"answered\", \"quorum\", \"locks\", "
         "\"more\",\n"

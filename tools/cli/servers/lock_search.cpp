@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <quorumlock/node.h>
+#include <quorumlock/options.h>
 #include <quorumlock/token.h>
 
 #include "lib/base/bounds.h"
@@ -29,6 +30,8 @@ constexpr int kRest = 75;
 constexpr Nanos kLeastWork = std::chrono::microseconds(250);
 constexpr Nanos kMostWork = std::chrono::milliseconds(1);
 constexpr Nanos kConnectAgain = std::chrono::seconds(1);
+/// What MEMORY USAGE reports for a lock, without its name: a value of 300 bytes, and the overhead.
+constexpr std::int64_t kMaxLockBytes = 448;
 
 /// Checks the value, because any key may have the name of a lock.
 bool is_lock(std::string_view value) {
@@ -93,6 +96,7 @@ void LockSearch::wake() {
 void LockSearch::on_connected() {
     batch_ = Batch::handshake;
     questions_.ask({"CLIENT", "SETNAME", options_.client_name});
+    if (options_.old_locks) questions_.ask({"CLIENT", "NO-TOUCH", "ON"});
     if (const int database = questions_.uri().database; database != 0) {
         questions_.ask({"SELECT", resp::Decimal(database).view()});
     }
@@ -121,13 +125,44 @@ void LockSearch::scan() {
 }
 
 void LockSearch::try_names() {
-    batch_ = Batch::trial;
     const std::size_t rest = untried_.size() - std::min(untried_.size(), kNamesInBatch);
     trying_.assign(untried_.begin() + static_cast<std::ptrdiff_t>(rest), untried_.end());
     untried_.resize(rest);
+    if (!touches_ || std::ranges::none_of(trying_, &Candidate::may_be_denied)) {
+        (void)read_candidates();
+        return;
+    }
+    batch_ = Batch::sieve;
+    for (const Candidate& each : trying_) {
+        questions_.ask({"PTTL", options_.prefix + each.name});
+        if (asks_size_) questions_.ask({"MEMORY", "USAGE", options_.prefix + each.name});
+    }
+    sieve_replies_ = asks_size_ ? 2 : 1;
+    questions_.send();
+}
+
+void LockSearch::sieve(std::size_t index, const resp::Value& reply) {
+    Candidate& candidate = trying_[index / sieve_replies_];
+    const bool is_size = index % sieve_replies_ == 1;
+    if (is_size && reply.type == resp::Type::error && denied_by(reply.text) != Denied::key)
+        asks_size_ = false;
+    if (reply.type != resp::Type::integer || !candidate.may_be_denied) return;
+    // The allocator rounds the name up, and the server's clock may have gone back.
+    const std::int64_t most = is_size
+                                  ? kMaxLockBytes + 2 * std::ssize(options_.prefix + candidate.name)
+                                  : whole_ms(limits::kMaxMaxTtl + std::chrono::hours(1));
+    if (reply.integer < 0 || reply.integer > most) candidate.ruled_out = true;
+}
+
+/// Returns false if none is left.
+bool LockSearch::read_candidates() {
+    batch_ = Batch::trial;
+    std::erase_if(trying_, [](const Candidate& each) { return each.ruled_out; });
+    if (trying_.empty()) return false;
     for (const Candidate& each : trying_)
         questions_.ask({"GETRANGE", options_.prefix + each.name, "0", "32"});
     questions_.send();
+    return true;
 }
 
 void LockSearch::ask_keys() {
@@ -151,10 +186,17 @@ void LockSearch::ask_keys() {
 
 void LockSearch::on_answer(std::size_t index, const resp::Value& reply) {
     if (batch_ == Batch::handshake && index == 0) return;  // The client name is only for people.
+    if (batch_ == Batch::handshake && index == 1 && options_.old_locks) {
+        touches_ = reply.type == resp::Type::error;
+        return;
+    }
+    if (batch_ == Batch::sieve) return sieve(index, reply);
     if (reply.type == resp::Type::error) {
         const ServerError what = classify(reply.text).what;
         const bool is_guess = batch_ == Batch::trial && trying_[index].may_be_denied;
         if (is_guess && denied_by(reply.text) == Denied::key) return;
+        // The search of another primary has this key.
+        if (questions_.uri().in_cluster && what == ServerError::moved) return;
         // It is not a string, or it has moved to another member of a cluster.
         if (what != ServerError::wrongtype && what != ServerError::moved) return refuse(reply);
     }
@@ -226,6 +268,7 @@ void LockSearch::refuse(const resp::Value& reply) {
 }
 
 void LockSearch::on_batch_answered() {
+    if (batch_ == Batch::sieve && read_candidates()) return;
     const Instant now = env_.event_now();
     if (batch_ == Batch::handshake) cause_ = {};
     if ((batch_ == Batch::scan || batch_ == Batch::trial) && !finding()) {

@@ -2,6 +2,9 @@
 //
 // A counter may expire while its lock is held, so the first search looks at every key. Later
 // searches find new locks by their fencing counters, for which the server filters the keys itself.
+//
+// Reading a key resets its idle time, which changes what a cache evicts. CLIENT NO-TOUCH prevents
+// that. Without it, the search first rules out keys by their TTL and size, which touches nothing.
 #pragma once
 
 #include <cstddef>
@@ -53,12 +56,13 @@ class LockSearch final : private QuestionEvents {
 
   private:
     enum class State : std::uint8_t { busy, idle, failed };
-    enum class Batch : std::uint8_t { handshake, scan, trial, keys };
+    enum class Batch : std::uint8_t { handshake, scan, sieve, trial, keys };
 
     /// A name that may be a lock.
     struct Candidate {
         std::string name;
         bool may_be_denied = false;  ///< Nothing suggests that the key is one of ours.
+        bool ruled_out = false;
     };
 
     void on_connected() override;
@@ -73,6 +77,8 @@ class LockSearch final : private QuestionEvents {
     void next();
     void scan();
     void try_names();
+    void sieve(std::size_t index, const resp::Value& reply);
+    bool read_candidates();
     void ask_keys();
     void take_names(const resp::Value& reply);
     void take_key(std::size_t index, const resp::Value& reply);
@@ -95,6 +101,9 @@ class LockSearch final : private QuestionEvents {
     std::vector<Candidate> untried_, trying_;
     Instant find_began_{}, find_ended_{};
     bool searched_ = false;
+    bool touches_ = true;            ///< The server has refused CLIENT NO-TOUCH.
+    bool asks_size_ = true;          ///< It has not refused MEMORY USAGE.
+    std::size_t sieve_replies_ = 1;  ///< For each name of this batch.
     bool reading_ = false;
     unsigned turn_ = 0;      ///< While both are to be done, one batch in four reads.
     std::string last_read_;  ///< The last name whose keys were read.

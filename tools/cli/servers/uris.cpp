@@ -13,10 +13,6 @@ std::string why_not(const nodes::NodeUri& uri) {
     if (uri.is_dapr()) return "a Dapr sidecar does not say which locks it has";
     if (uri.kind == nodes::NodeUri::Kind::memory)
         return "locks in memory exist in one process only";
-    if (uri.is_cluster()) {
-        return "a cluster cannot be listed as a whole; name its primaries one at a time, as "
-               "redis://HOST:PORT";
-    }
     return "";
 }
 
