@@ -86,10 +86,9 @@ void add_jobs(CLI::App& app, Context& context) {
         [flags](const std::vector<std::string>& all) {
             flags->names.insert(all.begin(), all.end());
         },
-        "show the last runs of these jobs; without a name, search all keys for jobs");
+        "show the last runs of these jobs; without a name, all jobs");
     CLI::Option* check = verb->add_flag(
-        "--check", flags->check,
-        "exit with 1 if a job is overdue, its last run failed, or NAME has no records");
+        "--check", flags->check, "exit with 1 if a job is overdue, has failed or has no records");
     CLI::Option* metrics =
         verb->add_flag("--prometheus", flags->prometheus, "print metrics for a textfile collector");
     verb->add_flag("--forget", flags->forget,
