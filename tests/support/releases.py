@@ -28,6 +28,7 @@ def sources(version):
 
 
 def command(version):
+    """Its libquorumlock.a is in the same directory."""
     def build(directory):
         if version in PACKAGES:
             output_of("bash", "-c", f"source tools/lib.sh && need_packages {PACKAGES[version]}", cwd=ROOT)
@@ -38,8 +39,9 @@ def command(version):
                       "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w", *compiler,
                       *(f"-DQUORUMLOCK_{part}=OFF"
                         for part in ("WERROR", "TESTS", "BENCHMARKS", "EXAMPLES", "BINDINGS", "CCACHE")))
-            output_of("nice", "cmake", "--build", work, JOBS, "--target", "quorumlock_cli")
-            shutil.copy(f"{work}/bin/quorumlock", directory)
+            output_of("nice", "-n5", "cmake", "--build", work, JOBS, "--target", "quorumlock_cli")
+            for file in ("bin/quorumlock", "libquorumlock.a"):
+                shutil.copy(f"{work}/{file}", directory)
 
     if "OLD_COMMANDS" in os.environ and (built := pathlib.Path(os.environ["OLD_COMMANDS"], f"quorumlock-{version}")).exists():
         return built.resolve()

@@ -1,0 +1,78 @@
+"""Version 0.5.2 and today's read each other's restart records, job histories and hand-over texts."""
+
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+import releases
+from project import BUILD, COMMAND, ROOT, output_of, until
+
+pytestmark = [pytest.mark.ci, pytest.mark.parametrize(("writer", "reader"), [("old", "new"), ("new", "old")])]
+OLD = "0.5.2"
+
+
+@pytest.fixture(scope="module")
+def commands():
+    return {"old": releases.command(OLD), "new": COMMAND}
+
+
+@pytest.fixture
+def call(commands, servers, monkeypatch):
+    monkeypatch.setenv("QUORUMLOCK_NODES", servers.nodes)
+
+    def run(who, line, code=0):
+        ended = subprocess.run([commands[who], *line.split()], text=True, capture_output=True, timeout=120, check=False)
+        assert ended.returncode == code, ended
+        return ended.stdout
+    return run
+
+
+@pytest.fixture(scope="module")
+def programs(commands, tmp_path_factory):
+    directory = tmp_path_factory.mktemp("hand_over")
+    for who, sources, build in (("old", releases.sources(OLD), commands["old"].parent), ("new", ROOT, BUILD)):
+        output_of("gcc", f"-I{sources}/include", Path(__file__).with_name("hand_over.c"), build / "libquorumlock.a",
+                  "-o", directory / who, "-s", "-lstdc++", "-lm", "-pthread",
+                  *output_of("pkg-config", "--libs", "libuv", "hiredis", "openssl").split())
+    return directory
+
+
+def test_a_recorded_first_start_spares_the_quarantine(call, servers, writer, reader):
+    call(writer, "nodes")
+    servers[2].kill()
+    call(reader, "acquire a")
+    for server in servers[:2]:
+        server.command("FLUSHALL")
+    call(reader, "acquire b", 69)  # So it was the record.
+
+
+def test_a_restarted_server_waits_for_the_longest_recorded_lock(call, servers, writer, reader):
+    call(writer, "acquire a --ttl 20m --max-ttl 20m")
+    servers[0].kill()
+    servers[0].start()
+    assert json.loads(call(reader, "nodes --json", 1))["nodes"][0]["guarded_ms"] > 15 * 60_000
+
+
+def test_both_continue_one_job_history(call, writer, reader):
+    call(writer, "run j --once-per 1h --run-key 1 -- false", 1)
+    call(reader, "jobs --check", 1)
+    call(reader, "run j --once-per 1h --run-key 1 -- true")
+    call(writer, "run j --once-per 1h --run-key 1 -- false")  # It is skipped.
+    call(writer, "run j --once-per 1h --run-key 2 -- true")
+    for who in (writer, reader):
+        [job] = json.loads(call(who, "jobs j --json --check"))["jobs"]
+        assert sorted((run["run_key"], run["exit_code"]) for run in job["runs"]) == [("1", 0), ("1", 1), ("2", 0)]
+    call(reader, "jobs j --forget")
+    assert json.loads(call(writer, "jobs --json"))["jobs"] == []
+
+
+def test_a_lock_is_handed_over_to_one_receiver(programs, call, servers, writer, reader):
+    text = output_of(programs / writer).strip()
+    with subprocess.Popen([programs / reader, text], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as receiver:
+        assert receiver.stdout.readline() == "ok\n"
+        for who in (writer, reader):
+            assert output_of(programs / who, text, input="") in ("contended\n", "lost\n")
+            call(who, "acquire r", 75)
+    until(lambda: not any(servers.command("EXISTS", "r")), 15)  # Sooner than the TTL.
+    assert output_of(programs / writer, text, input="") == "lost\n"
