@@ -87,4 +87,11 @@ if(NOT QUORUMLOCK_UNITY)
     quorumlock_target_options(public_headers)
     target_compile_options(public_headers PRIVATE ${quick_to_build})
     target_link_libraries(public_headers PRIVATE quorumlock_internal GTest::gmock)
+
+    # Scripts compile these files. The target only gives editors a command for each.
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS install/*.c install/*.cpp upgrade/*.c upgrade/*.cpp
+         ${PROJECT_SOURCE_DIR}/benchmarks/peers/*.cpp)
+    enable_language(C)
+    add_library(for_editors OBJECT EXCLUDE_FROM_ALL ${sources})
+    quorumlock_library_options(for_editors)
 endif()

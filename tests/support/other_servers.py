@@ -12,15 +12,18 @@ SERVERS = {  # name: the package, which is also the name of the program, and its
 }
 
 
-def folder_of(name):
-    """With the server in it, called redis-server whatever its kind."""
-    package, version = SERVERS[name]
-
+def from_conda(package, version):
+    """The program that has the name of its package."""
     def install(to):
         if not shutil.which("micromamba"):
             lacks("micromamba")
         run("micromamba", "create", "--yes", "--quiet", "--prefix", to / "prefix", "--override-channels",
             "--channel", "conda-forge", f"{package}={version}")
-        (to / "redis-server").symlink_to(to / "prefix/bin" / package)
 
-    return cached(name, version, install)
+    return cached(package, version, install) / "prefix/bin" / package
+
+
+def folder_of(name):
+    """With the server in it, called redis-server whatever its kind."""
+    program = from_conda(*SERVERS[name])
+    return cached(name, program, lambda to: (to / "redis-server").symlink_to(program))

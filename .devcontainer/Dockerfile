@@ -1,0 +1,5 @@
+# Debian 12 with Go and micromamba. tools/test and .ci/run install the rest.
+FROM golang:1.24-bookworm
+COPY --from=mambaorg/micromamba:2.0.5 /bin/micromamba /usr/local/bin/micromamba
+# The clone belongs to a user outside the container.
+RUN git config --system --add safe.directory '*'
