@@ -7,6 +7,7 @@ import stat
 import tempfile
 
 import pytest
+from project import output_of
 
 TOOL = pathlib.Path(__file__).resolve().parents[2] / "tools/mutants"
 LOADER = importlib.machinery.SourceFileLoader("mutants", str(TOOL))
@@ -125,5 +126,12 @@ class TestHunting:
             self.hunt('echo "9 seeds, 0 violations, x"')
 
 
-def test_each_mutant_fits_the_code():
-    mutants.require_match(mutants.read_all())
+def test_each_mutant_fits_the_code_and_each_safety_rule_has_one():
+    output_of(TOOL, "--check-only")
+
+
+def test_a_rule_needs_a_mutant_unless_it_is_tuning():
+    page = "These rules are only **tuning**: W2\nand W3. See A1.\n\n" + "".join(
+        f"**{rule}. Text.**\n" for rule in ("A1", "A10", "W2", "W3", "W4"))
+    mutant = mutants.parse("m", GOOD)._replace(why="Rule A10.")
+    assert mutants.rules_without_mutant(page, [mutant]) == ["A1", "W4"]
