@@ -16,8 +16,6 @@ class Deletion : public ::testing::Test {
   protected:
     static LockService open(const std::string& uri, const std::string& label = {}) {
         ServiceOptions options;
-        options.node_timeout = std::chrono::seconds(30);
-        options.connect_timeout = std::chrono::seconds(30);
         options.label = label;
         return LockService::open({uri}, options).value_or_throw();
     }

@@ -33,9 +33,9 @@ class CallerLoopTest : public FiveRedis {
         }
         EXPECT_EQ(uv_loop_close(&loop_), 0) << "handles of ours are left in the caller's loop";
     }
-    void open(ServiceOptions options = patient()) {
+    void open(ServiceOptions options = {}) {
         options.loop = &loop_;
-        service_.emplace(open_service(uris(), std::move(options)));
+        service_.emplace(service_on(uris(), std::move(options)));
     }
     /// Runs the loop until the service is closed. If the loop never ends, the test times out.
     void run() { EXPECT_EQ(uv_run(&loop_, UV_RUN_DEFAULT), 0); }
@@ -81,7 +81,7 @@ TEST_F(CallerLoopTest, a_cycle_by_callbacks_runs_in_the_loop) {
 }
 
 TEST_F(CallerLoopTest, the_loop_renews_a_lock_until_the_service_is_closed) {
-    open();
+    open(for_short_ttls());
     std::optional<Lock> kept = acquire("r", {.ttl = 1s, .renew = true});
     ASSERT_TRUE(kept.has_value());
     uv_timer_t timer;
@@ -101,7 +101,7 @@ TEST_F(CallerLoopTest, the_loop_renews_a_lock_until_the_service_is_closed) {
 }
 
 TEST_F(CallerLoopTest, waiting_and_contention_work_in_the_loop) {
-    open();
+    open(for_short_ttls());
     std::optional<Lock> first = acquire("r", {.ttl = 1s});
     std::optional<Lock> second = acquire("r", {.ttl = kLongTtl, .wait = 60s});
     ASSERT_TRUE(first && second);
@@ -190,12 +190,14 @@ TEST_F(CallerLoopTest, after_close_every_call_answers_closed_without_the_loop) {
 
 // Hazard 27.
 TEST_F(CallerLoopTest, a_service_destroyed_without_close_still_gives_the_loop_back) {
-    open();
+    ServiceOptions options;
+    options.drain_timeout = 60s;  // So that waiting for it cannot be mistaken for a slow machine.
+    open(options);
     std::optional<Lock> kept = acquire("r", {.ttl = kLongTtl});
     for (int i = 0; i < kNodes; ++i) server(i).freeze();
     const Stopwatch watch;
     service_.reset();
-    EXPECT_LT(watch.elapsed(), 900ms) << "drain_timeout is 1 s, and nobody may wait for it here";
+    EXPECT_LT(watch.elapsed(), 20s);
     for (int i = 0; i < kNodes; ++i) server(i).resume();
     run();
     EXPECT_FALSE(kept->held());
@@ -205,7 +207,7 @@ TEST_F(CallerLoopTest, a_service_destroyed_without_close_still_gives_the_loop_ba
 }
 
 TEST_F(CallerLoopTest, loss_is_reported_in_the_loop) {
-    open();
+    open(for_short_ttls());
     std::optional<Lock> kept = acquire("r", {.ttl = 1s, .renew = Renewal(50ms, 600ms)});
     ASSERT_TRUE(kept.has_value());
     bool lost = false;

@@ -17,8 +17,7 @@ using ::testing::Not;
 class CliPrefix : public ::testing::Test {
   protected:
     CliEnd with_prefix(const std::vector<std::string>& words) const {
-        std::vector<std::string> args{"--nodes", server.uri(),     "--prefix",
-                                      "app:",    "--node-timeout", "10s"};
+        std::vector<std::string> args{"--nodes", server.uri(), "--prefix", "app:"};
         args.insert(args.end(), words.begin(), words.end());
         Process command(cli_argv(args), cli_options());
         return end_of(command);

@@ -30,9 +30,8 @@ class Contention {
     std::chrono::milliseconds max_ttl() const { return max_ttl_; }
     /// Options for other services in the test, with the same quarantine.
     ServiceOptions options() const {
-        ServiceOptions options = patient();
+        ServiceOptions options = for_short_ttls();
         options.max_ttl = max_ttl_;
-        options.node_timeout = std::chrono::milliseconds(500);
         return options;
     }
     /// Starts more processes. Returns when they have got locks.

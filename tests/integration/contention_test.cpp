@@ -14,7 +14,7 @@ class ContentionTest : public FiveRedis {
     explicit ContentionTest(const char* resources = "3") : contention_(600ms, resources) {}
 
     void contend(std::chrono::seconds at_least, int turns_at_least) {
-        LockService watcher = open_service(uris(), contention_.options());
+        LockService watcher = service_on(uris(), contention_.options());
         contention_.start(8, uris());
         const Stopwatch watch;
         int turns = 0;

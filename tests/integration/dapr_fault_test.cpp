@@ -27,7 +27,7 @@ class DaprFaultTest : public ::testing::Test {
         options.redis_port = back_->port();
         sidecar_ = std::make_unique<DaprSidecar>(options);
         front_ = std::make_unique<FaultProxy>(sidecar_->port());
-        service_.emplace(open_service({through_front()}, brisk()));
+        service_.emplace(service_on({through_front()}, brisk()));
         ASSERT_TRUE(is_ok(service_->nodes().get()));
     }
     static ServiceOptions brisk() {

@@ -80,7 +80,7 @@ TEST_F(DaprTableTest, the_key_says_who_shares_it) {
                                       {"name", "lock||lockstore||r"},
                                       {"none", "lock||r"}}) {
         start({.key_prefix = prefix});
-        LockService service = open_service({sidecar_->uri()});
+        LockService service = service_on({sidecar_->uri()});
         auto lock = service.try_acquire("r", {.ttl = 30s}).get();
         ASSERT_TRUE(is_ok(lock)) << prefix;
         EXPECT_EQ(redis_.command({"GET", key}), lock->token()) << prefix;
@@ -95,7 +95,7 @@ TEST_F(DaprTableTest, the_key_says_who_shares_it) {
 
 TEST_F(DaprTableTest, before_the_port_opens_it_is_unreachable_and_nothing_was_applied) {
     const std::string uri = "dapr://127.0.0.1:" + std::to_string(free_port()) + "/lockstore";
-    LockService service = open_service({uri});
+    LockService service = service_on({uri});
     const auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(fails_with(Errc::no_quorum, lock));
     EXPECT_EQ(lock.error().nodes().at(0).vote, NodeVote::failed);
@@ -104,7 +104,7 @@ TEST_F(DaprTableTest, before_the_port_opens_it_is_unreachable_and_nothing_was_ap
 
 TEST_F(DaprTableTest, the_version_is_the_modules) {
     start();
-    LockService service = open_service({sidecar_->uri()});
+    LockService service = service_on({sidecar_->uri()});
     const auto nodes = service.nodes().get();
     ASSERT_TRUE(is_ok(nodes));
     EXPECT_EQ(nodes->at(0).version, "1.16.0");

@@ -34,7 +34,7 @@ class DaprTest : public ::testing::Test {
     }
     /// The error of an acquire that the sidecar refuses because of a wrong set-up.
     Error rejected(const std::string& uri) {
-        LockService service = open_service({uri});
+        LockService service = service_on({uri});
         const auto lock = service.try_acquire("r").get();
         EXPECT_TRUE(fails_with(Errc::rejected_by_server, lock));
         return lock ? Error(Errc::closed, "") : lock.error();
@@ -83,7 +83,7 @@ TEST_F(DaprTest, the_sidecars_answers_are_those_of_the_table) {
 
 TEST_F(DaprTest, the_key_is_daprs_and_its_value_the_token) {
     start();
-    LockService service = open_service({sidecar_->uri()});
+    LockService service = service_on({sidecar_->uri()});
     auto lock = service.acquire("orders:42", {.ttl = 1500ms}).get();
     ASSERT_TRUE(is_ok(lock));
     EXPECT_EQ(redis_->command({"GET", sidecar_->key("orders:42")}), lock->token());
@@ -96,7 +96,7 @@ TEST_F(DaprTest, the_key_is_daprs_and_its_value_the_token) {
 
 TEST_F(DaprTest, a_sidecars_client_and_we_exclude_each_other) {
     start();
-    LockService service = open_service({sidecar_->uri()});
+    LockService service = service_on({sidecar_->uri()});
     ASSERT_EQ(raw("lock", lock_body("r", "somebody", "30")), R"(200 {"success":true})");
     EXPECT_TRUE(fails_with(Errc::contended, service.try_acquire("r").get()));
     EXPECT_EQ(redis_->command({"GET", sidecar_->key("r")}), "somebody");
@@ -110,7 +110,7 @@ TEST_F(DaprTest, an_unknown_store_is_rejected_with_the_sidecars_words) {
     start();
     const std::string uri = "dapr://127.0.0.1:" + std::to_string(sidecar_->port()) + "/nostore";
     EXPECT_TRUE(says(rejected(uri), {"ERR_LOCK_STORE_NOT_FOUND", "lock store nostore not found"}));
-    LockService service = open_service({uri});
+    LockService service = service_on({uri});
     const auto nodes = service.nodes().get();
     ASSERT_TRUE(is_ok(nodes));
     EXPECT_EQ(nodes->at(0).cause, "the sidecar has no lock component nostore; it has lockstore");
@@ -129,18 +129,18 @@ TEST_F(DaprTest, a_missing_or_wrong_token_is_rejected_and_the_right_one_is_not_s
     EXPECT_TRUE(says(wrong, {"401 invalid api token"}));
     EXPECT_EQ(wrong.to_string().find("wr0ng"), std::string::npos);
     ::setenv("QL_TEST_TOKEN", "s3cret-token", 1);
-    LockService service = open_service({sidecar_->uri("?token_env=QL_TEST_TOKEN")});
+    LockService service = service_on({sidecar_->uri("?token_env=QL_TEST_TOKEN")});
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
     const TempDir dir;
     LockService other =
-        open_service({sidecar_->uri("?token_file=" + dir.write("token", "s3cret-token\n"))});
+        service_on({sidecar_->uri("?token_file=" + dir.write("token", "s3cret-token\n"))});
     EXPECT_TRUE(is_ok(other.try_acquire("s").get()));
     ::unsetenv("QL_TEST_TOKEN");
 }
 
 TEST_F(DaprTest, what_redis_says_behind_it_is_reported) {
     start();
-    LockService service = open_service({sidecar_->uri()});
+    LockService service = service_on({sidecar_->uri()});
     ASSERT_EQ(redis_->command({"CONFIG", "SET", "maxmemory", "1"}), "OK");
     const auto full = service.try_acquire("r").get();
     EXPECT_TRUE(fails_with(Errc::no_quorum, full));
@@ -161,7 +161,7 @@ TEST_F(DaprTest, what_redis_says_behind_it_is_reported) {
 TEST_F(DaprTest, a_key_of_another_type_is_held_by_another) {
     start();
     ASSERT_EQ(redis_->command({"LPUSH", sidecar_->key("r"), "x"}), "1");
-    LockService service = open_service({sidecar_->uri()});
+    LockService service = service_on({sidecar_->uri()});
     EXPECT_TRUE(fails_with(Errc::contended, service.try_acquire("r").get()));
     EXPECT_TRUE(is_ok(service.try_acquire("other").get())) << "the node still votes";
     EXPECT_TRUE(is_ok(service.close().get()));
@@ -175,8 +175,8 @@ TEST_F(DaprTest, sidecars_of_two_applications_exclude_each_other_only_without_th
     options.redis_port = redis_->port();
     options.app_id = "another";
     DaprSidecar another(options);
-    LockService ours = open_service({sidecar_->uri()});
-    LockService theirs = open_service({another.uri()});
+    LockService ours = service_on({sidecar_->uri()});
+    LockService theirs = service_on({another.uri()});
     auto lock = ours.try_acquire("r").get();
     ASSERT_TRUE(is_ok(lock));
     EXPECT_TRUE(is_ok(theirs.try_acquire("r").get()));
@@ -185,8 +185,8 @@ TEST_F(DaprTest, sidecars_of_two_applications_exclude_each_other_only_without_th
     DaprSidecar shared(options);
     options.app_id = "third";
     DaprSidecar third(options);
-    LockService one = open_service({shared.uri()});
-    LockService two = open_service({third.uri()});
+    LockService one = service_on({shared.uri()});
+    LockService two = service_on({third.uri()});
     auto held = one.try_acquire("r").get();
     ASSERT_TRUE(is_ok(held));
     EXPECT_TRUE(fails_with(Errc::contended, two.try_acquire("r").get()));
@@ -208,8 +208,7 @@ TEST(DaprSet, several_sidecars_must_be_said_to_be_independent) {
 
 // If a quorum of the nodes can extend, the service can extend too.
 TEST(DaprSet, one_dapr_node_among_others_does_not_take_extending_away) {
-    LockService service =
-        open_service({"memory:?name=a", "memory:?name=b", "dapr://127.0.0.1:1/a"});
+    LockService service = service_on({"memory:?name=a", "memory:?name=b", "dapr://127.0.0.1:1/a"});
     auto lock = service.acquire("r", {.renew = true}).get();
     ASSERT_TRUE(is_ok(lock));
     EXPECT_TRUE(is_ok(lock->extend(40s).get()));

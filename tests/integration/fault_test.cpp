@@ -19,11 +19,9 @@ struct Harm {
 
 void PrintTo(const Harm& c, std::ostream* out) { *out << fault_name(c.fault); }
 
-constexpr auto kNodeTimeout = 300ms;
-
 ServiceOptions brisk() {
-    ServiceOptions options = patient();
-    options.node_timeout = kNodeTimeout;
+    ServiceOptions options;
+    options.node_timeout = 500ms;  // The default would grow to let the delayed nodes vote.
     options.connect_timeout = 2s;
     // A server that is first reached after the fault may seem to have started after the others,
     // because uptimes are in whole seconds.
@@ -58,7 +56,7 @@ class FaultTest : public FiveRedis, public ::testing::WithParamInterface<Harm> {
 
 // Hazards 9, 10 and 11.
 TEST_P(FaultTest, on_one_node_of_five_no_call_fails) {
-    LockService service = open_service(uris_, brisk());
+    LockService service = service_on(uris_, brisk());
     ASSERT_TRUE(is_ok(service.nodes().get()));
     begin(1);
     for (int i = 0; i < 30; ++i) {
@@ -75,7 +73,7 @@ TEST_P(FaultTest, on_one_node_of_five_no_call_fails) {
 
 TEST_P(FaultTest, on_one_node_from_the_start_no_call_fails) {
     begin(4);
-    LockService service = open_service(uris_, brisk());
+    LockService service = service_on(uris_, brisk());
     for (int i = 0; i < 10; ++i) {
         auto lock = service.try_acquire("r", {.ttl = kLongTtl}).get();
         ASSERT_TRUE(is_ok(lock)) << "cycle " << i;
@@ -88,7 +86,7 @@ TEST_P(FaultTest, on_one_node_from_the_start_no_call_fails) {
 
 // Hazard 20: each node's cause is one readable line.
 TEST_P(FaultTest, on_three_nodes_of_five_there_is_no_quorum_in_time) {
-    LockService service = open_service(uris_, brisk());
+    LockService service = service_on(uris_, brisk());
     ASSERT_TRUE(is_ok(service.nodes().get()));
     for (int i : {0, 2, 3}) begin(i);
     const Stopwatch watch;

@@ -32,8 +32,8 @@ class FenceTest : public ::testing::TestWithParam<int> {};
 TEST_P(FenceTest, grow_with_every_grant_also_when_a_server_loses_its_data) {
     const auto servers = start_servers(GetParam());
     // Two services, because the numbers come from the servers and not from a client.
-    LockService one = open_service(uris_of(servers));
-    LockService other = open_service(uris_of(servers));
+    LockService one = service_on(uris_of(servers));
+    LockService other = service_on(uris_of(servers));
     std::uint64_t last = 0;
     for (std::size_t i = 0; i < 30; ++i) {
         auto lock = (i % 2 == 0 ? one : other).acquire("r", {.ttl = 30s, .wait = 30s}).get();
@@ -59,7 +59,7 @@ TEST(Fences, need_a_second_round_only_where_the_counters_stand_apart) {
         std::chrono::duration_cast<std::chrono::microseconds>(wall + 1s).count();
     ASSERT_EQ(servers[0]->command({"SET", kCounter, std::to_string(now - 100)}), "OK");
     ASSERT_EQ(servers[1]->command({"SET", kCounter, std::to_string(now)}), "OK");
-    LockService service = open_service(uris_of(servers));
+    LockService service = service_on(uris_of(servers));
     const auto scripts_of_an_acquire = [&](const std::string& resource, std::uint64_t fence) {
         const long before = scripts_run(servers);
         auto lock = service.try_acquire(resource, {.ttl = 30s}).get();
@@ -78,7 +78,7 @@ TEST(Fences, need_a_second_round_only_where_the_counters_stand_apart) {
 // Rule F7. A busy machine may delay any question beyond its proposal, but not every one.
 TEST(Fences, a_new_name_needs_no_second_round) {
     const auto servers = start_servers(2);
-    LockService service = open_service(uris_of(servers));
+    LockService service = service_on(uris_of(servers));
     int in_one_round = 0;
     for (int i = 0; i < 1000 && in_one_round < 20; ++i) {
         const long before = scripts_run(servers);
@@ -93,7 +93,7 @@ TEST(Fences, a_new_name_needs_no_second_round) {
 // Rule F9. In between, another client uses a name, or still holds it.
 TEST(Fences, new_names_need_no_script_and_known_ones_still_count) {
     const auto servers = start_servers(2);
-    LockService service = open_service(uris_of(servers)), other = open_service(uris_of(servers));
+    LockService service = service_on(uris_of(servers)), other = service_on(uris_of(servers));
     int names = 0;
     const auto lock_until_no_script_runs = [&] {
         for (int i = 0; i < 10'000; ++i) {
@@ -119,7 +119,7 @@ TEST(Fences, new_names_need_no_script_and_known_ones_still_count) {
 // Rule F4
 TEST(Fences, a_name_leaves_its_counter_for_two_minutes) {
     const auto servers = start_servers(3);
-    LockService service = open_service(uris_of(servers));
+    LockService service = service_on(uris_of(servers));
     auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(is_ok(lock));
     for (const auto& server : servers) {
@@ -132,7 +132,7 @@ TEST(Fences, a_name_leaves_its_counter_for_two_minutes) {
 
 TEST(Fences, a_counter_of_another_type_is_one_clear_error_and_leaves_no_key) {
     RedisServer server;
-    LockService service = open_service({server.uri()});
+    LockService service = service_on({server.uri()});
     for (const std::vector<std::string>& foreign :
          {std::vector<std::string>{"RPUSH", kCounter, "x"},
           {"SET", kCounter, "x"},
@@ -157,7 +157,7 @@ TEST(Fences, a_counter_of_another_type_is_one_clear_error_and_leaves_no_key) {
 
 TEST(Fences, a_full_server_refuses_and_leaves_no_key) {
     RedisServer server;
-    LockService service = open_service({server.uri()});
+    LockService service = service_on({server.uri()});
     ASSERT_TRUE(is_ok(service.nodes().get()));
     ASSERT_EQ(server.command({"CONFIG", "SET", "maxmemory", "1"}), "OK");
     auto lock = service.try_acquire("r").get();
@@ -171,7 +171,7 @@ TEST(Fences, a_full_server_refuses_and_leaves_no_key) {
 TEST(Fences, a_user_that_may_not_write_the_counter_gets_no_lock) {
     RedisServer server;
     ASSERT_EQ(server.command({"ACL", "SETUSER", "locker", "on", ">pw", "~r", "+@all"}), "OK");
-    LockService service = open_service({"redis://locker:pw@" + server.label()});
+    LockService service = service_on({"redis://locker:pw@" + server.label()});
     auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(fails_with(Errc::rejected_by_server, lock));
     EXPECT_TRUE(says(lock.error(), {"quorumlock:fence:*"}));
@@ -188,7 +188,7 @@ TEST(Fences, need_no_more_than_the_documented_rights) {
                               "+time",   "+evalsha",  "+eval", "+script|load",
                               "+client", "+info"}),
               "OK");
-    LockService service = open_service({"redis://locks:pw@" + server.label()});
+    LockService service = service_on({"redis://locks:pw@" + server.label()});
     auto lock = service.try_acquire("r", {.ttl = 30s}).get();
     ASSERT_TRUE(is_ok(lock));
     EXPECT_GT(lock->fence(), 0U);

@@ -21,7 +21,7 @@ namespace quorumlock::testing {
 /// For tests that restart or promote servers, or have few voting servers, and need their votes at
 /// once.
 inline ServiceOptions unguarded() {
-    ServiceOptions options = patient();
+    ServiceOptions options;
     options.restart_guard = RestartGuard::off;
     return options;
 }

@@ -16,55 +16,49 @@ using FrozenNodeTest = FiveRedis;
 
 namespace {
 
-/// The median time of `count` cycles. All of them must succeed.
-std::chrono::microseconds median_cycle(LockService& service, int count) {
-    std::vector<std::chrono::microseconds> took;
+/// All of them must succeed.
+void run_cycles(LockService& service, int count) {
     for (int i = 0; i < count; ++i) {
-        const auto start = std::chrono::steady_clock::now();
-        auto lock = service.acquire("r", {.ttl = 30s}).get();
-        EXPECT_TRUE(is_ok(lock));
-        if (!lock) break;
+        auto lock = service.acquire("r").get();
+        ASSERT_TRUE(is_ok(lock));
         EXPECT_TRUE(is_ok(lock->release().get()));
-        took.push_back(std::chrono::duration_cast<std::chrono::microseconds>(
-            std::chrono::steady_clock::now() - start));
     }
-    if (took.empty()) return {};
-    std::nth_element(took.begin(), took.begin() + static_cast<std::ptrdiff_t>(took.size() / 2),
-                     took.end());
-    return took[took.size() / 2];
 }
 
 }  // namespace
 
 TEST_F(FrozenNodeTest, two_frozen_nodes_slow_no_cycle) {
-    ServiceOptions options = patient();
-    options.node_timeout = 500ms;
-    LockService service = open_service(uris(), options);
-    (void)median_cycle(service, 20);
+    ServiceOptions options;
+    options.node_timeout = 25s;  // So a single wait for a frozen node shows, on any machine.
+    LockService service = service_on(uris(), options);
+    LockService with_defaults = service_on(uris());
+    run_cycles(service, 20);
+    run_cycles(with_defaults, 20);
     server(0).freeze();
     server(3).freeze();
-    // If every second cycle waited for a frozen node, the median would be half a second.
-    EXPECT_LT(median_cycle(service, 200), 250ms);
-    EXPECT_TRUE(is_ok(service.inspect("x").get()));
+    const Stopwatch watch;
+    run_cycles(service, 200);
+    EXPECT_LT(watch.elapsed(), 25s);
+    run_cycles(with_defaults, 20);
+    EXPECT_TRUE(is_ok(with_defaults.inspect("x").get()));
 }
 
 TEST_F(FrozenNodeTest, the_backlog_to_a_frozen_node_is_bounded) {
-    ServiceOptions options = patient();
-    options.node_timeout = 500ms;
+    ServiceOptions options;
     options.max_backlog = 16;
     // Also how long a node may be unresponsive before it is probed.
     options.connect_timeout = 1s;
-    LockService service = open_service(uris(), options);
+    LockService service = service_on(uris(), options);
     ASSERT_TRUE(is_ok(service.nodes().get()));
     server(2).freeze();
-    (void)median_cycle(service, 500);
+    run_cycles(service, 500);
     // At most sixteen acquires, each with reserved space for its undo, and a probe.
     EXPECT_LE(info_of(service, server(2).label()).backlog, 2U * 16U + 2U);
     EXPECT_TRUE(eventually([&] {
         const NodeInfo info = info_of(service, server(2).label());
         return !info.ready && !info.cause.empty();
     }));
-    (void)median_cycle(service, 500);
+    run_cycles(service, 500);
     EXPECT_LE(info_of(service, server(2).label()).backlog, 2U * 16U + 2U);
     server(2).resume();
     EXPECT_TRUE(eventually([&] { return info_of(service, server(2).label()).ready; }));
@@ -72,10 +66,9 @@ TEST_F(FrozenNodeTest, the_backlog_to_a_frozen_node_is_bounded) {
 }
 
 TEST_F(FrozenNodeTest, memory_stays_where_it_is_beside_a_frozen_node) {
-    ServiceOptions options = patient();
-    options.node_timeout = 100ms;
+    ServiceOptions options;
     options.connect_timeout = 500ms;
-    LockService service = open_service(uris(), options);
+    LockService service = service_on(uris(), options);
     server(2).freeze();
     const auto work = [&](std::chrono::milliseconds time) {
         std::vector<std::thread> threads;
@@ -107,10 +100,9 @@ TEST_F(FrozenNodeTest, memory_stays_where_it_is_beside_a_frozen_node) {
 
 // Hazard 11: every operation has its own time limit.
 TEST_F(FrozenNodeTest, every_verb_ends_when_a_majority_is_frozen) {
-    ServiceOptions options = patient();
-    options.node_timeout = 200ms;
+    ServiceOptions options;
     options.drain_timeout = 200ms;
-    LockService service = open_service(uris(), options);
+    LockService service = service_on(uris(), options);
     auto lock = service.acquire("r", {.ttl = 30s}).get();
     ASSERT_TRUE(is_ok(lock));
     for (int i : {0, 1, 2}) server(i).freeze();
@@ -142,9 +134,8 @@ TEST_F(FrozenNodeTest, every_verb_ends_when_a_majority_is_frozen) {
 
 // A lease starts when it is applied. So what a frozen node applies when it wakes up must be undone.
 TEST_F(FrozenNodeTest, a_node_that_wakes_up_keeps_nothing_of_what_it_applied_late) {
-    ServiceOptions options = patient();
-    options.node_timeout = 100ms;
-    LockService service = open_service(uris(), options);
+    ServiceOptions options;
+    LockService service = service_on(uris(), options);
     ASSERT_TRUE(is_ok(service.nodes().get()));
     for (int i = 0; i < kNodes; ++i) server(i).freeze();
     auto lock = service.try_acquire("r", {.ttl = 30s}).get();
@@ -162,11 +153,11 @@ TEST_F(FrozenNodeTest, a_node_that_wakes_up_keeps_nothing_of_what_it_applied_lat
 
 // Hazard 27.
 TEST_F(FrozenNodeTest, destructors_do_not_block_on_frozen_nodes) {
-    ServiceOptions options = patient();
+    ServiceOptions options;
     options.drain_timeout = 300ms;
     const Stopwatch all;
     {
-        LockService service = open_service(uris(), options);
+        LockService service = service_on(uris(), options);
         auto lock = service.acquire("r", {.ttl = 30s}).get();
         ASSERT_TRUE(is_ok(lock));
         for (int i = 0; i < kNodes; ++i) server(i).freeze();

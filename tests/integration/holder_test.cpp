@@ -32,7 +32,6 @@ TEST_F(HolderTest, a_key_of_another_program_is_explained) {
     }
     std::vector<std::string> warnings;
     ServiceOptions options = unguarded();
-    options.node_timeout = 10s;
     options.on_warning = [&](std::string_view text) { warnings.emplace_back(text); };
     {
         LockService locks = LockService::open(uris(), options).value();

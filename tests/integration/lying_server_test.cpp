@@ -205,7 +205,7 @@ class LyingServers : public ::testing::TestWithParam<Case> {
             uris.push_back(servers_.back()->uri());
         }
         ServiceOptions options;
-        options.node_timeout = 2s;
+        options.node_timeout = 2s;  // A huge reply must be judged, and not time out.
         options.connect_timeout = 3s;
         options.drain_timeout = 50ms;
         // A new run_id of a lying server must not count as a restart.

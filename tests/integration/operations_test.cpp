@@ -72,7 +72,7 @@ class OperationsByScript : public Operations {
 class LongLock {
   public:
     LongLock(const std::vector<std::string>& uris, const Contention& contention)
-        : service_(open_service(uris, contention.options())),
+        : service_(service_on(uris, contention.options())),
           lock_(service_.acquire("long", {.ttl = contention.max_ttl(), .wait = 20s, .renew = true})
                     .get()) {
         EXPECT_TRUE(is_ok(lock_));

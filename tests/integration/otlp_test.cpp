@@ -93,7 +93,6 @@ TEST_F(OtlpTest, spans_of_a_service_arrive_with_all_they_say) {
     OtlpReceiver receiver;
     const auto exporter = open(to(receiver.endpoint()));
     ServiceOptions options;
-    options.node_timeout = 20s;
     options.observer = exporter;
     {
         auto locks = LockService::open({"memory:"}, options);

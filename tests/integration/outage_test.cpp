@@ -14,7 +14,7 @@ using OutageTest = FiveRedis;
 TEST_F(OutageTest, two_dead_nodes_of_five_fail_nothing) {
     server(1).kill9();
     server(4).kill9();
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     for (int i = 0; i < 50; ++i) {
         auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
         ASSERT_TRUE(is_ok(lock));
@@ -27,7 +27,7 @@ TEST_F(OutageTest, two_dead_nodes_of_five_fail_nothing) {
 
 // Hazard 20: an outage is reported as one, for each node, and soon.
 TEST_F(OutageTest, three_dead_nodes_are_no_quorum_naming_each_cause) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     ASSERT_TRUE(is_ok(service.nodes().get()));
     for (int i : {0, 2, 3}) server(i).kill9();
     const Stopwatch watch;
@@ -51,7 +51,7 @@ TEST_F(OutageTest, three_dead_nodes_are_no_quorum_naming_each_cause) {
 
 TEST_F(OutageTest, no_quorum_from_the_start_is_reported_without_waiting_for_the_dead) {
     for (int i : {0, 2, 3}) server(i).kill9();
-    LockService service = open_service(uris(), unguarded());
+    LockService service = service_on(uris(), unguarded());
     const Stopwatch watch;
     auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
     EXPECT_LT(watch.elapsed(), 8s);
@@ -65,7 +65,7 @@ TEST_F(OutageTest, no_quorum_from_the_start_is_reported_without_waiting_for_the_
 
 TEST_F(OutageTest, a_waiter_gets_the_lock_when_the_nodes_come_back) {
     for (int i : {0, 2, 3}) server(i).kill9();
-    LockService service = open_service(uris(), unguarded());
+    LockService service = service_on(uris(), unguarded());
     auto waiting = service.acquire("r", {.ttl = kLongTtl, .wait = 60s});
     EXPECT_TRUE(fails_with(Errc::no_quorum, service.try_acquire("r").get()));
     for (int i : {0, 2, 3}) server(i).restart();
@@ -76,7 +76,7 @@ TEST_F(OutageTest, a_waiter_gets_the_lock_when_the_nodes_come_back) {
 
 // Hazard 5: the grants of a lost round are undone.
 TEST_F(OutageTest, a_partial_win_leaves_nothing_on_any_node) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     for (int i : {0, 1, 2}) {
         ASSERT_EQ(server(i).command({"SET", "r", "foreign", "NX", "PX", "60000"}), "OK");
     }
@@ -93,7 +93,7 @@ TEST_F(OutageTest, a_partial_win_leaves_nothing_on_any_node) {
 TEST_F(OutageTest, a_tie_of_an_even_number_settles_and_is_undone) {
     std::vector<std::string> four = uris();
     four.pop_back();
-    LockService service = open_service(four);
+    LockService service = service_on(four);
     for (int i : {0, 1}) {
         ASSERT_EQ(server(i).command({"SET", "r", "foreign", "NX", "PX", "60000"}), "OK");
     }
@@ -106,14 +106,14 @@ TEST_F(OutageTest, a_tie_of_an_even_number_settles_and_is_undone) {
 
 // Hazard 6, without a broken connection: one connection to each node keeps the commands in order.
 TEST_F(OutageTest, attempts_dropped_at_once_are_undone_in_order) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     for (int i = 0; i < 200; ++i) (void)service.try_acquire("r", {.ttl = kLongTtl});
     EXPECT_TRUE(is_ok(service.inspect("r").get()));
     EXPECT_TRUE(clean("r"));
 }
 
 TEST_F(OutageTest, nodes_killed_in_the_middle_of_acquires_leave_whole_answers) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     std::atomic<bool> stop{false};
     std::atomic<int> won{0};
     std::vector<std::thread> threads;
@@ -141,7 +141,7 @@ TEST_F(OutageTest, nodes_killed_in_the_middle_of_acquires_leave_whole_answers) {
 }
 
 TEST_F(OutageTest, a_restarted_node_votes_again) {
-    LockService service = open_service(uris(), unguarded());
+    LockService service = service_on(uris(), unguarded());
     ASSERT_TRUE(is_ok(service.nodes().get()));
     const std::string before = info_of(service, server(2).label()).run_id;
     server(2).restart();
@@ -159,7 +159,7 @@ TEST_F(OutageTest, a_restarted_node_votes_again) {
 // Hazard 14: lost votes are restored, unless another client has the key. Three of those cost the
 // lock, and the error says so.
 TEST_F(OutageTest, extend_needs_a_quorum_of_nodes_that_still_hold_the_key) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
     ASSERT_TRUE(is_ok(lock));
     ASSERT_TRUE(eventually([&] { return holding("r") == 5; }));
@@ -180,7 +180,7 @@ TEST_F(OutageTest, extend_needs_a_quorum_of_nodes_that_still_hold_the_key) {
 
 // Hazard 16: a failed extension does not end the lock.
 TEST_F(OutageTest, an_extension_without_a_quorum_keeps_the_lock_until_its_end) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
     ASSERT_TRUE(is_ok(lock));
     const Instant end = lock->validity_end();
@@ -193,9 +193,9 @@ TEST_F(OutageTest, an_extension_without_a_quorum_keeps_the_lock_until_its_end) {
 
 // Hazard 16 with renewal: rule E6 tries again, and succeeds when the nodes are back.
 TEST_F(OutageTest, renewal_survives_an_outage_shorter_than_the_validity) {
-    ServiceOptions options = patient();
-    options.node_timeout = 200ms;
-    LockService service = open_service(uris(), options);
+    ServiceOptions options;
+    options.node_timeout = 200ms;  // Renewals must time out within the short outage.
+    LockService service = service_on(uris(), options);
     auto lock = service.acquire("r", {.ttl = kLongTtl, .renew = Renewal(50ms)}).get();
     ASSERT_TRUE(is_ok(lock));
     for (int i : {0, 1, 2}) server(i).freeze();
@@ -210,7 +210,7 @@ TEST_F(OutageTest, renewal_survives_an_outage_shorter_than_the_validity) {
 
 // Hazard 17: rule L1, when every node hangs.
 TEST_F(OutageTest, loss_is_reported_by_our_own_clock_when_all_nodes_hang) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris(), for_short_ttls());
     auto lock = service.acquire("r", {.ttl = 1s, .renew = true}).get();
     ASSERT_TRUE(is_ok(lock));
     std::atomic<bool> notified{false};

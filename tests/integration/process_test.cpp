@@ -41,7 +41,7 @@ int in_child(const std::function<int()>& body) {
 }  // namespace
 
 TEST_F(ProcessTest, in_a_forked_child_every_call_answers_closed) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
     ASSERT_TRUE(is_ok(lock));
     const std::string token(lock->token());
@@ -70,7 +70,7 @@ TEST_F(ProcessTest, in_a_forked_child_every_call_answers_closed) {
 
 // Both calls lock a mutex that a thread of the parent may hold during the fork.
 TEST_F(ProcessTest, a_forked_child_never_waits_for_a_thread_that_it_does_not_have) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     const auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
     ASSERT_TRUE(is_ok(lock));
     std::vector<std::jthread> busy;
@@ -92,7 +92,7 @@ TEST_F(ProcessTest, a_forked_child_never_waits_for_a_thread_that_it_does_not_hav
 }
 
 TEST_F(ProcessTest, the_open_operations_of_the_parent_end_in_a_forked_child) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     const auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
     std::stop_source stop;
     const AcquireOptions waits{.wait = kLongTtl};
@@ -119,7 +119,7 @@ TEST_F(ProcessTest, exit_in_a_callback_releases_the_locks_of_a_global_service) {
     if (child == 0) {
         ::alarm(60);
         static std::optional<LockService> global;
-        global.emplace(open_service(uris()));
+        global.emplace(service_on(uris()));
         static std::optional<Lock> held;
         global->acquire("r", {.ttl = kLongTtl}).then([](Result<Lock> lock) {
             if (!lock) std::abort();
@@ -135,7 +135,7 @@ TEST_F(ProcessTest, exit_in_a_callback_releases_the_locks_of_a_global_service) {
 }
 
 TEST_F(ProcessTest, in_a_forked_child_locks_by_name_are_closed_and_left_alone) {
-    std::optional<NamedLocks> locks(NamedLocks::open(uris(), patient()).value());
+    std::optional<NamedLocks> locks(NamedLocks::open(uris()).value());
     ASSERT_TRUE(locks->try_acquire("r", kLongTtl).get().value());
     const auto closed = [](const auto& result) {
         return !result.has_value() && result.error().code() == Errc::closed;
@@ -158,7 +158,7 @@ TEST_F(ProcessTest, in_a_forked_child_locks_by_name_are_closed_and_left_alone) {
 }
 
 TEST_F(ProcessTest, a_forked_childs_destructors_do_not_touch_the_parents_lock) {
-    std::optional<LockService> service(open_service(uris()));
+    std::optional<LockService> service(service_on(uris()));
     auto got = service->acquire("r", {.ttl = kLongTtl}).get();
     ASSERT_TRUE(is_ok(got));
     std::optional<Lock> lock(std::move(got).value());
@@ -178,7 +178,7 @@ TEST_F(ProcessTest, a_forked_childs_destructors_do_not_touch_the_parents_lock) {
 
 TEST_F(ProcessTest, a_child_may_open_a_service_of_its_own) {
     EXPECT_EQ(in_child([&] {
-                  LockService service = open_service(uris());
+                  LockService service = service_on(uris());
                   return service.try_acquire("r", {.ttl = 30s}).get() ? 0 : 1;
               }),
               0);
@@ -193,7 +193,7 @@ TEST_F(ProcessTest, servers_that_die_under_our_writes_raise_no_sigpipe) {
     if (child == 0) {
         ::alarm(60);
         ::signal(SIGPIPE, SIG_DFL);
-        LockService service = open_service(uris());
+        LockService service = service_on(uris());
         bool ok = service.try_acquire("r").get().has_value();
         ok = ::write(go[1], "x", 1) == 1 && ok;
         // All servers die meanwhile, so the last rounds write to closed connections.
@@ -219,7 +219,7 @@ TEST_F(ProcessTest, descriptors_are_not_inherited_by_programs_we_start) {
     const std::vector<std::string> list = {"sh", "-c", "ls /proc/self/fd | wc -l"};
     Process before(list);
     ASSERT_TRUE(before.wait());
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
     ASSERT_TRUE(is_ok(lock));
     Process after(list);
@@ -237,7 +237,7 @@ TEST_F(ProcessTest, a_closed_service_gives_its_descriptors_and_threads_back) {
         return entries;
     };
     const auto use_one = [&] {
-        LockService service = open_service(uris());
+        LockService service = service_on(uris());
         EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
     };
     // The first service also opens what the process keeps, for example for name look-ups.

@@ -11,9 +11,8 @@ using namespace std::chrono_literals;
 namespace {
 
 ServiceOptions quarantined_by(RestartGuard mode) {
-    ServiceOptions options = patient();
+    ServiceOptions options = for_short_ttls();
     options.restart_guard = mode;
-    options.node_timeout = 500ms;
     return options;
 }
 
@@ -49,9 +48,9 @@ void expect_duplicate(LockService& service, const std::string& one, const std::s
 // Two of three servers hold the lock. One of them hangs, and the other has forgotten the lock.
 TEST_F(QuarantineTest, a_server_restarted_empty_does_not_vote_for_another) {
     // It does not put its key back.
-    LockService holder = open_service(uris_of(servers_), quarantined_by(RestartGuard::off));
-    LockService other = open_service(uris_of(servers_), quarantined_by(RestartGuard::automatic));
-    LockService careless = open_service(uris_of(servers_), quarantined_by(RestartGuard::off));
+    LockService holder = service_on(uris_of(servers_), quarantined_by(RestartGuard::off));
+    LockService other = service_on(uris_of(servers_), quarantined_by(RestartGuard::automatic));
+    LockService careless = service_on(uris_of(servers_), quarantined_by(RestartGuard::off));
     for (LockService* service : {&other, &careless}) ASSERT_TRUE(is_ok(service->nodes().get()));
     auto lock = holder.acquire("r", {.ttl = 30s}).get();
     ASSERT_TRUE(is_ok(lock));
@@ -73,11 +72,11 @@ TEST_F(QuarantineTest, a_server_restarted_empty_does_not_vote_for_another) {
 }
 
 TEST_F(QuarantineTest, the_first_start_of_all_works_at_once_unless_strict) {
-    LockService service = open_service(uris_of(servers_), quarantined_by(RestartGuard::automatic));
+    LockService service = service_on(uris_of(servers_), quarantined_by(RestartGuard::automatic));
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
     ServiceOptions options = quarantined_by(RestartGuard::strict);
     options.max_ttl = 1s;  // for a quarantine of a little more than two seconds
-    LockService strict = open_service(uris_of(servers_), options);
+    LockService strict = service_on(uris_of(servers_), options);
     auto lock = strict.try_acquire("s", {.ttl = 1s}).get();
     ASSERT_TRUE(fails_with(Errc::no_quorum, lock));
     EXPECT_TRUE(says(lock.error(), {"started recently, and may have lost its locks"}));
@@ -98,7 +97,7 @@ TEST_F(QuarantineTest, the_first_start_is_reported_once) {
     {
         ServiceOptions options = quarantined_by(RestartGuard::automatic);
         options.observer = notices;
-        LockService service = open_service(uris_of(servers_), options);
+        LockService service = service_on(uris_of(servers_), options);
         for (int i = 0; i < 3; ++i) EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
         // This is not a first start any more, so it is quarantined, without a notice.
         server(0).restart();
@@ -112,7 +111,7 @@ TEST_F(QuarantineTest, the_first_start_is_reported_once) {
 
 TEST_F(QuarantineTest, an_application_may_start_before_its_servers) {
     for (const auto& one : servers_) one->kill9();
-    LockService service = open_service(uris_of(servers_), quarantined_by(RestartGuard::automatic));
+    LockService service = service_on(uris_of(servers_), quarantined_by(RestartGuard::automatic));
     EXPECT_TRUE(fails_with(Errc::no_quorum, service.try_acquire("r").get()));
     auto waiting = service.acquire("r", {.ttl = 10s, .wait = 30s});
     for (const auto& one : servers_) one->restart();
@@ -121,8 +120,8 @@ TEST_F(QuarantineTest, an_application_may_start_before_its_servers) {
 
 TEST_F(QuarantineTest, the_only_server_goes_on_after_a_restart_unless_strict) {
     const std::vector<std::string> one{server(0).uri()};
-    LockService service = open_service(one, quarantined_by(RestartGuard::automatic));
-    LockService strict = open_service(one, quarantined_by(RestartGuard::strict));
+    LockService service = service_on(one, quarantined_by(RestartGuard::automatic));
+    LockService strict = service_on(one, quarantined_by(RestartGuard::strict));
     ASSERT_TRUE(is_ok(service.try_acquire("before").get()));
     server(0).restart();
     EXPECT_TRUE(is_ok(service.acquire("s", {.ttl = 30s, .wait = 10s}).get()));
@@ -136,8 +135,8 @@ TEST_F(QuarantineTest, the_only_server_goes_on_after_a_restart_unless_strict) {
 // always`.
 TEST(QuarantineWithData, a_lock_outlives_the_restart_of_all_servers) {
     const auto servers = start_servers(3, {.config = {"appendonly yes", "appendfsync always"}});
-    LockService service = open_service(uris_of(servers), quarantined_by(RestartGuard::automatic));
-    LockService other = open_service(uris_of(servers), quarantined_by(RestartGuard::strict));
+    LockService service = service_on(uris_of(servers), quarantined_by(RestartGuard::automatic));
+    LockService other = service_on(uris_of(servers), quarantined_by(RestartGuard::strict));
     auto lock = service.acquire("r", {.ttl = 6s, .wait = 10s, .renew = true}).get();
     ASSERT_TRUE(is_ok(lock));
     const Instant first_end = lock->validity_end();
@@ -154,7 +153,7 @@ TEST_F(QuarantineTest,
     FaultProxy address(server(0).port());
     ServiceOptions options = quarantined_by(RestartGuard::automatic);
     options.max_ttl = 1s;  // for a quarantine of a little more than two seconds
-    LockService service = open_service({address.uri(), server(1).uri(), server(2).uri()}, options);
+    LockService service = service_on({address.uri(), server(1).uri(), server(2).uri()}, options);
     ASSERT_TRUE(eventually([&] { return info_of(service, address.label()).ready; }));
     // Uptimes are in whole seconds. This makes sure that the replica starts after the first
     // connection.
@@ -174,7 +173,7 @@ TEST_F(QuarantineTest,
 TEST_F(QuarantineTest, a_server_by_two_names_is_refused_naming_both) {
     const std::string port = std::to_string(server(0).port());
     LockService service =
-        open_service({"redis://localhost:" + port, "redis://127.0.0.1:" + port, server(1).uri()});
+        service_on({"redis://localhost:" + port, "redis://127.0.0.1:" + port, server(1).uri()});
     expect_duplicate(service, "localhost:" + port, "127.0.0.1:" + port);
     EXPECT_EQ(server(0).dbsize(), "0");
     EXPECT_EQ(server(1).dbsize(), "0");
@@ -182,13 +181,13 @@ TEST_F(QuarantineTest, a_server_by_two_names_is_refused_naming_both) {
 
 TEST_F(QuarantineTest, a_forwarded_port_of_the_same_server_is_refused_naming_both) {
     FaultProxy twin(server(0).port());
-    LockService service = open_service({server(0).uri(), server(1).uri(), twin.uri()});
+    LockService service = service_on({server(0).uri(), server(1).uri(), twin.uri()});
     expect_duplicate(service, server(0).label(), twin.label());
 }
 
 TEST_F(QuarantineTest, one_that_turns_into_another_later_only_loses_its_vote) {
     FaultProxy moving(server(1).port());
-    LockService service = open_service({server(0).uri(), moving.uri(), server(2).uri()});
+    LockService service = service_on({server(0).uri(), moving.uri(), server(2).uri()});
     ASSERT_TRUE(is_ok(service.try_acquire("before").get()));
     ASSERT_TRUE(nothing_left(service, "before"));
     moving.forward_to(server(0).port());

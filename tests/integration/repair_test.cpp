@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 using RepairTest = FiveRedis;
 
 TEST_F(RepairTest, an_extension_puts_back_what_two_nodes_have_lost) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
     ASSERT_TRUE(is_ok(lock));
     ASSERT_TRUE(eventually([&] { return holding("r") == 5; }));
@@ -29,7 +29,7 @@ TEST_F(RepairTest, an_extension_puts_back_what_two_nodes_have_lost) {
 }
 
 TEST_F(RepairTest, what_another_holds_is_left_alone) {
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     auto lock = service.acquire("r", {.ttl = kLongTtl}).get();
     ASSERT_TRUE(is_ok(lock));
     ASSERT_TRUE(eventually([&] { return holding("r") == 5; }));
@@ -80,10 +80,9 @@ class RepairLostVotes : public FiveRedis, public ::testing::WithParamInterface<L
 
 // Four of five servers lose it in total. Without repairing, the third would cost the lock.
 TEST_P(RepairLostVotes, come_back_and_two_servers_restarted_empty_do_not_cost_the_lock) {
-    ServiceOptions options = patient();
+    ServiceOptions options = for_short_ttls();
     options.max_ttl = kTtl;  // the quarantine lasts a good second longer
-    options.node_timeout = 300ms;
-    LockService service = open_service(uris(), options);
+    LockService service = service_on(uris(), options);
     auto lock = service.acquire("r", {.ttl = kTtl}).get();
     ASSERT_TRUE(is_ok(lock));
     ASSERT_TRUE(eventually([&] { return holding("r") == 5; }));
@@ -115,10 +114,9 @@ INSTANTIATE_TEST_SUITE_P(Lost, RepairLostVotes, ::testing::Values(Lost::deleted,
 
 // Three of five servers lose it in total. Without repairing, the third would cost the lock.
 TEST_F(RepairTest, servers_restarted_empty_one_by_one_do_not_cost_the_lock) {
-    ServiceOptions options = patient();
+    ServiceOptions options = for_short_ttls();
     options.max_ttl = 2s;  // the quarantine lasts a good second longer
-    options.node_timeout = 300ms;
-    LockService service = open_service(uris(), options);
+    LockService service = service_on(uris(), options);
     auto lock = service.acquire("r", {.ttl = 2s, .renew = true}).get();
     ASSERT_TRUE(is_ok(lock));
     ASSERT_TRUE(eventually([&] { return holding("r") == 5; }));

@@ -19,11 +19,12 @@ class Restarts : public ::testing::Test {
   protected:
     void start(int count) { servers_ = start_servers(count, {.config = {kDefaultSave}}); }
     RedisServer& server(int i) { return *servers_[static_cast<std::size_t>(i)]; }
-    LockService open(ServiceOptions options = patient()) {
-        return open_service(uris_of(servers_), std::move(options));
+    LockService open(ServiceOptions options = for_short_ttls()) {
+        return service_on(uris_of(servers_), std::move(options));
     }
     /// What a program gets that starts now.
-    std::string new_client_tries(const std::string& name, ServiceOptions options = patient()) {
+    std::string new_client_tries(const std::string& name,
+                                 ServiceOptions options = for_short_ttls()) {
         LockService service = open(std::move(options));
         const auto lock = service.try_acquire(name, {.ttl = 1s}).get();
         return lock ? "granted" : errc_name(lock.error().code());
@@ -102,7 +103,7 @@ TEST_F(Restarts, without_a_record_each_client_must_see_all_new_servers) {
 
 TEST_F(Restarts, clients_with_a_small_max_ttl_wait_for_the_locks_of_others) {
     start(3);
-    ServiceOptions brief = patient(), lasting = patient();
+    ServiceOptions brief = for_short_ttls(), lasting = for_short_ttls();
     brief.max_ttl = 1s;
     lasting.max_ttl = 1h;
     LockService running = open(brief);
@@ -161,7 +162,7 @@ TEST_F(Restarts, keys_come_back_without_a_renewal_and_are_no_votes) {
 
 TEST_F(Restarts, more_locks_than_the_backlog_come_back) {
     start(1);
-    ServiceOptions options = patient();
+    ServiceOptions options = for_short_ttls();
     options.max_backlog = 16;
     LockService service = open(options);
     std::vector<Result<Lock>> locks;
@@ -204,7 +205,7 @@ TEST_F(Restarts, a_holder_keeps_its_lock_on_the_only_server_ahead_of_a_waiter) {
 TEST_F(Restarts, a_holder_that_comes_too_late_to_the_only_server_has_lost_its_lock) {
     start(1);
     FaultProxy way(server(0).port());
-    LockService service = open_service({way.uri()}), other = open();
+    LockService service = service_on({way.uri()}), other = open();
     auto taken = service.try_acquire("taken", {.ttl = 60s}).get();
     auto used = service.try_acquire("used", {.ttl = 60s}).get();
     ASSERT_TRUE(taken && used);

@@ -166,7 +166,7 @@ class ServerErrorTest : public ::testing::TestWithParam<ServerError> {
 
 // Hazard 20.
 TEST_P(ServerErrorTest, the_only_node_says_why_and_works_again_afterwards) {
-    LockService service = open_service({broken_.uri()}, unguarded());
+    LockService service = service_on({broken_.uri()}, unguarded());
     ASSERT_TRUE(is_ok(service.try_acquire("before").get()));
     ASSERT_TRUE(nothing_left(service, "before"));
     GetParam().begin(broken_, admin_);
@@ -189,7 +189,7 @@ TEST_P(ServerErrorTest, one_node_of_five_costs_only_its_vote) {
     auto others = start_servers(4);
     auto uris = uris_of(others);
     uris.push_back(broken_.uri());
-    LockService service = open_service(uris);
+    LockService service = service_on(uris);
     ASSERT_TRUE(is_ok(service.nodes().get()));
     GetParam().begin(broken_, admin_);
     for (int i = 0; i < 20; ++i) {
@@ -214,7 +214,7 @@ INSTANTIATE_TEST_SUITE_P(Answers, ServerErrorTest,
 // A full server must still release locks.
 TEST(OneServerTest, a_full_server_still_extends_and_releases) {
     RedisServer server;
-    LockService service = open_service({server.uri()});
+    LockService service = service_on({server.uri()});
     auto lock = service.acquire("r", {.ttl = 30s}).get();
     ASSERT_TRUE(is_ok(lock));
     ASSERT_EQ(server.command({"CONFIG", "SET", "maxmemory", "1"}), "OK");
@@ -225,7 +225,7 @@ TEST(OneServerTest, a_full_server_still_extends_and_releases) {
 
 TEST(OneServerTest, a_key_of_another_type_refuses_and_is_left_alone) {
     RedisServer server;
-    LockService service = open_service({server.uri()});
+    LockService service = service_on({server.uri()});
     ASSERT_EQ(server.command({"RPUSH", "r", "an", "innocent", "list"}), "3");
     EXPECT_TRUE(fails_with(Errc::contended, service.try_acquire("r").get()));
     auto waited = service.acquire("r", {.ttl = 30s, .wait = 300ms}).get();
@@ -244,7 +244,7 @@ TEST(OneServerTest, a_key_of_another_type_refuses_and_is_left_alone) {
 
 TEST(OneServerTest, a_server_without_set_is_rejected_by_name) {
     RedisServer server(RedisOptions{.config = {"rename-command SET \"\""}});
-    LockService service = open_service({server.uri()});
+    LockService service = service_on({server.uri()});
     for (const bool fence : {true, false}) {
         auto lock = service.try_acquire("r", {.fence = fence}).get();
         ASSERT_TRUE(fails_with(Errc::rejected_by_server, lock));
@@ -256,7 +256,7 @@ TEST(OneServerTest, a_server_without_set_is_rejected_by_name) {
 // its ttl.
 TEST(OneServerTest, a_server_without_evalsha_is_reported_and_nothing_stays) {
     RedisServer server(RedisOptions{.config = {"rename-command EVALSHA \"\""}});
-    LockService service = open_service({server.uri()});
+    LockService service = service_on({server.uri()}, for_short_ttls());
     auto lock = service.try_acquire("r", {.ttl = 1s}).get();
     std::string said = text_of(lock);
     if (lock) said = text_of(lock->release().get());
@@ -268,7 +268,7 @@ TEST(OneServerTest, a_server_without_evalsha_is_reported_and_nothing_stays) {
 // Rule N9: the scripts were flushed.
 TEST(OneServerTest, flushed_scripts_fail_nothing) {
     auto servers = start_servers(3);
-    LockService service = open_service(uris_of(servers));
+    LockService service = service_on(uris_of(servers));
     for (int i = 0; i < 20; ++i) {
         auto lock = service.try_acquire("r", {.ttl = 30s}).get();
         ASSERT_TRUE(is_ok(lock));

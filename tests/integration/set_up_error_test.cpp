@@ -91,7 +91,7 @@ class SetUpErrorTest : public ::testing::TestWithParam<SetUpError> {};
 
 TEST_P(SetUpErrorTest, alone_it_is_rejected_with_its_reason) {
     const Misnamed node = GetParam().make();
-    LockService service = open_service({node.uri});
+    LockService service = service_on({node.uri});
     auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(fails_with(GetParam().code, lock));
     EXPECT_TRUE(says(lock.error(), GetParam().words));
@@ -109,7 +109,7 @@ TEST_P(SetUpErrorTest, one_of_five_costs_only_its_vote) {
     auto uris = uris_of(others);
     record_first_start(uris);
     uris.insert(uris.begin() + 1, node.uri);
-    LockService service = open_service(uris);
+    LockService service = service_on(uris);
     for (int i = 0; i < 10; ++i) {
         auto lock = service.try_acquire("r", {.ttl = 30s}).get();
         ASSERT_TRUE(is_ok(lock));
@@ -129,7 +129,7 @@ TEST_P(SetUpErrorTest, three_of_five_are_rejected_node_by_node) {
     auto others = start_servers(2);
     auto uris = uris_of(others);
     for (const Misnamed& node : nodes) uris.push_back(node.uri);
-    LockService service = open_service(uris, unguarded());
+    LockService service = service_on(uris, unguarded());
     auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(fails_with(GetParam().code, lock));
     for (const Misnamed& node : nodes) {
@@ -173,7 +173,7 @@ TEST(OpenTest, no_nodes_and_too_many_nodes_are_refused_with_the_bound) {
 
 TEST(OpenTest, a_password_works_and_is_never_shown) {
     RedisServer server({.password = "hush-hush"});
-    LockService service = open_service({server.uri()});
+    LockService service = service_on({server.uri()});
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
     const NodeInfo info = info_of(service, server.label());
     EXPECT_TRUE(info.ready) << info.cause;
@@ -187,14 +187,14 @@ TEST(OpenTest, a_password_works_and_is_never_shown) {
 
 TEST(OpenTest, a_host_name_is_looked_up) {
     RedisServer server;
-    LockService service = open_service({"redis://localhost:" + std::to_string(server.port())});
+    LockService service = service_on({"redis://localhost:" + std::to_string(server.port())});
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
 }
 
 TEST(OpenTest, a_name_that_does_not_exist_is_reported) {
     ServiceOptions options;
     options.connect_timeout = 5s;
-    LockService service = open_service({"redis://no-such-host.invalid:7001"}, options);
+    LockService service = service_on({"redis://no-such-host.invalid:7001"}, options);
     auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(fails_with(Errc::no_quorum, lock));
     EXPECT_TRUE(says(lock.error(), {"no-such-host.invalid"}));

@@ -91,9 +91,9 @@ class SharedTest : public FiveRedis {
     int read_and_write(unsigned seed) {
         ServiceOptions options;
         options.max_ttl = kTtl;
-        options.node_timeout = kTtl / 4;
+        options.node_timeout = kTtl / 4;  // The default for so short a TTL needs an idle machine.
         options.connect_timeout = 20s;
-        LockService service = open_service(uris(), options);
+        LockService service = service_on(uris(), options);
         std::minstd_rand random(seed);
         while (!ledger_->over) {
             Hold hold{};

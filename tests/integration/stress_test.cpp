@@ -12,10 +12,10 @@ using namespace std::chrono_literals;
 using StressTest = FiveRedis;
 
 TEST_F(StressTest, every_operation_ends_once_and_two_are_never_inside) {
-    ServiceOptions options = patient();
+    ServiceOptions options;
     options.retry_delay = 1ms;
     options.retry_delay_max = 5ms;
-    Stress(open_service(uris(), options), 27).run();
+    Stress(service_on(uris(), options), 27).run();
 }
 
 }  // namespace quorumlock::testing

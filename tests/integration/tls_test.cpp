@@ -28,8 +28,8 @@ class TlsTest : public TlsServers {};
 
 TEST_F(TlsTest, five_servers_hold_a_lock) {
     start(5);
-    LockService service = open_service(uris());
-    LockService other = open_service(uris());
+    LockService service = service_on(uris());
+    LockService other = service_on(uris());
     auto lock = service.acquire("r", {.ttl = 30s}).get();
     ASSERT_TRUE(is_ok(lock));
     EXPECT_GT(lock->fence(), 0U);
@@ -46,7 +46,7 @@ TEST_F(TlsTest, a_cluster_is_reached_over_tls) {
                                          "cluster-port " + std::to_string(free_port())},
                               .tls = tls(files_)});
     ASSERT_EQ(member.command({"CLUSTER", "ADDSLOTSRANGE", "0", "16383"}), "OK");
-    LockService service = open_service({"rediss+cluster://" + member.label() + "?" + ca()});
+    LockService service = service_on({"rediss+cluster://" + member.label() + "?" + ca()});
     EXPECT_TRUE(is_ok(service.acquire("r", {.wait = 60s}).get()));
 }
 
@@ -65,9 +65,9 @@ TEST_F(TlsTest, a_primary_needs_a_certificate_for_the_host_that_its_sentinel_nam
          .tls = tls(files_),
          .program = dir.file("sentinel")});
     const std::string base = "rediss+sentinel://" + sentinel.label();
-    LockService service = open_service({base + "/right?" + ca()});
+    LockService service = service_on({base + "/right?" + ca()});
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
-    LockService misled = open_service({base + "/wrong?" + ca()});
+    LockService misled = service_on({base + "/wrong?" + ca()});
     const std::string said = text_of(misled.try_acquire("r").get());
     EXPECT_NE(said.find("certificate is not for 127.0.0.1"), std::string::npos) << said;
 }
@@ -77,11 +77,11 @@ TEST_F(TlsTest, a_password_goes_over_tls_and_is_never_shown) {
     options.password = "hush-hush";
     options.tls = tls(files_);
     const RedisServer server(options);
-    LockService service = open_service({server.uri()});
+    LockService service = service_on({server.uri()});
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
     std::string wrong = server.uri();
     wrong.replace(wrong.find("hush-hush"), 9, "hush-more");
-    LockService mistaken = open_service({wrong});
+    LockService mistaken = service_on({wrong});
     const auto lock = mistaken.try_acquire("r").get();
     ASSERT_TRUE(fails_with(Errc::rejected_by_server, lock));
     EXPECT_EQ(text_of(lock).find("hush"), std::string::npos) << text_of(lock);
@@ -92,14 +92,14 @@ TEST_F(TlsTest, a_wrong_name_passes_by_verify_ca_and_by_sni) {
     RedisServer& server = add(tls(other));
     const std::string base = "rediss://" + server.label() + "?" + ca();
     {
-        LockService service = open_service({base});
+        LockService service = service_on({base});
         const auto lock = service.try_acquire("r").get();
         ASSERT_TRUE(fails_with(Errc::rejected_by_server, lock));
         EXPECT_TRUE(says(lock.error(), {"certificate is not for 127.0.0.1: it is for "
                                         "redis.example"}));
     }
     for (const char* by : {"&verify=ca", "&sni=redis.example", "&verify=none"}) {
-        LockService service = open_service({base + by}, unguarded());
+        LockService service = service_on({base + by}, unguarded());
         EXPECT_TRUE(is_ok(service.try_acquire("r").get())) << by;
     }
 }
@@ -111,7 +111,7 @@ TEST_F(TlsTest, the_time_of_a_certificate_counts) {
          {std::pair(expired, "certificate has expired"), std::pair(early, "not yet valid")}) {
         RedisServer& server = add(tls(files));
         for (const char* verify : {"", "&verify=ca"}) {
-            LockService service = open_service({server.uri() + verify});
+            LockService service = service_on({server.uri() + verify});
             const auto lock = service.try_acquire("r").get();
             ASSERT_TRUE(fails_with(Errc::rejected_by_server, lock));
             EXPECT_TRUE(says(lock.error(), {word}));
@@ -123,7 +123,7 @@ TEST_F(TlsTest, one_bad_certificate_of_five_costs_one_vote) {
     start(4);
     record_first_start(uris());
     add(tls(authority_.issue("expired", {.from = -10, .to = -1})));
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     const auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(is_ok(lock));
     EXPECT_TRUE(eventually([&] { return lock->votes() == 4; }));
@@ -135,9 +135,9 @@ TEST_F(TlsTest, verify_none_is_reported_once) {
     RedisServer& server = add(tls(files_));
     const std::string uri = "rediss://" + server.label() + "?verify=none";
     const auto notices = std::make_shared<Notices>();
-    ServiceOptions options = patient();
+    ServiceOptions options;
     options.observer = notices;
-    LockService service = open_service({uri}, options);
+    LockService service = service_on({uri}, options);
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
     EXPECT_TRUE(is_ok(service.try_acquire("r2").get()));
     EXPECT_TRUE(is_ok(service.close().get()));
@@ -150,9 +150,9 @@ TEST_F(TlsTest, verify_none_is_reported_once) {
 
 TEST_F(TlsTest, a_plain_port_is_reported) {
     const auto plain = start_servers(1);
-    ServiceOptions options = patient();
+    ServiceOptions options;
     options.connect_timeout = 2s;
-    LockService service = open_service({"rediss://" + plain[0]->label() + "?" + ca()}, options);
+    LockService service = service_on({"rediss://" + plain[0]->label() + "?" + ca()}, options);
     const auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(fails_with(Errc::rejected_by_server, lock));
     EXPECT_TRUE(
@@ -164,19 +164,19 @@ TEST_F(TlsTest, a_missing_client_certificate_is_reported) {
     set_up.auth_clients = true;
     RedisServer& server = add(set_up);
     {
-        LockService service = open_service({server.uri()});
+        LockService service = service_on({server.uri()});
         const auto lock = service.try_acquire("r").get();
         ASSERT_TRUE(fails_with(Errc::rejected_by_server, lock));
         EXPECT_TRUE(says(lock.error(), {"the server wants a client certificate (cert= and key=)"}));
     }
     const auto own = authority_.issue("client");
-    LockService service = open_service({server.uri() + "&cert=" + own.cert + "&key=" + own.key});
+    LockService service = service_on({server.uri() + "&cert=" + own.cert + "&key=" + own.key});
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
 }
 
 TEST_F(TlsTest, the_system_s_authorities_do_not_know_ours) {
     RedisServer& server = add(tls(files_));
-    LockService service = open_service({"rediss://" + server.label()});
+    LockService service = service_on({"rediss://" + server.label()});
     const auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(fails_with(Errc::rejected_by_server, lock));
     EXPECT_TRUE(
@@ -201,7 +201,7 @@ TEST_F(TlsTest, what_is_wrong_with_files_is_known_at_open) {
 
 TEST_F(TlsTest, certificates_are_exchanged_while_users_run) {
     RedisServer& server = add(tls(files_));
-    LockService service = open_service(uris(), unguarded());
+    LockService service = service_on(uris(), unguarded());
     ASSERT_TRUE(is_ok(service.try_acquire("r").get()));
     // The whole authority is replaced, but the files keep their names.
     const Authority renewed(dir_, "ca");
@@ -224,9 +224,9 @@ TEST_F(TlsTest, client_certificates_and_passwords_are_exchanged_too) {
     RedisServer& server = *servers_.back();
     const std::string file = dir_.write("password", "first");
     LockService service =
-        open_service({"rediss://" + server.label() + "?" + ca() + "&cert=" + own.cert +
-                      "&key=" + own.key + "&password_file=" + file},
-                     unguarded());
+        service_on({"rediss://" + server.label() + "?" + ca() + "&cert=" + own.cert +
+                    "&key=" + own.key + "&password_file=" + file},
+                   unguarded());
     ASSERT_TRUE(is_ok(service.try_acquire("r").get()));
     // From now on, the server accepts only clients of another authority, and another password.
     const Authority others(dir_, "clients");
@@ -248,7 +248,7 @@ TEST_F(TlsTest, an_authority_that_comes_late_is_found) {
     const Authority renewed(dir_, "next");
     const CertificateFiles fresh = renewed.issue("fresh");
     RedisServer& server = add(tls(fresh));
-    LockService service = open_service({server.uri()}, unguarded());
+    LockService service = service_on({server.uri()}, unguarded());
     const auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(fails_with(Errc::rejected_by_server, lock));
     std::ifstream from(renewed.file());
@@ -262,7 +262,7 @@ TEST_F(TlsTest, a_flood_without_data_costs_one_vote) {
         const TlsFlood flood(files_, tls13);
         auto nodes = uris();
         nodes.push_back("rediss://" + flood.label() + "?" + ca());
-        LockService service = open_service(nodes, unguarded());
+        LockService service = service_on(nodes, unguarded());
         for (int i = 0; i < 100; ++i) ASSERT_TRUE(is_ok(service.try_acquire("r").get()));
         const std::string why = "the server sends TLS messages without data";
         EXPECT_TRUE(eventually(
@@ -281,7 +281,7 @@ TEST_F(TlsTest, an_unresponsive_partner_costs_its_vote_and_no_more_than_the_conn
     options.connect_timeout = 300ms;
     // It is new when the service connects, so it would be quarantined.
     options.restart_guard = RestartGuard::off;
-    LockService service = open_service(with_proxy, options);
+    LockService service = service_on(with_proxy, options);
     EXPECT_TRUE(is_ok(service.acquire("r", {.wait = 30s}).get()));
     const std::string why = "no answer to the connect or the TLS handshake within 300 ms";
     EXPECT_TRUE(eventually(
@@ -307,7 +307,7 @@ TEST_P(BrokenTlsTest, comes_back) {
     FaultProxy proxy(servers_[0]->tls_port());
     proxy.set(GetParam().fault, GetParam().amount);
     ServiceOptions options = unguarded();
-    LockService service = open_service({"rediss://" + proxy.label() + "?" + ca()}, options);
+    LockService service = service_on({"rediss://" + proxy.label() + "?" + ca()}, options);
     const auto lock = service.try_acquire("r").get();
     EXPECT_FALSE(lock.has_value());
     EXPECT_FALSE(info_of(service, proxy.label()).cause.empty());
@@ -329,13 +329,13 @@ TEST_F(TlsTest, bytes_that_come_one_by_one_are_enough) {
     start(1);
     FaultProxy proxy(servers_[0]->tls_port());
     proxy.set(Fault::trickle);
-    LockService service = open_service({"rediss://" + proxy.label() + "?" + ca()});
+    LockService service = service_on({"rediss://" + proxy.label() + "?" + ca()});
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
 }
 
 TEST_F(TlsTest, a_large_backlog_of_undos_is_worked_off) {
     start(3);
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     ASSERT_TRUE(is_ok(service.try_acquire("r").get()));
     ASSERT_TRUE(eventually([&] { return info_of(service, servers_[2]->label()).ready; }));
     servers_[2]->freeze();

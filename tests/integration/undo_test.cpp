@@ -64,7 +64,7 @@ class UndoTest : public ::testing::Test {
 // Rule N6, first half.
 TEST_F(UndoTest, the_old_connection_is_killed_before_the_undo) {
     FaultProxy proxy(server_.port());
-    LockService service = open_service({proxy.uri()});
+    LockService service = service_on({proxy.uri()});
     lose_an_acquire_in_the_network(service, proxy);
     ASSERT_GT(proxy.held(), 0U);
     proxy.set(Fault::none);
@@ -82,7 +82,7 @@ TEST_F(UndoTest, without_client_kill_the_undo_is_repeated) {
                   {"ACL", "SETUSER", "locker", "on", ">pw", "~*", "&*", "+@all", "-client|kill"}),
               "OK");
     FaultProxy proxy(server_.port());
-    LockService service = open_service({"redis://locker:pw@" + proxy.label()});
+    LockService service = service_on({"redis://locker:pw@" + proxy.label()});
     lose_an_acquire_in_the_network(service, proxy);
     proxy.set(Fault::none);
     ASSERT_TRUE(eventually([&] { return info_of(service, proxy.label()).ready; }));
@@ -96,7 +96,7 @@ TEST_F(UndoTest, without_client_kill_the_undo_is_repeated) {
 
 // Rule N6: a restarted server may give the old connection's id to another client.
 TEST_F(UndoTest, after_a_restart_no_strangers_connection_is_killed) {
-    LockService service = open_service({server_.uri()}, unguarded());
+    LockService service = service_on({server_.uri()}, unguarded());
     ASSERT_TRUE(is_ok(service.try_acquire("r").get()));
     ASSERT_TRUE(nothing_left(service, "r"));
     server_.freeze();
@@ -113,7 +113,7 @@ TEST_F(UndoTest, after_a_restart_no_strangers_connection_is_killed) {
 // The acquire was applied, but the reply was lost.
 TEST_F(UndoTest, an_acquire_whose_answer_was_lost_is_undone) {
     FaultProxy proxy(server_.port());
-    LockService service = open_service({proxy.uri()});
+    LockService service = service_on({proxy.uri()});
     ASSERT_TRUE(eventually([&] { return info_of(service, proxy.label()).ready; }));
     proxy.set(Fault::drop_replies);
     auto lock = service.try_acquire("r", {.ttl = 30s}).get();
@@ -130,7 +130,7 @@ TEST_F(UndoTest, an_acquire_whose_answer_was_lost_is_undone) {
 // Rule N2.
 TEST_F(UndoTest, no_acquire_is_ever_sent_twice) {
     FaultProxy proxy(server_.port());
-    LockService service = open_service({proxy.uri()});
+    LockService service = service_on({proxy.uri()});
     ASSERT_TRUE(eventually([&] { return info_of(service, proxy.label()).ready; }));
     for (int i = 1; i <= 10; ++i) {
         proxy.set(Fault::drop_replies);
@@ -146,7 +146,7 @@ TEST_F(UndoTest, no_acquire_is_ever_sent_twice) {
 // A release whose connection breaks becomes an undo.
 TEST_F(UndoTest, a_release_lost_in_the_network_is_made_good) {
     FaultProxy proxy(server_.port());
-    LockService service = open_service({proxy.uri()});
+    LockService service = service_on({proxy.uri()});
     auto lock = service.acquire("r", {.ttl = 30s}).get();
     ASSERT_TRUE(is_ok(lock));
     proxy.set(Fault::hold_requests);
@@ -164,7 +164,7 @@ TEST_F(UndoTest, a_release_lost_in_the_network_is_made_good) {
 // Hazard 19: the acquire is cancelled, and then the connection breaks.
 TEST_F(UndoTest, a_cancelled_acquire_is_undone_after_a_reconnect) {
     FaultProxy proxy(server_.port());
-    LockService service = open_service({proxy.uri()});
+    LockService service = service_on({proxy.uri()});
     ASSERT_TRUE(eventually([&] { return info_of(service, proxy.label()).ready; }));
     proxy.set(Fault::hold_requests);
     {

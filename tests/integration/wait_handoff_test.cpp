@@ -14,7 +14,7 @@ using WaitHandoffTest = WaitFixture;
 TEST_F(WaitHandoffTest, threads_of_a_process_need_two_scripts_a_node_and_turn) {
     constexpr int kThreads = 8;
     constexpr int kTurns = 25;
-    LockService service = open_service(uris());
+    LockService service = service_on(uris());
     ASSERT_TRUE(is_ok(service.nodes().get()));
     const std::vector<long> before = of_each([this](int i) { return scripts(i); });
     std::uint64_t last_fence = 0;  // Protected only by the lock.

@@ -53,7 +53,7 @@ class Turns {
 class WaitManyTest : public WaitFixture {
   protected:
     static ServiceOptions for_many() {
-        ServiceOptions options = patient();
+        ServiceOptions options;
         options.node_timeout = 50s;  // Under a sanitizer, the burst takes more than 10 s.
         options.max_backlog = 100'000;
         return options;
@@ -78,9 +78,9 @@ class WaitManyTest : public WaitFixture {
 TEST_F(WaitManyTest, two_thousand_waiters_are_quiet) {
     constexpr int kWaiters = 1000;
     constexpr auto kQuiet = 3s;
-    LockService holders = open_service(uris(), for_many());
+    LockService holders = service_on(uris(), for_many());
     std::vector<Lock> held = hold(holders, kWaiters + 1);
-    LockService service = open_service(uris(), for_many());
+    LockService service = service_on(uris(), for_many());
     Turns turns;
     for (int i = 0; i < kWaiters; ++i) turns.start(service, name(i), waiting());
     for (int i = 0; i < kWaiters; ++i) turns.start(service, name(kWaiters), waiting());
@@ -114,9 +114,9 @@ TEST_F(WaitManyTest, two_thousand_waiters_are_quiet) {
 
 TEST_F(WaitManyTest, ten_thousand_on_one_resource_have_their_turns_in_order) {
     constexpr int kWaiters = 10'000;
-    LockService holders = open_service(uris(), for_many());
+    LockService holders = service_on(uris(), for_many());
     std::vector<Lock> held = hold(holders, 1);
-    LockService service = open_service(uris(), for_many());
+    LockService service = service_on(uris(), for_many());
     ASSERT_TRUE(is_ok(service.nodes().get()));
     Turns turns;
     const long before = cli::resident_kib();
@@ -136,10 +136,10 @@ TEST_F(WaitManyTest, ten_thousand_on_one_resource_have_their_turns_in_order) {
 
 TEST_F(WaitManyTest, one_on_each_of_ten_thousand_resources_all_have_theirs) {
     constexpr int kWaiters = 10'000;
-    LockService holders = open_service(uris(), for_many());
+    LockService holders = service_on(uris(), for_many());
     std::vector<Lock> held = hold(holders, kWaiters);
     ASSERT_EQ(held.size(), static_cast<std::size_t>(kWaiters));
-    LockService service = open_service(uris(), for_many());
+    LockService service = service_on(uris(), for_many());
     ASSERT_TRUE(is_ok(service.nodes().get()));
     Turns turns;
     const long before = cli::resident_kib();

@@ -31,12 +31,12 @@ class WaitRefusedTest : public WaitFixture, public ::testing::WithParamInterface
 
 TEST_P(WaitRefusedTest, waiters_ask_again_and_the_user_is_warned_once_for_each_server) {
     const auto notices = std::make_shared<Notices>();
-    ServiceOptions options = patient();
+    ServiceOptions options;
     options.observer = notices;
     const std::vector<std::string> restricted = restricted_uris();
-    LockService waiters = open_service(restricted, options);
+    LockService waiters = service_on(restricted, options);
     for (int round = 0; round < 3; ++round) {
-        LockService holders = open_service(uris());
+        LockService holders = service_on(uris());
         auto held = holders.acquire("r", {.ttl = kLongTtl}).get();
         ASSERT_TRUE(is_ok(held));
         auto waiter = waiters.acquire("r", waiting()).as_future();

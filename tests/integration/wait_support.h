@@ -18,7 +18,7 @@ class WaitFixture : public FiveRedis {
     /// With these options, a waiter that gets notifications does not ask again within 10 s (rule
     /// W1). A waiter without notifications asks less and less often, down to once a minute.
     static ServiceOptions by_notification() {
-        ServiceOptions options = patient();
+        ServiceOptions options;
         options.retry_delay = std::chrono::milliseconds(5);
         options.retry_delay_max = std::chrono::seconds(60);
         // A first node that freezes may cost 20 rounds, and on a busy machine one takes long.
@@ -75,10 +75,10 @@ class WaitFixture : public FiveRedis {
     /// A client waits for a lock that another service holds, and all five servers will notify it.
     /// Then `free` is called, which must wake the waiter.
     void expect_woken_by(const std::function<void(Lock&)>& free, bool fence = true) {
-        LockService holders = open_service(uris());
+        LockService holders = service_on(uris());
         auto held = holders.acquire("r", {.ttl = kLongTtl, .fence = fence}).get();
         ASSERT_TRUE(is_ok(held));
-        LockService waiters = open_service(uris(), by_notification());
+        LockService waiters = service_on(uris(), by_notification());
         auto waiter = waiters.acquire("r", waiting(fence)).as_future();
         ASSERT_TRUE(all_subscribed());
         ASSERT_EQ(waiter.wait_for(std::chrono::seconds(0)), std::future_status::timeout);

@@ -18,12 +18,12 @@ TEST_F(WaitTest, a_release_by_another_service_wakes) {
 // The first refusal comes before the servers can notify the waiter. The next attempt must not wait
 // for a notification.
 TEST_F(WaitTest, the_first_waiter_of_a_service_that_pauses_for_minutes_is_woken) {
-    LockService holders = open_service(uris());
+    LockService holders = service_on(uris());
     auto held = holders.acquire("r", {.ttl = kLongTtl}).get();
     ASSERT_TRUE(is_ok(held));
-    ServiceOptions options = patient();
+    ServiceOptions options;
     options.retry_delay = options.retry_delay_max = 60s;
-    LockService waiters = open_service(uris(), options);
+    LockService waiters = service_on(uris(), options);
     auto waiter = waiters.acquire("r", waiting()).as_future();
     ASSERT_TRUE(all_subscribed());
     EXPECT_TRUE(is_ok(held->release().get()));
@@ -39,7 +39,7 @@ TEST_F(WaitTest, a_key_of_a_plain_client_wakes_when_it_is_deleted) {
     for (int i = 0; i < kNodes; ++i) {
         ASSERT_EQ(server(i).command({"SET", "r", "x", "PX", "100000"}), "OK");
     }
-    LockService waiters = open_service(uris(), by_notification());
+    LockService waiters = service_on(uris(), by_notification());
     auto waiter = waiters.acquire("r", waiting()).as_future();
     ASSERT_TRUE(all_subscribed());
     for (int i = 0; i < kNodes; ++i) ASSERT_EQ(server(i).command({"DEL", "r"}), "1");
@@ -58,7 +58,7 @@ TEST_F(WaitTest, what_a_killed_process_held_wakes_when_it_has_expired) {
                              "--", "sh", "-c", "echo held; exec sleep 60"}),
                    {.environment = {{"QUORUMLOCK_NODES", ""}}, .own_group = true});
     ASSERT_TRUE(holder.wait_for_out("held"));
-    LockService waiters = open_service(uris(), by_notification());
+    LockService waiters = service_on(uris(), by_notification());
     auto waiter = waiters.acquire("r", waiting()).as_future();
     ASSERT_TRUE(all_subscribed());
     std::this_thread::sleep_for(kTtl / 2);  // The lock has been renewed meanwhile.
@@ -98,11 +98,10 @@ TEST_F(WaitTest, two_nodes_that_fail_while_it_waits_do_not_keep_it) {
 
 TEST_F(WaitTest, a_first_node_that_is_frozen_while_it_waits_does_not_keep_it) {
     ServiceOptions options = by_notification();
-    options.node_timeout = 500ms;
-    LockService holders = open_service(uris(), options);
+    LockService holders = service_on(uris(), options);
     auto held = holders.acquire("r", {.ttl = kLongTtl}).get();
     ASSERT_TRUE(is_ok(held));
-    LockService waiters = open_service(uris(), options);
+    LockService waiters = service_on(uris(), options);
     auto waiter = waiters.acquire("r", waiting()).as_future();
     ASSERT_TRUE(all_subscribed());
     server(first_node()).freeze();

@@ -14,7 +14,7 @@ def test_an_acl_for_the_prefix_is_enough(request, kind, copies):
     new_servers = request.getfixturevalue(kind)
     everywhere = range(3)
     new_servers.command(everywhere, "ACL", "SETUSER", "default", "resetkeys", "~app:*")
-    with quorumlock.connect(new_servers.uris, prefix="app:", node_timeout=5) as locks:
+    with quorumlock.connect(new_servers.uris, prefix="app:") as locks:
         with locks.acquire(["a", "{b}c"]) as several, locks.acquire("d", slots=1) as slot:
             for key in ("app:a", "app:{b}c", "app:{d}:0"):
                 assert new_servers.command(everywhere, "EXISTS", key).count(":1") == copies
@@ -34,7 +34,7 @@ def test_an_acl_for_the_prefix_is_enough(request, kind, copies):
 def test_services_with_different_prefixes_share_nothing(servers, name):
     with contextlib.ExitStack() as stack:
         for prefix in ("one:", "two:", ""):
-            locks = stack.enter_context(quorumlock.connect(prefix=prefix, node_timeout=5))
+            locks = stack.enter_context(quorumlock.connect(prefix=prefix))
             assert locks.once(name, 60, dict).ran
             stack.enter_context(locks.acquire(name))
 
@@ -57,7 +57,7 @@ def test_other_libraries_and_this_one_respect_each_other(servers, name, prefix):
         theirs = importlib.import_module("redis_lock").Lock(clients[0], name, expire=60)
     else:
         theirs = clients[0].lock(name, timeout=60)
-    with quorumlock.connect(servers.uris.split(",")[:count], prefix=prefix, node_timeout=5) as locks:
+    with quorumlock.connect(servers.uris.split(",")[:count], prefix=prefix) as locks:
         assert theirs.acquire(blocking=False)
         assert locks.try_acquire(name) is None
         theirs.release()

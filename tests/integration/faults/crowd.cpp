@@ -19,10 +19,10 @@ Crowd::Crowd(World& world, int names) : world_(world), names_(names) {
     world_.for_all([&](int i) {
         world_.send_command(i, {"EVAL", kTakeAll, "0", std::to_string(names_)}, "(nil)");
     });
-    ServiceOptions options = patient();
+    ServiceOptions options;
     options.max_ttl = World::kMaxTtl;
     options.max_backlog = 100'000;
-    service_ = std::make_unique<LockService>(open_service(world_.uris(), options));
+    service_ = std::make_unique<LockService>(service_on(world_.uris(), options));
     for (int i = 0; i < kWaiters; ++i) {
         service_->acquire("crowd" + std::to_string(i % names_), {.ttl = World::kMaxTtl, .wait = 1h})
             .then([this](Result<Lock> lock) { had_ += lock ? 1 : 0; });

@@ -18,8 +18,8 @@ constexpr std::size_t kHeld = 25;
 constexpr auto kNodeTimeout = 50ms;
 
 ServiceOptions options() {
-    ServiceOptions options = patient();
-    options.node_timeout = kNodeTimeout;
+    ServiceOptions options;
+    options.node_timeout = kNodeTimeout;  // Fixed, because the bounds of a row build on it.
     options.drain_timeout = 10s;
     // Nobody else uses these locks, so a quarantine would protect nothing.
     options.restart_guard = RestartGuard::off;
@@ -29,7 +29,7 @@ ServiceOptions options() {
 }  // namespace
 
 LongLeases::LongLeases(const std::vector<std::string>& uris)
-    : service_(open_service(uris, options())), thread_([this] { run(); }) {}
+    : service_(service_on(uris, options())), thread_([this] { run(); }) {}
 
 LongLeases::~LongLeases() {
     ended_ = true;

@@ -49,10 +49,9 @@ int World::kill_clients(int i) {
 
 LockService& World::watcher() {
     if (!watcher_) {
-        ServiceOptions options = patient();
+        ServiceOptions options = for_short_ttls();
         options.max_ttl = kMaxTtl;
-        options.node_timeout = std::chrono::milliseconds(500);
-        watcher_ = std::make_unique<LockService>(open_service(uris_, options));
+        watcher_ = std::make_unique<LockService>(service_on(uris_, options));
     }
     return *watcher_;
 }

@@ -12,7 +12,7 @@ elif kind != "unpatched":
     importlib.import_module("gevent.monkey").patch_all()
 quorumlock = importlib.import_module("quorumlock")
 
-locks = quorumlock.connect(node_timeout=5)
+locks = quorumlock.connect()
 mutex, steps = locks.rlock("greenlets"), []
 
 

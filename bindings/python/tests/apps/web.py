@@ -5,7 +5,7 @@ import time
 
 import quorumlock
 
-locks = quorumlock.connect(node_timeout=5)
+locks = quorumlock.connect()
 with locks.acquire("migration", wait=30):
     pass
 
