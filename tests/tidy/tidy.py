@@ -58,7 +58,7 @@ FOREIGN = [
     (r"lua|lauxlib|lualib", ("tests/sim/",)),
     (r"hiredis", ("lib/resp/", "examples/fence_redis_key.cpp", "tests/unit/resp/")),
     (r"nlohmann/", ("lib/nodes/dapr/", "lib/telemetry/otlp", "tools/", "tests/")),
-    (r"curl/", ("benchmarks/dapr.cpp",)),
+    (r"curl/", ("benchmarks/",)),
 ]
 
 # The operating system, threads and chance: in lib only behind the one door, lib/env.

@@ -50,6 +50,8 @@ def test_layouts_are_the_same(version, tmp_path):
 def test_programs_run(version, tmp_path, five_servers):
     work, sources = tmp_path, releases.sources(version)
     library = LIBRARIES / f"libquorumlock.so.{version.rpartition('.')[0]}"
+    if f'VERSION_STRING "{version.rpartition(".")[0]}.' in (ROOT / "include/quorumlock/version.h").read_text():
+        library = LIBRARIES / "libquorumlock-c.so.1"  # That soname is not an old one yet.
     functions = sorted(set(re.findall(r"\b(ql_\w+)\(", header_of(version))))
     # The linker takes only the soname and the names of the functions from a library.
     (work / "old.c").write_text("".join(f"void {name}(void) {{}}\n" for name in functions))

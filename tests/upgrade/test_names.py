@@ -15,12 +15,6 @@ from project import ROOT, lacks, output_of
 GONE = {
     "0.1.0": {"AcquireOptions::stop",  # with QUORUMLOCK_COMPAT_0_1 only
               "testing::NodeProbe::transfer"},
-    "0.2.0": set(),
-    "0.3.0": set(),
-    "0.4.0": set(),
-    "0.5.0": set(),
-    "0.5.1": set(),
-    "0.5.2": set(),
 }
 # Their deprecated fields come last, because 0.2.0 had other fields in those places.
 REORDERED = {"0.1.0": {"nodes::Abilities", "testing::Cannot"}}
@@ -69,7 +63,7 @@ class Interface:
 
 def findings(version, old, new):
     assert {"Lock::held", "AcquireOptions::ttl", "Errc::lost", "Result::error"} <= old.names, "headers not understood"
-    for name in sorted(old.names - GONE[version]):
+    for name in sorted(old.names - GONE.get(version, set())):
         if not new.has(name):
             yield f"{name} of {version} is gone"
     for struct, fields in old.fields.items():
