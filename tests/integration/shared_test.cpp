@@ -21,7 +21,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr auto kTtl = 600ms;
+constexpr auto kTurnTtl = 600ms;
 
 /// The lock was held from `begin` to `end`, by the machine's clock.
 struct Hold {
@@ -70,7 +70,7 @@ class SharedTest : public FiveRedis {
             go_on();
             frozen.resume();
             go_on();
-            std::this_thread::sleep_for(2 * kTtl);  // Waits for the quarantine.
+            std::this_thread::sleep_for(2 * kTurnTtl);  // Waits for the quarantine.
         } while (++turn, watch.elapsed() < at_least);
         ledger_->over = true;
         for (const pid_t child : children) {
@@ -90,15 +90,17 @@ class SharedTest : public FiveRedis {
 
     int read_and_write(unsigned seed) {
         ServiceOptions options;
-        options.max_ttl = kTtl;
-        options.node_timeout = kTtl / 4;  // The default for so short a TTL needs an idle machine.
+        options.max_ttl = kTurnTtl;
+        options.node_timeout =
+            kTurnTtl / 4;  // The default for so short a TTL needs an idle machine.
         options.connect_timeout = 20s;
         LockService service = service_on(uris(), options);
         std::minstd_rand random(seed);
         while (!ledger_->over) {
             Hold hold{};
             hold.reads = random() % 4 != 0;
-            auto lock = service.acquire("r", {.ttl = kTtl, .wait = 1s, .shared = hold.reads}).get();
+            auto lock =
+                service.acquire("r", {.ttl = kTurnTtl, .wait = 1s, .shared = hold.reads}).get();
             hold.begin = now();
             if (!lock) {
                 const Errc why = lock.error().code();
@@ -111,8 +113,8 @@ class SharedTest : public FiveRedis {
             }
             hold.fence = lock->fence();
             std::this_thread::sleep_for(std::chrono::microseconds(random() % 3000));
-            if (random() % 8 == 0) (void)lock->extend(kTtl).get();
-            if (random() % 64 == 0) std::this_thread::sleep_for(kTtl * (random() % 2 + 0.7));
+            if (random() % 8 == 0) (void)lock->extend(kTurnTtl).get();
+            if (random() % 64 == 0) std::this_thread::sleep_for(kTurnTtl * (random() % 2 + 0.7));
             hold.end = now();
             if (!lock->held()) continue;  // Nobody knows when the lock ended.
             const std::size_t place = ledger_->count++;
