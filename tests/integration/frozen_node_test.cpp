@@ -113,7 +113,7 @@ TEST_F(FrozenNodeTest, every_verb_ends_when_a_majority_is_frozen) {
     for (int i : {0, 1, 2}) {
         const NodeReport report = report_of(other.error(), server(i).label());
         EXPECT_EQ(report.vote, NodeVote::unknown);
-        EXPECT_TRUE(says(other.error(), {"no answer within 200 ms"}));
+        EXPECT_TRUE(says(other.error(), {"no answer within 500 ms"}));
     }
     EXPECT_TRUE(fails_with(Errc::no_quorum, lock->extend(30s).get()));
     EXPECT_TRUE(lock->held());

@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 using StressTest = FiveRedis;
 
 TEST_F(StressTest, every_operation_ends_once_and_two_are_never_inside) {
-    ServiceOptions options;
+    ServiceOptions options = patient();  // Some TTLs are a few milliseconds.
     options.retry_delay = 1ms;
     options.retry_delay_max = 5ms;
     Stress(service_on(uris(), options), 27).run();

@@ -19,7 +19,7 @@ Crowd::Crowd(World& world, int names) : world_(world), names_(names) {
     world_.for_all([&](int i) {
         world_.send_command(i, {"EVAL", kTakeAll, "0", std::to_string(names_)}, "(nil)");
     });
-    ServiceOptions options;
+    ServiceOptions options = patient();  // The whole crowd asks at once, with a short TTL.
     options.max_ttl = World::kMaxTtl;
     options.max_backlog = 100'000;
     service_ = std::make_unique<LockService>(service_on(world_.uris(), options));
