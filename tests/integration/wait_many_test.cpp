@@ -54,7 +54,7 @@ class WaitManyTest : public WaitFixture {
   protected:
     static ServiceOptions for_many() {
         ServiceOptions options = patient();  // The large backlog lets all ask at once.
-        options.node_timeout = 50s;  // Under a sanitizer, the burst takes more than 10 s.
+        options.node_timeout = 50s;          // Under a sanitizer, the burst takes more than 10 s.
         options.max_backlog = 100'000;
         return options;
     }
