@@ -14,6 +14,7 @@
 #include <quorumlock/result.h>
 
 #include "lib/base/node_set.h"
+#include "lib/protocol/new_names.h"
 #include "lib/protocol/timing.h"
 
 namespace quorumlock::detail {
@@ -43,7 +44,7 @@ struct Settings {
 Result<Settings> check_options(const ServiceOptions& options);
 
 inline Nanos default_fence_retention(const ServiceOptions& options) {
-    return std::max<Nanos>(std::chrono::minutes(1), options.max_ttl);
+    return std::max(protocol::kDefaultRetention, options.max_ttl);
 }
 
 /// Adds what these nodes can do.

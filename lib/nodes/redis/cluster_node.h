@@ -82,7 +82,7 @@ class ClusterNode final : public Node,
         bool open = false;
         int member = -1;  ///< The member that was asked. Negative: none yet.
         int moves = 0;
-        bool alone = false;  ///< See VoteCommand::alone.
+        bool alone = false;  ///< See requests::Subject::alone.
         Ticket ticket = 0;
         Ask plain;
         std::string resource, note;

@@ -7,10 +7,8 @@
 
 #include "lib/base/check.h"
 #include "lib/base/text.h"
-#include "lib/env/lasting.h"
 #include "lib/nodes/redis/record_text.h"
 #include "lib/nodes/redis/redis_errors.h"
-#include "lib/nodes/redis/redis_replies.h"
 
 namespace quorumlock::nodes {
 
@@ -197,7 +195,7 @@ void RedisNode::lose(Cause cause) {
 /// Forgets pings and the like if nothing else is open: the server was closing an idle connection.
 void RedisNode::drop_housekeeping() {
     for (std::size_t i = 0; i < pipeline_.size(); ++i) {
-        if (pipeline_.at(i).chore == Chore::none) return;
+        if (pipeline_.at(i).step) return;
     }
     while (!pipeline_.empty()) pipeline_.pop();
 }
@@ -282,11 +280,11 @@ Ticket RedisNode::ask_by(Route route, const Ask& ask, AnswerEvents& to, std::uin
     Outstanding* entry = nullptr;
     if (ask.step == Step::release && takes_commands()) {
         // Rule N7: its acquire has reserved the place. Rule N8: an unresponsive node gets it too.
-        entry = &write_undo(ask.resource, *ask.token, ask.ttl, route.alone, ask.number);
+        entry = &write_undo(ask.resource, *ask.token, ask.ttl, route.alone);
     } else if (why_not(ask)) {
         return answer_later(ask, to, tag);
     } else {
-        entry = votes ? &sender_.ask_for_vote(ask, route.alone) : &sender_.ask_without_vote(ask);
+        entry = &sender_.ask(ask, route.alone);
     }
     entry->to = &to;
     entry->tag = tag;
@@ -307,8 +305,9 @@ std::optional<Unasked> RedisNode::why_not(const Ask& ask) const noexcept {
 }
 
 Outstanding& RedisNode::write_undo(std::string_view resource, const Token& token, Nanos ttl,
-                                   bool alone, std::uint64_t question) {
-    Outstanding& entry = sender_.release(resource, token, ttl, alone, question);
+                                   bool alone) {
+    Outstanding& entry = sender_.ask(
+        {.step = Step::release, .resource = resource, .token = &token, .ttl = ttl}, alone);
     if (undos_.has_unanswered()) entry.plan = undos_.plan_for(token, env_.event_now());
     return entry;
 }
@@ -328,20 +327,47 @@ void RedisNode::give_up(Ticket ticket, bool unresponsive) {
 
 // ---- replies ----
 
+template <requests::ForStep Request>
+void RedisNode::on_reply_to(Request& request, const resp::Value& reply) {
+    const Outstanding& entry = pipeline_.front();
+    const requests::ReplyContext context{.clock = clock_,
+                                         .names = sender_.names(),
+                                         .text = text_,
+                                         .now = env_.event_now(),
+                                         .awaited = entry.to != nullptr,
+                                         .quarantined = quarantined(),
+                                         .subscribed = wakeups_.notifies(entry.subscription)};
+    on_reading(request.read(reply, context), reply);
+}
+
 void RedisNode::on_reply(const resp::Value& reply) {
     if (pipeline_.empty()) return on_unasked_reply(reply);
+    std::visit([&](auto& request) { this->on_reply_to(request, reply); },
+               pipeline_.front().request);
+}
+
+void RedisNode::on_reading(const requests::Reading& reading, const resp::Value& reply) {
+    using Means = requests::Reading::Kind;
     const Outstanding& entry = pipeline_.front();
-    if (entry.chore != Chore::none) return on_housekeeping_reply(entry.chore, reply);
-    if (entry.is.scriptless && entry.step == Step::acquire) return on_plain_acquire_reply(reply);
-    if (entry.is.scriptless && released_by_script_instead(reply)) return;
-    if (reply.type == Type::error) return on_error_reply(reply.text);
-    if (demoted_) return lose(kWasReplica);
-    const auto answer = entry.has_token() ? vote_in(read_clock(reply), entry, quarantined(),
-                                                    wakeups_.notifies(entry.subscription))
-                                          : data_in(reply, entry, quarantined(), clock_, text_);
-    if (!answer) return on_bad_reply();
-    if (entry.must_be_done()) undos_.answered(entry);
-    finish(*answer);
+    switch (reading.kind) {
+        case Means::more:
+            return;
+        case Means::error:
+            return on_error_reply(reply.text);
+        case Means::impossible:
+            return on_bad_reply();
+        case Means::fall_back:
+            // Rule R5: the server refuses a release without a script.
+            if (entry.must_be_done() && reply.type == Type::error)
+                sender_.set_deletion(Deletion::script);
+            if (sender_.fall_back()) return;
+            break;
+        case Means::answered:
+            if (demoted_) return lose(kWasReplica);  // Rule G1
+            if (entry.must_be_done()) undos_.answered(entry);
+            break;
+    }
+    finish(reading.answer);
 }
 
 /// A server may send an error before it closes the connection.
@@ -350,85 +376,30 @@ void RedisNode::on_unasked_reply(const resp::Value& reply) {
     lose(cause_of(reply.text));
 }
 
-void RedisNode::on_housekeeping_reply(Chore chore, const resp::Value& reply) {
-    if (chore >= Chore::caching) return on_subscription_reply(reply);
-    if (chore == Chore::record) return on_record(reply);
-    if (chore == Chore::deletion) return on_deletion_reply(reply);
-    if (reply.type == Type::error) return on_error_reply(reply.text);
-    if (chore == Chore::history && reply.type == Type::string) return on_history(reply.text);
-    if (demoted_) return lose(kWasReplica);
-    if (chore != Chore::ping || reply.type != Type::status) return on_bad_reply();
-    connector_.note_round_trip(silence_.quiet_since() - sender_.last_asked());
-    finish({});
+void RedisNode::on_reply_to(requests::Ping, const resp::Value& reply) {
+    if (reply.type == Type::status)
+        connector_.note_round_trip(silence_.quiet_since() - sender_.last_asked());
+    on_reply_to(requests::Asking{}, reply);
 }
 
-/// Rule F7. A server that has ignored the proposal replies {its clock}. Returns the reply without
-/// that array.
-const resp::Value& RedisNode::read_clock(const resp::Value& reply) {
-    const Outstanding& entry = pipeline_.front();
-    if (!entry.is.fence) return reply;
-    const Instant asked{Nanos(entry.counter)};
-    if (entry.to != nullptr) clock_.note_trip(env_.event_now() - asked);
-    if (!reply.is_array_of({Type::integer})) {
-        const bool counted = reply.type == Type::integer;
-        const bool is_new = counted && reply.integer == entry.proposal;
-        sender_.plain_acquire().note_name(is_new);
-        if (counted && !is_new && entry.proposal != 0)
-            commands_->note_count(entry.resource.view(), reply.integer);
-        return reply;
-    }
-    clock_.correct(reply.elements[0].integer / 1000, asked);
-    return reply.elements[0];
-}
-
-/// Rule F9. Unless the name was new and the proposal not behind the clock, the script decides.
-void RedisNode::on_plain_acquire_reply(const resp::Value& reply) {
-    const bool executed = reply.type == Type::status || reply.type == Type::nil;
-    if (demoted_ && executed) return lose(kWasReplica);
-    const auto result = sender_.plain_acquire().on_reply(reply);
-    if (!result) return;
-    Outstanding& entry = pipeline_.front();
-    const Instant asked{Nanos(entry.counter)};
-    if (entry.to != nullptr) clock_.note_trip(env_.event_now() - asked);
-    const bool plausible = clock_.is_plausible(result->clock_us);
-    if (plausible) clock_.correct(result->clock_us / 1000, asked);
-    const bool is_new = result->locked && result->started && plausible;
-    sender_.plain_acquire().note_name(is_new);
-    if (is_new && entry.proposal >= result->clock_us) {
-        return finish({.vote = NodeVote::granted, .counter = entry.proposal});
-    }
-    entry.is.restarts = result->started;
-    entry.is.after_set = result->may_be_locked;
-    if (sender_.repeat_by_script()) return;
-    const auto& kNotCounted = env::lasting([] {
-        return Cause{CauseClass::busy, "gave no fencing token in time"};
-    });
-    finish({.vote = NodeVote::unknown, .cause = &kNotCounted});
+void RedisNode::on_reply_to(requests::Asking, const resp::Value& reply) {
+    using requests::Reading;
+    on_reading(reply.type == Type::status ? Reading::of({}) : Reading::other(reply), reply);
 }
 
 /// Rule R5. Locks are released by script without it, so any other reply is ignored.
-void RedisNode::on_deletion_reply(const resp::Value& reply) {
+void RedisNode::on_reply_to(requests::FindDeletion, const resp::Value& reply) {
     if (reply.type == Type::integer && reply.integer == 1) sender_.set_deletion(Deletion::delex);
     if (reply.type == Type::integer && reply.integer == 2) sender_.set_deletion(Deletion::delifeq);
     finish({});
 }
 
-/// Rule R5. If DELEX or DELIFEQ has deleted nothing, the script decides: the key may have a note.
-bool RedisNode::released_by_script_instead(const resp::Value& reply) {
-    if (reply.type == Type::error) {
-        const ErrorMeaning& meaning = classify(reply.text);
-        if (!meaning.forbidden() && meaning.what != ServerError::other) return false;
-        sender_.set_deletion(Deletion::script);
-    } else if (reply.type != Type::integer || reply.integer != 0) {
-        return false;
-    }
-    return sender_.repeat_by_script();
-}
-
 /// Rule G1. A server that was a replica in the meantime has no vote, so all later replies are
 /// ignored. A server that is a replica now refuses the next command. If it executes that, it has
 /// been promoted since.
-void RedisNode::on_history(std::string_view info) {
+void RedisNode::on_reply_to(requests::History, const resp::Value& reply) {
+    if (reply.type != Type::string) return on_reading(requests::Reading::other(reply), reply);
+    const std::string_view info = reply.text;
     connector_.note_round_trip(silence_.quiet_since() - sender_.last_asked());
     demoted_ = !replica_now(info).empty();
     if (!demoted_ && !connector_.stayed_primary(info)) return lose(kWasReplica);
@@ -437,7 +408,7 @@ void RedisNode::on_history(std::string_view info) {
 }
 
 /// Locks work without the record, so an error is ignored.
-void RedisNode::on_record(const resp::Value& reply) {
+void RedisNode::on_reply_to(requests::UpdateRecord, const resp::Value& reply) {
     if (reply.type != Type::string && reply.type != Type::error) return on_bad_reply();
     finish({});
     if (reply.type == Type::error) return;
@@ -446,28 +417,29 @@ void RedisNode::on_record(const resp::Value& reply) {
 
 void RedisNode::on_error_reply(std::string_view text) {
     const ErrorMeaning& meaning = classify(text);
-    if (meaning.what == ServerError::noscript && sender_.repeat_by_script()) return;
+    if (meaning.what == ServerError::noscript && sender_.fall_back()) return;
     const Outstanding& entry = pipeline_.front();
     refusal_ = refusal_of(text);
     connector_.excuse_failover(refusal_.cause);
-    const bool hides_history = entry.chore == Chore::history && meaning.what == ServerError::noperm;
+    const bool hides_history = std::holds_alternative<requests::History>(entry.request) &&
+                               meaning.what == ServerError::noperm;
     if (hides_history) connector_.forget_history();
     const bool unguarded = hides_history && options_.refuses_unguarded;
     // The server's clock or this machine's has been set. Read it again for the next acquire.
     if (meaning.what == ServerError::clock) clock_.read_own();
     // Rule N4. A read changes nothing, whatever the error.
-    const bool reads = traits_of(entry.step).reads;
-    const bool failed = (meaning.not_applied && !entry.is.after_set) || reads;
+    const bool reads = entry.only_reads();
+    const bool failed = (meaning.not_applied && !entry.partly_applied()) || reads;
     if (entry.step == Step::acquire && failed) spare_undo(entry.token);
     if (entry.must_be_done()) {
         // ClusterNode sends these again: to another server, or with one key (rule C5).
         const bool by_one_key =
-            meaning.what == ServerError::cluster && entry.token.shared() && !entry.is.alone;
+            meaning.what == ServerError::cluster && entry.token.shared() && !entry.alone;
         const bool elsewhere =
             connector_.uri().in_cluster && (meaning.what == ServerError::moved || by_one_key);
         if (meaning.what == ServerError::wrongtype || (elsewhere && entry.to != nullptr)) {
             undos_.answered(entry);
-        } else if (!entry.is.needless) {
+        } else if (!entry.needless) {
             // Rule N2: a RELEASE may run twice without harm.
             undos_.not_executed(entry);
         }
@@ -492,7 +464,7 @@ void RedisNode::on_error_reply(std::string_view text) {
 void RedisNode::spare_undo(const Token& token) {
     for (std::size_t i = 1; i < pipeline_.size(); ++i) {
         Outstanding& later = pipeline_.at(i);
-        if (later.must_be_done() && later.token == token) later.is.needless = true;
+        if (later.must_be_done() && later.token == token) later.needless = true;
     }
 }
 
@@ -555,7 +527,7 @@ void RedisNode::on_wakeup(std::string_view resource) {
 
 void RedisNode::on_subscription_reply(const resp::Value& reply) {
     if (reply.type != Type::error && reply.type != Type::status) return on_bad_reply();
-    const bool is_tracking = pipeline_.front().chore == Chore::tracking;
+    const bool is_tracking = std::holds_alternative<requests::Tracking>(pipeline_.front().request);
     const std::uint32_t subscription = pipeline_.front().subscription;
     finish({});
     if (reply.type == Type::error) return wakeups_.on_tracking_error(subscription, reply.text);
@@ -592,10 +564,10 @@ void RedisNode::answer_all(const Cause& cause) {
     // Rule N3. No command is added during the loop, because the node is not ready.
     while (!pipeline_.empty()) {
         const Outstanding& entry = pipeline_.front();
-        if (entry.must_be_done() && !entry.is.needless) {
+        if (entry.must_be_done() && !entry.needless) {
             undos_.add(entry.resource.view(), entry.token, entry.ttl, entry.plan);
         }
-        const bool withdrawn = entry.end > lost_sent_ && !entry.is.after_set;
+        const bool withdrawn = entry.end > lost_sent_ && !entry.partly_applied();
         if (withdrawn && entry.step == Step::acquire) spare_undo(entry.token);
         finish({.vote = withdrawn ? NodeVote::failed : NodeVote::unknown, .cause = &cause});
     }

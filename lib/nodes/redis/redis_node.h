@@ -4,7 +4,7 @@
 // Its parts:
 //  - RedisConnector: makes the connection
 //  - SilenceWatch: notices that the server does not reply
-//  - RedisSender: writes the commands
+//  - RedisSender: chooses and writes the requests, which are the types in requests/
 //  - RedisPipeline: commands that have no reply yet
 //  - UndoSchedule: undos that cannot be sent yet
 //  - ServerClock: the server's wall clock
@@ -70,7 +70,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     /// How a cluster member is asked while the key's slot moves.
     struct Route {
         bool importing = false;  ///< It is the slot's new server: send ASKING first.
-        bool alone = false;      ///< See VoteCommand::alone.
+        bool alone = false;      ///< See requests::Subject::alone.
     };
     Ticket ask_by(Route route, const Ask& ask, AnswerEvents& to, std::uint32_t tag);
     /// Returns the server's error reply if that is the cause of this node's `answer`, or else null.
@@ -119,20 +119,23 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     bool takes_commands() const noexcept { return connector_.ready() || reopening_; }
     std::optional<Unasked> why_not(const Ask& ask) const noexcept;
     Outstanding& write_undo(std::string_view resource, const Token& token, Nanos ttl,
-                            bool alone = false, std::uint64_t question = 0);
+                            bool alone = false);
 
     // Replies. Each one belongs to the oldest command.
     void on_reply(const resp::Value& reply) override;
     void on_unasked_reply(const resp::Value& reply);
-    void on_housekeeping_reply(Chore chore, const resp::Value& reply);
+    template <requests::ForStep Request>
+    void on_reply_to(Request& request, const resp::Value& reply);
+    void on_reply_to(requests::Ping, const resp::Value& reply);
+    void on_reply_to(requests::Asking, const resp::Value& reply);
+    void on_reply_to(requests::History, const resp::Value& reply);
+    void on_reply_to(requests::UpdateRecord, const resp::Value& reply);
+    void on_reply_to(requests::FindDeletion, const resp::Value& reply);
+    void on_reply_to(requests::Caching, const resp::Value& reply) { on_subscription_reply(reply); }
+    void on_reply_to(requests::Tracking, const resp::Value& reply) { on_subscription_reply(reply); }
+    void on_reading(const requests::Reading& reading, const resp::Value& reply);
     void on_error_reply(std::string_view text);
     void on_bad_reply();
-    void on_plain_acquire_reply(const resp::Value& reply);
-    void on_deletion_reply(const resp::Value& reply);
-    bool released_by_script_instead(const resp::Value& reply);
-    const resp::Value& read_clock(const resp::Value& reply);
-    void on_history(std::string_view info);
-    void on_record(const resp::Value& reply);
     void spare_undo(const Token& token);
     void finish(const Answer& answer);
     void finish_unheard();

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include <quorumlock/node.h>
@@ -13,57 +15,36 @@
 #include <quorumlock/token.h>
 
 #include "lib/base/check.h"
-#include "lib/base/small_bytes.h"
+#include "lib/nodes/redis/requests/request.h"
 #include "lib/nodes/steps.h"
 #include "lib/nodes/undo_list.h"
 
 namespace quorumlock::nodes {
 
-/// What a node sends for its own purposes. All other commands are steps.
-enum class Chore : std::uint8_t {
-    none,
-    ping,
-    history,   ///< INFO: was the server a replica in the meantime? Rule G1.
-    record,    ///< Updates the restart record. Rules G3 and G4.
-    deletion,  ///< Can a lock be released without a script? Rule R5.
-    caching,   ///< Subscribes the next acquire. Rule W1.
-    tracking,  ///< Sent once for each second connection.
-};
-
-/// Most commands use only the first cache line.
-struct alignas(64) Outstanding {
+/// A request that has no reply yet.
+struct Outstanding : requests::Subject {
+    requests::Any request{};
+    std::optional<Step> step{};  ///< None for housekeeping, which has no subject either.
     AnswerEvents* to = nullptr;  ///< Null: nobody wants the answer.
-    Ticket ticket = 0;           ///< A repetition by EVAL keeps it.
-    std::uint64_t end = 0;       ///< Where the command ends in the connection's bytes. Rule N3.
-    Nanos ttl{0};
-    /// raise: the new value. acquire with a fence, read_mark: the instant when it was sent.
-    std::int64_t counter = 0;
+    Ticket ticket = 0;           ///< A fallback keeps it.
+    std::uint64_t end = 0;  ///< Where its first command ends in the connection's bytes. Rule N3.
     std::uint32_t tag = 0;
     std::uint32_t heard = 0;         ///< RedisSession::heard() when it was written.
     std::uint32_t subscription = 0;  ///< The subscription that it uses. 0: none.
-    Step step = Step::inspect;  ///< An undo is a release. A chore changes no key, like an inspect.
-    Chore chore = Chore::none;
-    struct {
-        bool fence = false;           ///< acquire: count, and reply with the counter.
-        bool reports_more = false;    ///< An acquire by script, or any step of a reader.
-        bool scriptless = false;      ///< A release by rule R5, or an acquire by rule F9.
-        bool after_set = false;       ///< An acquire whose plain SET may have taken the lock.
-        bool repeats_by_sha = false;  ///< It may get NOSCRIPT, although it is a repetition.
-        bool restarts = false;        ///< See VoteCommand::restarts.
-        bool needless = false;        ///< An undo whose acquire was certainly not applied.
-        bool moved = false;           ///< Sent again, so its place does not follow from its ticket.
-        bool alone = false;           ///< See VoteCommand::alone.
-    } is{};
-    std::int64_t proposal = 0;  ///< acquire with a fence: Proposal::number.
-    // Needed to send the command again: by text, or as an undo on another connection.
-    Token token{};
+    bool moved = false;              ///< Sent again, so its place does not follow from its ticket.
+    bool needless = false;           ///< An undo whose acquire was certainly not applied.
     UndoPlan plan{};
-    SmallBytes resource{};
 
+    /// An earlier request for this step may have been applied, whatever becomes of this one.
+    bool partly_applied() const noexcept {
+        const auto* const script = std::get_if<requests::ScriptAcquire>(&request);
+        return script != nullptr && script->may_be_locked;
+    }
     /// A release must be executed in the end, whether or not somebody waits for it.
     bool must_be_done() const noexcept { return step == Step::release; }
-    bool sets_key() const noexcept { return traits_of(step).sets_key; }
-    bool has_token() const noexcept { return traits_of(step).votes; }
+    bool sets_key() const noexcept { return step && traits_of(*step).sets_key; }
+    bool has_token() const noexcept { return step && traits_of(*step).votes; }
+    bool only_reads() const noexcept { return !step || traits_of(*step).reads; }
 };
 
 class RedisPipeline {
@@ -79,14 +60,13 @@ class RedisPipeline {
     Outstanding& at(std::size_t i) noexcept { return slots_[(first_ + i) & mask_]; }
 
     /// Appends an entry with a new ticket. References to other entries become invalid.
-    Outstanding& push(Step step) {
+    Outstanding& push(std::optional<Step> step) {
         Outstanding& entry = make_room();
         entry.to = nullptr;
         // Tickets are even here. UnsentQuestions uses the odd ones.
         entry.ticket = (first_ + count_ - 1) << 1;
         entry.step = step;
-        entry.chore = Chore::none;
-        entry.is = {};
+        entry.moved = entry.needless = false;
         entry.subscription = 0;
         if (entry.must_be_done()) {
             ++undos_;
@@ -94,29 +74,30 @@ class RedisPipeline {
         }
         return entry;
     }
-    /// Appends a command that is sent again. It keeps its ticket and its listener.
-    Outstanding& push_again(const Outstanding& earlier) {
+    /// Moves the oldest entry to the end. It keeps its ticket and its listener.
+    Outstanding& requeue() {
         Outstanding& entry = make_room();
-        entry = earlier;
-        entry.is.moved = true;
+        entry = front();
+        entry.moved = true;
         ++moved_;
         if (entry.must_be_done()) ++undos_;
+        pop();
         return entry;
     }
     void pop() noexcept {
         QL_CHECK(count_ > 0);
         const Outstanding& entry = front();
         if (entry.must_be_done()) --undos_;
-        if (entry.is.moved) --moved_;
+        if (entry.moved) --moved_;
         ++first_;
         --count_;
     }
     /// Returns the entry with this ticket, or null. O(1), except for repetitions.
     Outstanding* find(Ticket ticket) noexcept {
         const std::uint64_t place = (ticket >> 1) - first_;
-        if (place < count_ && at(place).ticket == ticket && !at(place).is.moved) return &at(place);
+        if (place < count_ && at(place).ticket == ticket && !at(place).moved) return &at(place);
         for (std::size_t i = 0; moved_ > 0 && i < count_; ++i) {
-            if (at(i).is.moved && at(i).ticket == ticket) return &at(i);
+            if (at(i).moved && at(i).ticket == ticket) return &at(i);
         }
         return nullptr;
     }

@@ -2,18 +2,17 @@
 
 #include <chrono>
 #include <utility>
+#include <variant>
 
 #include "lib/base/check.h"
 #include "lib/nodes/redis/record_text.h"
-#include "lib/resp/writer.h"
 
 namespace quorumlock::nodes {
 
 namespace {
 
 /// A busy connection sends INFO at most once in this time. No server becomes a replica, loads its
-/// primary's data and is promoted in less. The fastest cycle measured took 3.7 ms, with two empty
-/// servers on one machine.
+/// primary's data and is promoted in less: two empty servers on one machine need 3.7 ms.
 constexpr Nanos kHistoryLasts = std::chrono::milliseconds(1);
 /// Rule N12. In a longer pause, a replica can connect and be promoted by a Sentinel. Only the full
 /// INFO, which costs more, counts such a visit.
@@ -21,153 +20,98 @@ constexpr Nanos kReplicaCountLasts = std::chrono::milliseconds(50);
 
 }  // namespace
 
-Outstanding& RedisSender::ask_for_vote(const Ask& ask, bool alone) {
-    const Step step = ask.step;
-    QL_CHECK(step != Step::raise || ask.counter > 0);
-    const bool shared = ask.token->shared();
-    const Proposal proposal =
-        ask.fence ? commands_.propose(ask, clock_, env_.event_now()) : Proposal{};
-    // The script that may follow would lack the note, and the ASKING.
-    const bool plain = proposal.number > 0 && !shared && ask.note.empty() && !asked_for_import_ &&
-                       connector_.ready() && commands_.expects_new_name(plain_);
-    ask_history();
+Outstanding& RedisSender::ask(const Ask& ask, bool alone) {
+    const requests::Any request = choose(ask);
+    if (traits_of(ask.step).votes && ask.step != Step::release) ask_history();
     const bool subscribes = ask.wake && wakeups_.tracking();
-    if (subscribes && !plain) write_caching();    // In the same write, so it costs no round trip.
-    if (subscribes && shared) wakeups_.expect();  // A reader's acquire has two more keys.
-    Outstanding& entry = push(step);
-    entry.ttl = ask.ttl;
-    entry.token = *ask.token;
-    entry.counter = ask.counter;
-    entry.is.alone = alone;
-    entry.is.restarts = step == Step::raise && ask.restores;  // Rule G7
-    entry.is.reports_more =
-        shared || (step == Step::acquire && (ask.fence || subscribes || ask.want_remaining));
-    if (subscribes) entry.subscription = wakeups_.subscription();
+    // In the same write, so it costs no round trip. A plain acquire leaves that to its fallback.
+    if (subscribes && std::holds_alternative<requests::ScriptAcquire>(request)) write_caching();
+    if (subscribes && ask.token->shared()) wakeups_.expect();  // A reader has two more keys.
     if (!ask.note.empty()) writes_notes_ = true;
-    if (ask.fence) {
-        entry.is.fence = true;
-        entry.counter = env_.event_now().time_since_epoch().count();
-        entry.proposal = proposal.number;
-    }
-    if (step == Step::swap) {
-        write_swap(entry, ask);
-        return entry;
-    }
-    if (plain) {
-        write_plain_acquire(entry, ask);
-        return entry;
-    }
-    // The handshake does not load the readers' script, so its text is sent once. After
-    // NOSCRIPT, the command would be repeated without the note.
-    const bool by_text = shared && (step == Step::repair ||
-                                    (step == Step::acquire && !std::exchange(shares_, true)));
-    write_vote(entry, ask.resource, ask.note, by_text, proposal, ask.number);
-    return entry;
-}
-
-/// Always by text, so no NOSCRIPT can change the order of two swaps.
-void RedisSender::write_swap(Outstanding& entry, const Ask& ask) {
-    QL_CHECK(ask.token->shared() || !ask.former.shared());
-    std::string value(ask.token->view());
-    if (ask.token->shared()) value += " readers";
-    if (!ask.note.empty()) value.append(" ").append(ask.note);
-    const resp::Decimal ttl(whole_ms(ask.ttl));
-    const std::string counter = commands_.prefix() + counter_key(ask.resource);
-    const std::string_view former = ask.former.view();
-    if (!ask.former.shared() || entry.is.alone)
-        return write(entry,
-                     {"EVAL", kSwapScript, "1", ask.resource, former, value, ttl.view(), counter});
-    write(entry,
-          {"EVAL", kSwapScript, "2", ask.resource, commands_.prefix() + readers_key(ask.resource),
-           former, value, ttl.view(), counter});
-}
-
-/// Rule F9. The counter follows the lock, so that no other holder comes between them.
-void RedisSender::write_plain_acquire(Outstanding& entry, const Ask& ask) {
-    entry.is.scriptless = true;
+    ++commands_sent_;
+    Outstanding& entry = push(ask.step, request);
     entry.resource.assign(ask.resource);
-    write(entry, commands_.compose({.step = Step::acquire,
-                                    .resource = ask.resource,
-                                    .token = &entry.token,
-                                    .ttl = entry.ttl,
-                                    .question = ask.number}));
-    const std::uint64_t locks_at = entry.end;
-    write(entry, commands_.compose_start(ask, entry.proposal));
-    write(entry, "*1\r\n$4\r\nTIME\r\n");
-    entry.end = locks_at;  // Rule N3: from here on, the lock may have been taken.
+    entry.note.assign(ask.note);
+    entry.token = ask.token != nullptr ? *ask.token : Token{};
+    entry.ttl = ask.ttl;
+    entry.alone = alone;
+    if (subscribes) entry.subscription = wakeups_.subscription();
+    encode(entry);
+    return entry;
 }
 
-Outstanding& RedisSender::ask_without_vote(const Ask& ask) {
-    Outstanding& entry = push(ask.step);
+/// The switch has no default, so the compiler demands a request for each step.
+requests::Any RedisSender::choose(const Ask& ask) {
     switch (ask.step) {
-        case Step::inspect:
-            write(entry, {"EVAL", kInspectScript, "1", ask.resource,
-                          commands_.prefix() + counter_key(ask.resource)});
-            break;
-        case Step::read_mark:
-            entry.counter =
-                env_.event_now().time_since_epoch().count();  // For ServerClock::correct().
-            write(entry,
-                  {"EVAL", kReadMarkScript, "1", commands_.prefix() + mark_key(ask.resource)});
-            break;
-        case Step::announce:
-            write(entry, {"EVAL", kAnnounceScript, "2", ask.resource,
-                          commands_.prefix() + writer_key(ask.resource),
-                          resp::Decimal(whole_ms(ask.ttl)).view()});
-            break;
-        case Step::write_mark: {
-            const Nanos end = clock_.to_server(ask.mark->until);
-            write(entry, {"EVAL", kMarkScript, "1", commands_.prefix() + mark_key(ask.resource),
-                          resp::Decimal(whole_ms(end)).view(), ask.mark->text});
-            break;
-        }
         case Step::acquire:
+            return choose_acquire(ask);
         case Step::raise:
+            if (ask.restores) return requests::RestoreCounter{ask.counter};
+            return requests::Raise{by_text(), ask.counter};
         case Step::extend:
+            return requests::Extend{by_text()};
         case Step::repair:
+            return requests::Repair{};
         case Step::release:
+            return choose_release(ask);
         case Step::swap:
-            QL_CHECK(!entry.has_token());
+            return requests::Swap{ask.former};
+        case Step::read_mark:
+            return requests::ReadMark{env_.event_now()};
+        case Step::write_mark:
+            return requests::WriteMark{ask.mark};
+        case Step::announce:
+            return requests::Announce{};
+        case Step::inspect:
+            break;
     }
-    return entry;
+    return requests::Inspect{};
 }
 
-Outstanding& RedisSender::release(std::string_view resource, const Token& token, Nanos ttl,
-                                  bool alone, std::uint64_t question) {
-    const Deletion deletion = choose_deletion(resource, token);
-    Outstanding& entry = push(Step::release);
-    entry.is.scriptless = deletion != Deletion::script;
-    entry.token = token;
-    entry.ttl = ttl;
-    entry.counter = 0;
-    entry.is.alone = alone;
-    entry.resource.assign(resource);
-    write(entry, commands_.compose({.by_text = !connector_.server().loads_scripts,
-                                    .resource = resource,
-                                    .token = &token,
-                                    .alone = alone,
-                                    .deletion = deletion,
-                                    .question = question}));
-    return entry;
+requests::Any RedisSender::choose_acquire(const Ask& ask) {
+    const bool shared = ask.token->shared();
+    const bool subscribes = ask.wake && wakeups_.tracking();
+    if (!shared && !ask.fence && !subscribes && !ask.want_remaining) return requests::SetAcquire{};
+    const Instant now = env_.event_now();
+    const Proposal proposal = ask.fence ? commands_.propose(ask, clock_, now) : Proposal{};
+    // Rule F9. ASKING holds for one command only.
+    if (ask.fence && !shared && !asked_for_import_ && connector_.ready()) {
+        const std::int64_t start = commands_.plain_start(names_, proposal, clock_, now);
+        if (start > 0) return requests::PlainAcquire{.proposal = start, .asked = now};
+    }
+    using Count = requests::ScriptAcquire::Count;
+    // The handshake does not load the readers' script, so its text is sent once.
+    return requests::ScriptAcquire{
+        .by_text = (shared && !std::exchange(shares_, true)) || by_text(),
+        .count = ask.fence ? Count::yes : Count::no,
+        .proposal = proposal,
+        .asked = now};
 }
 
 /// Rule R5. DELEX and DELIFEQ compare the whole value, so they miss a key that has a note. After
 /// ASKING, the script that follows a miss would be redirected.
-Deletion RedisSender::choose_deletion(std::string_view resource, const Token& token) {
-    if (writes_notes_ || token.shared() || asked_for_import_) return Deletion::script;
+requests::Any RedisSender::choose_release(const Ask& ask) {
+    const requests::Release script{by_text()};
+    if (writes_notes_ || ask.token->shared() || asked_for_import_) return script;
     if (!deletion_ && connector_.ready() && connector_.server().deletes_if_equal) {
         deletion_ = Deletion::script;  // until the reply
-        write(push(Chore::deletion), {"EVAL", kFindDeleteScript, "0", resource});
+        keep_house(requests::FindDeletion{ask.resource});
     }
-    return deletion_.value_or(Deletion::script);
+    const Deletion how = deletion_.value_or(Deletion::script);
+    if (how == Deletion::script) return script;
+    return requests::DeleteIfEqual{how};
 }
 
-/// Rule N9: after NOSCRIPT, nothing has run. A release is always repeated. Any other script is
-/// repeated only if somebody waits for the answer and no later command with its token was sent.
-bool RedisSender::repeat_by_script() {
-    Outstanding& front = pipeline_.front();
-    if ((front.is.moved && !front.is.repeats_by_sha) || !front.has_token()) return false;
-    if (front.step == Step::swap) return false;  // It was sent by text.
+/// Rule N9. A release always falls back. Any other step does so only if somebody waits for the
+/// answer and no later command with its token was sent.
+bool RedisSender::fall_back() {
+    const Outstanding& front = pipeline_.front();
+    const auto fallback_of = []<class Request>(const Request& its) -> std::optional<requests::Any> {
+        if constexpr (requests::ForStep<Request>) return its.fallback();
+        return std::nullopt;
+    };
+    const std::optional<requests::Any> fallback = std::visit(fallback_of, front.request);
+    if (!fallback) return false;
     if (!front.must_be_done()) {
         if (front.to == nullptr) return false;
         for (std::size_t i = 1; i < pipeline_.size(); ++i) {
@@ -175,18 +119,13 @@ bool RedisSender::repeat_by_script() {
             if (later.has_token() && later.token == front.token) return false;
         }
     }
-    const Outstanding earlier = front;
-    pipeline_.pop();
-    if (earlier.subscription != 0) write_caching();  // NOSCRIPT has used up the subscription.
-    Outstanding& entry = pipeline_.push_again(earlier);
-    if (earlier.subscription != 0) entry.subscription = wakeups_.subscription();
+    if (front.subscription != 0) write_caching();  // NOSCRIPT has used up the subscription.
+    Outstanding& entry = pipeline_.requeue();
+    if (entry.subscription != 0) entry.subscription = wakeups_.subscription();
+    entry.request = *fallback;
     entry.heard = session().heard();
-    entry.is.repeats_by_sha = earlier.is.scriptless && earlier.step == Step::acquire;  // Rule F9
-    entry.is.scriptless = false;
-    entry.proposal = 0;
     ++commands_sent_;
-    write_vote(entry, earlier.resource.view(), {},
-               !entry.is.repeats_by_sha);  // the note was not kept
+    encode(entry);
     return true;
 }
 
@@ -195,9 +134,9 @@ bool RedisSender::repeat_by_script() {
 void RedisSender::ping() {
     ask_history();  // as good as a ping
     if (!pipeline_.empty()) return;
-    Outstanding& entry = push(Chore::ping);
+    ++commands_sent_;
+    keep_house(requests::Ping{});
     asked_at_ = silence_.quiet_since();
-    write(entry, "*1\r\n$4\r\nPING\r\n");
 }
 
 /// Rule G1: a server may become a replica, replace its locks by its primary's data and be promoted,
@@ -209,88 +148,70 @@ void RedisSender::ask_history() {
     if (pause <= kHistoryLasts || connector_.server().replication_id.empty()) return;
     asked_at_ = now;
     const bool full = pause > kReplicaCountLasts && connector_.uri().by_sentinel();
-    write(push(Chore::history),
-          full ? "*1\r\n$4\r\nINFO\r\n" : "*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n");
+    keep_house(requests::History{full});
 }
 
 void RedisSender::update_record(std::span<const RecordEntry> entries) {
-    write(push(Chore::record), record_command(connector_.record_key(), entries, connector_.server(),
-                                              clock_, env_.event_now()));
+    const std::string command = record_command(connector_.record_key(), entries,
+                                               connector_.server(), clock_, env_.event_now());
+    keep_house(requests::UpdateRecord{command});
 }
 
 void RedisSender::asking() {
     ask_history();  // Now, so that INFO does not come between ASKING and the command.
-    write(push(Chore::ping), "*1\r\n$6\r\nASKING\r\n");
+    ++commands_sent_;
+    keep_house(requests::Asking{});
     asked_for_import_ = true;
 }
 
 void RedisSender::track(std::int64_t client_id) {
-    Outstanding& entry = push(Chore::tracking);
-    entry.subscription = wakeups_.subscription();
-    write(entry,
-          {"CLIENT", "TRACKING", "ON", "REDIRECT", resp::Decimal(client_id).view(), "OPTIN"});
+    keep_house(requests::Tracking{client_id}).subscription = wakeups_.subscription();
 }
 
 void RedisSender::write_caching() {
-    Outstanding& entry = push(Chore::caching);
-    entry.subscription = wakeups_.subscription();
-    write(entry, "*3\r\n$6\r\nCLIENT\r\n$7\r\nCACHING\r\n$3\r\nYES\r\n");
+    keep_house(requests::Caching{}).subscription = wakeups_.subscription();
     wakeups_.expect();
+}
+
+Outstanding& RedisSender::keep_house(const requests::Any& request) {
+    Outstanding& entry = push(std::nullopt, request);
+    encode(entry);
+    return entry;
 }
 
 // ---- bytes ----
 
-Outstanding& RedisSender::push(Step step) {
-    if (pipeline_.empty()) {
-        silence_.expect_reply();
-    }
-    ++commands_sent_;
+Outstanding& RedisSender::push(std::optional<Step> step, const requests::Any& request) {
+    if (pipeline_.empty()) silence_.expect_reply();
     asked_for_import_ = false;
     Outstanding& entry = pipeline_.push(step);
+    entry.request = request;
     entry.heard = session().heard();
     return entry;
 }
 
-Outstanding& RedisSender::push(Chore chore) {
-    Outstanding& entry = push(Step::inspect);
-    entry.chore = chore;
-    if (chore != Chore::ping) --commands_sent_;  // See NodeStatus::commands.
-    return entry;
+void RedisSender::encode(Outstanding& entry) {
+    wire_.clear();
+    const auto encode_one = [&]<class Request>(const Request& request) {
+        if constexpr (requests::ForStep<Request>) {
+            QL_CHECK(entry.step == Request::kStep);
+            request.encode(entry, wire_);
+        } else {
+            request.encode(wire_);
+        }
+    };
+    std::visit(encode_one, entry.request);
+    entry.end = written_ + wire_.first_size();
+    write(wire_.bytes());
 }
 
-void RedisSender::write(Outstanding& entry, std::string_view bytes) {
+void RedisSender::write(std::string_view bytes) {
     if (connector_.ready()) {
         session().write(bytes);
     } else {
         waiting_ += bytes;
     }
-    entry.end = written_ += bytes.size();
-}
-
-void RedisSender::write(Outstanding& entry, std::initializer_list<std::string_view> words) {
-    write(entry, resp::command(words));
-}
-
-void RedisSender::write_vote(Outstanding& entry, std::string_view resource, std::string_view note,
-                             bool by_text, const Proposal& proposal, std::uint64_t question) {
-    // Kept to repeat the command by text, or to undo it on another connection.
-    const bool by_script = entry.is.reports_more || !entry.sets_key();
-    if (by_script) entry.resource.assign(resource);
-    write(entry,
-          commands_.compose({.step = entry.step,
-                             .by_text = by_text || !connector_.server().loads_scripts,
-                             .fence = entry.is.fence,
-                             .reports_more = entry.is.reports_more,
-                             .judges = !clock_.trusted(),
-                             .resource = resource,
-                             .token = &entry.token,
-                             .ttl = entry.ttl,
-                             .counter = entry.is.fence ? clock_.own_seconds() : entry.counter,
-                             .note = note,
-                             .alone = entry.is.alone,
-                             .proposal = proposal,
-                             .restarts = entry.is.restarts,
-                             .question = question}));
+    written_ += bytes.size();
 }
 
 /// Sends the commands that have waited for this connection, except those that nobody waits for any
@@ -301,12 +222,15 @@ void RedisSender::on_ready() {
     const std::string bytes = std::exchange(waiting_, {});
     std::size_t from = 0;
     for (std::size_t left = pipeline_.size(); left > 0; --left) {
-        const Outstanding asked = pipeline_.front();
-        pipeline_.pop();
+        const Outstanding& asked = pipeline_.front();
         const std::size_t begin = std::exchange(from, asked.end);
-        if (asked.to == nullptr && asked.has_token() && !asked.must_be_done()) continue;
-        Outstanding& entry = pipeline_.push_again(asked);
-        write(entry, std::string_view(bytes).substr(begin, from - begin));
+        if (asked.to == nullptr && asked.has_token() && !asked.must_be_done()) {
+            pipeline_.pop();
+            continue;
+        }
+        Outstanding& entry = pipeline_.requeue();
+        write(std::string_view(bytes).substr(begin, from - begin));
+        entry.end = written_;
         entry.heard = session().heard();
     }
 }

@@ -1,11 +1,9 @@
-// Turns steps into commands, enters them in the pipeline and writes them to the connection. While a
-// connection is being replaced, the bytes wait here for the next one.
+// Chooses the request for a step, enters it in the pipeline and writes it to the connection. While
+// a connection is being replaced, the bytes wait here for the next one.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <initializer_list>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -38,17 +36,12 @@ class RedisSender {
           clock_(clock),
           env_(env) {}
 
-    /// An acquire, raise, extend or repair. For `alone` see VoteCommand.
-    Outstanding& ask_for_vote(const Ask& ask, bool alone = false);
-    /// A step without a token.
-    Outstanding& ask_without_vote(const Ask& ask);
-    Outstanding& release(std::string_view resource, const Token& token, Nanos ttl, bool alone,
-                         std::uint64_t question);
+    /// For `alone` see requests::Subject.
+    Outstanding& ask(const Ask& ask, bool alone = false);
     /// Rule R5: how the next releases on this connection are sent.
     void set_deletion(Deletion deletion) noexcept { deletion_ = deletion; }
-    /// After NOSCRIPT, or a miss without a script: sends the oldest command again. Returns false if
-    /// that is not allowed.
-    bool repeat_by_script();
+    /// Sends the oldest request's fallback. Returns false if it has none, or that is not allowed.
+    bool fall_back();
 
     void ping();
     void update_record(std::span<const RecordEntry> entries);
@@ -64,25 +57,24 @@ class RedisSender {
         written_ = 0;
         waiting_.clear();
         deletion_.reset();
-        plain_.reset();
+        names_ = {};
     }
 
-    PlainAcquire& plain_acquire() noexcept { return plain_; }
+    protocol::NameGuess& names() noexcept { return names_; }
     /// When the last handshake, ping or INFO was sent.
     Instant last_asked() const noexcept { return std::max(asked_at_, connector_.greeted_at()); }
     /// See NodeStatus::commands.
     std::uint64_t commands_sent() const noexcept { return commands_sent_; }
 
   private:
-    Outstanding& push(Step step);
-    Outstanding& push(Chore chore);
-    void write(Outstanding& entry, std::string_view bytes);
-    void write(Outstanding& entry, std::initializer_list<std::string_view> words);
-    void write_vote(Outstanding& entry, std::string_view resource, std::string_view note,
-                    bool by_text, const Proposal& proposal = {}, std::uint64_t question = 0);
-    Deletion choose_deletion(std::string_view resource, const Token& token);
-    void write_swap(Outstanding& entry, const Ask& ask);
-    void write_plain_acquire(Outstanding& entry, const Ask& ask);
+    requests::Any choose(const Ask& ask);
+    requests::Any choose_acquire(const Ask& ask);
+    requests::Any choose_release(const Ask& ask);
+    Outstanding& push(std::optional<Step> step, const requests::Any& request);
+    Outstanding& keep_house(const requests::Any& request);
+    void encode(Outstanding& entry);
+    void write(std::string_view bytes);
+    bool by_text() const noexcept { return !connector_.server().loads_scripts; }
     void write_caching();
     void ask_history();
     RedisSession& session() noexcept { return connector_.session(); }
@@ -94,13 +86,14 @@ class RedisSender {
     RedisWakeups& wakeups_;
     const ServerClock& clock_;
     env::Env& env_;
+    requests::Wire wire_{commands_, clock_};
 
     std::uint64_t written_ = 0;  ///< Bytes written to this connection, or to waiting_.
     std::string waiting_;        ///< The commands that wait for the next connection.
     std::uint64_t commands_sent_ = 0;
     Instant asked_at_{};
     bool shares_ = false;  ///< The text of a reader's ACQUIRE was sent on this connection.
-    PlainAcquire plain_;
+    protocol::NameGuess names_;
     bool writes_notes_ = false;
     bool asked_for_import_ = false;     ///< The last command was ASKING.
     std::optional<Deletion> deletion_;  ///< Null: not asked on this connection.

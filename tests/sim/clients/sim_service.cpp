@@ -53,9 +53,9 @@ void SimService::open() {
         plan_.options.max_backlog,
         plan_.options.client_name,
         settings->options.fence_retention,
-        std::make_shared<nodes::RedisCommands>(
-            settings->options.fence_retention, plan_.options.prefix, node_count(),
-            world_plan_.guesses_new_names ? 0 : nodes::PlainAcquire::kStreak),
+        std::make_shared<nodes::RedisCommands>(settings->options.fence_retention,
+                                               plan_.options.prefix, node_count(),
+                                               world_plan_.guesses_new_names),
         plan_.options.restart_guard == RestartGuard::strict,
         detail::record_key_for(plan_.options, node_count())};
     detail::ServiceState::Nodes nodes;

@@ -31,7 +31,7 @@ class CounterScript : public ::testing::Test {
         reply = server.command(words);
         return std::stol(server.command({"GET", "c"}));
     }
-    /// Without the optional arguments. Returns the error, or the lifetime that the counter was
+    /// With the default options. Returns the error, or the lifetime that the counter was
     /// given.
     std::string acquire_by_default(std::int64_t wall) {
         const std::string script = R"(
@@ -44,7 +44,7 @@ class CounterScript : public ::testing::Test {
                                    std::string(kAcquireScript) + R"( end)()
             return type(reply) == 'table' and reply.err or life_ms)";
         return server.command({"EVAL", script, "2", "r", "c", "token", "1000000",
-                               std::to_string(wall / kSecond), "0"});
+                               std::to_string(wall / kSecond), "0", "0", "120000"});
     }
     std::int64_t life_ms() { return std::stol(server.command({"PTTL", "c"})); }
 

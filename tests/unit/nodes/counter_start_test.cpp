@@ -100,7 +100,7 @@ TEST_F(RedisNodeProposal, follows_a_server_that_has_started_at_its_own_clock) {
 
 TEST_F(RedisNodeProposal, is_not_sent_to_a_server_whose_clock_is_off) {
     open_with_clock(-1h);
-    EXPECT_THAT(acquire_fenced(), ::testing::MatchesRegex(".* 10000 [0-9]+ 0"))
+    EXPECT_THAT(acquire_fenced(), ::testing::MatchesRegex(".* 10000 [0-9]+ 0 0 120000"))
         << "the server judges its clock";
 }
 

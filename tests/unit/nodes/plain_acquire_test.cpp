@@ -23,7 +23,7 @@ class PlainAcquireTest : public RedisNodeTest {
         redis.replication += "master_replid:a\r\nmaster_replid2:0\r\n";
         options.commands = std::make_shared<RedisCommands>(retention(), "", 3);
         open();
-        for (int i = 0; i < PlainAcquire::kStreak; ++i) {
+        for (int i = 0; i < protocol::NameGuess::kNeeded; ++i) {
             ASSERT_THAT(acquire_fenced(), ElementsAre(StartsWith("1: ACQUIRE r")));
             redis.reply(":" + std::to_string(proposal) + "\r\n");
         }
@@ -60,7 +60,7 @@ TEST_F(PlainAcquireTest, sets_the_lock_and_then_a_counter_with_an_absolute_expir
                 ElementsAre(Heard{1, NodeVote::granted, 0, CauseClass::none, "", proposal}));
 }
 
-TEST_F(PlainAcquireTest, a_known_name_is_counted_by_the_script_and_ends_the_streak) {
+TEST_F(PlainAcquireTest, a_known_name_is_counted_by_the_script_and_lowers_the_guess) {
     acquire_fenced();
     reply(only_locked);
     EXPECT_TRUE(heard.empty());
@@ -71,25 +71,25 @@ TEST_F(PlainAcquireTest, a_known_name_is_counted_by_the_script_and_ends_the_stre
     EXPECT_THAT(acquire_fenced(), ElementsAre(StartsWith("1: ACQUIRE r")));
 }
 
-TEST_F(PlainAcquireTest, a_name_gets_no_proposal_while_its_counter_is_young) {
-    const auto has_proposal = [this](std::int64_t counted) {
-        const Token mine = token('a');
-        node->ask({.resource = "r", .token = &mine, .ttl = 10s, .fence = true}, *this, 1);
-        env.run();
-        const std::string proposed = " " + std::to_string(in_us(env.wall_now() + 2ms) / 1000);
-        const bool has = redis.take().at(0).find(proposed) != std::string::npos;
-        redis.reply(":" + std::to_string(counted) + "\r\n");
-        return has;
-    };
-    acquire_fenced();
+TEST(NameGuess, holds_with_one_known_name_in_ten_and_ends_with_reused_names) {
+    protocol::NameGuess guess;
+    for (int i = 0; i < 1000; ++i) {
+        guess.note(i % 10 != 0);
+        ASSERT_TRUE(i < 70 || guess.expects_new());
+    }
+    for (int i = 0; i < 11; ++i) guess.note(false);
+    EXPECT_FALSE(guess.expects_new());
+}
+
+TEST_F(PlainAcquireTest, the_script_that_follows_has_the_same_note) {
+    const Token mine = token('a');
+    node->ask({.resource = "r", .token = &mine, .ttl = 10s, .fence = true, .note = "1 me"}, *this,
+              1);
+    env.run();
+    EXPECT_THAT(redis.take(),
+                ElementsAre(::testing::HasSubstr("1 me"), StartsWith("1: SET"), "1: TIME"));
     reply(only_locked);
-    (void)redis.take();
-    redis.reply(":" + std::to_string(proposal - 6) + "\r\n");
-    EXPECT_TRUE(has_proposal(proposal - 5));
-    env.advance(50s);
-    EXPECT_FALSE(has_proposal(proposal - 4));
-    env.advance(9s);
-    EXPECT_TRUE(has_proposal(proposal - 3));
+    EXPECT_THAT(redis.take(), ElementsAre(::testing::HasSubstr("1 me")));
 }
 
 TEST_F(PlainAcquireTest, a_refusal_is_no_vote_even_if_the_counter_has_started) {
@@ -103,7 +103,7 @@ TEST_F(PlainAcquireTest, a_proposal_behind_the_clock_starts_again) {
     acquire_fenced();
     reply(both_set, 1s);
     EXPECT_TRUE(heard.empty());
-    EXPECT_THAT(redis.take(), ElementsAre(::testing::EndsWith(" 9007199254740991")));
+    EXPECT_THAT(redis.take(), ElementsAre(::testing::HasSubstr(" 9007199254740991 ")));
 }
 
 TEST_F(PlainAcquireTest, a_script_that_fails_after_the_set_needs_an_undo) {

@@ -54,8 +54,7 @@ TEST(RedisPipeline, a_repeated_command_is_found_by_its_first_ticket) {
     pipeline.push(Step::extend).tag = 5;
     const Outstanding earlier = pipeline.front();
     pipeline.push(Step::acquire);
-    pipeline.pop();
-    pipeline.push_again(earlier);
+    pipeline.requeue();
     Outstanding* const found = pipeline.find(earlier.ticket);
     ASSERT_NE(found, nullptr);
     EXPECT_EQ(found->tag, 5u);
@@ -82,12 +81,12 @@ TEST(RedisPipeline, counts_releases_and_undos) {
 TEST(RedisPipeline, a_reused_place_remembers_nothing) {
     RedisPipeline pipeline;
     Outstanding& first = pipeline.push(Step::release);
-    first.is.needless = first.is.fence = true;
+    first.needless = true;
     first.plan.unsure = true;
     pipeline.pop();
     for (int i = 0; i < 64; ++i) {
         const Outstanding& entry = pipeline.push(Step::acquire);
-        EXPECT_FALSE(entry.is.needless || entry.is.fence || entry.is.moved);
+        EXPECT_FALSE(entry.needless || entry.moved);
         EXPECT_EQ(entry.to, nullptr);
         pipeline.pop();
     }

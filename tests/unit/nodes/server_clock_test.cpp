@@ -8,7 +8,7 @@
 #include <string>
 
 #include "lib/nodes/redis/redis_handshake.h"
-#include "lib/nodes/redis/redis_replies.h"
+#include "lib/nodes/redis/requests/records.h"
 #include "lib/testing/virtual_env.h"
 
 namespace quorumlock::nodes {
@@ -21,16 +21,15 @@ TEST(ServerClockTest, follows_the_time_in_the_reply_to_a_read) {
     clock.set({}, {});
     // Returns how long a record has left that ends a minute after the server's time.
     const auto read = [&](Nanos ahead) {
-        Outstanding entry;
-        entry.step = Step::read_mark;
-        entry.counter = env.now().time_since_epoch().count();
+        const requests::ReadMark request{env.now()};
+        protocol::NameGuess names;
         const std::int64_t shown = (env.wall_now() + ahead) / 1ms;
         const std::string record = std::to_string(shown + 60'000) + " text";
         const std::array parts{resp::Value{.type = resp::Type::string, .text = record},
                                resp::Value{.type = resp::Type::integer, .integer = shown}};
         const resp::Value reply{.type = resp::Type::array, .elements = parts.data(), .size = 2};
         std::string text;
-        return (data_in(reply, entry, false, clock, text).value().until - env.now()) / 1s;
+        return (request.read(reply, {clock, names, text}).answer.until - env.now()) / 1s;
     };
     EXPECT_EQ(read(0s), 60);
     EXPECT_EQ(read(40s), 60);

@@ -5,19 +5,15 @@
 -- finish_count(). Lua makes functions anew for each run, and a young counter needs none. That saves a
 -- tenth of the acquire script's time.
 --
--- With default options, a young counter needs only the first two of these arguments. Sending all
--- four costs a server 4 % more for each lock.
---
 -- ARGV[3]  the client's wall clock in whole seconds
 -- ARGV[4]  a smaller counter may lack the last counts, and starts again
--- ARGV[5]  optional. 1: start a counter even if the server's clock differs from the client's
--- ARGV[6]  optional. The counter's lifetime in ms
+-- ARGV[5]  1: start a counter even if the server's clock differs from the client's
+-- ARGV[6]  the counter's lifetime in ms
 -- ARGV[7]  optional. The number that the client proposes to all servers, in case the counter starts
 -- ARGV[8]  with ARGV[7]. How far that number may be ahead of this server's clock
 local SECOND = 1e6
 local MAX_CLOCK_ERROR = 10 * SECOND
-local DEFAULT_LIFE_MS = 120000
-local life_ms, proposal = ARGV[6] or DEFAULT_LIFE_MS, ARGV[7]
+local life_ms, proposal = ARGV[6], ARGV[7]
 local max_age = life_ms * 1000 / 2
 if max_age > 60 * SECOND then max_age = 60 * SECOND end
 

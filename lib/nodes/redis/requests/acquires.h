@@ -1,0 +1,53 @@
+// The three ways to ask a Redis server for a lock.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "lib/nodes/redis/requests/request_parts.h"
+
+namespace quorumlock::nodes::requests {
+
+/// One SET. It counts nothing, and its refusal names no holder.
+struct SetAcquire {
+    static constexpr Step kStep = Step::acquire;
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    static std::nullopt_t fallback() { return std::nullopt; }
+};
+
+struct ScriptAcquire {
+    static constexpr Step kStep = Step::acquire;
+    enum class Count : std::uint8_t {
+        no,
+        yes,
+        anew,  ///< A counter that is behind the clock starts again.
+    };
+    bool by_text = false;
+    Count count = Count::no;
+    Proposal proposal{};
+    Instant asked{};
+    bool is_fallback = false;    ///< Of a PlainAcquire.
+    bool may_be_locked = false;  ///< By that one, so even a refused script needs an undo.
+
+    void encode(const Subject& subject, Wire& wire) const;
+    Reading read(const resp::Value& reply, const ReplyContext& context) const;
+    std::optional<ScriptAcquire> fallback() const { return as_text(*this); }
+};
+
+/// For a new name: SET for the lock, SET for its counter, and TIME. Rule F9.
+struct PlainAcquire {
+    static constexpr Step kStep = Step::acquire;
+    std::int64_t proposal = 0;
+    Instant asked{};
+    int replies = 0;
+    bool may_be_locked = false;
+    protocol::PlainStart start{};
+
+    void encode(const Subject& subject, Wire& wire) const;
+    Reading read(const resp::Value& reply, const ReplyContext& context);
+    std::optional<ScriptAcquire> fallback() const;
+};
+
+}  // namespace quorumlock::nodes::requests

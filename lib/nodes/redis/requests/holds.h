@@ -1,0 +1,79 @@
+// The requests for a token that a server has granted, or may have.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "lib/nodes/redis/requests/request_parts.h"
+
+namespace quorumlock::nodes::requests {
+
+struct Raise {
+    static constexpr Step kStep = Step::raise;
+    bool by_text = false;
+    std::int64_t number = 0;
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    std::optional<Raise> fallback() const { return as_text(*this); }
+};
+
+/// Rule G7
+struct RestoreCounter {
+    static constexpr Step kStep = Step::raise;
+    std::int64_t number = 0;
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    static std::nullopt_t fallback() { return std::nullopt; }
+};
+
+struct Extend {
+    static constexpr Step kStep = Step::extend;
+    bool by_text = false;
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    std::optional<Extend> fallback() const { return as_text(*this); }
+};
+
+/// A reader's goes by text, because the server has usually just restarted.
+struct Repair {
+    static constexpr Step kStep = Step::repair;
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    static std::nullopt_t fallback() { return std::nullopt; }
+};
+
+/// Always by text, so no NOSCRIPT can change the order of two swaps.
+struct Swap {
+    static constexpr Step kStep = Step::swap;
+    Token former{};
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    static std::nullopt_t fallback() { return std::nullopt; }
+};
+
+/// An undo is a release too.
+struct Release {
+    static constexpr Step kStep = Step::release;
+    bool by_text = false;
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    std::optional<Release> fallback() const { return as_text(*this); }
+};
+
+/// A release by DELEX or DELIFEQ. Rule R5.
+struct DeleteIfEqual {
+    static constexpr Step kStep = Step::release;
+    Deletion how = Deletion::delex;
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    static std::optional<Release> fallback() { return Release{.by_text = true}; }
+};
+
+}  // namespace quorumlock::nodes::requests

@@ -1,0 +1,56 @@
+// What a node sends for its own purposes. The replies change its connection, so it reads them
+// itself.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "lib/nodes/redis/requests/request_parts.h"
+
+namespace quorumlock::nodes::requests {
+
+struct Ping {
+    static void encode(Wire& wire) { wire.command("PING"); }
+};
+
+/// The next command is for a slot that this cluster member is importing.
+struct Asking {
+    static void encode(Wire& wire) { wire.command("ASKING"); }
+};
+
+/// Was the server a replica in the meantime? Rules G1 and N12.
+struct History {
+    bool full = false;
+    void encode(Wire& wire) const {
+        if (full) return wire.command("INFO");
+        wire.command("INFO", "replication");
+    }
+};
+
+/// Updates the restart record. Rules G3 and G4.
+struct UpdateRecord {
+    std::string_view command;  ///< See record_text.h. Valid until it is encoded.
+    void encode(Wire& wire) const { wire.encoded(command); }
+};
+
+/// Can a lock be released without a script? Rule R5.
+struct FindDeletion {
+    std::string_view resource;  ///< Valid until it is encoded.
+    void encode(Wire& wire) const { wire.command("EVAL", kFindDeleteScript, "0", resource); }
+};
+
+/// Subscribes the next acquire. Rule W1.
+struct Caching {
+    static void encode(Wire& wire) { wire.command("CLIENT", "CACHING", "YES"); }
+};
+
+/// Directs the notifications to the second connection.
+struct Tracking {
+    std::int64_t client_id = 0;
+    void encode(Wire& wire) const {
+        wire.command("CLIENT", "TRACKING", "ON", "REDIRECT", resp::Decimal(client_id).view(),
+                     "OPTIN");
+    }
+};
+
+}  // namespace quorumlock::nodes::requests

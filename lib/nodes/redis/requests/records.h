@@ -1,0 +1,44 @@
+// The steps without a token. They are rare, so their scripts go by text.
+#pragma once
+
+#include <optional>
+
+#include "lib/nodes/redis/requests/request_parts.h"
+
+namespace quorumlock::nodes::requests {
+
+struct Inspect {
+    static constexpr Step kStep = Step::inspect;
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    static std::nullopt_t fallback() { return std::nullopt; }
+};
+
+struct ReadMark {
+    static constexpr Step kStep = Step::read_mark;
+    Instant asked{};
+
+    void encode(const Subject& subject, Wire& wire) const;
+    Reading read(const resp::Value& reply, const ReplyContext& context) const;
+    static std::nullopt_t fallback() { return std::nullopt; }
+};
+
+struct WriteMark {
+    static constexpr Step kStep = Step::write_mark;
+    const Mark* mark = nullptr;  ///< Valid until it is encoded.
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    static std::nullopt_t fallback() { return std::nullopt; }
+};
+
+struct Announce {
+    static constexpr Step kStep = Step::announce;
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    static std::nullopt_t fallback() { return std::nullopt; }
+};
+
+}  // namespace quorumlock::nodes::requests

@@ -1,0 +1,28 @@
+// Each request to a Redis server is a type. One that carries out a step has:
+//
+//  - kStep
+//  - encode(), which writes its commands
+//  - read(), which says what each reply means
+//  - fallback(), the request that follows after NOSCRIPT, or if read() asks for it
+#pragma once
+
+#include <variant>
+
+#include "lib/nodes/redis/requests/acquires.h"
+#include "lib/nodes/redis/requests/holds.h"
+#include "lib/nodes/redis/requests/housekeeping.h"
+#include "lib/nodes/redis/requests/records.h"
+
+namespace quorumlock::nodes::requests {
+
+template <class T>
+concept ForStep = requires {
+    T::kStep;
+};
+
+using Any =
+    std::variant<Ping, Asking, History, UpdateRecord, FindDeletion, Caching, Tracking, SetAcquire,
+                 ScriptAcquire, PlainAcquire, Raise, RestoreCounter, Extend, Repair, Swap, Release,
+                 DeleteIfEqual, Inspect, ReadMark, WriteMark, Announce>;
+
+}  // namespace quorumlock::nodes::requests

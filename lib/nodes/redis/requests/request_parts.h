@@ -1,0 +1,124 @@
+// What all requests to a Redis server are made of. request.h lists them, and says what each has.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <quorumlock/node.h>
+
+#include "lib/base/small_bytes.h"
+#include "lib/nodes/redis/redis_commands.h"
+#include "lib/nodes/redis/server_clock.h"
+#include "lib/protocol/new_names.h"
+#include "lib/resp/reader.h"
+#include "lib/resp/writer.h"
+
+namespace quorumlock::nodes::requests {
+
+/// What a step is about. It is kept for a fallback, and for an undo on another connection.
+struct Subject {
+    SmallBytes resource{};
+    SmallBytes note{};
+    Token token{};
+    Nanos ttl{0};
+    bool alone = false;  ///< A reader names only the lock's key, as a writer does. Rule C5.
+
+    bool with_readers() const noexcept { return token.shared() && !alone; }
+};
+
+/// Collects the commands of one request. It reuses its memory.
+class Wire {
+  public:
+    Wire(const RedisCommands& common, const ServerClock& its_clock)
+        : commands(common), clock(its_clock) {}
+
+    void clear() noexcept { bytes_.clear(); }
+    std::string_view bytes() const noexcept { return bytes_; }
+    /// Where the first command ends. From there on, the request may have had an effect (rule N3).
+    std::size_t first_size() const noexcept { return first_size_; }
+
+    void encoded(std::string_view one_command) {
+        if (bytes_.empty()) first_size_ = one_command.size();
+        bytes_ += one_command;
+    }
+    template <class... Words>
+    void command(const Words&... words) {
+        encoded(resp::write_command(room_, words...));
+    }
+    template <class... Words>
+    void script(bool by_text, std::string_view text, std::string_view sha, const Words&... words) {
+        command(by_text ? "EVAL" : "EVALSHA", by_text ? text : sha, words...);
+    }
+
+    /// The result of these two is valid until the same method is called again.
+    std::string_view value_of(const Subject& subject) {
+        value_ = subject.token.view();
+        if (subject.token.shared()) value_ += " readers";
+        if (!subject.note.view().empty()) value_.append(" ").append(subject.note.view());
+        return value_;
+    }
+    std::string_view counter_of(const Subject& subject) {
+        counter_ = commands.prefix();
+        append_counter_key(counter_, subject.resource.view());
+        return counter_;
+    }
+    std::string readers_of(const Subject& subject) const {
+        return commands.prefix() + readers_key(subject.resource.view());
+    }
+
+    const RedisCommands& commands;
+    const ServerClock& clock;
+
+  private:
+    std::string bytes_, room_, value_, counter_;
+    std::size_t first_size_ = 0;
+};
+
+inline resp::Decimal in_whole_ms(Nanos time) { return resp::Decimal(whole_ms(time)); }
+
+/// What a request may use and learn while it reads a reply.
+struct ReplyContext {
+    ServerClock& clock;
+    protocol::NameGuess& names;
+    std::string& text;  ///< Answer::text may point into it.
+    Instant now{};
+    bool awaited = false;
+    bool quarantined = false;
+    bool subscribed = false;  ///< The server will report the next change of a key that it refuses.
+};
+
+/// What a reply means.
+struct Reading {
+    enum class Kind : std::uint8_t {
+        answered,
+        more,        ///< Another reply follows.
+        fall_back,   ///< The fallback decides. If it may not be sent, the answer holds.
+        error,       ///< The node judges it: redis_errors.h.
+        impossible,  ///< The command cannot have this reply.
+    };
+    Kind kind = Kind::impossible;
+    Answer answer{};
+
+    static Reading of(const Answer& found) { return {Kind::answered, found}; }
+    static Reading vote(NodeVote its) { return of({.vote = its, .value = -1}); }
+    static Reading failed(const Cause& why) {
+        return of({.vote = NodeVote::failed, .cause = &why});
+    }
+    /// For a reply that is none of the request's own.
+    static Reading other(const resp::Value& reply) {
+        return {reply.type == resp::Type::error ? Kind::error : Kind::impossible, {}};
+    }
+};
+
+/// Rule N9: the fallback of a script that the server does not know.
+template <class Script>
+std::optional<Script> as_text(Script script) {
+    if (script.by_text) return std::nullopt;
+    script.by_text = true;
+    return script;
+}
+
+}  // namespace quorumlock::nodes::requests

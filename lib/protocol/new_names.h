@@ -1,0 +1,45 @@
+// A new name needs no script: two plain SETs take the lock and start its counter. This decides when
+// a node tries that, and whether the result is a vote. Pure. Rule F9.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+#include <quorumlock/time.h>
+
+namespace quorumlock::protocol {
+
+/// No client has a shorter fence_retention by default.
+inline constexpr Nanos kDefaultRetention = std::chrono::minutes(1);
+
+/// A SET that arrives after a larger counter has expired must be expired itself. So its counter
+/// must not outlive those of other clients.
+constexpr bool may_start_unchecked(Nanos retention) { return retention <= kDefaultRetention; }
+
+/// Guesses whether the next name is new. A wrong guess costs a round trip, so it pays while more
+/// than three of four names are new.
+class NameGuess {
+  public:
+    static constexpr int kNeeded = 32;
+
+    void note(bool was_new) noexcept {
+        score_ = std::clamp(score_ + (was_new ? 1 : -3), 0, 2 * kNeeded);
+    }
+    bool expects_new() const noexcept { return score_ >= kNeeded; }
+
+  private:
+    int score_ = 0;
+};
+
+struct PlainStart {
+    bool locked = false;        ///< The first SET has taken the lock.
+    bool started = false;       ///< The second one has started the counter at the proposal.
+    std::int64_t clock_us = 0;  ///< The server's clock afterwards. 0: not known, or not credible.
+
+    bool was_new() const noexcept { return locked && started && clock_us != 0; }
+    /// Rule F3: a counter starts at the server's clock or above.
+    bool is_vote(std::int64_t proposal) const noexcept { return was_new() && proposal >= clock_us; }
+};
+
+}  // namespace quorumlock::protocol
