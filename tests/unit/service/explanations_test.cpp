@@ -93,7 +93,7 @@ TEST_F(Explanations, a_huge_wait_or_max_hold_means_forever) {
         auto all = world.after(10s, locks.acquire_all({"b", "c"}, options));
         ASSERT_TRUE(all) << all.error();
         EXPECT_TRUE(one.get() && slot.get());
-        EXPECT_THAT(message(locks.acquire("d", {.ttl = huge})), HasSubstr("renew the lock"));
+        EXPECT_THAT(message(locks.acquire("d", {.ttl = huge})), HasSubstr("renew it"));
     }
     EXPECT_THAT(message(locks.acquire("a", {.wait = -2s})), HasSubstr("wait is -2 s"));
     // This is also what seconds::max() becomes, but a deadline that has passed must not wait.
