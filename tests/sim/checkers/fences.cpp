@@ -31,6 +31,11 @@ Fences::Fences(const Ledger& ledger, Verdict& verdict)
     }
 }
 
+void Fences::read(const std::vector<std::string_view>& words) noexcept {
+    in_plain_set_ = words[0] == "SET";
+    in_restore_ = words.size() > 1 && words[1] == nodes::kRestoreCounterScript;
+}
+
 std::uint64_t Fences::highest(int resource) const noexcept {
     const auto& numbers = granted_[static_cast<std::size_t>(resource)];
     return numbers.empty() ? 0 : numbers.rbegin()->first;
@@ -64,6 +69,8 @@ void Fences::key_set(SimServer& server, std::string_view key, std::string_view v
     std::int64_t number = 0;
     std::from_chars(value.data(), value.data() + value.size(), number);
     Counter& counter = counters_[{server.index(), resource}];
+    // Rule G7: a counter that its holder puts back is like one from a snapshot.
+    if (in_restore_ && !counter.there) return key_loaded(server, key, value);
     note_number(server, counter, number);
     const bool replaces_first =
         counter.created_at == server.wall() && (counter.value == 1 || number == server.wall());

@@ -34,7 +34,7 @@ class Fences {
     void granted(const SimProcess& process, const Lock& lock, int resource, std::uint64_t floor);
 
     /// A server is about to execute this command.
-    void read(std::string_view command) noexcept { in_plain_set_ = command == "SET"; }
+    void read(const std::vector<std::string_view>& words) noexcept;
     void key_set(SimServer& server, std::string_view key, std::string_view value,
                  WallMicros expires);
     void key_loaded(SimServer& server, std::string_view key, std::string_view value);
@@ -61,6 +61,7 @@ class Fences {
 
     Verdict& verdict_;
     bool in_plain_set_ = false;
+    bool in_restore_ = false;
     /// A counter's key -> its resource.
     std::map<std::string, int, std::less<>> keys_;
     std::map<std::pair<int, int>, Counter> counters_;            ///< By node and resource.

@@ -80,7 +80,7 @@ void Judge::on_command(SimServer& server, Link* link, std::int64_t written,
     if (link != nullptr && link->asks == 1) {
         ledger.asked(link->process().index(), link->service, server.index(), world_.now());
     }
-    fences.read(words[0]);
+    fences.read(words);
     const std::vector<std::string_view> plain = in_plain_form(words, ledger.plan().prefix);
     if (!is_shared(plain)) commands.read(server, link, written, plain);
 }
