@@ -10,16 +10,6 @@
 
 namespace quorumlock::env {
 
-/// A task that sets a signal. A runner may give several of them the same batch.
-class Wakeup : public Task {
-  public:
-    virtual void wake(Signal::Batch& batch) = 0;
-    void run() final {
-        Signal::Batch batch;
-        wake(batch);
-    }
-};
-
 class Runner {
   public:
     virtual ~Runner() = default;
@@ -41,7 +31,7 @@ class Runner {
     /// another thread, and it must not use the service. On the loop.
     virtual void call_back_urgently(Task& task) { call_back(task); }
     /// Runs the task on this thread when the current turn is over. On the loop.
-    virtual void after_turn(Wakeup& task) { task.run(); }
+    virtual void after_turn(Task& task) { task.run(); }
 
     // A runner may lend its loop to callers that block. It needs to know who waits, and how.
     /// This thread is about to block until done(), which the loop makes true. It may turn the loop

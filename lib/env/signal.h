@@ -11,26 +11,9 @@ namespace quorumlock::env {
 
 class Signal {
   public:
-    /// Sets several signals, and wakes their threads together when it is destroyed. A thread that
-    /// is woken alone often takes the processor from the loop, which still has others to wake.
-    /// Avoiding that gains 7 to 10 % with 32 threads.
-    class Batch {
-      public:
-        Batch() = default;
-        Batch(const Batch&) = delete;
-        Batch& operator=(const Batch&) = delete;
-        ~Batch();
-
-        /// The waiter may destroy the signal as soon as it is set.
-        void set(Signal& signal) noexcept;
-
-      private:
-        std::uint32_t slots_ = 0;  ///< One bit for each thread to wake.
-    };
-
     bool is_set() const noexcept { return state_.load(std::memory_order_acquire) == kSet; }
     /// The waiter may destroy this as soon as it is set.
-    void set() noexcept { Batch().set(*this); }
+    void set() noexcept;
     /// Blocks until it is set. One thread at a time.
     void wait() noexcept;
     /// The same, but for at most `time`. Returns whether it is set.
@@ -39,10 +22,10 @@ class Signal {
     void reset() noexcept { state_.store(kOpen, std::memory_order_relaxed); }
 
   private:
-    /// kAwaited: a thread sleeps on state_. kInSlot + n: it sleeps in slot n of the shared word.
-    enum : std::uint32_t { kOpen, kSet, kAwaited, kInSlot };
+    /// kAwaited: a thread sleeps on state_.
+    enum : std::uint32_t { kOpen, kSet, kAwaited };
 
-    void announce(std::uint32_t state) noexcept;
+    void announce() noexcept;
 
     std::atomic<std::uint32_t> state_{kOpen};
 };

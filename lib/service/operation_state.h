@@ -185,10 +185,10 @@ class OperationState final : public ListHook<OperationState> {
         OperationState* operation;
         void operator()() const noexcept { operation->ask_to_cancel(); }
     };
-    struct WakeConsumer final : env::Wakeup {
+    struct WakeConsumer final : env::Task {
         explicit WakeConsumer(OperationState& owner) : operation(owner) {}
-        void wake(env::Signal::Batch& batch) override {
-            batch.set(operation.signal_);
+        void run() override {
+            operation.signal_.set();
             operation.drop_reference();
         }
         OperationState& operation;

@@ -95,31 +95,6 @@ TEST(Os, no_wake_up_is_lost) {
     EXPECT_FALSE(Signal().wait_for(std::chrono::milliseconds(1)));
 }
 
-TEST(Os, a_batch_wakes_its_threads_and_no_others_however_many_sleep) {
-    constexpr std::size_t kThreads = 80;  // more than can share a wake-up
-    for (int round = 0; round < 10; ++round) {
-        std::vector<Signal> signals(kThreads), begun(kThreads), ended(kThreads);
-        std::vector<std::jthread> threads;
-        for (std::size_t i = 0; i < kThreads; ++i) {
-            threads.emplace_back([&, i] {
-                EXPECT_FALSE(i % 3 == 0 && signals[i].wait_for(std::chrono::microseconds(1)));
-                begun[i].set();
-                signals[i].wait();
-                ended[i].set();
-            });
-        }
-        for (Signal& signal : begun) signal.wait();
-        for (const std::size_t first : {0U, 1U}) {
-            for (std::size_t i = first; i < kThreads; i += 2) EXPECT_FALSE(ended[i].is_set());
-            {
-                Signal::Batch batch;
-                for (std::size_t i = first; i < kThreads; i += 2) batch.set(signals[i]);
-            }
-            for (std::size_t i = first; i < kThreads; i += 2) ended[i].wait();
-        }
-    }
-}
-
 TEST(Os, no_wake_up_is_lost_while_other_threads_wake_each_other) {
     constexpr std::size_t kPairs = 20, kTimes = 500;
     std::vector<Signal> pings(kPairs * kTimes), pongs(pings.size());

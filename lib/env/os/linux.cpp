@@ -48,14 +48,6 @@ void wake(const void* word) noexcept {
     syscall(SYS_futex, word, FUTEX_WAKE_PRIVATE, INT_MAX, nullptr, nullptr, 0);
 }
 
-void sleep_in_slot(const std::atomic<std::uint32_t>& word, std::uint32_t value, int slot) noexcept {
-    syscall(SYS_futex, &word, FUTEX_WAIT_BITSET_PRIVATE, value, nullptr, nullptr, 1U << slot);
-}
-
-void wake_slots(const void* word, std::uint32_t slots) noexcept {
-    syscall(SYS_futex, word, FUTEX_WAKE_BITSET_PRIVATE, INT_MAX, nullptr, nullptr, slots);
-}
-
 int Flag::open() noexcept {
     fd_ = write_fd_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     return fd_ < 0 ? errno : 0;

@@ -20,10 +20,6 @@ void sleep_while(const std::atomic<std::uint32_t>& word, std::uint32_t value,
                  const timespec* limit) noexcept;
 /// Wakes the threads that sleep on `word`. It uses only the address, so the word may be gone.
 void wake(const void* word) noexcept;
-/// Like these two, for a word that threads share. Each sleeps in one of the slots 0 to 31, and
-/// `slots` has a bit for each one to wake.
-void sleep_in_slot(const std::atomic<std::uint32_t>& word, std::uint32_t value, int slot) noexcept;
-void wake_slots(const void* word, std::uint32_t slots) noexcept;
 
 /// A flag that can be polled: its descriptor is readable while it is raised.
 class Flag {

@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <cerrno>
 #include <chrono>
 #include <condition_variable>
@@ -57,21 +56,15 @@ pthread_once_t sleep_once = PTHREAD_ONCE_INIT;
 
 void reset_sleep_queues() { new (sleep_storage.data()) SleepQueues; }
 
-SleepQueue& sleep_queue_of(const void* word, int slot = 0) noexcept {
+SleepQueue& sleep_queue_of(const void* word) noexcept {
     pthread_once(&sleep_once, [] {
         reset_sleep_queues();
         // A child lacks the threads that held these mutexes or slept here.
         pthread_atfork(nullptr, nullptr, reset_sleep_queues);
     });
     auto& queues = *std::launder(reinterpret_cast<SleepQueues*>(sleep_storage.data()));
-    const auto key = reinterpret_cast<std::uintptr_t>(word) + static_cast<std::uintptr_t>(slot);
+    const auto key = reinterpret_cast<std::uintptr_t>(word);
     return queues[key % queues.size()];
-}
-
-void wake_all(SleepQueue& queue) noexcept {
-    // A thread that has seen the old value holds the mutex until it sleeps.
-    const std::lock_guard lock(queue.mutex);
-    queue.woken.notify_all();
 }
 
 /// Makes a descriptor non-blocking, and has exec() close it.
@@ -103,16 +96,11 @@ void sleep_while(const std::atomic<std::uint32_t>& word, std::uint32_t value,
     queue.woken.wait_for(lock, std::chrono::seconds(limit->tv_sec) + Nanos(limit->tv_nsec));
 }
 
-void wake(const void* word) noexcept { wake_all(sleep_queue_of(word)); }
-
-void sleep_in_slot(const std::atomic<std::uint32_t>& word, std::uint32_t value, int slot) noexcept {
-    SleepQueue& queue = sleep_queue_of(&word, slot);
-    std::unique_lock lock(queue.mutex);
-    if (word.load() == value) queue.woken.wait(lock);
-}
-
-void wake_slots(const void* word, std::uint32_t slots) noexcept {
-    for (; slots != 0; slots &= slots - 1) wake_all(sleep_queue_of(word, std::countr_zero(slots)));
+void wake(const void* word) noexcept {
+    SleepQueue& queue = sleep_queue_of(word);
+    // A thread that has seen the old value holds the mutex until it sleeps.
+    const std::lock_guard lock(queue.mutex);
+    queue.woken.notify_all();
 }
 
 int Flag::open() noexcept {

@@ -28,7 +28,7 @@ class LentLoop : public ::testing::Test {
     static constexpr Nanos kNever = 1h;
 
     /// Like an operation: begins on the loop, and ends there in a later turn.
-    struct Request final : Wakeup {
+    struct Request final : Task {
         explicit Request(LentLoop& its_test) : test(its_test) {}
         void end() {
             ended_on = std::this_thread::get_id();
@@ -36,7 +36,7 @@ class LentLoop : public ::testing::Test {
             --test.open;
             test.runner->after_turn(*this);
         }
-        void wake(Signal::Batch& batch) override { batch.set(signal); }
+        void run() override { signal.set(); }
 
         LentLoop& test;
         std::function<bool()> may_end = [] { return true; };

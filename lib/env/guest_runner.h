@@ -1,0 +1,27 @@
+// The Runner in a caller's libuv loop. Everything happens there, and no thread is started.
+#pragma once
+
+#include <functional>
+#include <utility>
+
+#include "lib/env/loop_runner.h"
+
+namespace quorumlock::env {
+
+class GuestRunner final : public LoopRunner {
+  public:
+    bool in_callers_loop() const noexcept override { return true; }
+    void let_loop_end_when(std::function<bool()> idle) override { idle_ = std::move(idle); }
+    bool wait(Signal& signal) override;
+
+  private:
+    void before_wait() override;
+    bool about_to_wait() override;
+    void on_queued(Lock& lock) override;
+    void run_callbacks(Lock& lock) override;
+
+    std::function<bool()> idle_;
+    bool called_back_ = false;  // callbacks ran in this turn
+};
+
+}  // namespace quorumlock::env

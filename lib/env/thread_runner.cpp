@@ -1,0 +1,295 @@
+#include "lib/env/thread_runner.h"
+
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "lib/env/caller_guard.h"
+
+namespace quorumlock::env {
+
+namespace {
+
+/// How long callbacks may hold up the loop before the other thread takes it over. While
+/// callbacks keep coming, that thread wakes once in this time, which costs about 1 % of the rate.
+constexpr auto kLongCallback = std::chrono::milliseconds(2);
+
+}  // namespace
+
+std::optional<Error> ThreadRunner::make_threads() {
+    try {
+        for (std::size_t i = 0; i < threads_.size(); ++i) {
+            threads_[i] = start_thread("ql-loop", [this, i] { work(i); });
+            ++working_;
+        }
+    } catch (const std::system_error& error) {
+        return Error(Errc::no_quorum,
+                     std::string("the system gives this process no more threads: ") + error.what());
+    }
+    return std::nullopt;
+}
+
+ThreadRunner::~ThreadRunner() {
+    if (forked()) {  // A forked child does not have the threads: detach their handles.
+        for (std::thread& thread : threads_) {
+            if (thread.joinable()) thread.detach();
+        }
+        return;
+    }
+    stop(nullptr);
+}
+
+void ThreadRunner::start(std::function<void()> out_of_memory) {
+    LoopRunner::start(std::move(out_of_memory));
+    const Lock lock(mutex_);
+    started_ = true;
+    changed_.notify_all();
+}
+
+void ThreadRunner::stop(std::shared_ptr<void> owner) {
+    const auto self = std::this_thread::get_id();
+    const bool in_callback = on_callback_thread();
+    // The callback thread may be waiting for a spare thread, so that one waits for nobody.
+    const bool spare = urgent_->on_spare_thread();
+    {
+        Lock lock(mutex_);
+        if (stops_) return;
+        stops_ = true;
+        owner_ = owner;
+        for (const std::thread& thread : threads_) {
+            if (spare || thread.get_id() == self) last_ = owner;
+        }
+        changed_.notify_all();
+        end_loan(lock);
+    }
+    for (std::thread& thread : threads_) {
+        if (spare || thread.get_id() == self) {
+            thread.detach();
+        } else if (thread.joinable()) {
+            thread.join();
+        }
+    }
+    if (!in_callback) urgent_->wait();
+}
+
+bool ThreadRunner::on_callback_thread() const noexcept {
+    return LoopRunner::on_callback_thread() || urgent_->on_spare_thread();
+}
+
+void ThreadRunner::run_in_loop(Task& task) {
+    // The caller probably waits next, so don't wake a thread of ours to send the commands.
+    bool queued = false;
+    borrow([&](Lock&) {
+        inbox_.push(task);
+        queued = true;
+    });
+    if (!queued) LoopRunner::run_in_loop(task);
+}
+
+void ThreadRunner::on_queued(Lock& lock) {
+    if (is_borrower()) return lock.unlock();
+    end_loan(lock);
+}
+
+// ---- lending the loop ----
+
+LoanStep ThreadRunner::step(LoanEvent event) noexcept {
+    const Loan before = loan_;
+    const LoanStep result = step_loan(before, event);
+    if (result.next != before) loan_ = result.next;
+    return result;
+}
+
+/// Makes sure that a thread of ours takes a turn soon. Unlocks `lock`.
+void ThreadRunner::end_loan(Lock& lock) {
+    const bool returned = step(LoanEvent::recall).returned;
+    const bool wake = std::exchange(polling_, false);
+    lock.unlock();
+    if (returned) returned_.notify_all();
+    if (wake) env_->wake();
+}
+
+/// Calls use(lock) with this thread on the loop, if the loop is lent and nobody else has it.
+template <class F>
+void ThreadRunner::borrow(F use) {
+    if (!is_lent(loan_) || on_callback_thread() || !CallerGuard::has_room()) return;
+    const CallerGuard guard;
+    Lock lock(mutex_);
+    if (!step(LoanEvent::borrow).granted) return;
+    on_loop_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+    use(lock);
+    // An undo must not wait for the next call, because it keeps others from the lock.
+    if (catch_up(lock)) step(LoanEvent::recall);
+    finish_turn(lock);
+    if (has_work()) step(LoanEvent::recall);
+    on_loop_.store({}, std::memory_order_relaxed);
+    if (!step(LoanEvent::leave).returned) return;
+    lock.unlock();
+    returned_.notify_all();
+}
+
+void ThreadRunner::take_turns(const std::function<bool()>& done) {
+    borrow([&](Lock& lock) {
+        bool turned = false;
+        for (;;) {
+            if (callers_call_back_) run_callbacks(lock);
+            if (done() || !is_lent(loan_) || (!has_work() && lends_when_())) break;
+            turn(lock);
+            finish_turn(lock);
+            turned = true;
+        }
+        if (turned && done()) ++served_;  // Only a turn fires the timers.
+    });
+    if (done()) return;
+    sleepers_.fetch_add(1, std::memory_order_relaxed);
+    take_back();
+}
+
+void ThreadRunner::take_back() {
+    if (!is_lent(loan_)) return;
+    Lock lock(mutex_);
+    end_loan(lock);
+}
+
+void ThreadRunner::expect_callback() {
+    if (!callers_call_back_) take_back();
+}
+
+/// Takes the loop back unless a call ends within the period. The caller may be doing something
+/// else, or it waits for long and its signals must not stay blocked.
+void ThreadRunner::watch_loan(Lock& lock) {
+    const std::uint64_t before = served_;
+    if (returned_.wait_for(lock, loan_period_, [this] { return loan_ == Loan::ours; })) return;
+    if (served_ != before) return;
+    end_loan(lock);
+    lock.lock();
+}
+
+// ---- waiting and callbacks ----
+
+bool ThreadRunner::wait(Signal& signal) {
+    if (signal.is_set()) return true;
+    if (on_callback_thread()) return false;
+    signal.wait();
+    return true;
+}
+
+void ThreadRunner::call_back_urgently(Task& task) {
+    if (urgent_->add(task)) call_back(*urgent_);
+    take_back();
+}
+
+// ---- turns ----
+
+void ThreadRunner::after_turn(Task& task) {
+    if (!in_turn_) return task.run();
+    after_turn_.push(task);
+}
+
+void ThreadRunner::turn(Lock& lock) {
+    lock.unlock();
+    in_turn_ = true;
+    env_->turn(true);
+    in_turn_ = false;
+    lock.lock();
+}
+
+/// Returns true if the loop needs a turn at once.
+bool ThreadRunner::catch_up(Lock& lock) {
+    bool more = true;
+    lock.unlock();
+    in_turn_ = true;
+    env_->guarded([&] { more = env_->catch_up(); });
+    in_turn_ = false;
+    lock.lock();
+    return more;
+}
+
+void ThreadRunner::finish_turn(Lock& lock) {
+    if (after_turn_.empty()) return;
+    TaskQueue batch;  // A caller may be on the loop as soon as the mutex is unlocked.
+    after_turn_.move_to(batch);
+    lock.unlock();
+    while (Task* const task = batch.pop()) task->run();
+    lock.lock();
+}
+
+void ThreadRunner::before_wait() {
+    Lock lock(mutex_);
+    run_tasks(lock);
+}
+
+bool ThreadRunner::about_to_wait() {
+    const Lock lock(mutex_);
+    if (has_work() || stops_ || !after_turn_.empty() || loan_ == Loan::recalled) return true;
+    if (!callbacks_.empty() && !calling() && (!has_borrower(loan_) || callers_call_back_))
+        return true;
+    polling_ = true;
+    return false;
+}
+
+/// Does nothing while another thread runs callbacks: that thread goes on until none is left.
+void ThreadRunner::run_callbacks(Lock& lock) {
+    if (callbacks_.empty() || calling()) return;
+    called_at_ = std::chrono::steady_clock::now();
+    if (!is_borrower() && std::exchange(resting_, false)) changed_.notify_all();
+    while (!callbacks_.empty()) run_callback_batch(lock);
+}
+
+void ThreadRunner::work(std::size_t self) {
+    Lock lock(mutex_);
+    changed_.wait(lock, [this] { return started_ || stops_; });
+    while (!stops_) {
+        if (turner_ != self) {
+            stand_by(self, lock);
+        } else if (loan_ != Loan::ours) {
+            watch_loan(lock);
+            if (turner_ == self && !(has_borrower(loan_) && callers_call_back_))
+                run_callbacks(lock);
+        } else {
+            on_loop_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+            turn(lock);
+            // Before the caller wakes, so that its next call finds the loop lent.
+            consider_lending(lock);
+            finish_turn(lock);
+            run_callbacks(lock);
+        }
+    }
+    if (turner_ == self) {
+        returned_.wait(lock, [this] { return !has_borrower(loan_); });
+        on_loop_ = std::thread::id{};
+        ended_ = true;
+        lock.unlock();
+        drain();
+        lock.lock();
+    }
+    run_callbacks(lock);
+    if (--working_ > 0) return;  // The other thread does the rest.
+    callbacks_ended_ = true;
+    const std::shared_ptr<void> last = std::move(last_);
+    lock.unlock();
+    drain();
+    // Destroying `last` may destroy this runner, so use no member from here on.
+}
+
+/// Lends the loop if exactly one caller has waited. Several share their writes through our thread.
+void ThreadRunner::consider_lending(Lock& lock) {
+    const auto idle = [this] { return !stops_ && !has_work() && lends_when_(); };
+    if (!lends_when_ || !idle() || sleepers_.exchange(0, std::memory_order_relaxed) != 1) return;
+    if (!catch_up(lock) && idle()) step(LoanEvent::offer);
+}
+
+/// Takes over the loop if callbacks keep it waiting for too long.
+void ThreadRunner::stand_by(std::size_t self, Lock& lock) {
+    const auto before = called_at_;
+    changed_.wait_until(lock, before + kLongCallback);
+    if (stops_ || called_at_ != before) return;
+    if (calling()) {
+        turner_ = self;
+        return;
+    }
+    resting_ = true;
+    changed_.wait(lock, [this] { return !resting_ || stops_; });
+}
+
+}  // namespace quorumlock::env
