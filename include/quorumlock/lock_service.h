@@ -138,11 +138,15 @@ struct OnceOptions {
     /// The defaults of an acquire would break a job. So renewal is always on, and if neither `wait`
     /// nor `renew` is set, the caller stands by.
     static OnceOptions from(const AcquireOptions& options) {
-        OnceOptions same{options.ttl, options.wait, options.renew, options.fence, options.shared};
+        // A new acquire option fails to compile here. Add it to for_lock() too.
+        const auto& [its_ttl, its_wait, its_renew, its_fence, its_shared] = options;
+        OnceOptions same{its_ttl, its_wait, its_renew, its_fence, its_shared};
         if (!options.renew.on && options.wait == Nanos{0}) same.wait = OnceOptions{}.wait;
         same.renew.on = true;
         return same;
     }
+    /// Returns the options that a job shares with an acquire.
+    AcquireOptions for_lock() const { return {ttl, wait, renew, fence, shared}; }
 };
 
 class LockService;

@@ -18,11 +18,10 @@ struct Invocation {
     Instant at;
 
     AcquireOptions acquire_options(Nanos wait) const {
-        return {.ttl = options.ttl,
-                .wait = wait,
-                .renew = options.renew,
-                .fence = options.fence,
-                .shared = options.parallel};
+        AcquireOptions its = options.for_lock();
+        its.wait = wait;
+        its.shared = options.parallel;
+        return its;
     }
 };
 

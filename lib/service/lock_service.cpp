@@ -245,14 +245,11 @@ Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
                                       const std::stop_token& stop, bool advises_wait) {
     const auto fill = [&](OperationState& call, const Settings& settings) {
         call.refuse(check_acquire(options, settings));
-        // A new option fails to compile here.
-        const auto& [ttl, wait, renew, fence, shared] = options;
-        call.ttl = ttl;
-        call.wait = bounded_wait(wait);
+        static_cast<AcquireOptions&>(call) = options;
+        call.wait = bounded_wait(options.wait);
         call.advises_wait = advises_wait;
-        call.renew = bounded_renewal(renew);
-        call.fence = fence && settings.abilities.fence;
-        call.shared = shared;
+        call.renew = bounded_renewal(options.renew);
+        call.fence = options.fence && settings.abilities.fence;
         // Check this before the start. After it, the nodes may have granted the lock already.
         if (!call.refused && stop.stop_requested()) call.refuse(cancelled_error());
     };

@@ -62,7 +62,7 @@ enum class Verb : std::uint8_t {
     custom,  ///< completed by code above the service, not by the loop
 };
 
-class OperationState final : public ListHook<OperationState> {
+class OperationState final : public ListHook<OperationState>, public AcquireOptions {
   public:
     /// `service`: null if it belongs to none.
     explicit OperationState(OperationHome* service);
@@ -126,16 +126,12 @@ class OperationState final : public ListHook<OperationState> {
     void ask_to_cancel();
 
     // ---- the arguments: written before the start, then used only by the loop ----
+    // The inherited AcquireOptions are among them. Other verbs use their `ttl` and `wait`.
     Verb verb = Verb::acquire;
-    bool fence = false;
-    bool shared = false;        ///< acquire: for a reader.
     bool advises_wait = false;  ///< acquire: the user could have set `wait`, and has not.
     SmallBytes resource;
     Token token;
     HandedLock* handed = nullptr;  ///< For Verb::adopt.
-    Nanos ttl{0};
-    Nanos wait{0};
-    Renewal renew;
     std::shared_ptr<MarkExchange> marks;     ///< For Verb::marks.
     std::unique_ptr<std::string> broken_by;  ///< release_token: set if this breaks the lock.
     /// If set, the operation ends with this error at once.

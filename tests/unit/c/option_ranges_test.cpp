@@ -44,6 +44,28 @@ TEST(OptionRanges, each_time_of_the_c_interface_has_its_range) {
     }
 }
 
+TEST(OptionRanges, the_reference_has_each_acquire_option) {
+    const auto row_of = [](const std::string& name) {
+        std::ifstream page(QUORUMLOCK_PROJECT "/docs/reference/configuration.md");
+        std::string row;
+        while (std::getline(page, row) && !row.starts_with("| `" + name + "` |")) {
+        }
+        return row;
+    };
+    const auto has = [](const std::string& cell) { return ::testing::HasSubstr("| " + cell); };
+    const auto& [ttl, wait, renew, fence, shared] = AcquireOptions{};
+    EXPECT_THAT(row_of("ttl"), has(std::to_string(ttl / std::chrono::seconds(1)) + " s"));
+    EXPECT_THAT(row_of("ttl"),
+                has(std::to_string(limits::kMinTtl / std::chrono::milliseconds(1)) + " ms to " +
+                    std::to_string(limits::kMaxTtl / std::chrono::hours(1)) + " h"));
+    EXPECT_THAT(row_of("wait"),
+                has(std::to_string(wait.count()) + " | 0 to " +
+                    std::to_string(limits::kMaxWait / std::chrono::days(365)) + " year"));
+    EXPECT_THAT(row_of("renew"), has(renew.on ? "on" : "off"));
+    EXPECT_THAT(row_of("fence"), has(fence ? "on" : "off"));
+    EXPECT_THAT(row_of("shared"), has(shared ? "on" : "off"));
+}
+
 TEST(OptionRanges, the_reference_has_each_default_and_range) {
     const auto written = [](Nanos time) -> std::string {
         const auto ms = time / std::chrono::milliseconds(1);

@@ -73,13 +73,11 @@ Result<void> plan_once_per(const RunFlags& flags, RunPlan& plan) {
 }
 
 OnceOptions once_options_of(const RunPlan& plan, const RunFlags& flags) {
-    return {.ttl = plan.acquire.ttl,
-            .wait = plan.acquire.wait,
-            .renew = plan.acquire.renew,
-            .fence = plan.acquire.fence,
-            .key = flags.run_key.value_or(""),
-            .again = flags.again,
-            .parallel = flags.parallel};
+    OnceOptions options = OnceOptions::from(plan.acquire);
+    options.key = flags.run_key.value_or("");
+    options.again = flags.again;
+    options.parallel = flags.parallel;
+    return options;
 }
 
 void explain_skip(const Context& context, const RunPlan& plan, const RunFlags& flags,
