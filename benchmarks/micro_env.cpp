@@ -10,7 +10,7 @@
 
 #include "lib/env/timer_queue.h"
 #include "lib/env/uv_env.h"
-#include "lib/service/lease.h"
+#include "lib/service/handles/lease.h"
 
 namespace {
 

@@ -31,7 +31,7 @@ class Operation;
 
 namespace detail {
 
-class OperationState;  // pooled by the service; lib/service/operation_state.h
+class OperationState;  // pooled by the service; lib/service/handles/operation_state.h
 using Continuation = InlineFunction<void(OperationState&), 64>;
 
 bool is_done(const OperationState& state) noexcept;

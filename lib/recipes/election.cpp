@@ -13,7 +13,7 @@
 
 #include "lib/base/text.h"
 #include "lib/recipes/campaign.h"
-#include "lib/service/service_ref.h"
+#include "lib/service/handles/service_ref.h"
 
 namespace quorumlock {
 

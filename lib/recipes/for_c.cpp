@@ -1,7 +1,7 @@
 #include <quorumlock/detail/for_c.h>
 
 #include "lib/recipes/campaign.h"
-#include "lib/service/service_ref.h"
+#include "lib/service/handles/service_ref.h"
 
 namespace quorumlock::detail {
 

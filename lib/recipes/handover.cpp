@@ -15,7 +15,7 @@
 #include "lib/base/encoding.h"
 #include "lib/base/text.h"
 #include "lib/service/errors.h"
-#include "lib/service/service_ref.h"
+#include "lib/service/handles/service_ref.h"
 
 namespace quorumlock::detail {
 

@@ -5,7 +5,7 @@
 #include <stop_token>
 #include <string>
 
-#include "lib/service/service_ref.h"
+#include "lib/service/handles/service_ref.h"
 
 namespace quorumlock::detail {
 

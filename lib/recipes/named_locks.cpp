@@ -18,7 +18,7 @@
 #include <quorumlock/result.h>
 
 #include "lib/service/errors.h"
-#include "lib/service/service_ref.h"
+#include "lib/service/handles/service_ref.h"
 
 namespace quorumlock::detail {
 

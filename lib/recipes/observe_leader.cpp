@@ -11,7 +11,7 @@
 #include "lib/base/text.h"
 #include "lib/recipes/cancellation.h"
 #include "lib/service/errors.h"
-#include "lib/service/service_ref.h"
+#include "lib/service/handles/service_ref.h"
 
 namespace quorumlock {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "lib/recipes/stored_run.h"
-#include "lib/service/service_ref.h"
+#include "lib/service/handles/service_ref.h"
 
 namespace quorumlock::detail {
 

@@ -10,7 +10,7 @@
 
 #include "lib/env/loop_runner.h"
 #include "lib/nodes/node_uri.h"
-#include "lib/service/node_loop.h"
+#include "lib/service/handles/node_loop.h"
 
 namespace quorumlock::testing {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "lib/service/service_state.h"
+#include "lib/service/handles/service_state.h"
 #include "lib/testing/serial_runner.h"
 #include "lib/testing/virtual_env.h"
 

@@ -14,7 +14,7 @@
 
 #include "lib/nodes/node_uri.h"
 #include "lib/protocol/quorum.h"
-#include "lib/service/service_state.h"
+#include "lib/service/handles/service_state.h"
 #include "lib/testing/serial_runner.h"
 #include "tests/fuzz/servers.h"
 

@@ -8,7 +8,7 @@
 #include <quorumlock/lock_service.h>
 #include <quorumlock/testing/scripted_node.h>
 
-#include "lib/service/service_state.h"
+#include "lib/service/handles/service_state.h"
 #include "lib/testing/serial_runner.h"
 
 namespace quorumlock::testing {

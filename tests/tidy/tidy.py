@@ -45,7 +45,7 @@ NODE_HEADERS = {"node.h", "simple_node.h"}
 # Beside the service, not below it: what observers are made of knows events and nothing else.
 TELEMETRY_HEADERS = {"observer.h", "telemetry/prometheus.h", "telemetry/tracing.h",
                      "telemetry/logging.h", "telemetry/otlp.h"}
-FOR_RECIPES = {f"lib/service/{name}.h" for name in ("service_ref", "errors", "slot_name")}
+FOR_RECIPES = {f"lib/service/{name}.h" for name in ("handles/service_ref", "errors", "slot_name")}
 TOP_LAYERS = ("service", "recipes", "testing", "c")
 
 # Where a foreign library may be included: pattern of the header, then the folders.
@@ -92,18 +92,18 @@ FRONT = {"atomic", "mutex", "recursive_mutex"}
 FRONT_FILES = {
     "lib/base/error.cpp",
     "lib/base/unread.cpp",
-    "lib/service/lease.h",
-    "lib/service/lock_service.cpp",
+    "lib/service/handles/lease.h",
+    "lib/service/handles/lock_service.cpp",
     "lib/recipes/named_locks.cpp",
-    "lib/service/node_loop.cpp",
-    "lib/service/node_loop.h",
-    "lib/service/observations.h",
-    "lib/service/operation_state.h",
+    "lib/service/handles/node_loop.cpp",
+    "lib/service/handles/node_loop.h",
+    "lib/service/loop/observations.h",
+    "lib/service/handles/operation_state.h",
     "lib/telemetry/otlp.cpp",
     "lib/telemetry/prometheus.cpp",
     "lib/recipes/election.cpp",
-    "lib/service/service_state.cpp",
-    "lib/service/service_state.h",
+    "lib/service/handles/service_state.cpp",
+    "lib/service/handles/service_state.h",
 }
 
 # Pages whose C++ is taken from the examples, so that it is compiled and run.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "lib/service/core.h"
+#include "lib/service/loop/core.h"
 
 namespace quorumlock::sim {
 

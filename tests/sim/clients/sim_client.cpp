@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/service/core.h"
+#include "lib/service/loop/core.h"
 
 namespace quorumlock::sim {
 

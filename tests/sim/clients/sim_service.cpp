@@ -6,7 +6,7 @@
 #include "lib/base/check.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/redis_commands.h"
-#include "lib/service/servers.h"
+#include "lib/service/loop/servers/servers.h"
 
 namespace quorumlock::sim {
 

@@ -9,7 +9,7 @@
 
 #include <quorumlock/lock_service.h>
 
-#include "lib/service/service_state.h"
+#include "lib/service/handles/service_state.h"
 #include "tests/sim/checkers/leftovers.h"
 #include "tests/sim/plan/plan.h"
 #include "tests/sim/world/sim_runner.h"

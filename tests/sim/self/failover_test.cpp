@@ -15,7 +15,7 @@
 
 #include "lib/nodes/redis/redis_node.h"
 #include "lib/resp/writer.h"
-#include "lib/service/service_state.h"
+#include "lib/service/handles/service_state.h"
 #include "lib/testing/serial_runner.h"
 #include "tests/sim/redis/sim_redis.h"
 #include "tests/sim/world/random.h"

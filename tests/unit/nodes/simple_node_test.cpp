@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/service/node_loop.h"
+#include "lib/service/handles/node_loop.h"
 #include "lib/testing/serial_runner.h"
 
 namespace quorumlock::nodes {

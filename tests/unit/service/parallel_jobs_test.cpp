@@ -12,7 +12,7 @@
 
 #include "lib/nodes/node_uri.h"
 #include "lib/recipes/stored_run.h"
-#include "lib/service/service_state.h"
+#include "lib/service/handles/service_state.h"
 #include "lib/testing/serial_runner.h"
 
 namespace quorumlock::testing {

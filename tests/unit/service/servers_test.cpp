@@ -1,5 +1,5 @@
 // One vote for each server, and whose clock can be trusted. Rules G1, G2 and F5.
-#include "lib/service/servers.h"
+#include "lib/service/loop/servers/servers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -7,7 +7,7 @@
 #include <quorumlock/testing/virtual_time.h>
 
 #include "lib/nodes/memory_node.h"
-#include "lib/service/service_state.h"
+#include "lib/service/handles/service_state.h"
 #include "lib/testing/serial_runner.h"
 
 namespace quorumlock::testing {

@@ -12,7 +12,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/env/random.h"
-#include "lib/service/service_state.h"
+#include "lib/service/handles/service_state.h"
 #include "tools/cli/bench/compare.h"
 #include "tools/cli/bench/document.h"
 #include "tools/cli/bench/hdr_log.h"

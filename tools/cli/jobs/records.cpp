@@ -12,7 +12,7 @@
 #include <quorumlock/jobs.h>
 
 #include "lib/service/errors.h"
-#include "lib/service/service_state.h"
+#include "lib/service/handles/service_state.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/servers/job_records.h"
 #include "tools/cli/verbs.h"

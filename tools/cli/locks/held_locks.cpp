@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/text.h"
-#include "lib/service/survey.h"
+#include "lib/service/loop/survey.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/table.h"
 #include "tools/cli/locks/node_text.h"

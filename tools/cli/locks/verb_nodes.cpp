@@ -16,7 +16,7 @@
 #include <quorumlock/observer.h>
 
 #include "lib/service/first_start_notice.h"
-#include "lib/service/service_state.h"
+#include "lib/service/handles/service_state.h"
 #include "tools/cli/cluster/server.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"

@@ -1,0 +1,203 @@
+// The Lock handle: reads the lease's atomic members, and sends everything else to the loop.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include <quorumlock/lock.h>
+
+#include "lib/base/text.h"
+#include "lib/service/handles/service_state.h"
+
+namespace quorumlock {
+
+using detail::Hold;
+using detail::ServiceState;
+using detail::Verb;
+
+namespace {
+
+/// Rule P3. Keep the result until the lock's own end is queued, so that the nodes see that first.
+std::unique_ptr<Lock> take_claim(detail::Lease& lease) noexcept {
+    if (lease.claim.load(std::memory_order_relaxed) == nullptr) return nullptr;
+    return std::unique_ptr<Lock>(lease.claim.exchange(nullptr));
+}
+
+/// Returns the handle's lease to the loop. Never blocks, never throws.
+void drop_handle(detail::Lease* lease) noexcept {
+    lease->end_hold(Hold::let_go);
+    const auto claim = take_claim(*lease);
+    lease->basis.reset();
+    // Keeps the service alive until this call has ended.
+    std::shared_ptr<ServiceState> keep = std::move(lease->keep);
+    if (keep->runner().forked()) {
+        // The parent still holds the lock. Its threads may have been using the service at the fork,
+        // so leak the child's copy.
+        new (std::nothrow) std::shared_ptr<ServiceState>(std::move(keep));
+        return;
+    }
+    keep->runner().run_in_loop(detail::WatchedLease::of(*lease));
+}
+
+bool has_no_lock(const detail::Lease* lease) noexcept {
+    return lease == nullptr || lease->hold() == Hold::detached;
+}
+
+Operation<void> no_lock(const Lock& lock) {
+    const Error error(Errc::not_held,
+                      "this Lock holds nothing: it was never acquired, was detached or handed "
+                      "over, or was moved to another object");
+    return Operation<void>::ready(detail::with_name(lock.resource(), error));
+}
+
+}  // namespace
+
+Lock::Lock(Lock&& other) noexcept : lease_(std::exchange(other.lease_, nullptr)) {}
+
+Lock& Lock::operator=(Lock&& other) noexcept {
+    if (this != &other) {
+        if (lease_ != nullptr) drop_handle(lease_);
+        lease_ = std::exchange(other.lease_, nullptr);
+    }
+    return *this;
+}
+
+Lock::~Lock() {
+    if (lease_ != nullptr) drop_handle(lease_);
+}
+
+bool Lock::held() const noexcept { return remaining() > Nanos{0}; }
+
+Nanos Lock::remaining() const noexcept {
+    if (lease_ == nullptr || lease_->hold() != Hold::held || lease_->keep->runner().forked()) {
+        return Nanos{0};
+    }
+    if (lease_->basis && !lease_->basis->held()) return Nanos{0};
+    return std::max(Nanos{0}, validity_end() - lease_->keep->env().now());
+}
+
+Instant Lock::validity_end() const noexcept {
+    if (lease_ == nullptr) return {};
+    const Instant own = lease_->validity_end();
+    return lease_->basis ? std::min(own, lease_->basis->validity_end()) : own;
+}
+
+std::uint64_t Lock::fence() const noexcept {
+    return lease_ == nullptr ? 0 : static_cast<std::uint64_t>(lease_->fence());
+}
+
+std::string_view Lock::token() const noexcept {
+    return lease_ == nullptr ? std::string_view{} : lease_->token().view();
+}
+
+std::string_view Lock::resource() const noexcept {
+    if (lease_ == nullptr) return {};
+    return lease_->resource().substr(lease_->keep->core().settings().options.prefix.size());
+}
+
+/// "{orders}:3" -> 3. Rule S1.
+int Lock::slot() const noexcept {
+    const std::string_view name = resource();
+    const std::size_t colon = name.rfind(':');
+    if (colon == name.npos || name.find('{') > colon || name.size() - colon > 4) return -1;
+    return std::max(parse_number<int>(name.substr(colon + 1)).value_or(-1), -1);
+}
+
+int Lock::votes() const noexcept { return lease_ == nullptr ? 0 : lease_->holders().size(); }
+
+int Lock::node_count() const noexcept {
+    return lease_ == nullptr ? 0 : lease_->keep->core().node_count();
+}
+
+std::vector<std::string> Lock::nodes() const {
+    std::vector<std::string> names;
+    if (lease_ == nullptr) return names;
+    lease_->holders().each([&](int node) {
+        names.push_back(lease_->keep->core().labels()[static_cast<std::size_t>(node)]);
+    });
+    return names;
+}
+
+std::stop_token Lock::lost() const {
+    if (lease_ == nullptr) return {};
+    return lease_->keep->lost_token(*lease_);
+}
+
+Operation<void> Lock::extend(Nanos ttl) {
+    if (has_no_lock(lease_)) return no_lock(*this);
+    if (lease_->basis) (void)lease_->basis->extend(ttl);
+    return ServiceState::start<void>(lease_->keep, Verb::extend_lock,
+                                     [&](auto& call, auto& settings) {
+                                         call.lease = lease_;
+                                         call.ttl = ttl;
+                                         call.refuse(detail::check_extend(ttl, settings));
+                                     });
+}
+
+Operation<void> Lock::release() {
+    if (lease_ == nullptr) return no_lock(*this);
+    lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
+    if (has_no_lock(lease_)) return no_lock(*this);
+    const auto claim = take_claim(*lease_);
+    if (lease_->basis) (void)lease_->basis->release();
+    return ServiceState::start<void>(lease_->keep, Verb::release_lock,
+                                     [&](auto& call, auto&) { call.lease = lease_; });
+}
+
+void detail::Core::rest_on(Lock& lock, std::shared_ptr<Lock> basis) {
+    lock.lease_->keep->share_lost_token(*lock.lease_, *basis->lease_);
+    lock.lease_->basis = std::move(basis);
+}
+
+bool detail::Core::was_given_up(const Lock& lock) noexcept {
+    return has_no_lock(lock.lease_) || lock.lease_->hold() == Hold::let_go;
+}
+
+Result<void> detail::end_with_lock(Lock& lock) {
+    // The function itself may have released the lock or moved it away.
+    if (Core::was_given_up(lock)) return {};
+    const bool held = lock.held();
+    const Result<void> released = lock.release().get();
+    if (held && (released || released.error().code() != Errc::not_held)) return {};
+    return lost_in_function_error(lock.resource());
+}
+
+void detail::Core::end_renewals_by(const Lock& lock, Instant end) noexcept {
+    lock.lease_->keep->post([&lease = *lock.lease_, end] {
+        lease.renewal.end_by(end);
+        if (lease.renew_at >= end) lease.renew_at = protocol::RenewalPlan::kNever;
+    });
+}
+
+std::optional<Error> detail::Core::check_detach(const Lock& lock) {
+    if (!lock.held()) return std::nullopt;
+    ServiceState& service = *lock.lease_->keep;
+    return check_unattended(lock.lease_->expiry() - service.env().now(),
+                            service.core().settings().options);
+}
+
+void detail::Core::keep_on_nodes(const Lock& lock) noexcept {
+    lock.lease_->keep->post([lease = lock.lease_] { lease->stays = true; });
+}
+
+/// The handle keeps its lease: other threads may be reading it, and token() points into it.
+void detail::Core::detach(Lock& lock) noexcept {
+    Lease* const lease = lock.lease_;
+    if (lease == nullptr || !lease->settle(Hold::detached)) return;
+    const auto claim = take_claim(*lease);
+    if (claim) {  // Rule P4: the next receiver may need it.
+        lease->keep->post([its = claim->lease_] { its->stays = false; });
+    }
+    lease->keep->post([&core = lease->keep->core(), lease] { core.let_go(*lease); });
+    if (lease->basis) detach(*lease->basis);
+}
+
+void Lock::detach() noexcept {
+    if (!detail::Core::check_detach(*this)) return detail::Core::detach(*this);
+    lease_->keep->post([&core = lease_->keep->core()] {
+        core.notice(
+            "a lock was not detached: strict guards a lock that no program looks after only for "
+            "max_ttl, and this one has more time left");
+    });
+}
+
+}  // namespace quorumlock

@@ -1,0 +1,334 @@
+// The public service: checks the arguments, and starts the operations on the loop.
+#include <algorithm>
+#include <atomic>
+#include <exception>
+#include <limits>
+#include <set>
+
+#include <quorumlock/detail/late_use.h>
+#include <quorumlock/lock_service.h>
+
+#include "lib/base/text.h"
+#include "lib/env/loop_runner.h"
+#include "lib/env/system.h"
+#include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/redis_commands.h"
+#include "lib/nodes/uri_forms.h"
+#include "lib/service/errors.h"
+#include "lib/service/handles/joined_names.h"
+#include "lib/service/handles/service_state.h"
+#include "lib/service/loop/servers/servers.h"
+
+namespace quorumlock {
+
+using detail::OperationState;
+using detail::ServiceState;
+using detail::Verb;
+
+namespace {
+
+constexpr std::size_t kMostBreaker = 256;  ///< Bytes of `by` in break_lock().
+constexpr std::size_t kMostLabel = 64;
+constexpr std::size_t kMaxPrefix = 256;
+
+/// Rule D1: several sidecars usually share one Redis, which would then have several votes.
+std::optional<Error> check_independence(const std::vector<nodes::NodeUri>& uris) {
+    const auto is_dapr = [](const nodes::NodeUri& uri) { return uri.is_dapr(); };
+    if (std::count_if(uris.begin(), uris.end(), is_dapr) < 2) return std::nullopt;
+    for (const nodes::NodeUri& uri : uris) {
+        if (!uri.is_dapr() || uri.independent) continue;
+        return Error(Errc::invalid_argument,
+                     "the node " + uri.label +
+                         ": Dapr sidecars that share a Redis must not have a vote each; if each "
+                         "sidecar has its own Redis, add independent=yes to each Dapr URI");
+    }
+    return std::nullopt;
+}
+
+Result<std::vector<nodes::NodeUri>> parse_uris(const std::vector<std::string>& uris) {
+    std::vector<nodes::NodeUri> parsed;
+    std::set<std::string> seen;
+    for (std::size_t i = 0; i < uris.size(); ++i) {
+        auto node = nodes::parse_node_uri(uris, i);
+        if (!node) return std::move(node).error();
+        const std::string identity = node->identity();
+        if (!identity.empty() && !seen.insert(identity).second) {
+            return Error(Errc::duplicate_node,
+                         "the node " + node->label + " was given twice: each server has one vote");
+        }
+        if (auto error = nodes::check_files(*node)) return *std::move(error);
+        parsed.push_back(std::move(*node));
+    }
+    if (auto error = check_independence(parsed)) return *std::move(error);
+    return parsed;
+}
+
+/// Adds the host and the process to the label, so that nobody has to write them there.
+std::optional<Error> complete_label(std::string& label) {
+    if (label.empty()) return std::nullopt;
+    if (label.size() > kMostLabel || printable(label) != label) {
+        return Error(Errc::invalid_argument,
+                     "label must be up to 64 bytes of text without control characters");
+    }
+    label = env::this_process() + " (" + label + ")";
+    return std::nullopt;
+}
+
+/// Braces would put all keys into one cluster slot, and the others are special in an ACL or a SCAN.
+std::optional<Error> check_prefix(std::string_view prefix) {
+    const auto allowed = [](char c) {
+        return c > ' ' && c < 0x7f &&
+               std::string_view("{}*?[]\\").find(c) == std::string_view::npos;
+    };
+    if (prefix.size() > kMaxPrefix || !std::all_of(prefix.begin(), prefix.end(), allowed)) {
+        return Error(Errc::invalid_argument,
+                     "prefix must be up to 256 printable ASCII characters, without spaces and "
+                     "without any of {}*?[]\\");
+    }
+    if (!prefix.starts_with("quorumlock:")) return std::nullopt;
+    return Error(Errc::invalid_argument,
+                 "prefix begins with \"quorumlock:\", where quorumlock keeps keys of its own");
+}
+
+std::optional<Error> check_count(std::size_t nodes) {
+    if (nodes == 0)
+        return Error(Errc::invalid_argument, "no nodes: pass their URIs, or set QUORUMLOCK_NODES");
+    if (nodes <= limits::kMaxNodes) return std::nullopt;
+    return Error(Errc::invalid_argument,
+                 std::to_string(nodes) + " nodes were given; at most 32 are possible");
+}
+
+/// Like ServiceState::start(), for a call about one resource.
+template <class T, class Fill>
+Operation<T> start(std::shared_ptr<ServiceState> service, Verb verb, std::string_view resource,
+                   Fill fill) {
+    return ServiceState::start<T>(std::move(service), verb, [&](auto& call, auto& settings) {
+        call.refuse(detail::check_resource(resource, settings));
+        call.resource.assign(settings.options.prefix, call.refused ? std::string_view{} : resource);
+        fill(call, settings);
+    });
+}
+
+void set_token(OperationState& call, std::string_view text) {
+    const auto token = Token::parse(text);
+    call.token = token.value_or(Token{});
+    if (token || call.refused) return;
+    call.refuse(Error(Errc::invalid_argument, "token must be 32 lower-case hexadecimal digits"));
+}
+
+}  // namespace
+
+std::vector<std::string> detail::split_uris(std::string_view uris) {
+    return nodes::split_uri_list(uris);
+}
+
+Result<LockService> LockService::open(std::vector<std::string> uris, ServiceOptions options) {
+    return detail::open_watched(std::move(uris), std::move(options), nullptr);
+}
+
+Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceOptions options,
+                                         const NodeWatch& watch, bool admits_unguarded,
+                                         std::optional<int> database) {
+    if (uris.empty() && options.nodes.empty()) {
+        uris = detail::split_uris(env::read_variable("QUORUMLOCK_NODES").bytes);
+    }
+    auto checked = detail::check_options(options);
+    if (!checked) return std::move(checked).error();
+    if (auto error = complete_label(options.label)) return *std::move(error);
+    if (auto error = check_prefix(options.prefix)) return *std::move(error);
+    auto parsed = parse_uris(uris);
+    if (!parsed) return std::move(parsed).error();
+    if (auto error = check_count(parsed->size() + options.nodes.size())) return *std::move(error);
+    const auto is_sidecar = [](const nodes::NodeUri& uri) { return uri.is_dapr(); };
+    const bool guards = options.restart_guard == RestartGuard::strict && !admits_unguarded;
+    if (guards && std::ranges::any_of(*parsed, is_sidecar)) {
+        return Error(Errc::unsupported,  // Rule G6
+                     "strict cannot guard a Dapr sidecar, which hides the restarts of its store. "
+                     "Name the Redis servers, or set restart_guard (--restart-guard) to auto");
+    }
+    auto runner = env::LoopRunner::create(options.loop);
+    if (!runner) return std::move(runner).error();
+    env::LoopRunner& loop = **runner;
+
+    ServiceState::Nodes nodes;
+    const nodes::NodeOptions node_options{
+        options.connect_timeout,
+        options.max_backlog,
+        options.client_name,
+        checked->options.fence_retention,
+        std::make_shared<nodes::RedisCommands>(checked->options.fence_retention, options.prefix,
+                                               parsed->size() + options.nodes.size()),
+        checked->options.restart_guard == RestartGuard::strict,
+        detail::record_key_for(options, parsed->size() + options.nodes.size()),
+        guards};
+    for (auto& uri : *parsed) {
+        if (database) uri.database = *database;
+        auto node = nodes::make_node(std::move(uri), node_options, loop.env());
+        nodes.push_back(watch ? watch(std::move(node), loop.env()) : std::move(node));
+    }
+    return detail::open_service(options, std::move(nodes), std::move(*runner), loop.env(), &loop);
+}
+
+Result<LockService> detail::open_service(const ServiceOptions& options, ServiceState::Nodes given,
+                                         std::unique_ptr<env::Runner> runner, env::Env& env,
+                                         env::LoopRunner* loop_runner,
+                                         std::shared_ptr<env::Env> kept,
+                                         void (*destroy)(ServiceState*)) {
+    ServiceState::Nodes nodes = std::move(given);  // They must be destroyed before `runner`.
+    auto settings = check_options(options);
+    if (!settings) return std::move(settings).error();
+    if (auto error = check_count(nodes.size() + options.nodes.size())) return *std::move(error);
+    settings->process = env::this_process();
+    std::shared_ptr<NodeLoop> node_loop;
+    if (!options.nodes.empty()) {
+        settings->options.nodes.clear();  // don't keep alive what the factories hold
+        node_loop = std::make_shared<NodeLoop>(env, *runner, std::move(kept));
+        std::optional<Error> error;
+        std::exception_ptr thrown;
+        try {
+            error = make_own_nodes(options.nodes, node_loop, nodes);
+        } catch (...) {
+            thrown = std::current_exception();
+        }
+        if (error || thrown) {
+            node_loop->end();
+            nodes.clear();
+            if (loop_runner != nullptr) {
+                loop_runner->drain();
+                env::LoopRunner::discard(std::move(runner));
+            }
+            if (thrown) std::rethrow_exception(thrown);
+            return *std::move(error);
+        }
+    }
+    return make_service({new ServiceState(std::move(runner), env, loop_runner, std::move(*settings),
+                                          std::move(nodes), std::move(node_loop)),
+                         destroy});
+}
+
+LockService detail::make_service(std::shared_ptr<ServiceState> state) {
+    state->open();
+    return LockService(std::move(state));
+}
+
+LockService::LockService(std::shared_ptr<ServiceState> state) noexcept : state_(std::move(state)) {}
+LockService::LockService(LockService&& other) noexcept : state_(std::move(other.state_)) {}
+
+LockService& LockService::operator=(LockService&& other) noexcept {
+    if (this != &other) {
+        if (state_) ServiceState::shut_down(std::move(state_));
+        state_ = std::move(other.state_);
+        readers_ = 0;  // A forked child may have inherited one.
+    }
+    return *this;
+}
+
+/// While the program exits, other threads may still call a static service.
+LockService::~LockService() {
+    if (!state_) return;
+    constexpr int kDestroyed = std::numeric_limits<int>::min();
+    const std::atomic_ref readers(readers_);
+    readers += kDestroyed;
+    while (readers != kDestroyed && !state_->runner().forked()) env::yield();
+    ServiceState::shut_down(std::move(state_));
+}
+
+std::shared_ptr<ServiceState> LockService::state() const noexcept {
+    const std::atomic_ref readers(readers_);
+    auto copy = readers++ >= 0 ? state_ : nullptr;
+    --readers;
+    return copy;
+}
+
+Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
+                                      std::string_view resource, const AcquireOptions& options,
+                                      const std::stop_token& stop, bool advises_wait) {
+    const auto fill = [&](OperationState& call, const Settings& settings) {
+        call.refuse(check_acquire(options, settings));
+        static_cast<AcquireOptions&>(call) = options;
+        call.wait = bounded_wait(options.wait);
+        call.advises_wait = advises_wait;
+        call.renew = bounded_renewal(options.renew);
+        call.fence = options.fence && settings.abilities.fence;
+        // Check this before the start. After it, the nodes may have granted the lock already.
+        if (!call.refused && stop.stop_requested()) call.refuse(cancelled_error());
+    };
+    auto started = start<Lock>(std::move(service), Verb::acquire, resource, fill);
+    handle_of(started)->watch_stop(stop);
+    return started;
+}
+
+Operation<Lock> LockService::acquire(std::string_view resource, AcquireOptions options,
+                                     std::stop_token stop) {
+    return detail::start_acquire(state(), resource, options, stop, options.wait == Nanos{0});
+}
+
+Operation<Lock> LockService::try_acquire(std::string_view resource, AcquireOptions options,
+                                         std::stop_token stop) {
+    options.wait = Nanos{0};
+    return detail::start_acquire(state(), resource, options, stop);
+}
+
+Operation<void> LockService::extend(std::string_view resource, std::string_view token, Nanos ttl) {
+    auto started =
+        start<void>(state(), Verb::extend_token, resource, [&](auto& call, auto& settings) {
+            call.refuse(detail::check_extend(ttl, settings));
+            call.refuse(detail::check_unattended(ttl, settings.options));
+            call.ttl = ttl;
+            set_token(call, token);
+        });
+    return detail::explain_joined_names(*this, resource, token, std::move(started));
+}
+
+Operation<void> LockService::release(std::string_view resource, std::string_view token) {
+    auto started = start<void>(state(), Verb::release_token, resource,
+                               [&](auto& call, auto&) { set_token(call, token); });
+    return detail::explain_joined_names(*this, resource, token, std::move(started));
+}
+
+Operation<void> LockService::break_lock(std::string_view resource, std::string_view token,
+                                        std::string_view by) {
+    return start<void>(state(), Verb::release_token, resource, [&](auto& call, auto&) {
+        if (by.empty() || by.size() > kMostBreaker) {
+            call.refuse(Error(Errc::invalid_argument, "by is " + std::to_string(by.size()) +
+                                                          " bytes; 1 .. 256 are possible"));
+        }
+        call.broken_by = std::make_unique<std::string>(by.substr(0, kMostBreaker));
+        if (token != kReaders.view()) return set_token(call, token);
+        call.token = kReaders;  // All readers lose the lock.
+    });
+}
+
+Operation<Inspection> detail::start_inspect(std::shared_ptr<ServiceState> service,
+                                            std::string_view resource) {
+    return start<Inspection>(
+        std::move(service), Verb::inspect, resource,
+        [](auto& call, auto& settings) { call.refuse(check_inspect(settings)); });
+}
+
+Operation<Inspection> LockService::inspect(std::string_view resource) {
+    return detail::start_inspect(state(), resource);
+}
+
+Operation<std::vector<NodeInfo>> LockService::nodes() {
+    return ServiceState::start<std::vector<NodeInfo>>(state(), Verb::nodes, [](auto&, auto&) {});
+}
+
+Operation<void> LockService::close() {
+    return ServiceState::start<void>(state(), Verb::close, [](auto&, auto&) {});
+}
+
+Error detail::ended_early_error(const Lock& lock) {
+    if (Core::was_closed(lock)) return closed_error();
+    return with_name(lock.resource(),
+                     Error(Errc::expired,
+                           "the lock expired before it could be used: this program was paused or "
+                           "busy for too long"));
+}
+
+ServiceStats LockService::stats() const {
+    const std::shared_ptr<ServiceState> service = state();
+    return service ? service->stats() : ServiceStats{};
+}
+
+}  // namespace quorumlock

@@ -1,0 +1,230 @@
+// A started operation: its arguments, who waits for it, and its result. Pooled by the service.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <quorumlock/lock_service.h>
+#include <quorumlock/node.h>
+#include <quorumlock/token.h>
+
+#include "lib/base/list.h"
+#include "lib/base/small_bytes.h"
+#include "lib/env/env.h"
+#include "lib/env/runner.h"
+#include "lib/protocol/split.h"
+#include "lib/service/loop/acquiring/wait_queues.h"
+
+namespace quorumlock::detail {
+
+class Lease;
+class OperationState;
+class Survey;
+struct HandedLock;
+struct MarkExchange;
+
+/// What an operation needs from its service. ServiceState implements it.
+class OperationHome {
+  public:
+    env::Runner& runner() const noexcept { return *runner_; }
+    /// Any thread. Returns a new operation that its maker completes.
+    virtual OperationState& new_custom_operation() = 0;
+    /// Any thread. The last reference is gone.
+    virtual void recycle(OperationState& operation) = 0;
+    // On the loop.
+    virtual void on_start(OperationState& operation) = 0;
+    virtual void on_cancel(OperationState& operation) = 0;
+    virtual void on_timer(OperationState& operation) = 0;
+
+  protected:
+    explicit OperationHome(std::unique_ptr<env::Runner> runner) : runner_(std::move(runner)) {}
+    ~OperationHome() = default;
+
+    const std::unique_ptr<env::Runner> runner_;
+};
+
+enum class Verb : std::uint8_t {
+    acquire,
+    extend_lock,
+    release_lock,
+    extend_token,
+    adopt,
+    release_token,
+    inspect,
+    nodes,
+    marks,
+    close,
+    custom,  ///< completed by code above the service, not by the loop
+};
+
+class OperationState final : public ListHook<OperationState>, public AcquireOptions {
+  public:
+    /// `service`: null if it belongs to none.
+    explicit OperationState(OperationHome* service);
+    ~OperationState();
+
+    /// Makes an operation that is done from the start and belongs to no service.
+    static OperationState& make_done();
+    /// Makes an open operation of the same service, if there is one. The caller puts its result and
+    /// calls finish().
+    OperationState& make_sibling();
+
+    /// Starts an operation from the pool. The consumer and the loop have a reference each.
+    void begin(Verb verb, std::shared_ptr<OperationHome> keep);
+    /// Marks an operation from the pool as done. Call put() before anybody sees it.
+    void end_at_once();
+    void add_reference() noexcept { references_.fetch_add(1, std::memory_order_relaxed); }
+    /// Dropping the last reference returns the operation to the pool.
+    void drop_reference();
+
+    // ---- consumer's side ----
+    bool done() const noexcept { return phase_.load(std::memory_order_acquire) >= Phase::done; }
+    /// Returns true in a forked child, where the operation never ends. Nothing may be locked there.
+    bool orphaned() const noexcept;
+    bool block();
+    /// Blocks even on the callback thread. Only for what the loop does without callbacks.
+    void wait_for_loop();
+    /// Like done(), for a consumer that does not block.
+    bool poll() const noexcept;
+    bool must_not_block() const noexcept;
+    void attach(Continuation continuation);
+    /// Drops the consumer's reference. Also called if a waiting coroutine is destroyed.
+    void consumer_left();
+    void map(Continuation f);
+
+    // ---- loop's side ----
+    /// The result is set: notifies the consumer and drops the loop's reference. On the loop, or on
+    /// any thread if the verb is `custom`.
+    void finish();
+    template <class T>
+    void complete(Result<T> result) {
+        result_.template emplace<Result<T>>(std::move(result));
+        finish();
+    }
+    template <class T>
+    Result<T> take() {
+        run_maps();
+        return std::move(std::get<Result<T>>(result_));
+    }
+    template <class T>
+    void put(Result<T> result) {
+        result_.template emplace<Result<T>>(std::move(result));
+    }
+    std::shared_ptr<void> take_box() {
+        run_maps();
+        return std::move(std::get<std::shared_ptr<void>>(result_));
+    }
+    void put_box(std::shared_ptr<void> box) { result_ = std::move(box); }
+    /// Cancels the operation when the caller's stop_token is stopped. Call it once, after
+    /// everything else is set.
+    void watch_stop(const std::stop_token& stop);
+    void ask_to_cancel();
+
+    // ---- the arguments: written before the start, then used only by the loop ----
+    // The inherited AcquireOptions are among them. Other verbs use their `ttl` and `wait`.
+    Verb verb = Verb::acquire;
+    bool advises_wait = false;  ///< acquire: the user could have set `wait`, and has not.
+    SmallBytes resource;
+    Token token;
+    HandedLock* handed = nullptr;            ///< For Verb::adopt.
+    std::shared_ptr<MarkExchange> marks;     ///< For Verb::marks.
+    std::unique_ptr<std::string> broken_by;  ///< release_token: set if this breaks the lock.
+    /// If set, the operation ends with this error at once.
+    std::optional<Error> refused;
+    /// An error replaces an earlier one.
+    void refuse(std::optional<Error>&& error) {
+        if (error) refused = std::move(error);
+    }
+
+    // ---- used only by the loop ----
+    Lease* lease = nullptr;
+    OperationState* next_extension = nullptr;
+    std::unique_ptr<Survey> survey;
+    Instant started{};
+    Instant last_try{};
+    Instant deadline{};
+    /// Has the resource's name, if the operation itself has none.
+    const Lease* observed = nullptr;
+    Waiter waiter{*this};
+    std::unique_ptr<protocol::Settlement> settlement;  ///< Set after split votes (rule V2).
+    /// A try-acquire waits for new connections until then (rule A10).
+    Instant reconnected_by{};
+    std::unique_ptr<Error> first_error;  ///< Set while it waits for them.
+    int attempts = 0;
+    bool waiting_for_nodes = false;
+    bool by_handoff = false;
+    bool after_idle = false;  ///< No node had voted for a while when the attempt began.
+    env::Timer& timer() noexcept { return timer_; }
+    env::Task& start_task() noexcept { return start_task_; }
+    std::shared_ptr<OperationHome> take_keep() noexcept { return std::move(keep_); }
+    void clear();
+    /// Completes with an error, as a result of the verb's type.
+    void fail(Error error);
+
+  private:
+    enum class Phase : std::uint8_t {
+        open,
+        continued,  ///< It has a continuation.
+        left,       ///< The consumer is gone.
+        // From here on, the result is set.
+        done,
+        queued,  ///< The callback is queued.
+        called,  ///< The continuation has begun.
+        gone,    ///< The consumer is gone.
+    };
+    struct RequestStop {
+        OperationState* operation;
+        void operator()() const noexcept { operation->ask_to_cancel(); }
+    };
+    struct WakeConsumer final : env::Task {
+        explicit WakeConsumer(OperationState& owner) : operation(owner) {}
+        void run() override {
+            operation.signal_.set();
+            operation.drop_reference();
+        }
+        OperationState& operation;
+    };
+
+    /// Changes the phase to next(phase). Returns the old phase.
+    template <class F>
+    Phase advance(F next) {
+        Phase now = phase_.load(std::memory_order_acquire);
+        while (!phase_.compare_exchange_weak(now, next(now), std::memory_order_acq_rel,
+                                             std::memory_order_acquire)) {
+        }
+        return now;
+    }
+    void start();
+    void cancel();
+    void on_timer();
+    void call_back();
+    void queue_callback();
+    void run_maps() {
+        if (map_) std::exchange(map_, {})(*this);
+    }
+
+    OperationHome* const service_;  ///< Null: it has no loop and no pool.
+    std::shared_ptr<OperationHome> keep_;
+    std::atomic<Phase> phase_{Phase::open};
+    std::atomic<bool> cancel_asked_{false};
+    std::atomic<int> references_{0};
+    env::Signal signal_;
+    Continuation continuation_;
+    Continuation map_;
+    std::variant<std::monostate, Result<Lock>, Result<void>, Result<bool>, Result<Inspection>,
+                 Result<std::vector<NodeInfo>>, Result<std::optional<Run>>, std::shared_ptr<void>>
+        result_;
+    std::optional<std::stop_callback<RequestStop>> stop_;
+    env::TimerOf<&OperationState::on_timer> timer_{*this};
+    env::TaskOf<&OperationState::start> start_task_{*this};
+    env::TaskOf<&OperationState::cancel> cancel_task_{*this};
+    WakeConsumer wake_task_{*this};
+    env::TaskOf<&OperationState::call_back> callback_task_{*this};
+};
+
+}  // namespace quorumlock::detail

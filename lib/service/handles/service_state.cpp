@@ -1,0 +1,158 @@
+#include "lib/service/handles/service_state.h"
+
+#include <quorumlock/detail/own_callbacks.h>
+
+#include "lib/env/loop_runner.h"
+#include "lib/service/loop/survey.h"
+
+namespace quorumlock::detail {
+
+ServiceState::ServiceState(std::unique_ptr<env::Runner> runner, env::Env& env,
+                           env::LoopRunner* loop_runner, Settings settings, Nodes nodes,
+                           std::shared_ptr<NodeLoop> node_loop)
+    : OperationHome(std::move(runner)),
+      env_(env),
+      loop_runner_(loop_runner),
+      node_loop_(std::move(node_loop)),
+      core_(env, *runner_, *this, std::move(settings), std::move(nodes)) {}
+
+ServiceState::~ServiceState() {
+    if (loop_runner_ != nullptr) {
+        // Run the tasks of handles that were dropped while the loop was ending.
+        loop_runner_->drain();
+        // Run what the nodes have posted while they still exist. A caller's loop is already gone.
+        if (!loop_runner_->in_callers_loop()) loop_runner_->env().turn(false);
+    }
+    if (node_loop_) node_loop_->end();
+}
+
+namespace {
+std::atomic<bool> idle_loops_end{false};
+}
+
+bool let_idle_loops_end() noexcept { return idle_loops_end = true; }
+
+std::weak_ptr<env::Runner> run_callbacks_in_callers(const LockService& service) noexcept {
+    const std::shared_ptr<ServiceState> state = ServiceState::of(service);
+    state->runner().let_callers_call_back();
+    return std::shared_ptr<env::Runner>(state, &state->runner());
+}
+
+void ServiceState::open() {
+    core_.open();
+    if (idle_loops_end && loop_runner_ != nullptr && loop_runner_->in_callers_loop())
+        loop_runner_->let_loop_end_when([this] { return core_.idle(); });
+    // Users' own nodes are their code, which never runs on a caller's thread.
+    if (loop_runner_ != nullptr && !node_loop_)
+        loop_runner_->lend_loop_when([this] { return core_.idle(); });
+    if (loop_runner_ != nullptr) loop_runner_->start([this] { core_.on_out_of_memory(); });
+}
+
+// ---- the pool ----
+
+OperationState& ServiceState::new_operation(std::shared_ptr<ServiceState> self, Verb verb) {
+    OperationState* operation = self->spare_.exchange(nullptr, std::memory_order_acq_rel);
+    if (operation == nullptr) {
+        const std::lock_guard lock(self->pool_mutex_);
+        operation = &self->operations_.take(self.get());
+    }
+    operation->begin(verb, std::move(self));
+    return *operation;
+}
+
+void ServiceState::recycle(OperationState& operation) {
+    operation.clear();
+    // The last reference to this service may be the operation's.
+    const std::shared_ptr<OperationHome> keep = operation.take_keep();
+    OperationState* nobody = nullptr;
+    if (spare_.compare_exchange_strong(nobody, &operation, std::memory_order_acq_rel)) return;
+    const std::lock_guard lock(pool_mutex_);
+    operations_.give_back(operation);
+}
+
+ServiceStats ServiceState::stats() {
+    ServiceStats stats;
+    // In a forked child, the mutex may stay locked for ever.
+    if (runner_->forked()) return stats;
+    const std::lock_guard lock(pool_mutex_);
+    const std::size_t spare = spare_.load(std::memory_order_relaxed) != nullptr ? 1 : 0;
+    stats.operations = operations_.in_use() - spare;
+    stats.pooled_bytes = operations_.bytes() + pooled_bytes_.load(std::memory_order_relaxed);
+    stats.leases = live_leases_.load(std::memory_order_relaxed);
+    return stats;
+}
+
+// ---- loss ----
+
+std::stop_token ServiceState::lost_token(Lease& lease) {
+    if (!runner_->forked()) {  // See stats(). A child holds no locks.
+        const std::lock_guard lock(lost_mutex_);
+        // If the lock is lost after this look, on_lost() finds the notice.
+        if (const Hold hold = lease.hold(); hold != Hold::lost && hold != Hold::closed) {
+            if (!lease.loss_notice) lease.loss_notice = std::make_unique<LossNotice>();
+            return lease.loss_notice->source.get_token();
+        }
+    }
+    std::stop_source stopped;
+    stopped.request_stop();
+    return stopped.get_token();
+}
+
+void ServiceState::share_lost_token(Lease& one, Lease& other) {
+    const std::lock_guard lock(lost_mutex_);
+    one.loss_notice = std::make_unique<LossNotice>();
+    other.loss_notice = std::make_unique<LossNotice>();
+    other.loss_notice->source = one.loss_notice->source;
+}
+
+bool ServiceState::on_lost(Lease& lease) {
+    std::unique_lock lock(lost_mutex_);
+    LossNotice* const notice = lease.loss_notice.release();
+    lock.unlock();
+    if (notice != nullptr) runner_->call_back_urgently(*notice);
+    return notice != nullptr;
+}
+
+// ---- the end ----
+
+void ServiceState::on_nodes_closed() {
+    if (node_loop_) node_loop_->close();
+    if (loop_runner_ == nullptr || !loop_runner_->in_callers_loop()) {
+        core_.finish_close();
+        return;
+    }
+    loop_runner_->env().close_handles([self = shared_from_this()] {
+        self->core_.finish_close();
+        self->loop_runner_->end_in_callers_loop(self);
+    });
+}
+
+void ServiceState::shut_down(std::shared_ptr<ServiceState> self) {
+    if (self->runner_->forked()) {
+        // The loop, its epoll descriptor and its threads belong to the parent. Leak the child's
+        // copy.
+        new std::shared_ptr<ServiceState>(std::move(self));
+        return;
+    }
+    if (auto* const observations = self->core_.observations()) {
+        observations->end_by(self->env_.now() + self->core_.settings().options.drain_timeout);
+    }
+    self->post([&core = self->core_] { core.on_destroyed(); });
+    Operation<void> closing = start<void>(self, Verb::close, [](auto&, auto&) {});
+    env::LoopRunner* loop = self->loop_runner_;
+    if (loop == nullptr) {
+        // In a simulation, the loop only runs while a thread waits.
+        if (!self->runner_->on_callback_thread()) (void)closing.get();
+        return;
+    }
+    if (loop->in_callers_loop()) {
+        closing.then([self](Result<void>) {});
+    } else {
+        // Also in a callback, which may have called exit(). Nothing else would release the locks
+        // then.
+        handle_of(closing)->wait_for_loop();
+        loop->stop(self);
+    }
+}
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,70 @@
+// Takes an acquire from its start to a granted lease or an error: starts its attempts, undoes those
+// that fail, and lets it wait in the queues. On the loop. Rules A2, A6, A8..A10, V2, V3.
+#pragma once
+
+#include <optional>
+
+#include "lib/service/loop/acquiring/wait_queues.h"
+#include "lib/service/loop/context.h"
+#include "lib/service/loop/operations.h"
+#include "lib/service/loop/rounds/leases.h"
+#include "lib/service/loop/rounds/round.h"
+
+namespace quorumlock::detail {
+
+class Acquirer final : private Attempt::Events, private WaitQueues::Events {
+  public:
+    class Events {
+      public:
+        /// The lock is granted. The listener completes the operation.
+        virtual void on_granted(OperationState& operation, Lease& lease) = 0;
+
+      protected:
+        ~Events() = default;
+    };
+
+    Acquirer(Context& context, Operations& operations, Leases& leases, Rounds& rounds,
+             Events& events);
+
+    void start(OperationState& operation);
+    /// Treats the lease as acquired. Its operation is an adoption, which has no queue.
+    void on_adopted(Lease& lease) { on_acquired(lease); }
+    /// Ends the acquire with this error, and undoes its attempt.
+    void cancel(OperationState& operation, Error error);
+    /// Takes the acquire out of its queue, if it is in one.
+    void leave(OperationState& operation) { queues_.leave(operation); }
+    /// The operation's timer has fired.
+    void on_timer(OperationState& operation);
+    /// See WaitQueues.
+    void on_change(int node, std::string_view resource) { queues_.on_change(node, resource); }
+    void on_free(Lease& lease, NodeSet refused, bool released) {
+        queues_.on_free(lease, refused, released);
+    }
+
+  private:
+    void begin_attempt(OperationState& operation, int first, int turn_left) override;
+    void fail(OperationState& operation, Error error) override;
+    void on_acquired(Lease& lease) override;
+    void on_not_acquired(Attempt& attempt) override;
+    void on_first_failed(Lease& lease, int node, const nodes::Answer& answer) override;
+    void on_try_failed(Attempt& attempt);
+    void on_wait_failed(Attempt& attempt);
+    std::optional<Nanos> settle(OperationState& operation, const protocol::Tally& tally);
+    bool lost_connections(Attempt& attempt) const;
+    void await_connections(OperationState& operation);
+    Error error_of(Attempt& attempt, bool waited);
+    void abandon(Lease& lease, OperationState& operation);
+    std::optional<Nanos> quorum_in() const;
+
+    Context& context_;
+    env::Env& env_;
+    const Settings& settings_;
+    Operations& operations_;
+    Leases& leases_;
+    Rounds& rounds_;
+    Events& events_;
+    WaitQueues queues_;
+    bool warned_of_foreign_key_ = false;
+};
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,114 @@
+#include "lib/service/loop/acquiring/adopter.h"
+
+#include <optional>
+#include <span>
+#include <utility>
+
+#include "lib/service/errors.h"
+
+namespace quorumlock::detail {
+
+void Adopter::start(OperationState& operation) {
+    reverter_.retry();  // This may be another try for the same text.
+    HandedLock& handed = *operation.handed;
+    handed.operation = &operation;
+    if (!context_.settings().abilities.swap) {  // Rule P4
+        leases_.take(operation, handed.token, operation.ttl);
+        return replace(handed);
+    }
+    const std::optional<Token> own = fresh_token(context_.env());
+    if (!own) {
+        handed.error =
+            Error(Errc::no_quorum, "no token could be made: the system's random generator failed");
+        return on_decided(handed);
+    }
+    Lease& lease =
+        leases_.take(operation, operation.shared ? own->for_reader() : *own, operation.ttl);
+    // Rule P2 needs the sender's expiry, and the replies to the swap may get lost.
+    rounds_.take(swaps_, lease, *this).check(handed.token);
+}
+
+void Adopter::replace(HandedLock& handed) {
+    handed.stage = HandedLock::Stage::swapping;
+    rounds_.take(swaps_, *handed.operation->lease, *this).replace(handed.token);
+    leases_.publish_stats();
+}
+
+void Adopter::on_swap_decided(Swap& round) {
+    HandedLock& handed = *round.lease().operation->handed;
+    if (round.decision() != protocol::ExtendDecision::extended) {
+        // Replies that came too late don't show that the sender's lock is gone.
+        const bool lost = round.decision() == protocol::ExtendDecision::lost;
+        handed.error = extend_error(round.decision(), round.report());
+        if (!lost && handed.error->code() == Errc::lost)
+            handed.error = Error(Errc::no_quorum, "the nodes answered too late for this TTL");
+    } else if (handed.stage == HandedLock::Stage::checking) {
+        handed.expiry = round.former_expiry();
+        // Rule F8: a damaged text could name any number.
+        if (handed.fence <= round.counter()) round.lease().counter_end = round.started();
+        return replace(handed);
+    }
+    on_decided(handed);
+}
+
+void Adopter::on_decided(HandedLock& handed) {
+    handed.stage = HandedLock::Stage::decided;
+    const std::span<HandedLock> all = handed.all;  // They are freed after the last operation.
+    std::optional<Error> error;
+    for (const HandedLock& each : all) {
+        if (each.stage != HandedLock::Stage::decided) return;
+        if (each.error && (!error || each.error->code() == Errc::lost)) error = each.error;
+    }
+    for (HandedLock& each : all) {
+        if (error) {
+            fail(each, *error);
+        } else {
+            hold(each);
+        }
+    }
+}
+
+void Adopter::hold(HandedLock& handed) {
+    Lease& lease = *handed.operation->lease;
+    if (lease.token() == handed.token) {
+        lease.may_hold = context_.all_nodes();
+    } else {
+        // Rule P1: the sender's token would keep these nodes from voting, for the sender's TTL.
+        context_.all_nodes().minus(lease.holders()).each([&](int node) {
+            context_.node(node).undo(lease.resource(), handed.token, lease.ttl);
+        });
+    }
+    lease.claim = new Lock(std::move(handed.claim));
+    lease.grant(lease.validity_end(), handed.fence);
+    acquirer_.on_adopted(lease);
+}
+
+void Adopter::fail(HandedLock& handed, const Error& error) {
+    OperationState& operation = *handed.operation;
+    if (Lease* const lease = operation.lease) {
+        if (error.code() == Errc::lost && !handed.error) {
+            rounds_.undo(*lease);  // Nobody can adopt the text any more.
+        } else {
+            give_back(handed, *lease);
+        }
+        detach_lease(*lease, operation);
+        leases_.recycle_if_unused(*lease);
+    }
+    operations_.fail(operation, error);
+}
+
+/// Rule P2
+void Adopter::give_back(const HandedLock& handed, Lease& lease) {
+    if (lease.token() != handed.token) reverter_.revert(lease, handed.token, handed.expiry);
+    rounds_.forget(lease);
+}
+
+void Adopter::close() {
+    operations_.each([&](OperationState& operation) {
+        if (operation.verb == Verb::adopt && operation.lease != nullptr)
+            give_back(*operation.handed, *operation.lease);
+    });
+    reverter_.close();
+}
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,48 @@
+#include "lib/service/loop/context.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/service/loop/servers/servers.h"
+
+namespace quorumlock::detail {
+
+namespace {
+
+std::vector<std::string> labels_of(const Context::Nodes& nodes) {
+    std::vector<std::string> labels;
+    labels.reserve(nodes.size());
+    for (const auto& node : nodes) labels.push_back(node->label());
+    return labels;
+}
+
+}  // namespace
+
+Context::Context(env::Env& env, env::Runner& runner, Front& front, Settings settings, Nodes nodes)
+    : env_(env),
+      runner_(runner),
+      front_(front),
+      settings_(with_nodes(std::move(settings), nodes)),
+      nodes_(std::move(nodes)),
+      labels_(labels_of(nodes_)),
+      observations_(settings_.options.observer
+                        ? std::make_unique<Observations>(settings_.options.observer, env, runner,
+                                                         nodes_, settings_.options.prefix.size())
+                        : nullptr),
+      servers_(std::make_unique<Servers>(settings_, labels_)) {}
+
+Context::~Context() = default;
+
+void Context::notice(std::string_view text) {
+    constexpr std::size_t kMaxNotices = 256;  // Some texts quote a server, which may vary them.
+    if (noticed_.size() >= kMaxNotices || std::ranges::count(noticed_, text) > 0) return;
+    noticed_.emplace_back(text);
+    if (observations_) observations_->add(text, NoticeEvent{});
+    if (const auto& warn = settings_.options.on_warning) {
+        runner_.call_back(env::new_task([warn, line = std::string(text)] { warn(line); }));
+    } else if (!observations_) {
+        env_.warn(text);
+    }
+}
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,82 @@
+// What all parts of a service share on the loop: the nodes, the settings, the observer and the
+// phase. It calls none of these parts.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <quorumlock/node.h>
+
+#include "lib/base/node_set.h"
+#include "lib/env/env.h"
+#include "lib/env/runner.h"
+#include "lib/service/loop/observations.h"
+#include "lib/service/settings.h"
+
+namespace quorumlock::detail {
+
+class Lease;
+class Servers;
+class ServiceState;
+
+/// What the loop needs from the thread-safe part of the service.
+class Front {
+  public:
+    /// The nodes are closed. Call Core::finish_close() when everything else is.
+    virtual void on_nodes_closed() = 0;
+    /// The lock is lost. Stops the tokens of Lock::lost().
+    /// Returns true if the holder watches for that.
+    virtual bool on_lost(Lease& lease) = 0;
+    virtual std::shared_ptr<ServiceState> share() = 0;
+    /// For ServiceStats: the number of leases in use, and the memory of the loop's pools.
+    virtual void on_leases(std::size_t live, std::size_t pooled_bytes) noexcept = 0;
+
+  protected:
+    ~Front() = default;
+};
+
+enum class ServicePhase : std::uint8_t { connecting, running, closing, closed };
+
+class Context {
+  public:
+    using Nodes = std::vector<std::unique_ptr<nodes::Node>>;
+
+    Context(env::Env& env, env::Runner& runner, Front& front, Settings settings, Nodes nodes);
+    ~Context();
+
+    env::Env& env() const noexcept { return env_; }
+    Front& front() const noexcept { return front_; }
+    const Settings& settings() const noexcept { return settings_; }
+    const Nodes& nodes() const noexcept { return nodes_; }
+    nodes::Node& node(int i) const noexcept { return *nodes_[static_cast<std::size_t>(i)]; }
+    int node_count() const noexcept { return static_cast<int>(nodes_.size()); }
+    NodeSet all_nodes() const noexcept { return NodeSet::first(node_count()); }
+    const std::vector<std::string>& labels() const noexcept { return labels_; }
+    Servers& servers() const noexcept { return *servers_; }
+    /// Null if there is no observer.
+    Observations* observations() const noexcept { return observations_.get(); }
+    /// Sends a warning to the observer and to on_warning, or else to stderr. Each text is sent
+    /// once.
+    void notice(std::string_view text);
+    std::uint64_t random() const noexcept { return env_.random_u64(); }
+    bool running() const noexcept { return phase == ServicePhase::running; }
+
+    ServicePhase phase = ServicePhase::connecting;  ///< Only Core changes it.
+
+  private:
+    env::Env& env_;
+    env::Runner& runner_;
+    Front& front_;
+    const Settings settings_;
+    const Nodes nodes_;
+    const std::vector<std::string> labels_;
+    std::unique_ptr<Observations> observations_;
+    std::unique_ptr<Servers> servers_;
+    std::vector<std::string> noticed_;
+};
+
+}  // namespace quorumlock::detail

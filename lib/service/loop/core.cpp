@@ -1,0 +1,330 @@
+#include "lib/service/loop/core.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "lib/base/bounds.h"
+#include "lib/base/check.h"
+#include "lib/service/errors.h"
+#include "lib/service/first_start_notice.h"
+#include "lib/service/long_quarantine_text.h"
+#include "lib/service/loop/servers/server_risks.h"
+#include "lib/service/loop/servers/servers.h"
+#include "lib/service/loop/survey.h"
+
+namespace quorumlock::detail {
+
+namespace {
+
+/// Once a quorum is ready, a new service waits this long for the other nodes. Without this limit, a
+/// frozen node would cost every short-lived client its whole connect_timeout.
+constexpr Nanos kGrace = std::chrono::milliseconds(100);
+
+/// How often close() checks whether the nodes have answered.
+constexpr Nanos kDrainStep = std::chrono::milliseconds(1);
+
+/// Rule G5: the service begins to run, so the holders' head start is over even if it was cut short.
+void end_head_start(Context& context) {
+    protocol::Quarantines& quarantines = context.servers().quarantines();
+    const Instant end = quarantines.head_start_end(context.env().event_now());
+    const bool settled = std::all_of(context.nodes().begin(), context.nodes().end(),
+                                     [](const auto& node) { return node->settled(); });
+    if (!settled || end <= context.env().event_now()) return;
+    if (quarantines.waives_all()) context.node(0).end_quarantine();
+    if (quarantines.decide_first_start(end)) context.notice(kFirstStartNotice);
+}
+
+/// Tests use memory nodes on purpose, so only an observer is notified of these.
+void warn_about_nodes(Context& context) {
+    std::string last;
+    for (const auto& node : context.nodes()) {
+        const nodes::NodeStatus status = node->status();
+        if (status.warning.empty() || status.warning == last) continue;
+        last = status.warning;
+        if (status.kind != "memory") {
+            context.notice(last);
+        } else if (Observations* const observations = context.observations()) {
+            observations->add(last, NoticeEvent{});
+        }
+    }
+}
+
+}  // namespace
+
+Core::Core(env::Env& env, env::Runner& runner, Front& front, Settings settings,
+           std::vector<std::unique_ptr<nodes::Node>> nodes)
+    : context_(env, runner, front, std::move(settings), std::move(nodes)),
+      env_(env),
+      settings_(context_.settings()) {}
+
+Core::~Core() = default;
+
+void Core::open() {
+    phase_end_ = env_.event_now() + settings_.options.connect_timeout;
+    env_.arm(phase_timer_, phase_end_);
+    warn_about_nodes(context_);
+    for (std::size_t i = 0; i < context_.nodes().size(); ++i)
+        context_.nodes()[i]->open(static_cast<int>(i), *this);
+    consider_running();
+}
+
+// ---- the first connections ----
+
+void Core::on_node_changed(int index) {
+    rounds_.on_node_changed(index);
+    adopter_.on_node_changed();
+    restarts_.update();
+    consider_running();
+    operations_.each([&](OperationState& operation) {
+        if (operation.survey) operation.survey->on_node_changed(index);
+    });
+}
+
+void Core::on_wake(int index, std::string_view resource) { acquirer_.on_change(index, resource); }
+
+void Core::on_wake_refused(int index, const Cause& why) {
+    context_.notice(context_.labels()[static_cast<std::size_t>(index)] +
+                    " refuses notifications, so waiters poll it: " + why.text);
+}
+
+void Core::on_record(int index, std::span<const nodes::RecordEntry> record) {
+    restarts_.on_record(index, record);
+}
+
+nodes::Admission Core::on_handshake(int index, const nodes::ServerIdentity& identity) {
+    const RestartGuard guard = settings_.options.restart_guard;
+    const std::string& label = context_.labels()[static_cast<std::size_t>(index)];
+    for (const std::string& risk : risks_of(label, identity, guard)) context_.notice(risk);
+    nodes::Admission admission =
+        context_.servers().on_handshake(index, identity, env_.event_now(), env_.wall_now());
+    const NodeSet trusted = context_.servers().trusted_clocks();
+    context_.all_nodes().each([&](int i) { context_.node(i).trust_clock(trusted.has(i)); });
+    if (admission.refused.kind == CauseClass::none) restarts_.on_handshake(index, identity);
+    if (admission.waived) {
+        context_.notice(
+            "the only server has just restarted, and grants locks at once. If it lost its data, a "
+            "lock may now have two holders. To wait after a restart instead, set restart_guard "
+            "(--restart-guard) to strict");
+    }
+    if (context_.running()) gauges_.update();
+    return admission;
+}
+
+void Core::consider_running() {
+    if (context_.phase != Phase::connecting) return;
+    const auto settled = std::count_if(context_.nodes().begin(), context_.nodes().end(),
+                                       [](auto& n) { return n->settled(); });
+    int ready = 0;
+    context_.all_nodes().each([&](int i) { ready += context_.node(i).ready() ? 1 : 0; });
+    Instant wait_until = restarts_.start_not_before(phase_end_);
+    // A caller with a short wait keeps half of it to ask for the lock.
+    operations_.each([&](OperationState& operation) {
+        if (!operation.waiting_for_nodes || operation.wait <= Nanos{0}) return;
+        wait_until = std::min(wait_until, operation.deadline - operation.wait / 2);
+    });
+    if (settled == context_.node_count() && wait_until > env_.event_now()) {
+        env_.arm(phase_timer_, wait_until);
+    } else if (settled == context_.node_count()) {
+        run();
+    } else if (ready >= protocol::quorum(context_.node_count()) && !quorum_seen_) {
+        quorum_seen_ = true;
+        env_.arm(phase_timer_, std::min(phase_end_, env_.event_now() + kGrace));
+    }
+}
+
+void Core::on_phase_timer() {
+    if (context_.phase == Phase::connecting) {
+        run();
+    } else if (context_.phase == Phase::closing) {
+        consider_closed();
+    }
+}
+
+void Core::run() {
+    context_.phase = Phase::running;
+    env_.disarm(phase_timer_);
+    context_.servers().on_opened();
+    end_head_start(context_);
+    restarts_.update();
+    gauges_.update();
+    operations_.each([&](OperationState& operation) {
+        if (!std::exchange(operation.waiting_for_nodes, false)) return;
+        env_.disarm(operation.timer());
+        burst_.admit(operation);
+    });
+}
+
+// ---- operations ----
+
+void Core::start(OperationState& operation) {
+    operations_.add(operation);
+    if (operation.refused) {  // its times may be out of bounds
+        operations_.fail(operation, *std::move(operation.refused));
+        return;
+    }
+    operation.deadline = operation.started + operation.wait;
+    if (operation.verb == Verb::close) {
+        start_close();
+    } else if (context_.phase == Phase::closing || context_.phase == Phase::closed) {
+        operations_.fail(operation, closed());
+    } else if (context_.phase == Phase::connecting) {
+        operation.waiting_for_nodes = true;
+        if (operation.wait <= Nanos{0}) return;
+        env_.arm(operation.timer(), operation.deadline);
+        // Only a short wait can change how long the service waits for the servers.
+        if (operation.deadline - operation.wait / 2 < phase_timer_.when()) consider_running();
+    } else {
+        burst_.admit(operation);
+    }
+}
+
+void Core::dispatch(OperationState& operation) {
+    if (operation.verb == Verb::extend_lock) return held_.start_extend(operation, *operation.lease);
+    if (operation.verb == Verb::release_lock)
+        return held_.start_release(operation, *operation.lease);
+    if (context_.servers().duplicate() && operation.verb != Verb::nodes) {  // Rule G2
+        operations_.fail(operation, *context_.servers().duplicate());
+        return;
+    }
+    if (operation.verb == Verb::acquire) return acquirer_.start(operation);
+    if (operation.verb == Verb::nodes) return list_nodes(operation);
+    if (operation.verb == Verb::adopt) return adopter_.start(operation);
+    if (operation.verb == Verb::extend_token || operation.verb == Verb::release_token)
+        return held_.start_bare(operation);
+    operation.survey = Survey::of(context_, operations_, operation);
+    operation.survey->start(rounds_.time_limit(settings_.options.max_ttl));
+}
+
+void Core::list_nodes(OperationState& operation) {
+    std::vector<NodeInfo> all;
+    for (const auto& node : context_.nodes()) {
+        nodes::NodeStatus s = node->status();
+        const int index = static_cast<int>(all.size());
+        if (s.quarantined > Nanos{0} &&
+            context_.servers().quarantines().is_lengthened(index, env_.event_now())) {
+            s.cause.text += long_quarantine_text(settings_.options);
+        }
+        all.push_back({std::move(s.label), std::move(s.kind), s.ready, std::move(s.cause.text),
+                       std::move(s.version), std::move(s.role), std::move(s.run_id), s.round_trip,
+                       s.backlog, s.pending_undos, std::move(s.app_id), s.quarantined,
+                       s.clock_ahead, s.commands});
+    }
+    operations_.complete(operation, Result<std::vector<NodeInfo>>(std::move(all)));
+}
+
+void Core::on_operation_timer(OperationState& operation) {
+    if (operation.waiting_for_nodes) {
+        std::vector<NodeReport> lines;
+        for (const auto& node : context_.nodes()) {
+            lines.push_back({node->label(), NodeVote::failed,
+                             node->ready() ? "ready" : node->status().cause.text});
+        }
+        operations_.fail(operation,
+                         Error(Errc::timed_out, "the wait ended before enough nodes were connected",
+                               std::move(lines)));
+        return;
+    }
+    acquirer_.on_timer(operation);
+}
+
+void Core::cancel(OperationState& operation) {
+    if (operation.done() || operation.verb != Verb::acquire) return;
+    burst_.remove(operation);
+    acquirer_.cancel(operation, cancelled_error());
+}
+
+void Core::on_granted(OperationState& operation, Lease& lease) {
+    lease.keep = context_.front().share();
+    held_.begin(lease, operation.renew);
+    operations_.complete(operation, Result<Lock>(Lock(&lease)));
+    burst_.look_soon();
+}
+
+// ---- closing ----
+
+void Core::start_close() {
+    if (context_.phase == Phase::closing) return;
+    if (context_.phase == Phase::closed) {
+        finish_close();
+        return;
+    }
+    context_.phase = Phase::closing;
+    restarts_.close();
+    adopter_.close();
+    phase_end_ = env_.event_now() + settings_.options.drain_timeout;
+    operations_.each([&](OperationState& operation) {
+        if (operation.verb != Verb::close) end_for_close(operation);
+    });
+    held_.close(out_of_memory_);  // Nobody has asked to close if memory ran out.
+    consider_closed();
+}
+
+bool Core::was_closed(const Lock& lock) noexcept {
+    return lock.lease_ != nullptr && lock.lease_->hold() == Hold::closed;
+}
+
+void Core::on_out_of_memory() {
+    out_of_memory_ = true;
+    start_close();
+}
+
+Error Core::closed() const {
+    if (!out_of_memory_) return closed_error();
+    return {Errc::closed, "the service closed itself, because memory ran out; open another one"};
+}
+
+/// Its lease undoes what the operation has done on the nodes.
+void Core::end_for_close(OperationState& operation) {
+    burst_.remove(operation);
+    operation.survey.reset();
+    operation.next_extension = nullptr;
+    if (Lease* const lease = std::exchange(operation.lease, nullptr);
+        lease != nullptr && lease->operation == &operation) {
+        detach_lease(*lease, operation);
+    }
+    acquirer_.leave(operation);
+    operations_.fail(operation, closed());
+}
+
+void Core::consider_closed() {
+    std::vector<NodeReport> lines;
+    Nanos moment = std::max(kGrace, settings_.abilities.patience);
+    for (const auto& node : context_.nodes()) {
+        if (const std::size_t pending_undos = node->pending_undos(); pending_undos > 0) {
+            moment = std::max(moment, 4 * node->status().round_trip.value_or(Nanos{0}));
+            lines.push_back({node->label(), NodeVote::unknown,
+                             "releases not confirmed: " + std::to_string(pending_undos) +
+                                 "; these locks may stay here until they expire"});
+        }
+    }
+    // A minority of the servers keeps nobody from the lock, so it gets only a moment to reply.
+    const bool minority =
+        std::ssize(lines) <= context_.node_count() - protocol::quorum(context_.node_count());
+    const Nanos longest = settings_.options.drain_timeout;
+    const Instant end = phase_end_ - longest + (minority ? std::min(moment, longest) : longest);
+    if ((!lines.empty() || restarts_.is_sharing()) && env_.event_now() < end) {
+        env_.arm(phase_timer_, std::min(end, env_.event_now() + kDrainStep));
+        return;
+    }
+    if (!lines.empty()) {
+        left_behind_ = Error(Errc::timed_out,
+                             std::string("closed, but some locks may stay until they expire: ") +
+                                 (minority ? "a minority of the nodes has not answered, which "
+                                             "keeps nobody from these locks"
+                                           : "not every node answered within drain_timeout"),
+                             std::move(lines));
+    }
+    context_.phase = Phase::closed;
+    gauges_.stop();
+    for (const auto& node : context_.nodes()) node->close();
+    context_.front().on_nodes_closed();
+}
+
+void Core::finish_close() {
+    operations_.each([&](OperationState& closer) {
+        operations_.complete(closer, left_behind_ ? Result<void>(*left_behind_) : Result<void>());
+    });
+}
+
+}  // namespace quorumlock::detail

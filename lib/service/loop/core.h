@@ -1,0 +1,122 @@
+// The part of a service that runs on the loop: makes the first connections, passes each operation
+// to the part that carries it out, and closes. Only one thread at a time runs it (env/runner.h).
+// Nothing blocks.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <quorumlock/node.h>
+
+#include "lib/env/env.h"
+#include "lib/env/runner.h"
+#include "lib/service/loop/acquiring/acquirer.h"
+#include "lib/service/loop/acquiring/adopter.h"
+#include "lib/service/loop/burst_queue.h"
+#include "lib/service/loop/context.h"
+#include "lib/service/loop/gauge_watch.h"
+#include "lib/service/loop/holding/held_locks.h"
+#include "lib/service/loop/operations.h"
+#include "lib/service/loop/rounds/leases.h"
+#include "lib/service/loop/rounds/round.h"
+#include "lib/service/loop/servers/restart_watch.h"
+
+namespace quorumlock::detail {
+
+class Core final : private nodes::NodeEvents, private Acquirer::Events, private BurstQueue::Events {
+  public:
+    Core(env::Env& env, env::Runner& runner, Front& front, Settings settings,
+         std::vector<std::unique_ptr<nodes::Node>> nodes);
+    ~Core();
+
+    /// Starts connecting.
+    void open();
+
+    // ---- tasks and timers ----
+    void start(OperationState& operation);
+    void cancel(OperationState& operation);
+    void on_operation_timer(OperationState& operation);
+    /// The lock was detached.
+    void let_go(Lease& lease) { held_.let_go(lease); }
+    void notice(std::string_view text) { context_.notice(text); }
+
+    /// No operation is open, and the service is not closing.
+    bool idle() const noexcept {
+        return operations_.empty() && context_.phase < ServicePhase::closing;
+    }
+
+    const nodes::Node& node(int i) const noexcept { return context_.node(i); }
+
+    // ---- any thread ----
+    int node_count() const noexcept { return context_.node_count(); }
+    const std::vector<std::string>& labels() const noexcept { return context_.labels(); }
+    const Settings& settings() const noexcept { return settings_; }
+    /// Null if there is no observer.
+    Observations* observations() noexcept { return context_.observations(); }
+    /// Renewals of the lock stop at `end` at the latest.
+    static void end_renewals_by(const Lock& lock, Instant end) noexcept;
+    /// Rule E9: returns an error if the lock must not be left alone.
+    static std::optional<Error> check_detach(const Lock& lock);
+    /// Lock::detach() without that check.
+    static void detach(Lock& lock) noexcept;
+    /// Sets Lease::stays.
+    static void keep_on_nodes(const Lock& lock) noexcept;
+    /// See ServiceRef::rest_on().
+    static void rest_on(Lock& lock, std::shared_ptr<Lock> basis);
+    /// The lock was released because its service was closed.
+    static bool was_closed(const Lock& lock) noexcept;
+    /// Its holder has released, detached or moved the lock.
+    static bool was_given_up(const Lock& lock) noexcept;
+
+    /// The LockService is being destroyed. Call it before the close starts.
+    void on_destroyed() { held_.warn_of_held(); }
+    void finish_close();
+    /// Memory ran out during some work on the loop, which may be half done. Closes the service.
+    void on_out_of_memory();
+
+  private:
+    using Phase = ServicePhase;
+
+    void on_node_changed(int index) override;
+    nodes::Admission on_handshake(int index, const nodes::ServerIdentity& identity) override;
+    void on_wake(int index, std::string_view resource) override;
+    void on_wake_refused(int index, const Cause& why) override;
+    void on_record(int index, std::span<const nodes::RecordEntry> record) override;
+    void on_phase_timer();
+    void consider_running();
+    void run();
+
+    void dispatch(OperationState& operation) override;
+    void on_granted(OperationState& operation, Lease& lease) override;
+    void list_nodes(OperationState& operation);
+
+    void start_close();
+    Error closed() const;
+    void end_for_close(OperationState& operation);
+    void consider_closed();
+
+    // Each part calls only those above it.
+    Context context_;
+    GaugeWatch gauges_{context_};
+    Operations operations_{context_, gauges_};
+    Rounds rounds_{context_};
+    Leases leases_{context_, rounds_};
+    Acquirer acquirer_{context_, operations_, leases_, rounds_, *this};
+    RestartWatch restarts_{context_, gauges_, leases_, rounds_};
+    HeldLocks held_{context_, gauges_, operations_, leases_, rounds_, acquirer_, restarts_};
+    Adopter adopter_{context_, operations_, leases_, rounds_, acquirer_};
+    BurstQueue burst_{context_, leases_, *this};
+
+    env::Env& env_;
+    const Settings& settings_;
+    env::TimerOf<&Core::on_phase_timer> phase_timer_{*this};
+    Instant phase_end_{};
+    bool quorum_seen_ = false;
+    std::optional<Error> left_behind_;
+    bool out_of_memory_ = false;
+};
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,339 @@
+#include "lib/service/loop/holding/held_locks.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lib/service/errors.h"
+
+namespace quorumlock::detail {
+
+namespace {
+
+constexpr Nanos kCompleteVotesAfter = std::chrono::milliseconds(50);
+/// A node that drops every key must not keep its holders busy.
+constexpr Nanos kBetweenProofs = std::chrono::milliseconds(250);
+/// Confirmations are timed like default renewals.
+constexpr protocol::RenewalPlan kConfirmations{};
+constexpr int kRetriesPerTtl = 100;
+constexpr Nanos kBetweenReconnects = std::chrono::milliseconds(50);
+
+Error not_held_error(Hold hold) {
+    if (hold == Hold::lost) return {Errc::lost, "the lock is lost: it has expired"};
+    return {Errc::not_held, "the lock was already released"};
+}
+
+bool needs_confirmation(const Lease& lease) {
+    return lease.is_long() || lease.returned.await_round();  // Rules E8 and H4
+}
+bool is_extending(const Lease& lease) { return Round::is_open(lease, nodes::Step::extend); }
+bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step::release); }
+
+}  // namespace
+
+HeldLocks::HeldLocks(Context& context, GaugeWatch& gauges, Operations& operations, Leases& leases,
+                     Rounds& rounds, Acquirer& acquirer, RestartWatch& restarts)
+    : context_(context),
+      env_(context.env()),
+      settings_(context.settings()),
+      observations_(context.observations()),
+      gauges_(gauges),
+      operations_(operations),
+      leases_(leases),
+      rounds_(rounds),
+      acquirer_(acquirer),
+      restarts_(restarts) {
+    restarts_.restorer().report_to(*this);
+    leases_.report_to(*this);
+}
+
+void HeldLocks::begin(Lease& lease, const Renewal& renew) {
+    restarts_.on_lock_used(lease);
+    if (observations_ != nullptr) observations_->on_hold(lease);
+    if (renew.on) lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
+    plan_renewal(lease, &protocol::RenewalPlan::after_success);
+    lease.lacks_votes = lease.holders() != context_.all_nodes();
+    watch(lease);
+}
+
+void HeldLocks::plan_renewal(Lease& lease, NextRenewal next) {
+    lease.confirm_at =
+        needs_confirmation(lease)
+            ? (kConfirmations.*next)(env_.event_now(), lease.validity_end(), context_.random())
+            : protocol::RenewalPlan::kNever;
+    if (!lease.renewal.on()) return;
+    lease.renew_at =
+        (lease.renewal.*next)(env_.event_now(), lease.validity_end(), context_.random());
+}
+
+/// Rule E6. The pauses decide how long an outage the lock survives.
+void HeldLocks::retry_renewal(Lease& lease) {
+    if (!lease.renewal.on() && !needs_confirmation(lease)) return;
+    const Instant now = env_.event_now();
+    const std::uint64_t random = context_.random();
+    const auto retry_at = [&](const protocol::RenewalPlan& plan) {
+        return plan.after_failure(now, lease.validity_end(), random,
+                                  settings_.trusted(lease.renew_ttl) / kRetriesPerTtl);
+    };
+    if (lease.renewal.on()) lease.renew_at = retry_at(lease.renewal);
+    if (needs_confirmation(lease)) lease.confirm_at = retry_at(kConfirmations);
+    if (now < reconnect_at_) return;
+    reconnect_at_ = now + kBetweenReconnects;
+    for (const auto& node : context_.nodes()) node->reconnect();
+}
+
+/// Rule H4: until that round, the lock has a vote less than it could have.
+void HeldLocks::plan_proof(Lease& lease) {
+    if (!lease.returned.await_round()) return;
+    lease.confirm_at = std::min(lease.confirm_at, std::max(env_.event_now(), lease.prove_from));
+}
+
+void HeldLocks::on_key_returned(Lease& lease) {
+    if (lease.hold() != Hold::held) return;
+    plan_proof(lease);
+    watch(lease);
+}
+
+void HeldLocks::watch(Lease& lease) {
+    Instant at = std::min({lease.renew_at, lease.confirm_at, lease.validity_end()});
+    if (lease.lacks_votes) {
+        // By then the slower nodes have answered, and other clients have undone their attempts.
+        const Nanos moment = std::min(kCompleteVotesAfter, lease.renew_ttl / 4);
+        at = std::min(at, env_.event_now() + std::max(moment, 2 * rounds_.round_trip()));
+    }
+    env_.arm(WatchedLease::of(lease), at);
+}
+
+void HeldLocks::on_lease_timer(Lease& lease) {
+    if (lease.hold() != Hold::held) return;
+    const Instant now = env_.event_now();
+    if (now >= lease.validity_end()) return lose(lease);  // rule L1: whatever the nodes do
+    if (std::exchange(lease.lacks_votes, false)) {        // rule H3
+        restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()));
+    }
+    const bool due = now >= std::min(lease.renew_at, lease.confirm_at);
+    if (due && !rounds_.can_renew() && !is_extending(lease)) {
+        plan_renewal(lease, &protocol::RenewalPlan::when_crowded);
+    } else if (due) {
+        // A renewal replaces a confirmation, and an extension by the user replaces both.
+        const Nanos ttl =
+            lease.renew_at == protocol::RenewalPlan::kNever ? Nanos{0} : lease.renew_ttl;
+        lease.renew_at = lease.confirm_at = protocol::RenewalPlan::kNever;
+        if (!is_extending(lease)) extend(lease, ttl, true);
+    }
+    watch(lease);
+}
+
+void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
+    if (lease.hold() == Hold::held && env_.event_now() >= lease.validity_end()) lose(lease);
+    if (lease.hold() != Hold::held) {  // rule E4: never revived
+        operation.lease = nullptr;
+        operations_.fail(operation, not_held_error(lease.hold()));
+        return;
+    }
+    if (is_extending(lease)) {
+        // One round at a time, so that a RELEASE or a later extension never overlaps an older one.
+        OperationState** end = &lease.next_extension;
+        while (*end != nullptr) end = &(*end)->next_extension;
+        *end = &operation;
+        return;
+    }
+    attach_lease(lease, operation);
+    extend(lease, operation.ttl, false);
+}
+
+void HeldLocks::extend(Lease& lease, Nanos ttl, bool renewal) {
+    const Nanos left = lease.validity_end() - env_.event_now();
+    const Nanos limit = rounds_.time_limit(ttl > Nanos{0} ? ttl : lease.ttl, left);
+    const bool proves = renewal && lease.returned.await_round();
+    lease.prove_from = proves ? env_.event_now() + kBetweenProofs : Instant{};
+    rounds_.extension(lease, *this).start(ttl, limit, renewal);
+    leases_.publish_stats();
+}
+
+void HeldLocks::on_extended(Extension& extension) {
+    Lease& lease = extension.lease();
+    const protocol::ExtendDecision decision = extension.decision();
+    if (decision == protocol::ExtendDecision::extended) {
+        restarts_.on_lock_used(lease);
+        plan_renewal(lease, &protocol::RenewalPlan::after_success);
+        plan_proof(lease);
+    } else if (decision == protocol::ExtendDecision::no_quorum) {
+        // Rules E3, E6: the lock stays valid, and the renewal is tried again until the expiry.
+        retry_renewal(lease);
+    } else {
+        lose(lease);
+    }
+    if (lease.hold() == Hold::held) watch(lease);
+    OperationState* operation = lease.operation;
+    OperationState* next = std::exchange(lease.next_extension, nullptr);
+    Result<void> result;
+    if (decision != protocol::ExtendDecision::extended && (observations_ || operation != nullptr)) {
+        result = extend_error(decision, extension.report());
+    }
+    if (observations_ && operation == nullptr && !extension.only_confirms()) {
+        observations_->on_renewal(lease, result);
+    }
+    if (operation != nullptr) {
+        detach_lease(lease, *operation);
+        operations_.complete(*operation, std::move(result));
+    }
+    while (next != nullptr) {
+        OperationState& waiting = *next;
+        next = std::exchange(waiting.next_extension, nullptr);
+        start_extend(waiting, lease);
+    }
+    leases_.recycle_if_unused(lease);
+}
+
+/// The lock was given up, so the current extension and those that wait for it fail.
+void HeldLocks::fail_extensions(Lease& lease) {
+    OperationState* next = std::exchange(lease.next_extension, nullptr);
+    if (OperationState* current = lease.operation; current != nullptr && is_extending(lease)) {
+        detach_lease(lease, *current);
+        operations_.fail(*current, not_held_error(Hold::let_go));
+    }
+    while (next != nullptr) {
+        OperationState& waiting = *next;
+        next = std::exchange(waiting.next_extension, nullptr);
+        waiting.lease = nullptr;
+        operations_.fail(waiting, not_held_error(Hold::let_go));
+    }
+}
+
+void HeldLocks::start_release(OperationState& operation, Lease& lease) {
+    if (is_releasing(lease) || lease.may_hold.empty()) {
+        operation.lease = nullptr;
+        operations_.fail(operation, not_held_error(Hold::let_go));
+        return;
+    }
+    observe_hold_end(lease, HoldEnd::released);
+    fail_extensions(lease);
+    attach_lease(lease, operation);
+    env_.disarm(WatchedLease::of(lease));
+    const NodeSet refused = context_.all_nodes().minus(lease.may_hold);
+    rounds_.release(lease, *this).start(rounds_.time_limit(lease.ttl));
+    leases_.publish_stats();
+    acquirer_.on_free(lease, refused, true);
+}
+
+void HeldLocks::on_released(Release& release) {
+    Lease& lease = release.lease();
+    if (OperationState* operation = lease.operation; operation != nullptr) {
+        Result<void> result;
+        if (release.decision() != protocol::ReleaseDecision::released) {
+            const Nanos known_ttl = lease.hold() == Hold::none ? Nanos{0} : lease.ttl;
+            result = release_error(release.decision(), release.report(), known_ttl);
+        }
+        detach_lease(lease, *operation);
+        operations_.complete(*operation, std::move(result));
+    }
+    leases_.recycle_if_unused(lease);
+}
+
+/// Extends or releases a lock by its bare token. Any node may hold it. The lock is not ours, so it
+/// is only removed by a release that was asked for.
+void HeldLocks::start_bare(OperationState& operation) {
+    const bool extends = operation.verb != Verb::release_token;
+    const Nanos ttl = extends ? operation.ttl : settings_.options.max_ttl;
+    Lease& lease = leases_.take(operation, operation.token, ttl);
+    lease.may_hold = extends ? NodeSet{} : context_.all_nodes();
+    if (extends) {
+        rounds_.extension(lease, *this).start(ttl, rounds_.time_limit(ttl), false);
+    } else {
+        rounds_.release(lease, *this).start(rounds_.time_limit(ttl));
+    }
+    leases_.publish_stats();
+}
+
+void HeldLocks::on_handle_dropped(Lease& lease) {
+    let_go(lease);
+    --lease.users;
+    leases_.recycle_if_unused(lease);
+}
+
+void HeldLocks::let_go(Lease& lease) {
+    const bool detached = lease.hold() == Hold::detached;
+    observe_hold_end(lease, detached ? HoldEnd::detached : HoldEnd::dropped);
+    if (context_.phase == ServicePhase::closed) {
+        rounds_.forget(lease);
+    } else if (!is_releasing(lease) && !lease.release_queued) {
+        fail_extensions(lease);
+        if (detached) {
+            rounds_.forget(lease);
+            acquirer_.on_free(lease, {}, false);
+        } else {
+            const NodeSet refused = context_.all_nodes().minus(lease.may_hold);
+            rounds_.undo(lease);  // rule R3: what is expired or lost is cleaned up too
+            acquirer_.on_free(lease, refused, true);
+        }
+    }
+}
+
+/// Rule G7. The key that was put back must not keep others from a lock that was broken.
+void HeldLocks::on_taken_over(Lease& lease) {
+    if (lease.returned.unproven(0)) {
+        context_.node(0).undo(lease.resource(), lease.token(), lease.ttl);
+    }
+    lose(lease);
+}
+
+/// held() is false for ever, and the token of lost() is stopped (rules E4, L1, L2).
+void HeldLocks::lose(Lease& lease, Hold end) {
+    if (!lease.end_hold(end)) return;
+    env_.disarm(WatchedLease::of(lease));
+    observe_hold_end(lease, HoldEnd::lost);
+    acquirer_.on_free(lease, context_.all_nodes().minus(lease.may_hold), false);
+    const bool watched = context_.front().on_lost(lease);
+    if (end != Hold::lost || watched) return;
+    warn_once(lease, lease.renewal.on() || lease.is_long()
+                         ? "was lost, and another client may hold it now"
+                         : "has expired or was removed, and another client may hold it now; to "
+                           "keep a lock for longer than its TTL, set the option renew");
+}
+
+void HeldLocks::warn_of_held() {
+    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        if (lease->hold() != Hold::held) continue;
+        return warn_once(*lease,
+                         "is released, because its LockService was destroyed; keep the service "
+                         "for as long as the lock, or call close() first");
+    }
+}
+
+/// For programs that have no other way to find out.
+void HeldLocks::warn_once(const Lease& lease, std::string_view what) {
+    if (observations_ != nullptr || settings_.options.on_warning || std::exchange(warned_, true))
+        return;
+    const std::string name(lease.resource().substr(settings_.options.prefix.size()));
+    env_.warn("the lock \"" + printable(name) + "\" " + std::string(what));
+}
+
+void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
+    if (observations_ == nullptr) return;
+    if (context_.phase == ServicePhase::closing && end == HoldEnd::lost) end = HoldEnd::closed;
+    if (observations_->on_hold_end(lease, end)) gauges_.update();
+}
+
+void HeldLocks::close(bool keep_held) {
+    std::vector<Lease*> leases;
+    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        leases.push_back(lease);
+    }
+    for (Lease* const lease : leases) {
+        lease->next_extension = nullptr;
+        const bool in_use = keep_held && lease->hold() == Hold::held;
+        lose(*lease, Hold::closed);
+        lease->settle(Hold::closed);  // if it was lost before
+        if (in_use || lease->hold() == Hold::detached) {
+            rounds_.forget(*lease);
+        } else {
+            rounds_.undo(*lease);
+        }
+        leases_.recycle_if_unused(*lease);
+    }
+}
+
+}  // namespace quorumlock::detail

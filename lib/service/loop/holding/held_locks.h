@@ -1,0 +1,73 @@
+// Looks after a lock from its grant to its end: renewal, extension, loss and release. On the loop.
+// Rules E1..E6, E8, H3, H4, R1..R4, L1 and L2.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "lib/service/loop/acquiring/acquirer.h"
+#include "lib/service/loop/context.h"
+#include "lib/service/loop/gauge_watch.h"
+#include "lib/service/loop/operations.h"
+#include "lib/service/loop/rounds/leases.h"
+#include "lib/service/loop/rounds/round.h"
+#include "lib/service/loop/servers/restart_watch.h"
+
+namespace quorumlock::detail {
+
+class HeldLocks final : private LeaseEvents,
+                        private Extension::Events,
+                        private Release::Events,
+                        private Restorer::Events {
+  public:
+    /// `acquirer` is notified when a lock is free again.
+    HeldLocks(Context& context, GaugeWatch& gauges, Operations& operations, Leases& leases,
+              Rounds& rounds, Acquirer& acquirer, RestartWatch& restarts);
+
+    /// The lock has just been granted.
+    void begin(Lease& lease, const Renewal& renew);
+    void start_extend(OperationState& operation, Lease& lease);
+    void start_release(OperationState& operation, Lease& lease);
+    void start_bare(OperationState& operation);
+    /// The lock was detached, or its handle was dropped. May be called twice.
+    void let_go(Lease& lease);
+    /// The service closes: every lock is lost, and every token is undone. `keep_held`: the nodes
+    /// keep the locks that are held, because their holders may be in the middle of a step.
+    void close(bool keep_held);
+    /// Warns if the program still has a lock although it destroys the service.
+    void warn_of_held();
+
+  private:
+    using NextRenewal = Instant (protocol::RenewalPlan::*)(Instant, Instant, std::uint64_t) const;
+    void plan_renewal(Lease& lease, NextRenewal next);
+    void retry_renewal(Lease& lease);
+    void plan_proof(Lease& lease);
+    void on_key_returned(Lease& lease) override;
+    void on_repaired(Lease& lease) override { on_lease_timer(lease); }
+    void watch(Lease& lease);
+    void on_lease_timer(Lease& lease) override;
+    void on_handle_dropped(Lease& lease) override;
+    void extend(Lease& lease, Nanos ttl, bool renewal);
+    void on_extended(Extension& extension) override;
+    void fail_extensions(Lease& lease);
+    void on_released(Release& release) override;
+    void on_taken_over(Lease& lease) override;
+    void lose(Lease& lease, Hold end = Hold::lost);
+    void observe_hold_end(Lease& lease, HoldEnd end);
+    void warn_once(const Lease& lease, std::string_view what);
+
+    Context& context_;
+    env::Env& env_;
+    const Settings& settings_;
+    Observations* const observations_;
+    GaugeWatch& gauges_;
+    Operations& operations_;
+    Leases& leases_;
+    Rounds& rounds_;
+    Acquirer& acquirer_;
+    RestartWatch& restarts_;
+    Instant reconnect_at_{};  ///< A failed renewal makes the nodes reconnect, but not before this.
+    bool warned_ = false;
+};
+
+}  // namespace quorumlock::detail

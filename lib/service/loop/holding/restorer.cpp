@@ -1,0 +1,192 @@
+#include "lib/service/loop/holding/restorer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <string_view>
+
+#include "lib/service/loop/servers/servers.h"
+
+namespace quorumlock::detail {
+
+namespace {
+
+constexpr Nanos kFirstRestorePause = std::chrono::milliseconds(25);
+constexpr Nanos kMaxRestorePause = std::chrono::seconds(2);
+
+}  // namespace
+
+Restorer::Restorer(Context& context, Leases& leases, Rounds& rounds)
+    : context_(context),
+      env_(context.env()),
+      leases_(leases),
+      rounds_(rounds),
+      lanes_(context.nodes().size()) {}
+
+void Restorer::restore(Lease& lease, NodeSet nodes) {
+    (nodes & context_.settings().repairers).each([&](int node) {
+        lane(node).waiting.emplace(env_.event_now(), Job{&lease, lease.token(), node});
+        env_.arm(timer_, env_.event_now());
+    });
+}
+
+void Restorer::restore_all(int node) {
+    lane(node).waiting.clear();
+    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        restore(*lease, NodeSet::only(node));
+    }
+}
+
+void Restorer::restore_missed(int node) {
+    std::set<std::string_view> pending;
+    for (const auto& [at, job] : lane(node).waiting) pending.insert(job.token.view());
+    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        if (lease->hold() != Hold::held || lease->holders().has(node)) continue;
+        if (!pending.contains(lease->token().view())) restore(*lease, NodeSet::only(node));
+    }
+}
+
+bool Restorer::is_held(const Job& job) const {  // Rule H2
+    const Lease& lease = *job.lease;
+    return lease.token() == job.token && lease.hold() == Hold::held &&
+           env_.event_now() < lease.validity_end();
+}
+
+void Restorer::send_due() {
+    // Renewals may take half of a node's backlog, and new locks need room too (rule N7).
+    const std::size_t window = context_.settings().options.max_backlog / 4;
+    Instant next = Instant::max();
+    for (Lane& its : lanes_) {
+        while (!its.waiting.empty() && its.open < window) {
+            if (its.waiting.begin()->first > env_.event_now()) {
+                next = std::min(next, its.waiting.begin()->first);
+                break;
+            }
+            const Job job = its.waiting.extract(its.waiting.begin()).mapped();
+            if (is_held(job)) {
+                send(job);
+            } else if (job.lease->token() == job.token &&
+                       Round::is_open(*job.lease, nodes::Step::acquire)) {
+                try_later(job);  // It may still win with a vote that the server has lost.
+            }
+        }
+    }
+    if (next != Instant::max() && context_.running()) env_.arm(timer_, next);
+}
+
+void Restorer::send(Job job) {
+    Lease& lease = *job.lease;
+    nodes::Node& node = context_.node(job.node);
+    if (job.step == nodes::Step::repair) {
+        lease.may_hold.add(job.node);  // Rule A6: it is undone like an acquire.
+        lease.returned.on_repair(job.node);
+        job.was_obstacle = lease.obstacles.has(job.node);
+        if (!node.ready() && !context_.servers().quarantines().waives_all()) {
+            lease.obstacles.add(job.node);
+        }
+    }
+    const Nanos left = lease.expiry() - env_.event_now();
+    // An open extension may make the validity longer without this node.
+    const bool extending = Round::is_open(lease, nodes::Step::extend);
+    const Nanos ttl =
+        extending ? std::max(left, static_cast<Extension*>(lease.round)->ttl()) : left;
+    open_.emplace(++last_tag_, job);
+    ++lane(job.node).open;
+    (void)node.ask(
+        {.step = job.step,
+         .resource = lease.resource(),
+         .token = &lease.token(),
+         .ttl = ttl,
+         .counter = job.step == nodes::Step::raise ? lease.fence() : 0,
+         .note = job.step == nodes::Step::repair ? rounds_.note(lease) : std::string_view{},
+         .restores = true},
+        *this, last_tag_);
+}
+
+void Restorer::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
+    const auto found = open_.extract(tag);
+    if (found.empty()) return;
+    const Job job = found.mapped();
+    --lane(job.node).open;
+    if (!context_.running()) return;
+    env_.arm(timer_, env_.event_now());
+    if (!is_held(job)) return;
+    if (job.step == nodes::Step::extend) {
+        on_extended(job, answer);
+    } else if (job.step == nodes::Step::repair) {
+        on_repaired(job, answer.vote);
+    } else {
+        on_counter_restored(job, answer.vote);
+    }
+}
+
+void Restorer::on_extended(Job job, const nodes::Answer& answer) {
+    const NodeVote vote = answer.vote;
+    if (vote == NodeVote::granted) {
+        on_present(job);
+        const bool unproven = job.lease->returned.unproven(job.node);
+        if (unproven && context_.servers().quarantines().waives_all()) restore_counter(job);
+        return;
+    }
+    if ((vote == NodeVote::refused || vote == NodeVote::absent) && context_.node_count() == 1) {
+        return events_->on_taken_over(*job.lease);
+    }
+    // Rule G1: a quarantined server answers `failed` where it lacks the key.
+    const bool lost = answer.cause != nullptr && answer.cause->kind == CauseClass::quarantined;
+    if (vote != NodeVote::absent && !lost) return try_later(job);
+    const bool alone = context_.servers().quarantines().waives_all();
+    if (alone && !can_prove_alone(*job.lease)) {
+        return events_->on_taken_over(*job.lease);
+    }
+    job.step = nodes::Step::repair;
+    send(job);
+    if (alone) restore_counter(job);  // In the same write, so that no extension comes between them.
+}
+
+void Restorer::on_repaired(Job job, NodeVote vote) {
+    Lease& lease = *job.lease;
+    if (vote != NodeVote::granted) {
+        if (vote != NodeVote::unknown && !job.was_obstacle) lease.obstacles.remove(job.node);
+        return try_later(job);
+    }
+    on_present(job);
+}
+
+void Restorer::on_present(const Job& job) {
+    const bool needs_round = job.lease->returned.on_present(job.node) && context_.node_count() > 1;
+    if (needs_round) events_->on_key_returned(*job.lease);
+}
+
+void Restorer::restore_counter(Job job) {
+    job.step = nodes::Step::raise;
+    send(job);
+}
+
+/// Rule G7. No other server can vouch for the lock, so its counter must: a restart loses both keys,
+/// while a break or another holder leaves a counter. That needs a counter which this holder alone
+/// keeps alive. After the head start, a client that does not count may have come and gone.
+bool Restorer::can_prove_alone(const Lease& lease) const {
+    const bool keeps_counter = lease.fence() != 0 && !lease.token().shared() &&
+                               lease.counter_end != Instant::max() &&
+                               env_.event_now() < lease.counter_end;
+    return keeps_counter && context_.servers().quarantines().met_at_its_start();
+}
+
+void Restorer::on_counter_restored(const Job& job, NodeVote vote) {
+    Lease& lease = *job.lease;
+    if (vote == NodeVote::granted) return lease.returned.accept(job.node);
+    if (!lease.returned.await_round()) return;  // The REPAIR has failed, and is tried again.
+    if (vote == NodeVote::failed || vote == NodeVote::unknown) return try_later(job);
+    events_->on_taken_over(lease);
+}
+
+void Restorer::try_later(Job job) {
+    job.step = nodes::Step::extend;
+    // Without a quarantine, other clients may come as soon as the server accepts writes.
+    const bool urgent = context_.servers().quarantines().waives_all();
+    job.pause = std::clamp(2 * job.pause, kFirstRestorePause,
+                           urgent ? kFirstRestorePause : kMaxRestorePause);
+    lane(job.node).waiting.emplace(env_.event_now() + job.pause, job);
+}
+
+}  // namespace quorumlock::detail

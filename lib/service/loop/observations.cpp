@@ -1,0 +1,152 @@
+#include "lib/service/loop/observations.h"
+
+#include <new>
+
+#include "lib/service/handles/operation_state.h"
+#include "lib/service/loop/rounds/round.h"
+
+namespace quorumlock::detail {
+
+Observations::Observations(std::shared_ptr<Observer> observer, env::Env& env, env::Runner& runner,
+                           Nodes nodes, std::size_t prefix_size)
+    : observer_(std::move(observer)),
+      env_(env),
+      runner_(runner),
+      provider_(nodes[0]->status().kind),
+      prefix_size_(prefix_size) {
+    for (const auto& node : nodes) {
+        if (node->status().kind != provider_) provider_ = "mixed";
+    }
+}
+
+bool Observations::on_start(OperationState& operation) {
+    if (operation.verb == Verb::acquire) ++open_acquires_;
+    return operation.verb == Verb::acquire;
+}
+
+bool Observations::on_end(const OperationState& operation, const Error* error) {
+    const Instant now = env_.event_now();
+    const auto report = [&](auto event) {
+        event.duration = now - operation.started;
+        if (error != nullptr) event.error = error->code();
+        const Lease* const lease = operation.observed;
+        add(lease != nullptr ? lease->resource() : operation.resource.view(), std::move(event));
+        return true;
+    };
+    const Verb verb = operation.verb;
+    if (operation.broken_by != nullptr) return report(BreakEvent{{}, *operation.broken_by});
+    if (verb == Verb::release_lock || verb == Verb::release_token) return report(ReleaseEvent{});
+    if (verb == Verb::extend_lock || verb == Verb::extend_token)
+        return report(ExtendEvent{{}, operation.ttl});
+    if (verb != Verb::acquire) return false;
+    AcquireEvent event;
+    event.ttl = operation.ttl;
+    event.attempts = operation.attempts;
+    event.by_handoff = operation.by_handoff && error == nullptr;
+    if (error != nullptr) event.cause = error->message();
+    if (operation.attempts > 0) event.waited = operation.last_try - operation.started;
+    --open_acquires_;
+    return report(std::move(event));
+}
+
+void Observations::on_renewal(const Lease& lease, const Result<void>& result) {
+    ExtendEvent event{{}, lease.renew_ttl};
+    event.duration = env_.event_now() - lease.round->started();
+    if (!result) event.error = result.error().code();
+    event.renewal = true;
+    add(lease.resource(), event);
+}
+
+void Observations::on_hold(Lease& lease) {
+    ++held_;
+    lease.held_since = env_.event_now();
+}
+
+bool Observations::on_hold_end(Lease& lease, HoldEnd end) {
+    if (lease.held_since == Instant::max()) return false;
+    --held_;
+    HoldEvent event{{}, end};
+    event.duration = env_.event_now() - std::exchange(lease.held_since, Instant::max());
+    if (end == HoldEnd::lost) event.error = Errc::lost;
+    add(lease.resource(), event);
+    return true;
+}
+
+void Observations::keep(std::string_view resource, Event event) {
+    const auto* const hold = std::get_if<HoldEvent>(&event);
+    std::unique_lock lock(mutex_);
+    if (pending_.size() < kMaxPending || (hold != nullptr && hold->end == HoldEnd::lost)) {
+        pending_.push_back({SmallBytes(resource), std::move(event)});
+    } else {
+        ++dropped_;
+    }
+    queue_delivery(lock);
+}
+
+void Observations::set(Gauges gauges) {
+    gauges.held = held_;
+    gauges.waiting = open_acquires_;
+    std::unique_lock lock(mutex_);
+    if (std::exchange(gauges_, gauges) == gauges) return;
+    gauges_changed_ = true;
+    queue_delivery(lock);
+}
+
+void Observations::queue_delivery(Locked& lock) {
+    if (std::exchange(on_its_way_, true)) return;
+    lock.unlock();
+    runner_.call_back(delivery_);
+}
+
+/// Runs on the callback thread. Events that are added from now on belong to the next delivery.
+void Observations::deliver() {
+    std::unique_lock lock(mutex_);
+    delivering_.swap(pending_);
+    std::size_t dropped = std::exchange(dropped_, 0);
+    const Gauges gauges = gauges_;
+    const bool gauges_changed = std::exchange(gauges_changed_, false);
+    on_its_way_ = false;
+    lock.unlock();
+    for (Kept& kept : delivering_) {
+        if (ended()) break;
+        try {
+            call_observer(kept);
+        } catch (const std::bad_alloc&) {
+            ++dropped;
+        }
+    }
+    delivering_.clear();
+    if (dropped > 0 && !ended()) observer_->on_dropped(dropped);
+    if (gauges_changed && !ended()) observer_->on_gauges(gauges);
+}
+
+bool Observations::ended() const noexcept {
+    const Instant::rep end = end_.load(std::memory_order_relaxed);
+    return end != Instant::max().time_since_epoch().count() &&
+           env_.now().time_since_epoch().count() >= end;
+}
+
+void Observations::call_observer(Kept& kept) {
+    struct Call {
+        Observer& to;
+        void operator()(const AcquireEvent& event) const { to.on_acquire(event); }
+        void operator()(const ExtendEvent& event) const { to.on_extend(event); }
+        void operator()(const ReleaseEvent& event) const { to.on_release(event); }
+        void operator()(const BreakEvent& event) const { to.on_break(event); }
+        void operator()(const HoldEvent& event) const { to.on_hold_end(event); }
+        void operator()(const NodeAnswerEvent& event) const { to.on_node_answer(event); }
+        void operator()(const ExecuteEvent& event) const { to.on_execute(event); }
+        void operator()(const NoticeEvent& event) const { to.on_notice(event); }
+    };
+    const std::size_t prefix = std::holds_alternative<NoticeEvent>(kept.event) ? 0 : prefix_size_;
+    std::visit(
+        [&](auto& event) {
+            event.resource = kept.resource.view();
+            if (event.resource.size() >= prefix) event.resource.remove_prefix(prefix);
+            event.provider = provider_;
+        },
+        kept.event);
+    std::visit(Call{*observer_}, kept.event);
+}
+
+}  // namespace quorumlock::detail

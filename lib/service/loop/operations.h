@@ -1,0 +1,75 @@
+// The operations that have started and are not done. Each of them ends here, once. On the loop.
+#pragma once
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "lib/base/list.h"
+#include "lib/service/errors.h"
+#include "lib/service/handles/lease.h"
+#include "lib/service/handles/operation_state.h"
+#include "lib/service/loop/context.h"
+#include "lib/service/loop/gauge_watch.h"
+
+namespace quorumlock::detail {
+
+class Operations {
+  public:
+    Operations(Context& context, GaugeWatch& gauges) : context_(context), gauges_(gauges) {}
+
+    void add(OperationState& operation) {
+        open_.push_back(operation);
+        operation.started = context_.env().event_now();
+        operation.observed = operation.lease;
+        Observations* const observations = context_.observations();
+        if (observations != nullptr && observations->on_start(operation)) gauges_.update();
+    }
+    /// An acquire must have left its wait queue.
+    template <class T>
+    void complete(OperationState& operation, Result<T> result) {
+        if (!result) return fail(operation, std::move(result).error());
+        remove(operation, nullptr);
+        operation.complete(std::move(result));
+    }
+    /// Completes the operation with an error, whatever its type of result.
+    void fail(OperationState& operation, Error error) {
+        // First, because memory may run out. Events have the name in a field of their own.
+        Error shown =
+            with_name(name_of(operation), operation.advises_wait ? with_wait_advice(error) : error);
+        remove(operation, &error);
+        operation.fail(std::move(shown));
+    }
+
+    /// Calls f(operation) for each one, oldest first. f may end the one that it gets.
+    bool empty() const noexcept { return open_.empty(); }
+    template <class F>
+    void each(F f) {
+        for (OperationState* next = open_.first(); next != nullptr;) {
+            f(*std::exchange(next, List<OperationState>::next(*next)));
+        }
+    }
+
+  private:
+    /// Without the prefix. Empty if the operation is not about one lock.
+    std::string_view name_of(const OperationState& operation) const {
+        const Verb verb = operation.verb;
+        if (verb == Verb::nodes || verb == Verb::marks || verb == Verb::close) return {};
+        const Lease* const lease = operation.observed;
+        const std::string_view key =
+            lease != nullptr ? lease->resource() : operation.resource.view();
+        return key.substr(std::min(key.size(), context_.settings().options.prefix.size()));
+    }
+    void remove(OperationState& operation, const Error* error) {
+        Observations* const observations = context_.observations();
+        if (observations != nullptr && observations->on_end(operation, error)) gauges_.update();
+        if (operation.timer().armed()) context_.env().disarm(operation.timer());
+        open_.remove(operation);
+    }
+
+    Context& context_;
+    GaugeWatch& gauges_;
+    List<OperationState> open_;
+};
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,273 @@
+// A round asks the nodes one question about a lease, and gives their answers to a protocol machine
+// until that has decided. The kinds are Attempt, Extension, Release and Swap. Rounds starts and
+// ends them. They know nothing about operations, waiters or callers. On the loop.
+//
+// A lease has a round until the last answer has arrived or was given up. Most locks are only held
+// most of the time, and need none.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include <quorumlock/node.h>
+
+#include "lib/base/pool.h"
+#include "lib/env/env.h"
+#include "lib/protocol/split.h"
+#include "lib/service/errors.h"
+#include "lib/service/handles/lease.h"
+#include "lib/service/loop/rounds/voters.h"
+
+namespace quorumlock::detail {
+
+class Rounds;
+
+/// What all kinds share: the open questions, their time limit, and the replies.
+class Round : protected nodes::AnswerEvents {
+  public:
+    Lease& lease() const noexcept { return *lease_; }
+    Instant started() const noexcept { return started_; }
+    /// The caller's deadline was the time limit, and it has passed.
+    virtual bool cut_by_caller() const noexcept { return false; }
+    /// Returns true if the lease has a round of this kind that is not decided yet.
+    static bool is_open(const Lease& lease, nodes::Step step) noexcept {
+        return lease.round != nullptr && lease.round->step_ == step && !lease.round->decided_;
+    }
+
+  protected:
+    Round(Voters& voters, nodes::Step step);
+    ~Round() = default;
+
+    /// Asks these nodes, and starts the time limit.
+    void ask(nodes::Ask question, NodeSet to, Nanos time_limit);
+    void ask(const nodes::Ask& question, int node);
+    /// Keeps the answer for the report. Returns the vote that it stands for.
+    NodeVote record(int node, const nodes::Answer& answer, Instant now);
+    /// `unresponsive`: the time limit has passed, so the nodes may be probed. Rules A5, N8.
+    void give_up(bool unresponsive);
+    RoundReport report(const protocol::Votes& votes);
+    void keep_details(int node, const nodes::Answer& answer);
+    void observe(int node, nodes::Step step, const nodes::Answer& answer, Instant now);
+
+    NodeReply& reply(int node) noexcept { return replies_[static_cast<std::size_t>(node)]; }
+    void on_timer();
+    virtual void on_time_limit() = 0;
+    /// Gives up what is open, and returns to the pool.
+    virtual void end() = 0;
+    /// The part of end() that all kinds share.
+    void leave_lease();
+    /// Ends the lease's round if it is decided and expects no more answers.
+    static void end_if_over(Lease& lease);
+
+    Voters& voters_;
+    env::Env& env_;
+    const nodes::Step step_;
+    Lease* lease_ = nullptr;  ///< Null while it is in its pool.
+    bool decided_ = true;
+    bool impatient_ = false;  ///< The timer fires before the time limit.
+    NodeSet open_;            ///< Asked, but not answered yet.
+    NodeSet repairing_;       ///< Likewise for a REPAIR, which may be of an earlier extension.
+    Instant started_{};
+    Nanos time_limit_{0};
+    std::vector<NodeReply> replies_;
+    env::TimerOf<&Round::on_timer> timer_{*this, true};
+
+    friend class Rounds;
+};
+
+/// Asks for the lock and its fencing number. Rules A3..A7, F1, F2, F4, W4.
+class Attempt final : public Round {
+  public:
+    class Events {
+      public:
+        virtual void on_acquired(Lease& lease) = 0;
+        virtual void on_not_acquired(Attempt& attempt) = 0;
+        /// The node that was asked before the others did not grant the lock. `node` less than 0:
+        /// it did not answer.
+        virtual void on_first_failed(Lease& lease, int node, const nodes::Answer& answer) = 0;
+
+      protected:
+        ~Events() = default;
+    };
+
+    struct Plan {
+        Nanos time_limit{0};                ///< For each question to a node (rule T5).
+        Instant deadline = Instant::max();  ///< The caller's, for the whole acquire.
+        bool want_remaining = false;        ///< See nodes::Ask, also for the next two.
+        bool fence = false;
+        bool wake = false;
+        int first = -1;  ///< The node that is asked before the others (rule W4), or less than 0.
+        /// After refusals, it waits for the nodes that may prove a holder (rule V1).
+        bool seeks_holder = false;
+    };
+
+    Attempt(Voters& voters, Pool<Attempt>& pool)
+        : Round(voters, nodes::Step::acquire), pool_(pool) {}
+    void start(const Plan& plan);
+
+    protocol::AcquireDecision decision() const noexcept { return machine_.decision(); }
+    RoundReport report() { return Round::report(machine_.votes()); }
+    protocol::Tally tally() const;
+    bool cut_by_caller() const noexcept override {
+        return cut_by_caller_ && env_.event_now() >= deadline_;
+    }
+
+  private:
+    void ask_for_lock(NodeSet to, bool want_remaining, bool wake, Nanos time_limit);
+    Nanos within_deadline(Nanos time_limit);
+    void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
+    void ask_the_others(int first);
+    void on_time_limit() override;
+    void apply(protocol::AcquireDecision decision);
+    bool awaits_proof();
+    void raise();
+    void end() override;
+
+    friend class Rounds;
+    Pool<Attempt>& pool_;
+    Events* events_ = nullptr;
+    Instant deadline_{};
+    bool fence_ = false;
+    bool one_first_ = false;  ///< One node was asked, the others not yet.
+    bool cut_by_caller_ = false;
+    bool seeks_holder_ = false;
+    bool raised_ = false;  ///< The time limit is that of a RAISE.
+    protocol::AcquireRound machine_;
+};
+
+/// Extends a lease, and restores its missing votes. Rules E1..E3, E8, H1, H2, H4.
+class Extension final : public Round {
+  public:
+    class Events {
+      public:
+        virtual void on_extended(Extension& extension) = 0;
+        /// A key that was put back needs a round to become a vote.
+        virtual void on_key_returned(Lease& lease) = 0;
+        /// No REPAIR is open any more. The listener may start that round.
+        virtual void on_repaired(Lease& lease) = 0;
+
+      protected:
+        ~Events() = default;
+    };
+
+    Extension(Voters& voters, Pool<Extension>& pool);
+    /// `renewal`: the service itself has asked for it. A `ttl` of zero only confirms the lock.
+    void start(Nanos ttl, Nanos time_limit, bool renewal);
+    Nanos ttl() const noexcept { return ttl_; }
+    bool only_confirms() const noexcept { return ttl_ == Nanos{0}; }
+
+    protocol::ExtendDecision decision() const noexcept { return machine_.decision(); }
+    RoundReport report() { return Round::report(machine_.votes()); }
+
+  private:
+    void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
+    void on_time_limit() override;
+    void apply(protocol::ExtendDecision decision);
+    Nanos whole_ttl() const;
+    const nodes::Answer& as_vote(int node, const nodes::Answer& answer);
+    void repair(NodeSet nodes);
+    void keep_counter();
+    void on_repair_answer(int node, const nodes::Answer& answer);
+    void set_renewal(bool renewal) noexcept;
+    void end() override;
+
+    friend class Rounds;
+    Pool<Extension>& pool_;
+    Events* events_ = nullptr;
+    Nanos ttl_{0};
+    Nanos trusted_{0};
+    bool renewal_ = false;
+    std::vector<nodes::Ticket> repair_tickets_;
+    protocol::ExtendRound machine_;
+};
+
+/// Releases a lease. Rules R1, R2.
+class Release final : public Round {
+  public:
+    class Events {
+      public:
+        virtual void on_released(Release& release) = 0;
+
+      protected:
+        ~Events() = default;
+    };
+
+    Release(Voters& voters, Pool<Release>& pool)
+        : Round(voters, nodes::Step::release), pool_(pool) {}
+    /// May be decided within this call.
+    void start(Nanos time_limit);
+
+    protocol::ReleaseDecision decision() const noexcept { return machine_.decision(); }
+    RoundReport report() { return Round::report(machine_.votes()); }
+
+  private:
+    void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
+    void on_time_limit() override;
+    void apply(protocol::ReleaseDecision decision);
+    void end() override;
+
+    friend class Rounds;
+    Pool<Release>& pool_;
+    Events* events_ = nullptr;
+    protocol::ReleaseRound machine_;
+};
+
+class Rounds {
+  public:
+    explicit Rounds(const Context& context) : voters_(context) {}
+
+    /// These end the lease's earlier round, and return one that is ready to start. It reports its
+    /// decision once. The listener may end the round, and start others.
+    Attempt& attempt(Lease& lease, Attempt::Events& events) {
+        return take(attempts_, lease, events);
+    }
+    Extension& extension(Lease& lease, Extension::Events& events);
+    Release& release(Lease& lease, Release::Events& events) {
+        return take(releases_, lease, events);
+    }
+    /// Undoes what may be on the nodes, in the background (rule A6). Then forgets the token.
+    void undo(Lease& lease);
+    /// Ends the lease's round. The nodes keep the lock.
+    void forget(Lease& lease);
+
+    /// Returns true while fewer than half of max_backlog renewals are open. After a pause of the
+    /// process or of its nodes, many come due together, and must not fill the nodes' backlogs (rule
+    /// N7). A decided renewal no longer counts, so a slow node does not hold up the others.
+    bool can_renew() const noexcept {
+        return voters_.open_renewals <
+               std::max<std::size_t>(voters_.settings.options.max_backlog / 2, 1);
+    }
+    /// Rule T5. At most `left`.
+    Nanos time_limit(Nanos ttl, Nanos left = Nanos::max()) const {
+        return voters_.trips.time_limit(ttl, left);
+    }
+    Nanos round_trip() const noexcept { return voters_.trips.longest(); }
+    /// When a node last voted, or became ready.
+    Instant last_heard() const noexcept { return voters_.last_heard; }
+    void on_node_changed(int index) { voters_.on_node_changed(index); }
+    std::string_view note(const Lease& lease) { return voters_.note(lease.noted_at); }
+    std::size_t pooled_bytes() const noexcept {
+        return attempts_.bytes() + extensions_.bytes() + releases_.bytes();
+    }
+
+    /// Like attempt(), for any kind of round.
+    template <class Kind>
+    Kind& take(Pool<Kind>& pool, Lease& lease, typename Kind::Events& events) {
+        if (lease.round != nullptr) lease.round->end();
+        Kind& round = pool.take(voters_, pool);
+        round.lease_ = &lease;
+        round.events_ = &events;
+        lease.round = &round;
+        return round;
+    }
+
+  private:
+    Voters voters_;
+    Pool<Attempt> attempts_;
+    Pool<Extension> extensions_;
+    Pool<Release> releases_;
+};
+
+}  // namespace quorumlock::detail

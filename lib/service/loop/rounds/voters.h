@@ -1,0 +1,52 @@
+// What all rounds of a service share: the nodes, and what their answers have shown. On the loop.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <quorumlock/node.h>
+
+#include "lib/base/node_set.h"
+#include "lib/env/env.h"
+#include "lib/service/loop/rounds/round_trips.h"
+#include "lib/service/settings.h"
+
+namespace quorumlock::detail {
+
+class Context;
+class Observations;
+
+class Voters {
+  public:
+    explicit Voters(const Context& context);
+
+    quorumlock::nodes::Node& node(int i) const noexcept {
+        return *nodes[static_cast<std::size_t>(i)];
+    }
+    int count() const noexcept { return static_cast<int>(nodes.size()); }
+    void on_node_changed(int index);
+    /// The note for a lock that was acquired at this time of the wall clock (nodes::Ask::note).
+    std::string_view note(Nanos acquired);
+
+    quorumlock::env::Env& env;
+    const Settings& settings;
+    const std::span<const std::unique_ptr<quorumlock::nodes::Node>> nodes;
+    const NodeSet all;
+    Observations* const observations;
+    const std::vector<std::string>& labels;
+    RoundTrips trips;
+    Instant last_heard{};  ///< When a node last voted, or became ready.
+    std::size_t open_renewals = 0;
+    std::uint64_t questions = 0;  ///< The last nodes::Ask::number.
+
+  private:
+    std::string note_;
+    Nanos noted_at_{0};  ///< When note_ was made, in whole seconds.
+};
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,135 @@
+#include "lib/service/loop/servers/restart_watch.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "lib/protocol/quarantine.h"
+#include "lib/protocol/quorum.h"
+#include "lib/service/first_start_notice.h"
+#include "lib/service/loop/servers/servers.h"
+
+namespace quorumlock::detail {
+
+RestartWatch::RestartWatch(Context& context, GaugeWatch& gauges, Leases& leases, Rounds& rounds)
+    : context_(context),
+      env_(context.env()),
+      gauges_(gauges),
+      leases_(leases),
+      restorer_(context, leases, rounds) {}
+
+void RestartWatch::on_handshake(int node, const nodes::ServerIdentity& identity) {
+    if (context_.settings().options.restart_guard == RestartGuard::off) return;
+    watching_ = true;
+    // The server may have missed an entry, and the others may know more about its quarantine.
+    must_share_ = must_share_ || context_.running();
+    if (!identity.again && !identity.run_id.empty()) may_lack_keys_.add(node);
+}
+
+void RestartWatch::on_record(int node, std::span<const nodes::RecordEntry> record) {
+    unconfirmed_.remove(node);
+    context_.servers().quarantines().record().merge(record, env_.event_now());
+    if (context_.running()) review();
+}
+
+void RestartWatch::update() {
+    if (context_.phase >= ServicePhase::closing) return;
+    const NodeSet were_away = std::exchange(away_, {});
+    context_.all_nodes().each([&](int node) {
+        if (!context_.node(node).ready()) away_.add(node);
+    });
+    were_away.minus(away_).each([&](int node) { restorer_.restore_missed(node); });  // Rule H3
+    if (!watching_) return;
+    review();
+    // While a node is not connected, its first tries fail, and the next ones follow soon.
+    std::exchange(may_lack_keys_, {}).each([&](int node) { restorer_.restore_all(node); });
+    if (!context_.running()) return;
+    if (std::exchange(must_share_, false)) share_record();
+    if (!hurry_timer_.armed()) env_.arm(hurry_timer_, env_.event_now());
+}
+
+Instant RestartWatch::start_not_before(Instant deadline) const {
+    // Rule G3: of servers that are started together, the last may not listen yet.
+    constexpr Nanos kLastServerTakes = std::chrono::milliseconds(500);
+    const protocol::Quarantines& quarantines = context_.servers().quarantines();
+    const Instant now = env_.event_now();
+    const auto young = static_cast<int>(quarantines.quarantined(now));
+    if (!quarantines.first_start_lacks_nodes(now) ||
+        young < protocol::quorum(context_.node_count())) {
+        return quarantines.head_start_end(now);  // Rule G5
+    }
+    const Instant opened = deadline - context_.settings().options.connect_timeout;
+    return std::min(deadline, opened + kLastServerTakes);
+}
+
+void RestartWatch::review() {
+    protocol::Quarantines& quarantines = context_.servers().quarantines();
+    const Instant now = env_.event_now();
+    // A cluster that is not settled has members whose age is not known yet.
+    const bool settled = std::all_of(context_.nodes().begin(), context_.nodes().end(),
+                                     [](const auto& node) { return node->settled(); });
+    if (settled && quarantines.decide_first_start(now)) {
+        must_share_ = true;
+        context_.notice(kFirstStartNotice);
+    }
+    const Instant head_start_end = quarantines.head_start_end(now);
+    if (head_start_end > now) env_.arm(head_start_timer_, head_start_end);
+    const auto changes = quarantines.review(now);
+    for (const auto& change : changes) {
+        context_.node(change.node).set_quarantine(change.run_id, change.until);
+    }
+    if (!context_.running()) {
+        // Rule G3: a restarted server gets the record from the clients that see it beside others.
+        must_share_ = must_share_ || (settled && quarantines.quarantined(now) > 0);
+    } else if (!changes.empty()) {
+        gauges_.update();
+    }
+}
+
+void RestartWatch::record_use(Nanos ttl) {
+    if (!watching_) return;
+    protocol::Quarantines& quarantines = context_.servers().quarantines();
+    const Settings& settings = context_.settings();
+    recorded_ttl_ = settings.trusted(protocol::rounded_for_record(ttl));  // Rule G4
+    const Nanos span = protocol::quarantine_span(recorded_ttl_, settings.drift_ppm);
+    use_due_ = env_.event_now() + span;
+    if (quarantines.waives_all()) return;
+    quarantines.record().add_use(span, env_.event_now());
+    share_record();
+}
+
+void RestartWatch::share_record() {
+    const auto entries = context_.servers().quarantines().record().entries(env_.event_now());
+    for (const auto& node : context_.nodes()) node->update_record(entries);
+    unconfirmed_ = context_.all_nodes();
+}
+
+bool RestartWatch::is_sharing() const {
+    bool sharing = false;
+    unconfirmed_.each([&](int i) {
+        const nodes::NodeStatus status = context_.node(i).status();
+        const bool replies = status.ready || status.quarantined > Nanos{0};
+        sharing = sharing || (replies && status.backlog > 0);
+    });
+    return sharing;
+}
+
+/// Rule G5. Without a quorum no lock is extended, so this ends within a TTL.
+void RestartWatch::hurry() {
+    const auto ready = std::count_if(context_.nodes().begin(), context_.nodes().end(),
+                                     [](const auto& node) { return node->ready(); });
+    if (ready >= protocol::quorum(context_.node_count())) return;
+    const Lease* lease = leases_.first();
+    while (lease != nullptr && lease->hold() != Hold::held) lease = List<Lease>::next(*lease);
+    if (lease == nullptr) return;
+    env_.arm(hurry_timer_, env_.event_now() + protocol::kHolderReconnects);
+    for (const auto& node : context_.nodes()) node->reconnect();
+}
+
+void RestartWatch::close() {
+    env_.disarm(head_start_timer_);
+    env_.disarm(hurry_timer_);
+    restorer_.close();
+}
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,27 @@
+#include "lib/service/loop/servers/server_risks.h"
+
+namespace quorumlock::detail {
+
+std::vector<std::string> risks_of(const std::string& label, const nodes::ServerIdentity& server,
+                                  RestartGuard guard) {
+    std::vector<std::string> risks;
+    if (!server.eviction_policy.empty() && server.eviction_policy != "noeviction") {
+        risks.push_back(label + " may evict held locks when its memory is full (maxmemory-policy " +
+                        std::string(server.eviction_policy) +
+                        "), which gives a lock two holders. Set maxmemory-policy to noeviction");
+    }
+    if (!server.hidden.empty() && guard != RestartGuard::off) {
+        const char* const eviction =
+            server.eviction_policy.empty()
+                ? " It may also evict locks: its maxmemory-policy is unknown."
+                : "";
+        risks.push_back(label + " does not report " + std::string(server.hidden) +
+                        " in INFO, so a restart or failover may go unnoticed"
+                        ". It then gets no quarantine, and a lock may have two holders."
+                        " If its clock is behind afterwards, a fencing token may be too small." +
+                        eviction + " To accept this, set restart_guard (--restart-guard) to off");
+    }
+    return risks;
+}
+
+}  // namespace quorumlock::detail
