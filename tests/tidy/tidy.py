@@ -29,7 +29,7 @@ ARROWS = {
     "protocol": {"base", "protocol"},
     "env": {"base", "env"},
     "resp": {"base", "resp"},
-    "nodes": {"base", "env", "resp", "nodes"},
+    "nodes": {"base", "protocol", "env", "resp", "nodes"},
     "service": {"base", "protocol", "env", "resp", "nodes", "service"},
     "recipes": {"base", "service", "recipes"},  # clients of the service
     "telemetry": {"base", "env", "telemetry"},

@@ -70,7 +70,7 @@ TEST_F(RedisNodeHandshake, a_ready_node_reports_what_it_learned) {
     EXPECT_EQ(status.cause.text, "");
 }
 
-struct Refusal {
+struct ErrorCase {
     const char* name;
     const char* command;  // the command whose reply is replaced
     std::string reply;
@@ -79,9 +79,9 @@ struct Refusal {
     bool slow;  // uses the long pauses for errors that a person must correct
 };
 
-void PrintTo(const Refusal& refusal, std::ostream* out) { *out << refusal.name; }
+void PrintTo(const ErrorCase& refusal, std::ostream* out) { *out << refusal.name; }
 
-class RedisNodeRefused : public RedisNodeTest, public ::testing::WithParamInterface<Refusal> {};
+class RedisNodeRefused : public RedisNodeTest, public ::testing::WithParamInterface<ErrorCase> {};
 
 TEST_P(RedisNodeRefused, is_named_and_tried_again_after_a_pause) {
     uri.password = "p";
@@ -107,7 +107,7 @@ TEST_P(RedisNodeRefused, is_named_and_tried_again_after_a_pause) {
     EXPECT_TRUE(node->ready());
 }
 
-const Refusal kRefusals[] = {
+const ErrorCase kRefusals[] = {
     {"wrong_password", "AUTH", "-WRONGPASS invalid username-password pair\r\n",
      CauseClass::rejected, "WRONGPASS invalid username-password pair (", true},
     {"old_wrong_password", "AUTH", "-ERR invalid password\r\n", CauseClass::rejected,
