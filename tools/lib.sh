@@ -93,7 +93,7 @@ BUILD_PACKAGES=(g++ cmake ninja-build pkg-config ccache libuv1-dev libhiredis-de
     TEST_PACKAGES=("${BUILD_PACKAGES[@]}" iproute2 python3-pip)
     # tools/test runs the entries of ctest with these labels, unless they need Dapr. .ci/run runs all others.
     EVERYDAY_LABELS='^(unit|conformance|integration|sim)$'
-    NEED_DAPR='^(conformance|integration|sim)\..*([Dd]apr|StaleWriter.a_holder_without_a_fencing_token)'
+    LEFT_TO_CI='^(conformance|integration|sim)\..*([Dd]apr|StaleWriter.a_holder_without_a_fencing_token|FaultTable)|^integration\.Operations'
 }
 
 # build PRESET [TARGET...]: configures and builds; says how to repeat what failed.
@@ -169,8 +169,8 @@ add_counts() {
     FAILED=$((FAILED + ($1 != 0 && failed == 0 ? 1 : failed)))
 }
 
-# run_program PRESET PROGRAM: all tests of a GoogleTest program, in a few processes. Under a sanitizer, a process for each test takes
-# twice as long.
+# run_program PRESET PROGRAM [EXCEPT]: all tests of a GoogleTest program, in a few processes. A process for each test
+# takes twice as long.
 run_program() {
     local folder=$ROOT/build/$1 program=$2 shards=$TEST_JOBS shard line passed=0 skipped=0 failed=0
     local logs=$folder/$program.log launcher=() pids=()
@@ -181,7 +181,7 @@ run_program() {
     for ((shard = 0; shard < shards; ++shard)); do
         (cd "$folder/tests" && GTEST_TOTAL_SHARDS=$shards GTEST_SHARD_INDEX=$shard \
             UBSAN_OPTIONS=print_stacktrace=1 TSAN_OPTIONS=second_deadlock_stack=1 \
-            timeout 1200 "${launcher[@]}" "$folder/bin/$program" --gtest_brief=1 --gtest_filter='-Full*') \
+            timeout 1200 "${launcher[@]}" "$folder/bin/$program" --gtest_brief=1 --gtest_filter="-Full*:${3:-}") \
             </dev/null >"$logs.$shard" 2>&1 &
         pids+=($!)
     done

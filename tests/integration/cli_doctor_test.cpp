@@ -257,7 +257,7 @@ TEST_F(CliDoctor, keys_out_of_reach) {
 
 TEST_F(CliDoctor, keys_without_an_end_are_looked_for_when_asked) {
     ASSERT_EQ(server(0).command({"SET", "orders:7", "made by hand"}), "OK");
-    ASSERT_EQ(server(0).command({"SET", "orders:8", "made by hand", "EX", "900"}), "OK");
+    ASSERT_EQ(server(0).command({"SET", "orders:8", "made by hand", "EX", "90000"}), "OK");
     ASSERT_EQ(server(0).command({"SET", "other:9", "made by hand"}), "OK");
     ASSERT_EQ(cli({"acquire", "orders:1", "--nodes", joined(uris())}).how, "exit code 0");
     EXPECT_EQ(doctor().how, "exit code 0");

@@ -21,7 +21,7 @@ BAD = [
     ("protocol knows nodes", "arrows", "lib/protocol/a.cpp", "#include <quorumlock/node.h>\n"),
     ("the library uses what is for tests", "arrows", "lib/service/a.cpp",
      '#include "lib/testing/b.h"\n'),
-    ("nodes use protocol", "arrows", "lib/nodes/a.cpp", '#include "lib/protocol/b.h"\n'),
+    ("nodes use a recipe", "arrows", "lib/nodes/a.cpp", '#include "lib/recipes/b.h"\n'),
     ("nodes use service", "arrows", "lib/nodes/a.cpp", '#include "lib/service/b.h"\n'),
     ("spaces do not hide it", "arrows", "lib/base/a.cpp", '  #  include   "lib/env/b.h"\n'),
     ("lib uses tests", "arrows", "lib/service/a.cpp", '#include "tests/support/b.h"\n'),

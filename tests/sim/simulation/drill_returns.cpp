@@ -61,6 +61,10 @@ class ReturnDrill {
     void break_and_restart() {
         drill_.announce("the lock is broken");
         (void)locks(1).break_lock(Drill::kContested, lock_.token(), "operator");
+        // The operator may still be connecting to a server that has restarted.
+        for (int i = 0; i < 100 && !value_on(0).starts_with("$-1"); ++i) {
+            drill_.pass(100 * kMilli, 100 * kMilli);
+        }
         drill_.pass(100 * kMilli, kSecond);
         for (int server = 0; server < servers_; ++server) restart(server, true);
         drill_.pass(kSecond, kSecond);

@@ -73,7 +73,7 @@ TEST_F(CounterScript, a_clock_that_is_off_starts_no_counter_unless_it_is_trusted
     EXPECT_THAT(acquire_by_default(now - kHour), ::testing::StartsWith("QLCLOCK"));
     EXPECT_EQ(server.command({"EXISTS", "r", "c"}), "0");
     server.command({"EVAL", std::string(kAcquireScript), "2", "r", "c", "token", "1000000",
-                    std::to_string((now - kHour) / kSecond), "0", "1"});
+                    std::to_string((now - kHour) / kSecond), "0", "1", "120000"});
     EXPECT_EQ(server.command({"EXISTS", "r", "c"}), "2");
 }
 

@@ -14,7 +14,7 @@ namespace {
 
 constexpr Nanos kCompleteVotesAfter = std::chrono::milliseconds(50);
 /// A node that drops every key must not keep its holders busy.
-constexpr Nanos kBetweenProofs = std::chrono::milliseconds(250);
+constexpr Nanos kBetweenProofs = std::chrono::milliseconds(50);
 /// Confirmations are timed like default renewals.
 constexpr protocol::RenewalPlan kConfirmations{};
 constexpr int kRetriesPerTtl = 100;
