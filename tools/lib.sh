@@ -91,7 +91,8 @@ BUILD_PACKAGES=(g++ cmake ninja-build pkg-config ccache libuv1-dev libhiredis-de
 # shellcheck disable=SC2034
 {
     TEST_PACKAGES=("${BUILD_PACKAGES[@]}" iproute2 python3-pip)
-    # tools/test runs the entries of ctest with these labels, unless they need Dapr. .ci/run runs all others.
+    # tools/test runs the entries of ctest with these labels, except those that need Dapr or take long.
+    # .ci/run runs all others.
     EVERYDAY_LABELS='^(unit|conformance|integration|sim)$'
     LEFT_TO_CI='^(conformance|integration|sim)\..*([Dd]apr|StaleWriter.a_holder_without_a_fencing_token|FaultTable)|^integration\.Operations'
 }
