@@ -134,10 +134,12 @@ class TestInterface(OnServers):
     def test_an_old_configuration_file_is_read(self):
         (self.place / "old.json").write_text(json.dumps({"nodes": self.nodes.split(","), "max_ttl": "45s"}))
         for program in (self.old, NEW):
-            for ttl, code in (("45s", 0), ("46s", 64)):
-                ended = subprocess.run([program, "--config", self.place / "old.json", "acquire", self.name(),
-                                        "--ttl", ttl], capture_output=True, check=False)
-                assert ended.returncode == code, ended
+            # Only today's command takes a TTL above max_ttl. Its validity shows the setting.
+            ttl = "1h" if program == NEW else "45s"
+            ended = subprocess.run([program, "--config", self.place / "old.json", "acquire", self.name(),
+                                    "--ttl", ttl], capture_output=True, check=False)
+            assert ended.returncode == 0, ended
+            assert 30_000 < json.loads(ended.stdout)["validity_ms"] < 45_000
 
     def test_an_old_bench_result_compares(self):
         for program, file in ((self.old, "before.json"), (NEW, "after.json")):

@@ -26,7 +26,7 @@ NAMED = {"FieldDecl", "VarDecl", "CXXMethodDecl", "CXXConversionDecl", "Function
 
 class Interface:
     def __init__(self, include):
-        self.names, self.aliases, self.fields = set(), {}, {}
+        self.names, self.aliases, self.fields, self.bases = set(), {}, {}, {}
         headers = [path.relative_to(include) for path in sorted(include.rglob("*.h"))]
         text = "".join(f"#include <{header}>\n" for header in headers
                        if not re.search(r"detail/|asio|conformance(\.h|/(?!provider))", str(header)))
@@ -39,6 +39,9 @@ class Interface:
 
     def read(self, scope, prefix):
         is_visible = scope.get("tagUsed") != "class"
+        for base in scope.get("bases", []):
+            if base["access"] == "public":
+                self.bases.setdefault(prefix[:-2], []).append(base["type"]["qualType"].removeprefix("quorumlock::"))
         for node in scope.get("inner", []):
             kind, name = node["kind"], node.get("name", "")
             if kind == "AccessSpecDecl":
@@ -58,7 +61,8 @@ class Interface:
 
     def has(self, name):
         scope, _, member = name.rpartition("::")
-        return name in self.names or f"{self.aliases.get(scope)}::{member}" in self.names
+        others = [self.aliases.get(scope), *self.bases.get(scope, [])]
+        return name in self.names or any(f"{other}::{member}" in self.names for other in others)
 
 
 def findings(version, old, new):

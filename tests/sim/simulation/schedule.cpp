@@ -186,7 +186,9 @@ class Schedule final : private FaultEvents {
     }
     void on_fault_over(const Fault& fault) override {
         if (fault.kind != FaultKind::crash_lose || over_) return;
+        restore(detail::last_name(kJob));
         restore(detail::success_name(kJob));
+        restore(detail::failure_name(kJob));
         for (std::size_t i = 0; i < JobHistory::kMaxRuns; ++i)
             restore(detail::history_name(kJob, i));
         for (int tick = 0; plan_.keyed && time_of(tick) < now(); ++tick) {

@@ -22,6 +22,11 @@ using namespace std::chrono_literals;
 
 class ParallelJobs : public ::testing::Test {
   protected:
+    /// A run that is abandoned records that in the background.
+    void TearDown() override {
+        (void)locks.close();
+        env.advance(2s);
+    }
     /// A memory node, because scripted ones have no readers.
     LockService open() {
         detail::ServiceState::Nodes owned;
