@@ -6,6 +6,7 @@
 #include "lib/base/bounds.h"
 #include "lib/base/text.h"
 #include "lib/env/lasting.h"
+#include "lib/nodes/redis/redis_errors.h"
 
 namespace quorumlock::nodes::requests {
 
