@@ -172,8 +172,10 @@ void Commands::read_script(SimServer& server, Link& link, std::int64_t written,
     }
     const Nanos ttl = milliseconds(words[5]);
     // Rule G5: a holder looks for its key with the validity that is left. That is not a renewal.
-    // Right after the grant that is the whole ttl, but then it goes only where the key is missing.
-    const bool renews = ttl >= attempt->ttl && (attempt->renewed || vote.there);
+    // Right after the grant that is the whole ttl, because it is rounded up. No renewal is that
+    // early.
+    const bool renews = ttl >= attempt->ttl && written - attempt->written >= kMilli &&
+                        (attempt->renewed || vote.there);
     attempt->ttl = std::max(attempt->ttl, ttl);
     promise_ = 0;  // The holder knows nothing of what others do with its token.
     if (own) {

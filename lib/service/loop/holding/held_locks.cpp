@@ -13,6 +13,8 @@ namespace quorumlock::detail {
 namespace {
 
 constexpr Nanos kCompleteVotesAfter = std::chrono::milliseconds(50);
+/// A round trip that was measured across a pause is far too long.
+constexpr Nanos kCompleteVotesBy = std::chrono::milliseconds(500);
 /// A node that drops every key must not keep its holders busy.
 constexpr Nanos kBetweenProofs = std::chrono::milliseconds(50);
 /// Confirmations are timed like default renewals.
@@ -101,7 +103,8 @@ void HeldLocks::watch(Lease& lease) {
     if (lease.lacks_votes) {
         // By then the slower nodes have answered, and other clients have undone their attempts.
         const Nanos moment = std::min(kCompleteVotesAfter, lease.renew_ttl / 4);
-        at = std::min(at, env_.event_now() + std::max(moment, 2 * rounds_.round_trip()));
+        at = std::min(
+            at, env_.event_now() + std::clamp(2 * rounds_.round_trip(), moment, kCompleteVotesBy));
     }
     env_.arm(WatchedLease::of(lease), at);
 }

@@ -42,7 +42,6 @@ void Restorer::restore_missed(int node) {
     for (const auto& [at, job] : lane(node).waiting) pending.insert(job.token.view());
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
         if (lease->hold() != Hold::held || lease->holders().has(node)) continue;
-        if (lease->lacks_votes) continue;  // It is new, and completes its votes in a moment.
         if (!pending.contains(lease->token().view())) restore(*lease, NodeSet::only(node));
     }
 }
