@@ -134,6 +134,16 @@ TEST(ReturnedKey, comes_as_soon_as_its_node_is_back) {
     EXPECT_TRUE(world.after(0s, lock->extend(60s)));
 }
 
+TEST(ReturnedKey, a_bare_majority_survives_a_crash_right_after_the_grant) {
+    ServiceWorld world(3);
+    world.open();
+    world.nodes[2]->next = {ScriptedNode::Mode::refuse};
+    auto lock = world.try_acquire("r", 30s);
+    world.nodes[0]->mode = ScriptedNode::Mode::fail;
+    world.env.advance(1s);
+    EXPECT_TRUE(world.after(0s, lock->extend(30s)));
+}
+
 TEST(ReturnedKey, does_not_revive_a_lock_that_a_majority_has_deleted) {
     ServiceWorld world(3);
     world.open();

@@ -123,8 +123,7 @@ TEST(service_votes, a_lock_without_renewal_gets_its_missing_votes) {
     EXPECT_EQ(lock->votes(), 5);
     EXPECT_EQ(world.holding("r"), 5);
     EXPECT_EQ(lock->validity_end(), end);
-    EXPECT_EQ(world.nodes[0]->count("extend"), 2U)
-        << "it vouches once for each key that is put back";
+    EXPECT_EQ(world.nodes[0]->log.size(), 1U) << "a node that has the key is left alone";
 }
 
 void set_connected(ServiceWorld& world, bool connected) {

@@ -114,7 +114,8 @@ void HeldLocks::on_lease_timer(Lease& lease) {
     const Instant now = env_.event_now();
     if (now >= lease.validity_end()) return lose(lease);  // rule L1: whatever the nodes do
     if (std::exchange(lease.lacks_votes, false)) {        // rule H3
-        restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()));
+        restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()),
+                                     context_.all_nodes().minus(lease.may_hold));
     }
     const bool due = now >= std::min(lease.renew_at, lease.confirm_at);
     if (due && !rounds_.can_renew() && !is_extending(lease)) {

@@ -35,7 +35,8 @@ class Restorer final : private nodes::AnswerEvents {
     /// Call it before the first restore().
     void report_to(Events& events) noexcept { events_ = &events; }
 
-    void restore(Lease& lease, NodeSet nodes);
+    /// `never_had`: those of them that have certainly not granted this new lock.
+    void restore(Lease& lease, NodeSet nodes, NodeSet never_had = {});
     /// The node's server may have lost all keys.
     void restore_all(int node);
     /// The node is back. It may lack the keys of the locks that were extended without it.
@@ -48,6 +49,7 @@ class Restorer final : private nodes::AnswerEvents {
         Lease* lease = nullptr;
         Token token{};
         int node = 0;
+        bool completes = false;  ///< Its REPAIR is like a late ACQUIRE, and needs no proof.
         nodes::Step step = nodes::Step::extend;
         Nanos pause{0};             ///< Before its last try.
         bool was_obstacle = false;  ///< Before its REPAIR was sent.
