@@ -14,6 +14,7 @@ from redis_servers import HOST, ask
 
 sys.path.extend([str(ROOT / "benchmarks"), str(ROOT / "benchmarks/peers")])
 import tables
+from contention.history import History
 from measuring import MeasuredServers
 from servers import DelayedRedis
 
@@ -28,11 +29,31 @@ def run(workload, directory, *options):
     return json.loads((directory / f"{workload}.json").read_text())
 
 
-@pytest.mark.parametrize(("workload", "cases", "builds"), [("floor", 6, 1), ("waiting", 3, 2), ("stalled", 2, 2)])
+@pytest.mark.parametrize(("workload", "cases", "builds"), [("floor", 6, 1), ("stalled", 2, 2)])
 def test_each_case_of_each_build_has_figures(workload, cases, builds, tmp_path):
     figures = run(workload, tmp_path, "--seconds", "0.5", "--against", BIN)
     rates = [each["throughput"] for case in figures.values() for [each] in case]
     assert len(rates) == cases * builds and min(rates) > 0
+
+
+@pytest.mark.parametrize(("workload", "case", "figure"), [
+    ("order", "8 processes", "commands_each"), ("killed", "1 waiter", "idle_ms"), ("slots", "10 slots, 20 waiters", "requests_each")])
+def test_contention_is_measured(workload, case, figure, tmp_path):
+    [libraries] = run(workload, tmp_path, "--seconds", "1", "--case", case).values()
+    assert libraries["quorumlock"][0][figure] > 0
+
+
+def test_a_starved_waiter_shows_in_the_figures():
+    events = ("starved 0 called, a 5 called, a 15 granted, b 20 called, a 30 left, b 35 error no quorum, b 36 called, "
+              "b 70 granted, b 90 left, starved 101 granted")
+    history = History(re.sub(r"\d+", r"\g<0>000000", events).replace(", ", "\n") + "\n", end=0.1)
+    assert history.figures(start=0) == pytest.approx(
+        {"grants": 2, "rate": 20, "passing": 50, "mean_ms": 30, "spread": 100 / 30, "idle_ms": 40, "share": 0})
+    assert (history.errors, history.most_holders()) == (["no quorum"], 1)
+
+
+def test_a_second_holder_is_noticed():
+    assert History("a 1 called\nb 2 called\na 3 granted\nb 4 granted\na 5 left\n", end=1).most_holders() == 2
 
 
 def test_memory_is_measured_and_published(tmp_path):
