@@ -79,11 +79,13 @@ class Fleet:
     @staticmethod
     def start(processes: Processes) -> None:
         for process in processes:
+            assert process.stdin
             process.stdin.write(b"\n")
 
     def close(self, processes: Processes) -> None:
         """They close their services and exit."""
         for process in list(processes):
+            assert process.stdin
             process.stdin.close()
             self._processes.remove(process)
             self._cleanup.callback(process.wait)

@@ -1,0 +1,1 @@
+"""Workloads in which many processes want one lock or semaphore."""
