@@ -98,8 +98,10 @@ def servers():
 
 
 @pytest.fixture
-def locks(servers):
-    with quorumlock.connect(servers.uris, node_timeout=5) as locks:  # A busy machine is slow.
+def locks(servers, request):
+    """Default options, unless the test shortens the TTL: one second would leave a reply only 50 ms."""
+    options = {"node_timeout": 5} if request.node.get_closest_marker("short_ttl") else {}
+    with quorumlock.connect(servers.uris, **options) as locks:
         yield locks
 
 

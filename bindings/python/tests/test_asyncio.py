@@ -51,6 +51,7 @@ async def forever():
     await asyncio.gather(asyncio.sleep(3600), asyncio.sleep(3600))
 
 
+@pytest.mark.short_ttl
 def test_losing_the_lock_cancels_the_body(run, locks, servers, name):
     async def main():
         with pytest.raises(quorumlock.LockLost) as error:
@@ -65,6 +66,7 @@ def test_losing_the_lock_cancels_the_body(run, locks, servers, name):
     run(main())
 
 
+@pytest.mark.short_ttl
 def test_a_body_that_ignores_the_cancel_raises_at_its_end(run, locks, servers, name):
     async def main():
         with pytest.raises(quorumlock.LockLost):
@@ -98,6 +100,7 @@ def test_a_cancel_from_outside_passes_through(run, locks, servers, name):
 
 
 @pytest.mark.skipif(sys.version_info < (3, 11), reason="Task.uncancel() is new in Python 3.11")
+@pytest.mark.short_ttl
 def test_a_cancel_from_outside_wins_over_a_loss(run, locks, servers, name):
     async def main():
         started = asyncio.Event()

@@ -18,7 +18,7 @@ def test_a_waived_quarantine_is_printed_once_by_default(new_servers):
     _, errors = run_python(
         """
         import sys, quorumlock
-        locks = quorumlock.connect(sys.argv[1], node_timeout=5)
+        locks = quorumlock.connect(sys.argv[1])
         for name in "abc":
             with locks.acquire(name):
                 pass
@@ -28,6 +28,7 @@ def test_a_waived_quarantine_is_printed_once_by_default(new_servers):
     assert errors.count("quorumlock: ") == 1 and "restart_guard" in errors
 
 
+@pytest.mark.short_ttl
 def test_a_loss_is_logged_while_the_program_makes_no_call(locks, servers, name, caplog):
     lock = locks.acquire(name, ttl=1).get()
     servers.forget(name)
@@ -44,13 +45,13 @@ def test_a_loss_is_logged_although_the_first_acquire_was_interrupted(monkeypatch
     with monkeypatch.context() as patch, pytest.raises(InterruptedError):
         patch.setattr(threading.Thread, "start", interrupted)
         locks.acquire("a").get()
-    lock = locks.acquire("a", ttl=1, renew=False).get()
+    lock = locks.acquire("a", ttl=1, wait=30, renew=False).get()
     eventually(lambda: logged(caplog, "lost"))
     assert not lock.held()
 
 
 def test_an_outage_does_not_flood_the_log(new_servers, caplog):
-    with quorumlock.connect(new_servers.uris, node_timeout=5) as locks:
+    with quorumlock.connect(new_servers.uris) as locks:
         lock = locks.acquire("a", ttl=2, wait=30).get()
         new_servers.kill(1, 2)
         assert lock.wait_lost(30)
@@ -59,7 +60,7 @@ def test_an_outage_does_not_flood_the_log(new_servers, caplog):
 
 
 def test_a_dead_server_is_logged_once(new_servers, caplog):
-    with quorumlock.connect(new_servers.uris, node_timeout=5) as locks:
+    with quorumlock.connect(new_servers.uris) as locks:
         locks.nodes()
         new_servers.kill(2)
         eventually(lambda: not locks.nodes()[2].ready)
@@ -98,6 +99,7 @@ def test_metrics(locks, name):
     assert text.endswith("\n") and "quorumlock_node_round_trip_seconds" in text
 
 
+@pytest.mark.short_ttl
 def test_break_lock(locks, name, caplog):
     lock = locks.acquire(name, ttl=1).get()
     locks.break_lock(name, locks.inspect(name).holder, by="the test")

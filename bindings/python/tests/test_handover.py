@@ -16,7 +16,7 @@ def test_any_lock_survives_the_process_that_acquired_it(locks, name, how):
         f"""
         import sys, quorumlock
         name = sys.argv[1]
-        with quorumlock.connect(node_timeout=5).acquire({how}) as lock:
+        with quorumlock.connect().acquire({how}) as lock:
             print(lock.hand_over())
             print((lock.names, lock.fences, lock.slot))
         """,
@@ -29,6 +29,7 @@ def test_any_lock_survives_the_process_that_acquired_it(locks, name, how):
     assert all(locks.inspect(each).holder is None for each in lock.names)
 
 
+@pytest.mark.short_ttl
 def test_an_adopted_lock_can_be_lost(locks, servers, name):
     async def main():
         async with locks.adopt((await locks.acquire(name)).hand_over(), ttl=1):

@@ -39,6 +39,7 @@ def test_a_watch_of_the_lock_ends_with_the_job(locks, name):
     assert lost == [False]
 
 
+@pytest.mark.short_ttl
 def test_a_loss_cancels_an_asyncio_job(locks, servers, name):
     async def job():
         servers.forget(name)

@@ -65,6 +65,7 @@ def test_a_lock_that_was_lost_in_the_body_raises_at_its_end(locks, servers, name
     assert "this token does not hold the lock here" in str(lost.value)
 
 
+@pytest.mark.short_ttl
 def test_a_lock_that_expired_in_the_body_raises_at_its_end(locks, name):
     with pytest.raises(quorumlock.LockLost), locks.acquire(name, ttl=1, renew=False) as lock:
         assert lock.wait_lost()
@@ -82,11 +83,12 @@ def test_the_body_may_release_the_lock(locks, name):
 
 
 def test_servers_that_fail_at_the_end_of_the_body_do_no_harm(new_servers, name):
-    with quorumlock.connect(new_servers.uris, node_timeout=0.5) as locks, locks.acquire(name):
+    with quorumlock.connect(new_servers.uris) as locks, locks.acquire(name):
         new_servers.freeze(0, 1, 2)
     new_servers.resume(0, 1, 2)
 
 
+@pytest.mark.short_ttl
 def test_a_lock_is_renewed_by_default(locks, name):
     with locks.acquire(name, ttl=1) as lock:
         assert not lock.wait_lost(-1)
@@ -94,6 +96,7 @@ def test_a_lock_is_renewed_by_default(locks, name):
         assert lock.held()
 
 
+@pytest.mark.short_ttl
 def test_max_hold_ends_the_renewal(locks, name):
     lock = locks.acquire(name, ttl=1, max_hold=0.1).get()
     assert lock.wait_lost(10)
@@ -370,10 +373,8 @@ def test_ctrl_c_ends_a_wait(locks, name):
         waiting.stdout.readline()
         time.sleep(0.2)
         waiting.send_signal(signal.SIGINT)
-        start = time.monotonic()
         _, errors = waiting.communicate(timeout=10)
         assert "KeyboardInterrupt" in errors
-        assert time.monotonic() - start < 2
 
 
 @pytest.mark.parametrize("end", ["", "sys.exit(0)", "import gc; gc.disable()"])

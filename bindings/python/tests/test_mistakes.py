@@ -88,6 +88,7 @@ def test_true_is_no_time(locks, name):
         pass
 
 
+@pytest.mark.short_ttl
 def test_several_locks_follow_renew_false(locks, name):
     lock = locks.acquire([name, name + " 2"], ttl=1, renew=False).get()
     assert lock.wait_lost(30)

@@ -10,6 +10,7 @@ import threading
 import warnings
 from concurrent.futures import ThreadPoolExecutor
 
+import anyio.to_thread
 import pytest
 from conftest import eventually
 
@@ -20,6 +21,10 @@ def in_new_thread(function):
     thread = threading.Thread(target=function)
     thread.start()
     thread.join()
+
+
+def until_the_loop_waits(loop):
+    return asyncio.run_coroutine_threadsafe(asyncio.sleep(0, True), loop).result()
 
 
 def wait_until_free(locks, name):
@@ -85,12 +90,112 @@ def test_a_lock_that_nobody_can_release_ends_with_its_owner(locks, name, caplog)
     assert caplog.text.count("the lock is released") == 3
 
 
-def test_a_lock_that_another_thread_may_release_stays_and_warns(locks, name, caplog):
-    mutex = locks.lock(name, ttl=2)
+def test_another_thread_may_release_within_a_ttl(locks, name, caplog):
+    mutex = locks.lock(name)
     in_new_thread(mutex.acquire)
-    eventually(lambda: "until another one calls release()" in caplog.text)
-    assert mutex.locked()
+    assert not mutex.acquire(timeout=1.2)
     mutex.release()
+    assert not mutex.locked() and "has ended" not in caplog.text
+
+
+@pytest.mark.short_ttl
+def test_a_lock_expires_after_its_owner_although_the_object_lives(locks, name, caplog):
+    def forget(mutex):
+        assert mutex.acquire(False)
+
+    def crash(mutex):
+        forget(mutex)
+        raise ArithmeticError
+
+    def generator(mutex):
+        yield forget(mutex)
+
+    async def task(mutex):
+        forget(mutex)
+
+    async def through_a_thread(mutex):
+        await asyncio.to_thread(lambda: until_the_loop_waits(loop) and mutex.acquire())
+
+    async def gives_up(mutex):
+        started = threading.Event()
+        async with locks.acquire(mutex.name):
+            call = loop.run_in_executor(None, lambda: started.set() or mutex.acquire())
+            started.wait()
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(call, 0.01)
+
+    async def main():
+        in_new_thread(lambda: forget(mutexes[0]))
+        in_new_thread(lambda: list(generator(mutexes[1])))
+        pool.submit(forget, mutexes[2])
+        with pytest.raises(ArithmeticError):
+            await asyncio.to_thread(crash, mutexes[3])
+        with pytest.raises(ArithmeticError):
+            await anyio.to_thread.run_sync(crash, mutexes[7])
+        await asyncio.gather(task(mutexes[4]), through_a_thread(mutexes[5]), gives_up(mutexes[6]))
+        eventually(lambda: caplog.text.count("the lock is lost") == len(mutexes))
+
+    mutexes = [locks.lock(f"{name}{i}", ttl=2) for i in range(8)]
+    with ThreadPoolExecutor(1) as pool, contextlib.closing(asyncio.new_event_loop()) as loop:
+        loop.run_until_complete(main())
+    for mutex in mutexes:
+        wait_until_free(locks, mutex.name)
+        with pytest.raises(quorumlock.LockLost, match="had ended"):
+            mutex.release()
+
+
+@pytest.mark.short_ttl
+def test_a_late_release_leaves_the_next_holder_alone(locks, name):
+    mutex, passed = locks.lock(name, ttl=2), []
+    in_new_thread(lambda: mutex.acquire() and passed.append(mutex.current))
+    assert passed[0].wait_lost(30) and not passed[0].held()
+    assert mutex.acquire()
+    with ThreadPoolExecutor(1) as pool, pytest.raises(quorumlock.LockLost):
+        pool.submit(mutex.release).result()
+    assert mutex.held()
+    mutex.release()
+
+
+@pytest.mark.short_ttl
+def test_work_that_continues_elsewhere_keeps_its_lock(locks, name):
+    def dependency(mutex):
+        assert mutex.acquire()
+        try:
+            yield
+        finally:
+            mutex.release()
+
+    async def stream(mutex):
+        async with mutex:
+            yield
+
+    async def main():
+        loop = asyncio.get_running_loop()
+
+        def take(mutex):
+            assert until_the_loop_waits(loop) and mutex.acquire()
+
+        request, items = dependency(mutexes[0]), stream(mutexes[1])
+        in_new_thread(request.__next__)
+        await asyncio.ensure_future(items.__anext__())
+        await asyncio.wait_for(asyncio.to_thread(mutexes[2].acquire), 30)
+        await asyncio.wait_for(mutexes[3].__aenter__(), 30)
+        pool.submit(mutexes[4].acquire).result()
+        with ThreadPoolExecutor(1) as brief:
+            await loop.run_in_executor(brief, take, mutexes[5])
+        await anyio.to_thread.run_sync(take, mutexes[6])
+        lock = await asyncio.wait_for(locks.acquire(name, ttl=2), 30)
+
+        in_new_thread((forgotten := locks.lock(f"{name}-forgotten", ttl=3)).acquire)
+        wait_until_free(locks, forgotten.name)
+        assert lock.held() and [mutex.locked() for mutex in mutexes] == [True] * 7
+        assert list(request) == [item async for item in items] == []
+        for mutex in mutexes[2:]:
+            mutex.release()
+
+    mutexes = [locks.lock(f"{name}{i}", ttl=2) for i in range(7)]
+    with ThreadPoolExecutor(1) as pool:
+        asyncio.run(main())
 
 
 @pytest.mark.parametrize("kind", ["lock", "rlock"])
@@ -140,6 +245,7 @@ def test_a_job_lasts_until_its_futures_are_done(locks, name):
         assert locks.once(name, 60, lambda: pool.submit(divmod, 1, 1)).ran
 
 
+@pytest.mark.short_ttl
 def test_a_loss_and_resign_stop_the_leaders_loop(locks, servers, name):
     news = queue.SimpleQueue()
 
@@ -154,6 +260,7 @@ def test_a_loss_and_resign_stop_the_leaders_loop(locks, servers, name):
     assert news.get_nowait() is True
 
 
+@pytest.mark.short_ttl
 def test_a_loss_that_waits_for_on_elected_warns(locks, servers, name, caplog):
     done = threading.Event()
     with locks.elect(name, 2, on_elected=lambda term: done.wait(60)) as election:

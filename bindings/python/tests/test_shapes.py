@@ -67,6 +67,7 @@ def test_rlock_is_reentrant_for_its_thread_only(locks, name):
     assert not mutex.locked()
 
 
+@pytest.mark.short_ttl
 def test_a_lost_rlock_cannot_be_entered_again(locks, servers, name):
     mutex = locks.rlock(name, ttl=1)
     with pytest.raises(quorumlock.LockLost), mutex as lock:
@@ -125,6 +126,7 @@ def test_the_decorator_refuses_work_that_would_run_after_the_release(locks, name
         bool(locks.locked(name))
 
 
+@pytest.mark.short_ttl
 def test_one_process_leads_at_a_time(locks, servers, name):
     news = queue.SimpleQueue()
     with locks.elect(name, 1, on_elected=news.put, on_lost=lambda: news.put("lost")) as first:

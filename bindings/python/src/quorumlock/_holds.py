@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 import _thread
-import asyncio
 import contextvars
-import sys
 import threading
 import time
 import weakref
-from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any
 
-from . import _c, _green
+from . import _c
 from ._log import is_uwsgi_master, logger
+from ._owner import Owner
 
 if TYPE_CHECKING:
     from ._lock import Lock
+    from ._mutex import Mutex
 
 _SWEEP_SECONDS = 0.5
 # Web frameworks give each request a context, also on a pool thread. A child task inherits it.
@@ -25,67 +24,32 @@ _in_context: contextvars.ContextVar[tuple[weakref.ref[Hold], ...]] = contextvars
 )
 
 
-def _runner() -> Any:
-    """The task, greenlet or thread that is running."""
-    task = asyncio.current_task() if asyncio._get_running_loop() else None
-    return task or _green.current() or threading.current_thread()
-
-
-def _pool_job() -> Future[Any] | None:
-    """The job that this thread of a ThreadPoolExecutor runs. Its jobs share one context."""
-    frame = sys._getframe().f_back  # Its own frame would be a cycle that keeps the Lock.
-    while frame is not None:
-        if frame.f_globals.get("__name__") == "concurrent.futures.thread":
-            future = getattr(frame.f_locals.get("self"), "future", None)
-            if isinstance(future, Future):
-                return future
-        frame = frame.f_back
-    return None
-
-
 class Hold:
     """One acquire of a Mutex. Its references are weak, so that it notices what has gone."""
 
     def __init__(
-        self, lock: Lock, mutex: object, block: weakref.ref[Any] | None, passable: bool
+        self, lock: Lock, mutex: Mutex, block: weakref.ref[Any] | None, passable: bool
     ) -> None:
         self.lock = lock  # Re-entrant acquires share it.
         self.mutex = weakref.ref(mutex)
         self.block = block  # Lives as long as its `with` statement runs.
         self.passable = passable  # Another thread or task may release it through `mutex`.
-        self.patience = lock.remaining  # How long it may outlive its owner without a warning.
-        self._runner = weakref.ref(_runner())
-        job = _pool_job()
-        self._job = None if job is None else weakref.ref(job)
+        self.owner = Owner()
+        self.ownerless = 0.0  # For how many seconds no known work has had it.
+        self.ttl = lock.remaining
+        self.expects_release = True
         others = (each for each in _in_context.get() if each() is not None)
         _in_context.set((*others, weakref.ref(self)))
 
     def on_this_runner(self) -> bool:
-        return self._runner() is _runner()
+        return self.owner.on_this_runner()
 
     def in_this_context(self) -> bool:
         return weakref.ref(self) in _in_context.get()
 
     def is_callers(self) -> bool:
         """False for the next request or job on the same pool thread."""
-        return self.on_this_runner() and self.in_this_context() and not self.job_has_ended()
-
-    def job_has_ended(self) -> bool:
-        if self._job is None:
-            return False
-        job = self._job()
-        return job is None or job.done()
-
-    def runner_has_ended(self) -> bool:
-        runner = self._runner()
-        if isinstance(runner, threading.Thread):
-            try:  # The main thread runs atexit functions after it has "ended".
-                return runner is not threading.main_thread() and not runner.is_alive()
-            except (AssertionError, RuntimeError):  # Python has not started this thread.
-                return False
-        if asyncio.isfuture(runner):
-            return runner.done()
-        return runner is None or bool(getattr(runner, "dead", False))
+        return self.on_this_runner() and self.in_this_context() and not self.owner.job_has_ended()
 
     def block_was_left(self) -> bool:
         return self.block is not None and self.block() is None
@@ -152,17 +116,37 @@ class Holds:
 
     def _check_owners(self, name: str) -> None:
         for hold in self.of(name):
-            ended = hold.runner_has_ended()
-            if hold.block is not None or not (ended or hold.job_has_ended()):
+            works = hold.block is not None or hold.owner.works()
+            if works:
                 continue
-            if ended and (not hold.passable or hold.mutex() is None):
+            mutex = hold.mutex()
+            releasable = hold.passable and mutex is not None
+            if works is False and not releasable and hold.owner.runner_has_ended():
                 if self.is_last(hold):
                     _report(hold, "the lock is released")
                 self._forget(hold)  # Deletes the Lock, unless the program has kept it.
-            elif hold.patience > 0:
-                hold.patience -= _SWEEP_SECONDS
-                if hold.patience <= 0:
-                    _report(hold, "the lock is renewed until another one calls release()")
+                continue
+            # Another thread may release it, and has one TTL for that.
+            before, hold.ownerless = hold.ownerless, hold.ownerless + _SWEEP_SECONDS
+            if works is None:
+                if before <= hold.ttl < hold.ownerless:
+                    _report(hold, "it returned the lock, which is renewed until release()")
+            elif before >= hold.ttl:
+                self._expire(hold, mutex)
+            elif before <= hold.ttl / 2 < hold.ownerless:
+                _report(hold, "the lock expires soon. To pass a lock on, use acquire(name).get()")
+
+    def _expire(self, hold: Hold, mutex: Mutex | None) -> None:
+        if self.is_last(hold):
+            _report(hold, "the lock is lost")
+        with self._mutex:
+            if hold not in self._by_name.get(hold.lock.name, []):
+                return
+            if self.is_last(hold):
+                hold.lock._abandoned = True
+            if mutex is not None and hold.expects_release:
+                mutex._expired += 1
+            self.end(hold)
 
 
 def _report(hold: Hold, consequence: str) -> None:

@@ -75,7 +75,9 @@ class Lock(_c.Unique):
     Any thread may call any method. Methods that begin with an `a` are for asyncio.
     """
 
-    __slots__ = ("name", "names", "_lock", "_connection", "_entered", "_given_up", "_watch", "_seen")
+    __slots__ = (
+        "name", "names", "_lock", "_connection", "_entered", "_given_up", "_abandoned", "_watch", "_seen"
+    )
 
     name: str  #: For a slot it is the name of the slot's own lock, such as "{crawler}:3".
     names: tuple[str, ...]  #: The name of each lock, if you acquired several at once.
@@ -86,6 +88,7 @@ class Lock(_c.Unique):
         self._connection = connection
         self._entered = False
         self._given_up = False  # By the program: then it is not lost.
+        self._abandoned = False  # Released because the owner of its Mutex has ended: a loss.
         self._watch: CancelOnLoss | None = None
         self._lock = lock
 
@@ -179,12 +182,12 @@ class Lock(_c.Unique):
         limit = -1 if timeout is None else max(0, ms("timeout", timeout))
         ticket = _c.lost(self._lock)
         self._connection.wait(ticket, limit)
-        return bool(_c.result(ticket) == _c.LOST)
+        return self._abandoned or bool(_c.result(ticket) == _c.LOST)
 
     async def await_lost(self) -> bool:
         ticket = _c.lost(self._lock)
         await self._connection.wait_async(ticket)
-        return bool(_c.result(ticket) == _c.LOST)
+        return self._abandoned or bool(_c.result(ticket) == _c.LOST)
 
     def __bool__(self) -> bool:
         """The same as held()."""

@@ -28,6 +28,7 @@ from ._mistakes import (
     warn_if_discarded,
     warn_if_registered,
 )
+from ._owner import Owner
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -75,7 +76,8 @@ class Mutex(_c.Unique):
     """A distributed threading.Lock or threading.RLock. LockService.lock() and rlock() make it.
 
     `with` and `async with` wait without a limit, and return the Lock. It is renewed while you hold
-    it. Threads, greenlets and tasks may share one Mutex.
+    it. Threads, greenlets and tasks may share one Mutex. If the one that acquired it ends, another
+    has one TTL to release it. Then the lock is lost.
     """
 
     def __init__(
@@ -89,6 +91,7 @@ class Mutex(_c.Unique):
         self.name = name
         self._reentrant, self._start, self._connect = reentrant, start, connect
         self._used = False
+        self._expired = 0  # Holds that have outlived their owners. Their releases may still come.
         self._reminder: _Reminder | None = None
 
     def acquire(self, blocking: bool = True, timeout: Time = -1) -> bool:
@@ -244,12 +247,28 @@ class Mutex(_c.Unique):
 
     def _to_release(self, any_owner: bool, block: _Block | None = None) -> Hold:
         hold = None if block is None else self._find(lambda each: _block_of(each.block) is block)
+        if hold is None and self._expired:
+            return self._certainly_own()
         hold = hold or self._own()
         if hold is None and any_owner:
             hold = self._find(lambda each: each.mutex() is self)
         if hold is None:
             raise RuntimeError(f"cannot release the lock {self.name!r}: it was not acquired here")
         return hold
+
+    def _certainly_own(self) -> Hold:
+        """The late release of an expired hold must not take the lock from its next holder."""
+        caller = Owner()
+        hold = self._find(lambda each: each.is_callers() or each.owner.continues_in(caller))
+        if hold is not None:
+            return hold
+        self._expired -= 1
+        if (other := self._find(lambda each: each.mutex() is self)) is not None:
+            other.expects_release = False  # If this was its release, all later ones would fail too.
+        raise LockLost(
+            f"the lock {self.name!r} was lost one TTL after the thread or task that acquired it "
+            "had ended: another client may have held it since"
+        )
 
 
 class Decorator:

@@ -9,7 +9,7 @@ import quorumlock
 
 broker = f"redis+socket://{os.environ['BROKER']}"
 app = celery.Celery("tasks", broker=broker, backend=broker)
-locks = quorumlock.connect(node_timeout=5)
+locks = quorumlock.connect()
 
 
 @app.task(name="encode")
