@@ -42,14 +42,16 @@ class Servers {
   }
 }
 
-let servers, locks
+let servers, locks, patient
 before(async () => {
   servers = await new Servers().start()
   process.env.QUORUMLOCK_NODES = servers.uris
-  locks = connect(servers.uris, { nodeTimeout: 5000 }) // A busy machine is slow.
+  locks = connect(servers.uris)
+  patient = connect(servers.uris, { nodeTimeout: 5000 }) // For short TTLs: one second would leave a reply only 50 ms.
 })
 after(async () => {
   await locks.close()
+  await patient.close()
   await servers.stop()
 })
 
@@ -171,25 +173,25 @@ for (const scenario of scenarios) test(scenario.name, () => play(scenario))
 // ---- locks in blocks ----
 
 test('using() returns the result, renews the lock and releases it', async () => {
-  const result = await locks.using('using', { ttl: 1000 }, async (lock) => {
+  const result = await patient.using('using', { ttl: 1000 }, async (lock) => {
     await sleep(1500)
     assert(lock.held)
     return 7
   })
   assert.equal(result, 7)
-  await locks.using('using', { ttl: 1000, renew: undefined }, () => sleep(1100))
-  assert.equal(await locks.using('using', (lock) => lock.name), 'using')
+  await patient.using('using', { ttl: 1000, renew: undefined }, () => sleep(1100))
+  assert.equal(await patient.using('using', (lock) => lock.name), 'using')
   await gone('using')
 })
 
 test('using() throws `lost` if the lock was lost, but an error of the function first', async () => {
   const lose = () => servers.send('DEL lose')
-  await assert.rejects(locks.using('lose', lose), code('lost'))
+  await assert.rejects(patient.using('lose', lose), code('lost'))
   const mine = new Error('mine')
-  await assert.rejects(locks.using('lose', async () => { await lose(); throw mine }), mine)
-  await assert.rejects(locks.using('lose', async () => { throw mine }), mine)
+  await assert.rejects(patient.using('lose', async () => { await lose(); throw mine }), mine)
+  await assert.rejects(patient.using('lose', async () => { throw mine }), mine)
   await gone('lose')
-  await assert.rejects(locks.using('lose', { ttl: 300, wait: 20_000, renew: false }, () => sleep(400)), code('lost'))
+  await assert.rejects(patient.using('lose', { ttl: 300, wait: 20_000, renew: false }, () => sleep(400)), code('lost'))
   const own = connect()
   await assert.rejects(own.using('lose', () => own.close()), code('closed'))
 })
@@ -206,10 +208,10 @@ test('a disposed lock is released once, and a lost one is an error', async () =>
 })
 
 test('the signal of a lost lock has the reason', async () => {
-  const lock = await locks.acquire('signal', { ttl: 300, wait: 20_000 })
+  const lock = await patient.acquire('signal', { ttl: 300, wait: 20_000 })
   if (!lock.signal.aborted) await once(lock.signal, 'abort')
   code('lost')(lock.signal.reason)
-  const released = await locks.acquire('signal', { ttl: 1000, wait: 20_000 })
+  const released = await patient.acquire('signal', { ttl: 1000, wait: 20_000 })
   const { signal } = released
   await released.release()
   await sleep(1100)
@@ -235,12 +237,12 @@ test('once() waits for a run on another machine, even if `wait` is undefined', a
 })
 
 test('once() passes the lock to a job that takes it, and reports its loss', async () => {
-  await assert.rejects(locks.once('job lock', 60_000, async ({ fence, signal }) => {
+  await assert.rejects(patient.once('job lock', 60_000, async ({ fence, signal }) => {
     assert(fence > 0)
     await servers.send('DEL "job lock"')
     await sleep(30_000, null, { signal })
   }, { ttl: 1000 }), (error) => code('lost')(error.cause))
-  const { ran } = await locks.once('job lock', 60_000, (day = 'today') => assert.equal(day, 'today'))
+  const { ran } = await patient.once('job lock', 60_000, (day = 'today') => assert.equal(day, 'today'))
   assert(ran)
 })
 
@@ -378,7 +380,7 @@ test('work that goes on after the release, and events that do not exist, warn', 
     "await locks.using('a', () => Promise.all([1])); locks.on('error', () => {}).elect('a').on('elected', () => {})": /^$/,
   }
   for (const [code, words] of Object.entries(cases)) {
-    const { stderr } = await run(`const locks = connect('memory:', { nodeTimeout: 20_000 }); ${code}; await locks.close()`)
+    const { stderr } = await run(`const locks = connect('memory:'); ${code}; await locks.close()`)
     assert.match(stderr, words, code)
   }
 })
@@ -427,7 +429,7 @@ test('options and functions that cannot work are refused', async () => {
 })
 
 test('several locks follow renew: false', async () => {
-  const lock = await locks.acquire(['renew 1', 'renew 2'], { ttl: 1000, renew: false })
+  const lock = await patient.acquire(['renew 1', 'renew 2'], { ttl: 1000, renew: false })
   await eventually(() => !lock.held)
 })
 
@@ -464,7 +466,7 @@ test('with a prefix, redis-semaphore and this library respect each other', async
   const { RedlockMutex } = await import('redis-semaphore')
   const { Redis } = await import('ioredis')
   const clients = servers.sockets.map((socket) => new Redis(socket))
-  const ours = connect(servers.uris, { prefix: 'mutex:', nodeTimeout: 5000 })
+  const ours = connect(servers.uris, { prefix: 'mutex:' })
   const theirs = new RedlockMutex(clients, 'shared', { acquireAttemptsLimit: 1 })
   try {
     await theirs.acquire()
@@ -481,18 +483,18 @@ test('with a prefix, redis-semaphore and this library respect each other', async
 
 test('a waived quarantine is printed once by default', async () => {
   const own = await new Servers().start()
-  const { stderr } = await run(`const locks = connect('${own.uris}', { nodeTimeout: 5000 })
+  const { stderr } = await run(`const locks = connect('${own.uris}')
     for (const name of 'abc') await locks.using(name, () => {})`).finally(() => own.stop())
   assert.equal(stderr.match(/LockWarning: .*restartGuard/g).length, 1)
 })
 
 test('a dead server and a broken lock are events, and are counted', async () => {
   const own = await new Servers().start()
-  const service = connect(own.uris, { nodeTimeout: 5000 })
+  const service = connect(own.uris)
   const log = []
   service.on('log', (event) => log.push(event))
   try {
-    const lock = await service.acquire('events', { ttl: 2000, renew: true })
+    const lock = await service.acquire('events', { ttl: 2000, wait: 20_000, renew: true })
     own.signal('SIGKILL', [2])
     const [down] = await Promise.all([once(service, 'serverDown'), eventually(() => log.length > 1)])
     assert.equal(down[0].name, own.sockets[2])
@@ -507,7 +509,7 @@ test('a dead server and a broken lock are events, and are counted', async () => 
 })
 
 test('one process leads at a time', async () => {
-  const first = locks.elect('leader', { ttl: 1000 })
+  const first = patient.elect('leader', { ttl: 1000 })
   const [term, signal] = await once(first, 'elected')
   assert(first.leads && first.term === term)
   const lost = once(first, 'lost')
@@ -515,7 +517,7 @@ test('one process leads at a time', async () => {
   await lost
   assert(signal.aborted)
   await eventually(() => first.term > term)
-  const [second, third] = [locks.elect('leader'), locks.elect('leader')]
+  const [second, third] = [patient.elect('leader'), patient.elect('leader')]
   await third.resign()
   assert.equal(second.leads, false)
   first.on('lost', assert.fail)
@@ -523,12 +525,12 @@ test('one process leads at a time', async () => {
   assert(second.leads && !first.leads)
   await second.resign()
   await gone('leader')
-  const [error] = await once(locks.elect('leader', { ttl: 90_000_000 }), 'error')
+  const [error] = await once(patient.elect('leader', { ttl: 90_000_000 }), 'error')
   assert.match(error.message, /ttl/)
 })
 
 test('the end of a term aborts an async listener, which is no failure', async () => {
-  const election = locks.elect('aborted', { ttl: 2000 })
+  const election = patient.elect('aborted', { ttl: 2000 })
   let terms = 0
   election.on('elected', (term, signal) => sleep(60_000, terms++, { signal }))
   await eventually(() => terms > 0)
@@ -632,11 +634,11 @@ test('a service needs file descriptors, and says so', async () => {
 test('a forgotten lock is neither released nor renewed, and there is a warning', async () => {
   const { stdout } = await run(`
     const { setTimeout: sleep } = require('node:timers/promises')
-    const locks = connect(process.env.QUORUMLOCK_NODES, { nodeTimeout: 5000 })
+    const locks = connect(process.env.QUORUMLOCK_NODES)
     let warning
     process.on('warning', (w) => { if (w.code === 'QUORUMLOCK_FORGOTTEN') warning = w })
     const asked = performance.now()
-    await locks.acquire('forgotten', { ttl: 2000, renew: true }).then(() => {})
+    await locks.acquire('forgotten', { ttl: 2000, wait: 20_000, renew: true }).then(() => {})
     for (; !warning; await sleep(10)) gc()
     await locks.acquire('forgotten', { wait: 20_000 })
     console.log(performance.now() - asked > 1900, warning.message)`, '--expose-gc')
@@ -702,7 +704,8 @@ test('the examples in README.md fit the types and run, also with work that throw
   const polyfill = 'data:text/javascript,Symbol.asyncDispose??=Symbol.for("Symbol.asyncDispose")'
   const outputs = []
   for (const name of names) {
-    const { stdout } = await execute(process.execPath, ['--import', polyfill, `${name}.mjs`])
+    const { stdout, stderr } = await execute(process.execPath, ['--import', polyfill, `${name}.mjs`])
+    assert.doesNotMatch(stderr, /QUORUMLOCK_(?!WARNING)/, name) // That one is about the new servers.
     outputs.push(stdout)
     await checkFailingWork(name)
   }
