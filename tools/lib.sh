@@ -27,6 +27,11 @@ export JOBS
 TEST_JOBS=$((JOBS < 8 ? 2 * JOBS : 16))
 # The tests choose their own servers and settings.
 unset "${!QUORUMLOCK_@}"
+# The tests make their own environments, with a pip that has --python. An active one may lack it, as those of uv do.
+if [ -n "${VIRTUAL_ENV:-}" ] && [[ $(python3 -m pip --help 2>/dev/null) != *'--python '* ]]; then
+    PATH=${PATH//"$VIRTUAL_ENV/bin:"/}
+    unset VIRTUAL_ENV
+fi
 # Clones of this project in other folders share what ccache keeps.
 export CCACHE_BASEDIR=$ROOT CCACHE_NOHASHDIR=1
 PASSED=0
@@ -90,7 +95,7 @@ BUILD_PACKAGES=(g++ cmake ninja-build pkg-config ccache libuv1-dev libhiredis-de
     redis-server python3)
 # shellcheck disable=SC2034
 {
-    TEST_PACKAGES=("${BUILD_PACKAGES[@]}" iproute2 python3-pip)
+    TEST_PACKAGES=("${BUILD_PACKAGES[@]}" iproute2 openssl python3-pip)
     # tools/test runs the entries of ctest with these labels, except those that need Dapr or take long.
     # .ci/run runs all others.
     EVERYDAY_LABELS='^(unit|conformance|integration|sim)$'
