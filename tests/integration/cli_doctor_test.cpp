@@ -162,13 +162,8 @@ TEST_F(CliDoctor, a_server_of_a_cluster) {
 
 TEST_F(CliDoctor, a_sentinel_gets_one_line) {
     forget_first_start();
-    const TempDir dir;
-    const std::uint16_t port = free_port();
-    const std::string config =
-        dir.write("sentinel.conf", "port " + std::to_string(port) + "\nbind 127.0.0.1\n");
-    const Process sentinel({"redis-server", config, "--sentinel"});
-    const std::string label = "127.0.0.1:" + std::to_string(port);
-    ASSERT_TRUE(eventually([&] { return RespClient(port).connected(); }));
+    const RedisServer sentinel({.sentinel = true});
+    const std::string label = sentinel.label();
     const CliEnd end = doctor(with("redis://" + label));
     EXPECT_EQ(end.how, "exit code 2");
     EXPECT_THAT(complaints(end), ElementsAre("role " + label));

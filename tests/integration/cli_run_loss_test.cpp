@@ -1,8 +1,10 @@
 // run with real servers: releases the lock at the end, and ends the command if the lock is lost.
+// A TTL of 10 s is the shortest with the usual time limit for replies. The tests `RenewalWait` and
+// `service_outage` have the rules about time.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <thread>
+#include <chrono>
 
 #include "tests/integration/cli_program.h"
 #include "tests/integration/five_redis.h"
@@ -11,7 +13,6 @@
 namespace quorumlock::testing {
 namespace {
 
-using std::chrono::milliseconds;
 using ::testing::HasSubstr;
 
 class CliRunLoss : public FiveRedis {
@@ -23,6 +24,17 @@ class CliRunLoss : public FiveRedis {
         flags.insert(flags.end(), {"--", "sh", "-c", script});
         return cli_argv(flags);
     }
+    /// A script that runs until finish(), and then exits with 4.
+    std::string until_finished() const {
+        return "echo ready; until [ -e " + dir_.file("end") + " ]; do sleep 0.05; done; exit 4";
+    }
+    CliEnd finish(Process& process) const {
+        dir_.write("end", "");
+        return end_of(process);
+    }
+    long ms_left() { return std::stol(server(0).command({"PTTL", "x"})); }
+
+    const TempDir dir_;
 };
 
 TEST_F(CliRunLoss, holds_while_the_command_runs_and_releases_before_it_exits) {
@@ -43,9 +55,9 @@ TEST_F(CliRunLoss, holds_while_the_command_runs_and_releases_before_it_exits) {
 }
 
 TEST_F(CliRunLoss, proven_loss_ends_the_command_at_once) {
-    Process process(run_sh("trap 'echo asked; exit 0' TERM; echo ready; sleep 60 & wait",
-                           {"--ttl", "3s", "--node-timeout", "1s", "--kill-after", "1500ms"}),
-                    cli_options());
+    Process process(
+        run_sh("trap 'echo asked; exit 0' TERM; echo ready; sleep 60 & wait", {"--ttl", "10s"}),
+        cli_options());
     ASSERT_TRUE(process.wait_for_out("ready"));
     ASSERT_TRUE(eventually([&] { return holding("x") == kNodes; }));
     for (int i = 0; i < 3; ++i) server(i).command({"DEL", "x"});
@@ -61,9 +73,9 @@ TEST_F(CliRunLoss, proven_loss_ends_the_command_at_once) {
 }
 
 TEST_F(CliRunLoss, a_command_that_ignores_sigterm_is_killed_by_the_end_of_the_lease) {
-    Process process(run_sh("trap '' TERM; echo self $$; while :; do sleep 1; done",
-                           {"--ttl", "2s", "--wait", "20s", "--kill-after", "500ms", "--json"}),
-                    cli_options());
+    Process process(
+        run_sh("trap '' TERM; echo self $$; while :; do sleep 1; done", {"--ttl", "10s", "--json"}),
+        cli_options());
     const pid_t self = pid_from(process, "self ");
     ASSERT_GT(self, 0);
     for (int i = 0; i < 3; ++i) server(i).freeze();
@@ -81,49 +93,49 @@ TEST_F(CliRunLoss, a_command_that_ignores_sigterm_is_killed_by_the_end_of_the_le
     EXPECT_TRUE(is_gone(self));
 }
 
-TEST_F(CliRunLoss, a_lease_that_is_short_after_a_stop_of_run_is_renewed) {
-    Process process(run_sh("echo ready; sleep 4; exit 5", {"--ttl", "6s", "--kill-after", "3s"}),
-                    cli_options());
+TEST_F(CliRunLoss, a_renewal_that_falls_into_a_pause_of_run_is_made_up_for) {
+    Process process(run_sh(until_finished(), {"--ttl", "10s"}), cli_options());
     ASSERT_TRUE(process.wait_for_out("ready"));
+    ASSERT_TRUE(eventually([&] { return holding("x") == kNodes; }));
     process.signal(SIGSTOP);
-    std::this_thread::sleep_for(milliseconds(3300));  // Later than 3 s, and far from 6 s.
-    for (int i = 0; i < kNodes; ++i) server(i).freeze();
+    EXPECT_TRUE(eventually([&] { return ms_left() < 6000; }));
     process.signal(SIGCONT);
-    std::this_thread::sleep_for(milliseconds(50));  // The renewal takes a moment.
-    for (int i = 0; i < kNodes; ++i) server(i).resume();
-    const CliEnd end = end_of(process);
-    EXPECT_EQ(end.how, "exit code 5") << end.err;
+    EXPECT_TRUE(eventually([&] { return ms_left() > 6000; }));
+    const CliEnd end = finish(process);
+    EXPECT_EQ(end.how, "exit code 4") << end.err;
 }
 
-TEST_F(CliRunLoss, an_outage_of_a_third_of_the_ttl_does_not_end_the_job) {
+TEST_F(CliRunLoss, an_outage_during_a_renewal_does_not_end_the_job) {
     FaultProxy proxy(server(0).port());
-    Process process(cli_argv({"run", "x", "--nodes", proxy.uri(), "--ttl", "6s", "--", "sh", "-c",
-                              "echo ready; sleep 5"}),
+    Process process(cli_argv({"run", "x", "--nodes", proxy.uri(), "--ttl", "10s", "--", "sh", "-c",
+                              until_finished()}),
                     cli_options());
     ASSERT_TRUE(process.wait_for_out("ready"));
-    std::this_thread::sleep_for(milliseconds(1600));  // Just before the first renewal.
     proxy.set(Fault::reset);
-    std::this_thread::sleep_for(milliseconds(2000));
+    EXPECT_TRUE(eventually([&] { return ms_left() < 6000; }));
     proxy.set(Fault::none);
-    const CliEnd end = end_of(process);
-    EXPECT_EQ(end.how, "exit code 0") << end.err;
+    EXPECT_TRUE(eventually([&] { return ms_left() > 6000; }));
+    const CliEnd end = finish(process);
+    EXPECT_EQ(end.how, "exit code 4") << end.err;
 }
 
 TEST_F(CliRunLoss, renewal_survives_two_frozen_nodes) {
-    Process process(run_sh("echo ready; sleep 3; exit 4", {"--ttl", "2s", "--wait", "20s"}),
-                    cli_options());
+    Process process(run_sh(until_finished(), {"--ttl", "10s"}), cli_options());
     ASSERT_TRUE(process.wait_for_out("ready"));
+    ASSERT_TRUE(eventually([&] { return holding("x") == kNodes; }));
     for (int i = 0; i < 2; ++i) server(i).freeze();
-    const CliEnd end = end_of(process);
+    EXPECT_FALSE(process.wait(std::chrono::seconds(10)));
+    const CliEnd end = finish(process);
     for (int i = 0; i < 2; ++i) server(i).resume();
     EXPECT_EQ(end.how, "exit code 4") << end.err;
 }
 
 TEST_F(CliRunLoss, a_lock_that_is_found_gone_at_the_end_is_a_lost_one) {
-    Process process(run_sh("echo ready; sleep 0.5", {"--ttl", "30s"}), cli_options());
+    Process process(run_sh(until_finished(), {}), cli_options());
     ASSERT_TRUE(process.wait_for_out("ready"));
+    ASSERT_TRUE(eventually([&] { return holding("x") == kNodes; }));
     for (int i = 0; i < kNodes; ++i) server(i).command({"SET", "x", "stranger"});
-    const CliEnd end = end_of(process);
+    const CliEnd end = finish(process);
     EXPECT_EQ(end.how, "exit code 74");
     EXPECT_THAT(end.err, HasSubstr("lost while the command ran"));
     EXPECT_EQ(holding("x"), kNodes);

@@ -53,9 +53,6 @@ TEST_F(TlsTest, a_cluster_is_reached_over_tls) {
 TEST_F(TlsTest, a_primary_needs_a_certificate_for_the_host_that_its_sentinel_names) {
     RedisServer& right = add(tls(files_));
     RedisServer& wrong = add(tls(authority_.issue("other", {.names = "DNS:redis.example"})));
-    const TempDir dir;
-    dir.write("sentinel", "#!/bin/sh\nexec redis-server \"$@\" --sentinel\n");
-    std::filesystem::permissions(dir.file("sentinel"), std::filesystem::perms::owner_all);
     const auto monitor = [](const std::string& name, const RedisServer& primary) {
         return "sentinel monitor " + name + " 127.0.0.1 " + std::to_string(primary.tls_port()) +
                " 1";
@@ -63,7 +60,7 @@ TEST_F(TlsTest, a_primary_needs_a_certificate_for_the_host_that_its_sentinel_nam
     const RedisServer sentinel(
         {.config = {"tls-replication yes", monitor("right", right), monitor("wrong", wrong)},
          .tls = tls(files_),
-         .program = dir.file("sentinel")});
+         .sentinel = true});
     const std::string base = "rediss+sentinel://" + sentinel.label();
     LockService service = service_on({base + "/right?" + ca()});
     EXPECT_TRUE(is_ok(service.try_acquire("r").get()));

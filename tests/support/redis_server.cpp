@@ -68,7 +68,7 @@ std::string log_of(const TempDir& dir) {
 
 /// Only async-signal-safe calls are allowed between fork and exec, because other threads may be
 /// running.
-pid_t run(const char* program, const char* config, const char* output) {
+pid_t run(const char* program, const char* config, bool sentinel, const char* output) {
     const pid_t parent = ::getpid();
     const pid_t child = ::fork();
     if (child != 0) return child;
@@ -83,7 +83,8 @@ pid_t run(const char* program, const char* config, const char* output) {
     ::dup2(in, 0);
     ::dup2(out, 1);
     ::dup2(out, 2);
-    ::execlp(program, program, config, static_cast<char*>(nullptr));
+    ::execlp(program, program, config, sentinel ? "--sentinel" : nullptr,
+             static_cast<char*>(nullptr));
     ::_exit(127);
 }
 
@@ -115,7 +116,7 @@ bool RedisServer::launch() {
     if (options_.tls) text += tls_configuration(*options_.tls, tls_port_);
     const std::string config = dir_.write("redis.conf", text);
     const std::string output = dir_.file("log");
-    pid_ = run(options_.program.c_str(), config.c_str(), output.c_str());
+    pid_ = run(options_.program.c_str(), config.c_str(), options_.sentinel, output.c_str());
     if (pid_ < 0) give_up("RedisServer: fork failed");
     return wait_until_it_answers();
 }

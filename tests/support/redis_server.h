@@ -36,6 +36,8 @@ struct RedisOptions {
     std::optional<RedisTls> tls{};
     /// The program, for example "valkey-server" if that is installed (see RedisServer::available).
     std::string program = "redis-server";
+    /// Start as a Sentinel.
+    bool sentinel = false;
 };
 
 /// Not thread-safe. The server gets SIGKILL when the thread that started it ends, so start servers

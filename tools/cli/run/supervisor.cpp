@@ -235,10 +235,6 @@ Instant Supervisor::validity_end() const {
     return end;
 }
 
-Instant Supervisor::short_from() const {
-    return lease_end_ - options_.kill_after - options_.kill_after / 4;
-}
-
 void Supervisor::watch_lock(Instant now) {
     if (held()) {
         lease_end_ = validity_end();
@@ -250,15 +246,7 @@ void Supervisor::watch_lock(Instant now) {
                  std::min(lease_end_, now + options_.kill_after));
             return;
         }
-        if (now < short_from()) {
-            renewal_due_ = Instant::max();
-            return;
-        }
-        // If this program was paused until now, a renewal still gets a moment.
-        const Nanos moment = std::min(options_.kill_after / 4, (lease_end_ - now) / 2);
-        renewal_due_ =
-            std::min(renewal_due_, std::max(lease_end_ - options_.kill_after, now + moment));
-        if (now < renewal_due_) return;
+        if (!renewal_wait_.is_over(now, lease_end_)) return;
         // No renewal has succeeded (rule E6). The command has the rest of the lease to end.
         const auto left = std::chrono::ceil<milliseconds>(lease_end_ - now);
         lose("the lock cannot be renewed, and expires in " + format_duration(left), true, now,
@@ -335,7 +323,7 @@ Instant Supervisor::next_deadline(Instant now) const {
     if (ending_.lock_lost) return next;
     // Wake up after a quarter of the lease, so that the guard learns of renewals in good time.
     const Instant refresh = now + std::max((lease_end_ - now) / 4, Nanos(milliseconds(1)));
-    const Instant look = renewal_due_ < Instant::max() ? renewal_due_ : short_from();
+    const Instant look = renewal_wait_.next_look(lease_end_);
     return std::min({next, refresh, hold_end_, look});
 }
 

@@ -15,6 +15,7 @@
 #include "tools/cli/run/health_check.h"
 #include "tools/cli/run/processes.h"
 #include "tools/cli/run/relay.h"
+#include "tools/cli/run/renewal_wait.h"
 #include "tools/cli/run/terminal.h"
 
 namespace quorumlock::cli {
@@ -84,7 +85,6 @@ class Supervisor {
     void watch_health(Instant now);
     void watch_lock(Instant now);
     Instant validity_end() const;  ///< Of the lock that ends first.
-    Instant short_from() const;    ///< When a renewal should have come, shortly before it is due.
     void lose(const std::string& why, bool ask_servers, Instant now, Instant kill_at);
     void terminate(Instant kill_at);
     void enforce(Instant now);
@@ -104,11 +104,11 @@ class Supervisor {
     Phase phase_ = Phase::running;
     Instant hold_end_ = Instant::max();  ///< When --max-hold is over.
     Instant kill_at_{}, give_up_at_{};
-    Instant name_at_ = Instant::max();      ///< When to name what the command left running.
-    Instant look_at_ = Instant::max();      ///< When to call look_at_leftovers().
-    Instant lease_end_{};                   ///< The last one known while the lock was held.
-    Instant renewal_due_ = Instant::max();  ///< Set while the lease is short.
-    std::optional<int> status_;             ///< The command's, once it has ended.
+    Instant name_at_ = Instant::max();  ///< When to name what the command left running.
+    Instant look_at_ = Instant::max();  ///< When to call look_at_leftovers().
+    Instant lease_end_{};               ///< The last one known while the lock was held.
+    RenewalWait renewal_wait_{options_.kill_after};
+    std::optional<int> status_;  ///< The command's, once it has ended.
     Ending ending_;
     bool asked_to_end_ = false;  ///< By a signal to us, or by Ctrl-C.
     bool unstoppable_named_ = false;
