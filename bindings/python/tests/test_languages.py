@@ -10,9 +10,19 @@ import quorumlock
 
 ROOT = pathlib.Path(__file__).parents[3]
 PAGE = (ROOT / "docs/reference/languages.md").read_text()
+
+
+def row_of_alike(name):
+    camel = re.sub(r"_(\w)", lambda found: found[1].upper(), name)
+    return [f"`{each}`" for each in (name, f"ql_{name}" if "(" in name else name, name, camel)]
+
+
 TABLES = {
     name: [[cell.strip() for cell in row.split("|")[1:-1]] for row in rows.splitlines()]
-    for name, rows in re.findall(r"^\| `(\w+)` \| C \|.*\n.*\n((?:\|.*\n)+)", PAGE, re.MULTILINE)
+    + [row_of_alike(each) for each in re.findall(r"`(.*?)`", alike)]
+    for name, rows, alike in re.findall(
+        r"^\| `(\w+)` \| C \|.*\n.*\n((?:\|.*\n)+)(\nAlike: (?:.+\n)+)?", PAGE, re.MULTILINE
+    )
 }
 ONLY_CXX = {"nodes", "record_run()", "stats()", "node_count()", "nodes()"}
 
