@@ -92,5 +92,6 @@ nav:
       - internals/threat-model.md
       - internals/testing.md
       - internals/performance.md
+      - internals/contention.md
       - internals/peers.md
       - internals/dapr.md
