@@ -212,6 +212,8 @@ class NodeEvents {
     virtual void on_wake_refused(int /*index*/, const Cause& /*why*/) {}
     /// The server's restart record after Node::update_record().
     virtual void on_record(int /*index*/, std::span<const RecordEntry> /*record*/) {}
+    /// The server has replied to a step that was given up, or to an undo. Only metrics use this.
+    virtual void on_late_reply(int /*index*/, Nanos /*round_trip*/) {}
     [[deprecated("use on_handshake")]] Admission on_greeting(int index, const Greeter& greeter) {
         Admission admission = on_handshake(index, {.run_id = greeter.run_id,
                                                    .started = greeter.started,

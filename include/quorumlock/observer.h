@@ -44,8 +44,10 @@ struct AcquireEvent : ObservedEvent {
         bool by_handoff = false;  ///< A release in this service passed the lock on to it.
         [[deprecated("use by_handoff")]] bool handed_over;
     };
-    int attempts = 0;     ///< 0 if it ended before any server was asked.
-    std::string cause{};  ///< Why it failed, in one line. Empty if it did not.
+    int attempts = 0;      ///< 0 if it ended before any server was asked.
+    std::string cause{};   ///< Why it failed, in one line. Empty if it did not.
+    Nanos wait{0};         ///< AcquireOptions::wait.
+    bool standby = false;  ///< It is for an election or a job, so a long wait is normal.
 };
 /// An extension has ended.
 struct ExtendEvent : ObservedEvent {
@@ -77,12 +79,30 @@ struct HoldEvent : ObservedEvent {
 };
 
 /// A server has replied, or did not reply in time (`unknown`). `duration` is the round trip.
-/// Replies that no longer matter are not reported.
+/// A reply that no longer matters is a LateReplyEvent instead.
 struct NodeAnswerEvent : ObservedEvent {
     std::string_view node;              ///< Its name. Never contains a password.
     NodeStep step = NodeStep::acquire;  ///< `acquire` to `release`, or `swap`: steps with a vote.
     NodeVote vote = NodeVote::unknown;
     std::string cause{};  ///< Why the vote is `failed` or `unknown`, in one line. Otherwise empty.
+};
+
+/// A server has sent a reply that nobody waited for, for example because the others had decided the
+/// call. `duration` is the round trip. `resource` is empty.
+struct LateReplyEvent : ObservedEvent {
+    std::string_view node;  ///< Its name. Never contains a password.
+};
+
+enum class ElectionStep : std::uint8_t {
+    stood,       ///< It waits for a term.
+    elected,     ///< Its wait has ended, and it leads.
+    withdrew,    ///< Its wait has ended without a term. `error` says why.
+    term_ended,  ///< It no longer leads. `error` is `lost` if it did not choose that.
+};
+
+/// A candidate of this service has changed its role in the election `resource`.
+struct ElectionEvent : ObservedEvent {
+    ElectionStep step = ElectionStep::stood;
 };
 
 /// NamedLocks::execute() has ended. If there is an `error`, its function did not run.
@@ -101,6 +121,12 @@ struct Gauges {
     std::size_t waiting = 0;       ///< Acquires that have not ended.
     std::size_t undo_pending = 0;  ///< Releases that a server has not confirmed yet.
     std::size_t quarantined = 0;   ///< Servers that grant no new locks because they have restarted.
+    std::size_t nodes = 0;         ///< All servers.
+    /// Servers that are connected, reply, are not quarantined, and have not just refused to write.
+    std::size_t ready = 0;
+    std::size_t quorum = 0;  ///< A new lock needs this many of them.
+    /// The age of the oldest open acquire, in whole seconds. Elections and jobs don't count.
+    Nanos oldest_wait{0};
 
     bool operator==(const Gauges&) const = default;
 };
@@ -124,8 +150,10 @@ class Observer {
     virtual void on_notice(const NoticeEvent&) {}
     virtual void on_gauges(const Gauges&) {}
     /// This many events were dropped because 16,384 were waiting: the observer is too slow. The
-    /// loss of a lock is never dropped for this reason.
+    /// loss of a lock and the steps of an election are never dropped for this reason.
     virtual void on_dropped(std::size_t) {}
+    virtual void on_late_reply(const LateReplyEvent&) {}
+    virtual void on_election(const ElectionEvent&) {}
 };
 
 /// Combines several observers. They are called in the order of the vector. Null ones are left out.
@@ -146,6 +174,8 @@ class Observers final : public Observer {
     void on_notice(const NoticeEvent& event) override;
     void on_gauges(const Gauges& gauges) override;
     void on_dropped(std::size_t count) override;
+    void on_late_reply(const LateReplyEvent& event) override;
+    void on_election(const ElectionEvent& event) override;
 
   private:
     std::vector<std::shared_ptr<Observer>> observers_;

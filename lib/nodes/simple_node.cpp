@@ -53,6 +53,7 @@ struct SimpleNode::Open {
     Token token;
     bool held_back = false;                  ///< Not performed yet; see must_wait().
     std::shared_ptr<PendingUndo> undo = {};  ///< release: the undo that it completes.
+    Instant performed{};
 };
 
 /// A key that has to be released, by an undo or because its holder asked for it.
@@ -190,6 +191,7 @@ void SimpleNode::start_or_hold(Open& open) {
     ask.resource = open.resource;
     ask.note = open.note;
     ask.token = &open.token;
+    open.performed = loop_->now();
     perform(ask, Reply(loop_, *this, open.ticket));
 }
 
@@ -205,6 +207,8 @@ void SimpleNode::replied(Ticket ticket, const Answer& answer) {
     if (at == open_.end()) return;
     const Open open = std::move(*at);
     open_.erase(at);
+    if (open.to == nullptr && has_an_answer(answer.vote))
+        events_->on_late_reply(index_, loop_->now() - open.performed);
     if (open.to != nullptr) open.to->on_answer(open.tag, answer);
     if (open.undo != nullptr) {
         if (has_an_answer(answer.vote)) {

@@ -44,6 +44,7 @@ std::string text_of(const Holder& holder);
 /// What one node answered in the current round. Kept for the error report.
 struct NodeReply {
     nodes::Ticket ticket = 0;
+    Instant asked_at{};  ///< Only for the observer. A round may ask its nodes at different times.
     nodes::Step step = nodes::Step::acquire;
     NodeVote vote = NodeVote::unknown;
     bool answered = false;

@@ -54,6 +54,8 @@ using Histograms = Metric<Histogram>;
 
 struct Figures {
     Numbers acquires{"quorumlock.acquires", "{acquire}", "Acquires that ended, by outcome."};
+    Numbers waits{"quorumlock.waits", "{acquire}",
+                  "Acquires with a wait that ended, by outcome, without elections and jobs."};
     Numbers extends{"quorumlock.extends", "{extension}", "Extensions that ended, by outcome."};
     Numbers releases{"quorumlock.releases", "{release}", "Releases that ended, by outcome."};
     Numbers breaks{"quorumlock.breaks", "{lock}", "Locks broken by an operator, by outcome."};
@@ -66,7 +68,8 @@ struct Figures {
                     {{Labels{}, 0}}};
 
     Histograms acquire{"quorumlock.acquire", "s", "Time from the start of an acquire to its end."};
-    Histograms wait{"quorumlock.wait", "s", "Time before an acquire's last attempt."};
+    Histograms wait{"quorumlock.wait", "s",
+                    "Time before an acquire's last attempt, without elections and jobs."};
     Histograms hold{"quorumlock.hold", "s", "Time for which a lock was held."};
     Histograms round_trip{"quorumlock.node.round_trip", "s", "Time to a node's answer."};
 
@@ -80,18 +83,29 @@ struct Figures {
                         "{node}",
                         "Nodes that grant no new locks because they have restarted.",
                         {{Labels{}, 0}}};
+    Numbers nodes{"quorumlock.nodes", "{node}", "Configured nodes.", {{Labels{}, 0}}};
+    Numbers ready{
+        "quorumlock.nodes.ready", "{node}", "Nodes that can grant a lock now.", {{Labels{}, 0}}};
+    Numbers quorum{"quorumlock.quorum", "{node}", "Nodes that a lock needs.", {{Labels{}, 0}}};
+    Numbers oldest_wait{"quorumlock.oldest_wait",
+                        "s",
+                        "Age of the oldest acquire in progress, without elections and jobs.",
+                        {{Labels{}, 0}}};
+    Numbers leader{"quorumlock.leader", "{leader}",
+                   "1 while this process leads the election, 0 while it is a candidate."};
 
     /// Calls `write` with each metric and its type: "counter", "histogram" or "gauge".
     template <class Write>
     void each(Write&& write) const {
-        for (const Numbers* one :
-             {&acquires, &extends, &releases, &breaks, &holds, &executes, &answers, &dropped}) {
+        for (const Numbers* one : {&acquires, &waits, &extends, &releases, &breaks, &holds,
+                                   &executes, &answers, &dropped}) {
             write(*one, "counter");
         }
         for (const Histograms* one : {&acquire, &wait, &hold, &round_trip}) {
             write(*one, "histogram");
         }
-        for (const Numbers* one : {&held, &waiting, &undo_pending, &quarantined}) {
+        for (const Numbers* one : {&held, &waiting, &undo_pending, &quarantined, &nodes, &ready,
+                                   &quorum, &oldest_wait, &leader}) {
             write(*one, "gauge");
         }
     }

@@ -45,5 +45,11 @@ void Observers::on_gauges(const Gauges& gauges) {
 void Observers::on_dropped(std::size_t count) {
     for (const auto& one : observers_) one->on_dropped(count);
 }
+void Observers::on_late_reply(const LateReplyEvent& event) {
+    for (const auto& one : observers_) one->on_late_reply(event);
+}
+void Observers::on_election(const ElectionEvent& event) {
+    for (const auto& one : observers_) one->on_election(event);
+}
 
 }  // namespace quorumlock

@@ -437,6 +437,12 @@ void OtlpExporter::on_gauges(const Gauges& gauges) {
     state_->observe(&Observer::on_gauges, gauges);
 }
 void OtlpExporter::on_dropped(std::size_t count) { state_->observe(&Observer::on_dropped, count); }
+void OtlpExporter::on_late_reply(const LateReplyEvent& event) {
+    state_->observe(&Observer::on_late_reply, event);
+}
+void OtlpExporter::on_election(const ElectionEvent& event) {
+    state_->observe(&Observer::on_election, event);
+}
 void OtlpExporter::on_span(const Span& span) { state_->add(span); }
 
 }  // namespace quorumlock

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <map>
 #include <mutex>
 #include <set>
 #include <utility>
@@ -93,10 +94,15 @@ void append(std::string& text, const std::string& name, const std::string& label
 }  // namespace
 
 struct PrometheusMetrics::State {
+    struct Candidates {
+        int standing = 0, leading = 0;
+    };
+
     MetricOptions options;
 
     std::mutex mutex;  // guards all below; not held while options.group is called
     std::set<std::string> groups;
+    std::map<Labels, Candidates> elections;
     Figures figures;
 
     std::string group_of(std::string_view resource) const {
@@ -113,6 +119,7 @@ struct PrometheusMetrics::State {
         figures.holds.series.try_emplace(with_outcome(hold_end_name(HoldEnd::lost), group));
         figures.executes.series.try_emplace(with_outcome("outlived", group));
         figures.breaks.series.try_emplace(with_outcome("ok", group));
+        figures.waits.series.try_emplace(with_outcome(errc_name(Errc::contended), group));
     }
     Labels labels(std::string_view outcome, std::string group) {
         if (!groups.contains(group)) {
@@ -155,9 +162,13 @@ std::string PrometheusMetrics::text() const {
 }
 
 void PrometheusMetrics::on_acquire(const AcquireEvent& event) {
-    state_->count(state_->figures.acquires, event.resource, outcome_of(event.error));
+    const std::string group = state_->group_of(event.resource);
     const std::lock_guard lock(state_->mutex);
+    const Labels labels = state_->labels(outcome_of(event.error), group);
+    ++state_->figures.acquires.series[labels];
     state_->figures.acquire.series[{}].add(event.duration);
+    if (event.standby) return;
+    if (event.wait > Nanos{0}) ++state_->figures.waits.series[labels];
     state_->figures.wait.series[{}].add(event.waited);
 }
 
@@ -195,6 +206,29 @@ void PrometheusMetrics::on_node_answer(const NodeAnswerEvent& event) {
     }
 }
 
+void PrometheusMetrics::on_late_reply(const LateReplyEvent& event) {
+    Labels node{{"node", printable(std::string(event.node))}};
+    const std::lock_guard lock(state_->mutex);
+    state_->figures.round_trip.series[std::move(node)].add(event.duration);
+}
+
+void PrometheusMetrics::on_election(const ElectionEvent& event) {
+    using enum ElectionStep;
+    const Labels name{{"name", printable(std::string(event.resource))}};
+    const std::lock_guard lock(state_->mutex);
+    auto& [standing, leading] = state_->elections[name];
+    if (event.step == stood) ++standing;
+    if (event.step == elected || event.step == withdrew) --standing;
+    if (event.step == elected) ++leading;
+    if (event.step == term_ended) --leading;
+    state_->figures.leader.series[name] = leading > 0 ? 1 : 0;
+    if (standing != 0 || leading != 0) return;
+    state_->elections.erase(name);
+    // Names may come and go. Only an election that has failed keeps its series, for the alert.
+    if (!event.error || event.error == Errc::cancelled || event.error == Errc::closed)
+        state_->figures.leader.series.erase(name);
+}
+
 void PrometheusMetrics::on_execute(const ExecuteEvent& event) {
     const char* outcome = event.error  ? errc_name(*event.error)
                           : !event.ran ? "contended"
@@ -209,6 +243,11 @@ void PrometheusMetrics::on_gauges(const Gauges& gauges) {
     state_->figures.waiting.series[{}] = gauges.waiting;
     state_->figures.undo_pending.series[{}] = gauges.undo_pending;
     state_->figures.quarantined.series[{}] = gauges.quarantined;
+    state_->figures.nodes.series[{}] = gauges.nodes;
+    state_->figures.ready.series[{}] = gauges.ready;
+    state_->figures.quorum.series[{}] = gauges.quorum;
+    state_->figures.oldest_wait.series[{}] =
+        static_cast<std::uint64_t>(gauges.oldest_wait / std::chrono::seconds(1));
 }
 
 void PrometheusMetrics::on_dropped(std::size_t count) {

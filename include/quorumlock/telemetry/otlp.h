@@ -110,6 +110,8 @@ class OtlpExporter final : public Observer, public Tracer {
     void on_execute(const ExecuteEvent& event) override;
     void on_gauges(const Gauges& gauges) override;
     void on_dropped(std::size_t count) override;
+    void on_late_reply(const LateReplyEvent& event) override;
+    void on_election(const ElectionEvent& event) override;
     /// Sends a span of your own, or one of a TracingObserver.
     void on_span(const Span& span) override;
 

@@ -33,11 +33,13 @@ using PrometheusOptions [[deprecated("use MetricOptions")]] = MetricOptions;
 /// Several services may share one object. Their counters are added up. The gauges are those of the
 /// service that reported last.
 ///
-///  - counters: quorumlock_{acquires,extends,releases,breaks,holds,executes}_total by `outcome`,
+///  - counters: quorumlock_{acquires,waits,extends,releases,breaks,holds,executes}_total by
+///  `outcome`,
 ///    quorumlock_node_answers_total by `node`, `step` and `vote`, quorumlock_dropped_events_total
 ///  - histograms, in seconds: quorumlock_{acquire,wait,hold}_seconds, and
 ///    quorumlock_node_round_trip_seconds by `node`
-///  - gauges: quorumlock_{held,waiting,undo_pending,quarantined}
+///  - gauges: quorumlock_{held,waiting,undo_pending,quarantined,nodes,nodes_ready,quorum},
+///    quorumlock_oldest_wait_seconds, and quorumlock_leader by `name`, which covers all services
 class PrometheusMetrics final : public Observer {
   public:
     explicit PrometheusMetrics(MetricOptions options = {});
@@ -55,6 +57,8 @@ class PrometheusMetrics final : public Observer {
     void on_execute(const ExecuteEvent& event) override;
     void on_gauges(const Gauges& gauges) override;
     void on_dropped(std::size_t count) override;
+    void on_late_reply(const LateReplyEvent& event) override;
+    void on_election(const ElectionEvent& event) override;
 
   private:
     friend class OtlpExporter;

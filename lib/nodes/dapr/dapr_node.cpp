@@ -328,6 +328,7 @@ std::unique_ptr<env::HttpCall> DaprNode::request(const std::string& target, cons
 }
 
 void DaprNode::send(Acquire& acquire) {
+    acquire.asker.sent = env_.event_now();
     acquire.call =
         request(lock_target_, dapr::lock_body(acquire.resource.view(), acquire.token, acquire.ttl),
                 acquire);
@@ -374,6 +375,8 @@ void DaprNode::on_lock(Acquire& acquire, const env::HttpAnswer& answer) {
     settle(acquire, reply.vote);
     send_undos();
     send_waiting();
+    if (acquire.asker.to == nullptr && reply.vote < NodeVote::failed)
+        events_->on_late_reply(index_, env_.event_now() - acquire.asker.sent);
     acquire.asker.answer(reply.vote, reply.cause);
 }
 

@@ -49,6 +49,7 @@ class DaprNode final : public Node, private env::LookupEvents, private env::Http
         Ticket ticket = 0;
         AnswerEvents* to = nullptr;  ///< Null: nobody wants the answer.
         std::uint32_t tag = 0;
+        Instant sent{};  ///< Only of an acquire.
 
         /// The listener may close the node.
         void answer(NodeVote vote, const Cause& cause) const {

@@ -94,6 +94,9 @@ class ClusterNode final : public Node,
     Admission on_handshake(int member, const ServerIdentity& identity) override;
     void on_wake(int member, std::string_view resource) override;
     void on_wake_refused(int member, const Cause& why) override;
+    void on_late_reply(int /*member*/, Nanos trip) override {
+        events_->on_late_reply(index_, trip);
+    }
     void on_record(int member, std::span<const RecordEntry> record) override;
     void on_answer(std::uint32_t place, const Answer& answer) override;
     bool on_seed_reply(const resp::Value& reply, const NodeUri& seed) override;

@@ -367,6 +367,8 @@ void RedisNode::on_reading(const requests::Reading& reading, const resp::Value& 
             if (entry.must_be_done()) undos_.answered(entry);
             break;
     }
+    if (entry.to == nullptr && entry.has_token())
+        events_->on_late_reply(index_, env_.event_now() - entry.asked);
     finish(reading.answer);
 }
 

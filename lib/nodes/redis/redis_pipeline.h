@@ -34,6 +34,7 @@ struct Outstanding : requests::Subject {
     bool moved = false;              ///< Sent again, so its place does not follow from its ticket.
     bool needless = false;           ///< An undo whose acquire was certainly not applied.
     UndoPlan plan{};
+    Instant asked{};  ///< Only for a step.
 
     /// An earlier request for this step may have been applied, whatever becomes of this one.
     bool partly_applied() const noexcept {

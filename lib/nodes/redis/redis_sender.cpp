@@ -35,6 +35,7 @@ Outstanding& RedisSender::ask(const Ask& ask, bool alone) {
     entry.token = ask.token != nullptr ? *ask.token : Token{};
     entry.ttl = ask.ttl;
     entry.alone = alone;
+    entry.asked = env_.event_now();
     if (subscribes) entry.subscription = wakeups_.subscription();
     encode(entry);
     return entry;

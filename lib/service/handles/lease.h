@@ -102,6 +102,7 @@ class Lease : public ListHook<Lease> {
         release_queued = false;
         stays = false;
         lacks_votes = false;
+        is_term = false;
         held_since = Instant::max();
         holders_.store(0, std::memory_order_relaxed);
         hold_.store(Hold::none, std::memory_order_relaxed);
@@ -162,6 +163,7 @@ class Lease : public ListHook<Lease> {
     bool stays = false;           ///< It is never undone: only a release removes it (rule P4).
     bool release_queued = false;  ///< Its release waits in the BurstQueue.
     bool lacks_votes = false;     ///< Some nodes had not granted it when it was won (rule H3).
+    bool is_term = false;         ///< It was granted to a candidate of an election.
     Instant held_since = Instant::max();  ///< max(): the observer does not count it as held.
 
   private:

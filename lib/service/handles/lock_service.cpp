@@ -242,12 +242,14 @@ std::shared_ptr<ServiceState> LockService::state() const noexcept {
 
 Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
                                       std::string_view resource, const AcquireOptions& options,
-                                      const std::stop_token& stop, bool advises_wait) {
+                                      const std::stop_token& stop, bool advises_wait,
+                                      Purpose purpose) {
     const auto fill = [&](OperationState& call, const Settings& settings) {
         call.refuse(check_acquire(options, settings));
         static_cast<AcquireOptions&>(call) = options;
         call.wait = bounded_wait(options.wait);
         call.advises_wait = advises_wait;
+        call.purpose = purpose;
         call.renew = bounded_renewal(options.renew);
         call.fence = options.fence && settings.abilities.fence;
         // Check this before the start. After it, the nodes may have granted the lock already.

@@ -69,6 +69,7 @@ void OperationState::clear() {
     renew = Renewal{};
     wait = Nanos{0};
     advises_wait = false;
+    purpose = Purpose::lock;
     lease = nullptr;
     next_extension = nullptr;
     observed = nullptr;

@@ -19,6 +19,7 @@
 #include "lib/env/runner.h"
 #include "lib/protocol/split.h"
 #include "lib/service/loop/acquiring/wait_queues.h"
+#include "lib/service/purpose.h"
 
 namespace quorumlock::detail {
 
@@ -128,6 +129,7 @@ class OperationState final : public ListHook<OperationState>, public AcquireOpti
     // ---- the arguments: written before the start, then used only by the loop ----
     // The inherited AcquireOptions are among them. Other verbs use their `ttl` and `wait`.
     Verb verb = Verb::acquire;
+    Purpose purpose = Purpose::lock;
     bool advises_wait = false;  ///< acquire: the user could have set `wait`, and has not.
     SmallBytes resource;
     Token token;

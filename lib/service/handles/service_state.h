@@ -29,7 +29,7 @@ class ServiceState;
 /// Checks the arguments and starts an acquire on the loop, which waits for up to `options.wait`.
 Operation<Lock> start_acquire(std::shared_ptr<ServiceState> service, std::string_view resource,
                               const AcquireOptions& options, const std::stop_token& stop,
-                              bool advises_wait = false);
+                              bool advises_wait = false, Purpose purpose = Purpose::lock);
 Operation<Inspection> start_inspect(std::shared_ptr<ServiceState> service,
                                     std::string_view resource);
 

@@ -66,6 +66,7 @@ void Core::open() {
     warn_about_nodes(context_);
     for (std::size_t i = 0; i < context_.nodes().size(); ++i)
         context_.nodes()[i]->open(static_cast<int>(i), *this);
+    gauges_.update();
     consider_running();
 }
 
@@ -75,6 +76,7 @@ void Core::on_node_changed(int index) {
     rounds_.on_node_changed(index);
     adopter_.on_node_changed();
     restarts_.update();
+    gauges_.update();
     consider_running();
     operations_.each([&](OperationState& operation) {
         if (operation.survey) operation.survey->on_node_changed(index);
@@ -86,6 +88,13 @@ void Core::on_wake(int index, std::string_view resource) { acquirer_.on_change(i
 void Core::on_wake_refused(int index, const Cause& why) {
     context_.notice(context_.labels()[static_cast<std::size_t>(index)] +
                     " refuses notifications, so waiters poll it: " + why.text);
+}
+
+void Core::on_late_reply(int index, Nanos round_trip) {
+    if (context_.observations() == nullptr) return;
+    LateReplyEvent event{{}, context_.labels()[static_cast<std::size_t>(index)]};
+    event.duration = round_trip;
+    context_.observations()->add({}, event);
 }
 
 void Core::on_record(int index, std::span<const nodes::RecordEntry> record) {
@@ -236,6 +245,7 @@ void Core::cancel(OperationState& operation) {
 
 void Core::on_granted(OperationState& operation, Lease& lease) {
     lease.keep = context_.front().share();
+    lease.is_term = operation.purpose == Purpose::election;
     held_.begin(lease, operation.renew);
     operations_.complete(operation, Result<Lock>(Lock(&lease)));
     burst_.look_soon();

@@ -84,6 +84,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     nodes::Admission on_handshake(int index, const nodes::ServerIdentity& identity) override;
     void on_wake(int index, std::string_view resource) override;
     void on_wake_refused(int index, const Cause& why) override;
+    void on_late_reply(int index, Nanos round_trip) override;
     void on_record(int index, std::span<const nodes::RecordEntry> record) override;
     void on_phase_timer();
     void consider_running();

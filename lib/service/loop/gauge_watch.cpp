@@ -2,23 +2,48 @@
 
 #include <chrono>
 
+#include "lib/protocol/quorum.h"
+#include "lib/service/handles/operation_state.h"
 #include "lib/service/loop/servers/servers.h"
 
 namespace quorumlock::detail {
 
 void GaugeWatch::update() {
     constexpr Nanos kGaugePause = std::chrono::seconds(1);
-    if (context_.observations() == nullptr) return;
-    env::Env& env = context_.env();
-    Gauges gauges;
-    for (const auto& node : context_.nodes()) gauges.undo_pending += node->pending_undos();
-    if (context_.running()) {
-        gauges.quarantined = context_.servers().quarantines().quarantined(env.event_now());
-    }
-    context_.observations()->set(gauges);
-    if (gauges.undo_pending + gauges.quarantined > 0 && context_.running()) {
-        env.arm(timer_, env.event_now() + kGaugePause);
-    }
+    Observations* const observations = context_.observations();
+    if (observations == nullptr) return;
+    const Instant now = context_.env().event_now();
+    Gauges gauges = observations->counted();
+    gauges.nodes = context_.nodes().size();
+    gauges.quorum = static_cast<std::size_t>(protocol::quorum(context_.node_count()));
+    std::size_t refusing = 0;
+    context_.all_nodes().each([&](int i) {
+        gauges.undo_pending += context_.node(i).pending_undos();
+        if (context_.node(i).ready()) ++(observations->refuses(i) ? refusing : gauges.ready);
+    });
+    if (context_.running()) gauges.quarantined = context_.servers().quarantines().quarantined(now);
+    if (oldest_ != nullptr)
+        gauges.oldest_wait = std::chrono::floor<std::chrono::seconds>(now - oldest_->started);
+    observations->set(gauges);
+    const bool changes = gauges.undo_pending + gauges.quarantined + gauges.waiting + refusing > 0;
+    if (changes && context_.phase < ServicePhase::closing && !timer_.armed())
+        context_.env().arm(timer_, now + kGaugePause);
+}
+
+void GaugeWatch::on_end(const OperationState& operation) {
+    if (&operation == oldest_) find_oldest(List<OperationState>::next(operation));
+    update();
+}
+
+void GaugeWatch::on_timer() {
+    if (oldest_ == nullptr) find_oldest(open_->first());
+    update();
+}
+
+void GaugeWatch::find_oldest(const OperationState* from) {
+    while (from != nullptr && (from->verb != Verb::acquire || from->purpose != Purpose::lock))
+        from = List<OperationState>::next(*from);
+    oldest_ = from;
 }
 
 }  // namespace quorumlock::detail

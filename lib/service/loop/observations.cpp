@@ -1,5 +1,6 @@
 #include "lib/service/loop/observations.h"
 
+#include <chrono>
 #include <new>
 
 #include "lib/service/handles/operation_state.h"
@@ -13,7 +14,8 @@ Observations::Observations(std::shared_ptr<Observer> observer, env::Env& env, en
       env_(env),
       runner_(runner),
       provider_(nodes[0]->status().kind),
-      prefix_size_(prefix_size) {
+      prefix_size_(prefix_size),
+      refuses_until_(nodes.size(), Instant::min()) {
     for (const auto& node : nodes) {
         if (node->status().kind != provider_) provider_ = "mixed";
     }
@@ -21,6 +23,8 @@ Observations::Observations(std::shared_ptr<Observer> observer, env::Env& env, en
 
 bool Observations::on_start(OperationState& operation) {
     if (operation.verb == Verb::acquire) ++open_acquires_;
+    if (operation.purpose == Purpose::election && !operation.refused)
+        add_election(operation.resource.view(), ElectionStep::stood, {});
     return operation.verb == Verb::acquire;
 }
 
@@ -45,6 +49,13 @@ bool Observations::on_end(const OperationState& operation, const Error* error) {
     event.by_handoff = operation.by_handoff && error == nullptr;
     if (error != nullptr) event.cause = error->message();
     if (operation.attempts > 0) event.waited = operation.last_try - operation.started;
+    event.wait = operation.wait;
+    event.standby = operation.purpose != Purpose::lock;
+    if (operation.purpose == Purpose::election && !operation.refused) {
+        if (error != nullptr) event.error = error->code();
+        add_election(operation.resource.view(),
+                     event.error ? ElectionStep::withdrew : ElectionStep::elected, event.error);
+    }
     --open_acquires_;
     return report(std::move(event));
 }
@@ -69,13 +80,35 @@ bool Observations::on_hold_end(Lease& lease, HoldEnd end) {
     event.duration = env_.event_now() - std::exchange(lease.held_since, Instant::max());
     if (end == HoldEnd::lost) event.error = Errc::lost;
     add(lease.resource(), event);
+    if (lease.is_term) add_election(lease.resource(), ElectionStep::term_ended, event.error);
     return true;
+}
+
+void Observations::add_election(std::string_view resource, ElectionStep step,
+                                std::optional<Errc> error) {
+    ElectionEvent event{{}, step};
+    event.error = error;
+    add(resource, event);
+}
+
+void Observations::on_acquire_answer(int node, const nodes::Answer& answer) {
+    // An idle service does not learn that the server has recovered.
+    constexpr Nanos kRefusalLasts = std::chrono::seconds(30);
+    Instant& until = refuses_until_[static_cast<std::size_t>(node)];
+    if (answer.vote < NodeVote::failed) {
+        until = Instant::min();
+    } else if (answer.cause != nullptr) {
+        const CauseClass kind = answer.cause->kind;
+        if (kind == CauseClass::no_space || kind == CauseClass::busy || needs_a_person(kind))
+            until = env_.event_now() + kRefusalLasts;
+    }
 }
 
 void Observations::keep(std::string_view resource, Event event) {
     const auto* const hold = std::get_if<HoldEvent>(&event);
     std::unique_lock lock(mutex_);
-    if (pending_.size() < kMaxPending || (hold != nullptr && hold->end == HoldEnd::lost)) {
+    if (pending_.size() < kMaxPending || (hold != nullptr && hold->end == HoldEnd::lost) ||
+        std::holds_alternative<ElectionEvent>(event)) {
         pending_.push_back({SmallBytes(resource), std::move(event)});
     } else {
         ++dropped_;
@@ -83,9 +116,7 @@ void Observations::keep(std::string_view resource, Event event) {
     queue_delivery(lock);
 }
 
-void Observations::set(Gauges gauges) {
-    gauges.held = held_;
-    gauges.waiting = open_acquires_;
+void Observations::set(const Gauges& gauges) {
     std::unique_lock lock(mutex_);
     if (std::exchange(gauges_, gauges) == gauges) return;
     gauges_changed_ = true;
@@ -137,6 +168,8 @@ void Observations::call_observer(Kept& kept) {
         void operator()(const NodeAnswerEvent& event) const { to.on_node_answer(event); }
         void operator()(const ExecuteEvent& event) const { to.on_execute(event); }
         void operator()(const NoticeEvent& event) const { to.on_notice(event); }
+        void operator()(const LateReplyEvent& event) const { to.on_late_reply(event); }
+        void operator()(const ElectionEvent& event) const { to.on_election(event); }
     };
     const std::size_t prefix = std::holds_alternative<NoticeEvent>(kept.event) ? 0 : prefix_size_;
     std::visit(

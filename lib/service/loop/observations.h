@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -28,7 +29,7 @@ class OperationState;
 class Observations final {
   public:
     /// Further events are dropped, so that an observer that blocks does not fill the memory. Losses
-    /// are kept.
+    /// and the steps of elections are kept.
     static constexpr std::size_t kMaxPending = 16'384;
 
     using Nodes = std::span<const std::unique_ptr<nodes::Node>>;
@@ -42,6 +43,15 @@ class Observations final {
     void on_hold(Lease& lease);
     bool on_hold_end(Lease& lease, HoldEnd end);
 
+    /// A connected server may refuse every lock, for example because it is full. Only its replies
+    /// to acquires show that.
+    void on_acquire_answer(int node, const nodes::Answer& answer);
+    bool refuses(int node) const noexcept {
+        return env_.event_now() < refuses_until_[static_cast<std::size_t>(node)];
+    }
+    /// The gauges that follow from the events.
+    Gauges counted() const noexcept { return {.held = held_, .waiting = open_acquires_}; }
+
     /// Queues an event that has just ended. Of its times, only `duration` must be set. Any thread.
     template <class E>
     void add(std::string_view resource, E event) {
@@ -49,22 +59,24 @@ class Observations final {
         event.wall = env_.wall_now();
         keep(resource, Event(std::move(event)));
     }
-    /// Reports the gauges after all events that were added before. Fills in `held` and `waiting`.
-    void set(Gauges gauges);
+    /// Reports the gauges after all events that were added before.
+    void set(const Gauges& gauges);
     /// The observer is not called after this instant. Any thread.
     void end_by(Instant end) noexcept {
         end_.store(end.time_since_epoch().count(), std::memory_order_relaxed);
     }
 
   private:
-    using Event = std::variant<AcquireEvent, ExtendEvent, ReleaseEvent, BreakEvent, HoldEvent,
-                               NodeAnswerEvent, ExecuteEvent, NoticeEvent>;
+    using Event =
+        std::variant<AcquireEvent, ExtendEvent, ReleaseEvent, BreakEvent, HoldEvent,
+                     NodeAnswerEvent, ExecuteEvent, NoticeEvent, LateReplyEvent, ElectionEvent>;
     using Locked = std::unique_lock<std::mutex>;
     struct Kept {
         SmallBytes resource;
         Event event;
     };
 
+    void add_election(std::string_view resource, ElectionStep step, std::optional<Errc> error);
     void keep(std::string_view resource, Event event);
     void queue_delivery(Locked& lock);
     void deliver();
@@ -77,6 +89,7 @@ class Observations final {
     std::string provider_;
     const std::size_t prefix_size_;  ///< Events are made with keys, and delivered with names.
     std::size_t held_ = 0, open_acquires_ = 0;  // used only on the loop
+    std::vector<Instant> refuses_until_;        // likewise
     env::TaskOf<&Observations::deliver> delivery_{*this};
     std::atomic<Instant::rep> end_{Instant::max().time_since_epoch().count()};
     std::vector<Kept> delivering_;  // used only by deliver(); keeps its memory

@@ -16,7 +16,9 @@ namespace quorumlock::detail {
 
 class Operations {
   public:
-    Operations(Context& context, GaugeWatch& gauges) : context_(context), gauges_(gauges) {}
+    Operations(Context& context, GaugeWatch& gauges) : context_(context), gauges_(gauges) {
+        gauges.watch(open_);
+    }
 
     void add(OperationState& operation) {
         open_.push_back(operation);
@@ -62,7 +64,8 @@ class Operations {
     }
     void remove(OperationState& operation, const Error* error) {
         Observations* const observations = context_.observations();
-        if (observations != nullptr && observations->on_end(operation, error)) gauges_.update();
+        if (observations != nullptr && observations->on_end(operation, error))
+            gauges_.on_end(operation);
         if (operation.timer().armed()) context_.env().disarm(operation.timer());
         open_.remove(operation);
     }

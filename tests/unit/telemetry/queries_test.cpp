@@ -36,7 +36,9 @@ std::string full_page() {
             event.error = error;
             return event;
         };
-        metrics.on_acquire(with(AcquireEvent{}));
+        AcquireEvent acquire;
+        acquire.wait = Nanos{1};
+        metrics.on_acquire(with(acquire));
         metrics.on_extend(with(ExtendEvent{}));
         metrics.on_release(with(ReleaseEvent{}));
         metrics.on_break(with(BreakEvent{}));
@@ -57,6 +59,7 @@ std::string full_page() {
         hold.end = how;
         metrics.on_hold_end(hold);
     });
+    metrics.on_election({});
     NodeAnswerEvent answer;
     answer.node = "n";
     each(NodeStep::acquire, NodeStep::release, [&](NodeStep step) {
@@ -90,7 +93,7 @@ class Queries : public ::testing::Test {
     /// The parts of a query or its legend that do not exist.
     std::vector<std::string> unknown_in(const std::string& query, const std::string& legend = "") {
         std::vector<std::string> unknown;
-        std::set<std::string> known{"job", "instance"};  // every target has these
+        std::set<std::string> known{"job", "instance", "namespace"};  // labels of targets
         for (const std::smatch& metric : matches(query, R"((quorumlock_\w+)(\{[^}]*\})?)")) {
             const auto found = exported_.find(metric[1]);
             if (found == exported_.end()) {

@@ -49,8 +49,6 @@ std::string LeadStatus::metrics(LeadRole role) const {
     const auto sample = [&](std::uint64_t value, const char* labels = "") {
         text += metric + "{name=\"" + label_ + "\"" + labels + "} " + std::to_string(value) + "\n";
     };
-    begin("quorumlock_leader", "gauge", "1 while this process holds the leader's lock.");
-    sample(role == LeadRole::leader || role == LeadRole::stopping);
     begin("quorumlock_lead_healthy", "gauge", "1 while this process leads or could take over.");
     sample(is_healthy(role));
     begin("quorumlock_lead_terms_total", "counter", "How often this process was elected.");

@@ -80,6 +80,7 @@ void Round::ask(const nodes::Ask& question, int node) {
     its.step = question.step;
     its.answered = false;
     its.asked = true;
+    if (voters_.observations != nullptr) its.asked_at = env_.event_now();
     its.cause.kind = CauseClass::none;
     its.ticket = voters_.node(node).ask(question, *this, static_cast<std::uint32_t>(node));
     open_.add(node);
@@ -151,8 +152,9 @@ RoundReport Round::report(const Votes& votes) {
 }
 
 void Round::observe(int node, Step step, const nodes::Answer& answer, Instant now) {
+    if (step == Step::acquire) voters_.observations->on_acquire_answer(node, answer);
     NodeAnswerEvent event;
-    event.duration = now - started_;
+    event.duration = now - reply(node).asked_at;
     event.node = voters_.labels[static_cast<std::size_t>(node)];
     event.step = step;
     event.vote = counted(answer.vote);
@@ -395,6 +397,7 @@ void Extension::repair(NodeSet nodes) {
                                   .ttl = whole_ttl(),
                                   .note = voters_.note(lease_->noted_at)};
         const auto i = static_cast<std::uint32_t>(node);
+        reply(node).asked_at = env_.event_now();
         repair_tickets_[i] = voters_.node(node).ask(question, *this, kRepairTag + i);
         repairing_.add(node);
     });
