@@ -21,6 +21,43 @@ groups:
         annotations:
           summary: More than a tenth of the acquires get no quorum.
           description: Too few servers can grant locks. Run quorumlock doctor.
+      - alert: QuorumlockQuorumLost
+        expr: quorumlock_nodes_ready < quorumlock_quorum
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Too few servers are ready for {{ $labels.instance }} to get a lock.
+          description: Run quorumlock doctor on that machine.
+      - alert: QuorumlockNodeDown
+        # Once this is a lost quorum, the rule above fires instead. A rolling restart has pauses in which all are ready.
+        expr: quorumlock_nodes_ready < quorumlock_nodes and quorumlock_nodes_ready >= quorumlock_quorum
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A server of {{ $labels.instance }} is not ready.
+          description: Locks still work. quorumlock doctor names the server.
+      - alert: QuorumlockNoLeader
+        # It looks back, because dead candidates have no series. Add any label that separates elections of the same name.
+        expr: max by (namespace, name) (max_over_time(quorumlock_leader[1d])) unless max by (namespace, name) (quorumlock_leader) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Nobody leads {{ $labels.name }}.
+          description: See quorumlock leader NAME, and the logs of the candidates. If the election is retired, silence this for a day.
+      - alert: QuorumlockLockStuck
+        expr: quorumlock_oldest_wait_seconds > 300 and quorumlock_nodes_ready >= quorumlock_quorum
+        labels: {severity: warning}
+        annotations:
+          summary: A call in {{ $labels.instance }} has waited for a lock for more than 5 minutes.
+          description: Its holder may hang. See quorumlock list --longer-than 5m.
+      - alert: QuorumlockWaitsFail
+        # The bound is a tenth of the waits, within 5 to 100, so that busy locks cannot hide one that is stuck.
+        expr: sum without (outcome) (increase(quorumlock_waits_total{outcome!~"ok|cancelled|closed"}[10m])) > clamp(0.1 * sum without (outcome) (increase(quorumlock_waits_total[10m])), 5, 100)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Calls in {{ $labels.instance }} keep waiting for a lock in vain.
+          description: Its holder may hang, or the waits are too short. See quorumlock list --longer-than 1m.
       - alert: QuorumlockNodeSilent
         expr: sum without (step, vote) (rate(quorumlock_node_answers_total{vote=~"failed|unknown"}[5m])) > 0.5 * sum without (step, vote) (rate(quorumlock_node_answers_total[5m]))
         for: 5m

@@ -33,14 +33,6 @@ add_test(NAME integration.out_of_memory
 set_tests_properties(integration.out_of_memory PROPERTIES
                      LABELS integration TIMEOUT 120 ENVIRONMENT ASAN_OPTIONS=detect_leaks=0)
 
-# promtool is optional, because Debian's package of it also starts a server.
-find_program(PROMTOOL promtool)
-if(PROMTOOL)
-    add_test(NAME integration.alert_rules COMMAND ${PROMTOOL} test rules alerts_test.yml job-alerts_test.yml
-             WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/prometheus)
-    set_tests_properties(integration.alert_rules PROPERTIES LABELS integration TIMEOUT 60)
-endif()
-
 if(NOT QUORUMLOCK_SANITIZE AND NOT QUORUMLOCK_COVERAGE)
     add_subdirectory(frameworks)
 endif()

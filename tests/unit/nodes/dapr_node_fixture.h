@@ -135,6 +135,7 @@ class DaprNodeTest : public ::testing::Test, public AnswerEvents, public NodeEve
         EXPECT_EQ(index, 3);
         ready_changes.push_back(node->ready());
     }
+    void on_late_reply(int, Nanos round_trip) override { late_trips.push_back(round_trip); }
     std::vector<Heard> take_heard() { return std::exchange(heard, {}); }
     std::vector<Heard> take_outcomes() {
         auto all = take_heard();
@@ -155,6 +156,7 @@ class DaprNodeTest : public ::testing::Test, public AnswerEvents, public NodeEve
     std::vector<std::string> seen;
     std::vector<Heard> heard;
     std::vector<bool> ready_changes;
+    std::vector<Nanos> late_trips;
 };
 
 }  // namespace quorumlock::nodes

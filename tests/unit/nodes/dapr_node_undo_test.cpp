@@ -314,5 +314,13 @@ TEST_F(DaprNodeTest, refusals_without_end_do_not_pile_up) {
     EXPECT_EQ(node->pending_undos(), 0U);
 }
 
+TEST_F(DaprNodeTest, the_reply_to_an_acquire_that_was_given_up_is_measured) {
+    open();
+    give_up(acquire('a', 1), false);
+    env.advance(s(1));
+    answer("lock", 200, R"({"success":true})");
+    EXPECT_EQ(late_trips, std::vector<Nanos>{s(1)});
+}
+
 }  // namespace
 }  // namespace quorumlock::nodes

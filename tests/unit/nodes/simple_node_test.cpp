@@ -53,6 +53,7 @@ class SimpleNodeTest : public ::testing::Test, public AnswerEvents, public NodeE
             (answer.cause != nullptr ? " " + answer.cause->text : "") + std::string(answer.note));
     }
     void on_node_changed(int) override { ++changes; }
+    void on_late_reply(int, Nanos round_trip) override { late.push_back(round_trip); }
 
     static Token token(char c) {
         Token token;
@@ -76,6 +77,7 @@ class SimpleNodeTest : public ::testing::Test, public AnswerEvents, public NodeE
     std::shared_ptr<detail::NodeLoop> loop = std::make_shared<detail::NodeLoop>(env, runner);
     Store node;
     Words heard;
+    std::vector<Nanos> late;
     int changes = 0;
     std::uint32_t tag = 0;
 };
@@ -89,6 +91,16 @@ TEST_F(SimpleNodeTest, a_reply_is_heard_in_a_later_event_and_once) {
     EXPECT_EQ(heard, Words{is(1, NodeVote::granted)});
     EXPECT_EQ(node.pending_undos(), 0U);
     EXPECT_EQ(node.status().backlog, 0U);
+}
+
+TEST_F(SimpleNodeTest, only_a_reply_that_was_given_up_is_reported_as_late) {
+    node.give_up(ask(Step::acquire, 'a'), false);
+    ask(Step::acquire, 'b');
+    env.advance(300ms);
+    node.reply(0, NodeVote::granted);
+    node.reply(1, NodeVote::refused);
+    env.run();
+    EXPECT_EQ(late, std::vector<Nanos>{300ms});
 }
 
 TEST_F(SimpleNodeTest, a_reply_that_is_dropped_says_unknown) {
