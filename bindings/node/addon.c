@@ -31,6 +31,7 @@ typedef enum {
     RELEASE_TOKEN,
     BREAK_LOCK,
     EXTEND,
+    DOWNGRADE,
     RELEASE,
     LOST
 } Call;
@@ -602,6 +603,8 @@ static ql_ticket *begin(napi_env env, Call call, Service *service, const napi_va
             return by_token(env, call, service->locks, name, args);
         case EXTEND:
             return ql_extend(lock, integer(env, args[2]));
+        case DOWNGRADE:
+            return ql_downgrade(lock);
         case RELEASE:
             return ql_release(lock);
         case LOST:
@@ -694,6 +697,7 @@ NAPI_MODULE_INIT() {
                      {"extendToken", start, EXTEND_TOKEN},
                      {"releaseToken", start, RELEASE_TOKEN},
                      {"extend", start, EXTEND},
+                     {"downgrade", start, DOWNGRADE},
                      {"release", start, RELEASE},
                      {"lost", start, LOST},
                      {"held", about, HELD},

@@ -215,6 +215,11 @@ export interface Lock extends AsyncDisposable {
   readonly signal: AbortSignal
   /** Keeps the lock for `ttl` from now. Never shortens it. */
   extend(ttl: number): Promise<void>
+  /**
+   * Turns a writer's lock into a reader's, and lets no other writer in between. Finish your writes first.
+   * Afterwards `fence` and `token` are the reader's. Throws `lost`, or `no_quorum`: then you still hold the lock.
+   */
+  downgrade(): Promise<void>
   /** Releases the lock. Throws `not_held` if it was gone before. */
   release(): Promise<void>
   /** Forgets the lock without releasing it. It expires with its TTL, unless its token releases it. */

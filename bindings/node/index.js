@@ -316,6 +316,10 @@ class Lock {
     value(await done(this.#service, native.extend(this.#service.handle, this.#handle, time(ttl, 'ttl', 10))), this.name)
   }
 
+  async downgrade() {
+    value(await done(this.#service, native.downgrade(this.#service.handle, this.#handle)), this.name)
+  }
+
   async release() {
     this.#released = true
     value(await done(this.#service, native.release(this.#service.handle, this.#handle)), this.name)

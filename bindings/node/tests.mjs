@@ -110,6 +110,7 @@ async function play({ options, steps }) {
     },
     held: (step) => assert.equal(named[step.lock].held, step.expect),
     extend: async (step) => assert.equal(await outcome(named[step.lock].extend(step.ttl)), step.expect),
+    downgrade: async (step) => assert.equal(await outcome(named[step.lock].downgrade()), step.expect),
     release: async (step) => assert.equal(await outcome(named[step.lock].release()), step.expect),
     async lost(step) {
       const { signal } = named[step.lock]
@@ -194,6 +195,16 @@ test('using() throws `lost` if the lock was lost, but an error of the function f
   await assert.rejects(patient.using('lose', { ttl: 300, wait: 20_000, renew: false }, () => sleep(400)), code('lost'))
   const own = connect()
   await assert.rejects(own.using('lose', () => own.close()), code('closed'))
+})
+
+test('using() renews and releases a lock that was downgraded', async () => {
+  await locks.using('downgraded', { ttl: 1000 }, async (lock) => {
+    const { fence, signal } = lock
+    await lock.downgrade()
+    await locks.using('downgraded', { shared: true }, () => sleep(1500))
+    assert(lock.fence > fence && !signal.aborted)
+  })
+  await gone('downgraded')
 })
 
 test('a disposed lock is released once, and a lost one is an error', async () => {

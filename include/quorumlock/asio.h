@@ -40,13 +40,14 @@ class AsioLocks {
     LockService& service() const noexcept { return *locks_; }
 
 #ifdef QUORUMLOCK_ASIO_AWAITS
-    /// Acquires the lock, awaits work(const Lock&), releases the lock, and returns the work's
+    /// Acquires the lock, awaits work(Lock&), releases the lock, and returns the work's
     /// value. If the work throws, the lock is released and the exception passes on. If the lock is
     /// lost, the work is cancelled, where Asio has cancellation. If several threads run the
-    /// context, await this on a strand.
+    /// context, await this on a strand. The work may extend or downgrade the lock, but must keep
+    /// it.
     ///
     /// Errors: those of acquire(), and the work did not start. Or `lost`, after the work has ended.
-    template <class F, class T = typename std::invoke_result_t<F&, const Lock&>::value_type>
+    template <class F, class T = typename std::invoke_result_t<F&, Lock&>::value_type>
     [[nodiscard]] QUORUMLOCK_ASIO::awaitable<Result<T>> with_lock(std::string_view resource,
                                                                   AcquireOptions options,
                                                                   F work) const {
@@ -83,7 +84,7 @@ class AsioLocks {
             });
     }
 
-    /// Waits for any other operation, such as lock.extend(ttl) or lock.release(). Completes with
+    /// Waits for any other operation, such as lock.downgrade() or lock.release(). Completes with
     /// its result. Cancellation ends the wait, not the operation.
     template <class T, class Token>
     auto async_get(Operation<T> operation, Token&& token) const {

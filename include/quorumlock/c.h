@@ -383,6 +383,11 @@ int ql_votes(const ql_lock *lock);
 /* Keeps the lock for `ttl` from now. Never shortens it. QL_LOST: stop your work. */
 QL_NODISCARD
 ql_ticket *ql_extend(ql_lock *lock, int64_t ttl);
+/* Turns a writer's lock into a reader's, and lets no other writer in between. Finish your writes
+ * first. Afterwards ql_token() and ql_fence() are the reader's. QL_LOST: stop your work. After
+ * QL_NO_QUORUM you still hold the lock, and may try again. */
+QL_NODISCARD
+ql_ticket *ql_downgrade(ql_lock *lock);
 /* Releases the lock. It is not held from now on. QL_NOT_HELD: it was gone before. */
 ql_ticket *ql_release(ql_lock *lock);
 /* Done with QL_LOST when the lock is lost: at the latest when its time is over by the local clock,

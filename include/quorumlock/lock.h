@@ -90,6 +90,15 @@ class Lock {
     /// `not_held`, `unsupported` (Dapr), `invalid_argument`.
     QUORUMLOCK_MUST_USE("the extension can fail; stop your work if the lock is lost")
     Operation<void> extend(Nanos ttl);
+    /// Turns a writer's lock into a reader's, and lets no other writer in between. Finish your
+    /// writes first: other readers may start before the operation is done. Afterwards token() and
+    /// fence() are the reader's. The expiry, the renewal and lost() carry on. A reader's lock stays
+    /// as it is.
+    ///
+    /// Errors: `lost` (stop your work), `not_held`. After these you are still the writer:
+    /// `no_quorum`, `rejected_by_server`, `unsupported`, `invalid_argument` (a slot or a job).
+    QUORUMLOCK_MUST_USE("the downgrade can fail; stop your work if the lock is lost")
+    Operation<void> downgrade();
     /// Releases the lock on all nodes. held() is false when this call returns, before the operation
     /// is done.
     ///

@@ -68,6 +68,9 @@ class Mutex {
         return try_for(true, until(end));
     }
     void unlock_shared() noexcept { unlock(); }
+    /// Makes the calling writer a reader; see Lock::downgrade(). Unlock as before, also after a
+    /// LockException. Throws `invalid_argument` in a nested lock, whose caller may still write.
+    void downgrade();
 
     /// Returns true while the calling thread may act as the holder. See Lock::held().
     [[nodiscard]] bool held() const;

@@ -120,6 +120,7 @@ struct Ask {
     /// swap: if this token holds the lock, `token` and `note` replace it atomically. They expire
     /// after `ttl`, even if that is sooner; 0 keeps the expiry. If both tokens are equal, the node
     /// answers without changing anything. A reader's token is replaced only by a reader's.
+    /// If a reader's replaces a writer's, `fence` applies as in an acquire.
     Token former{};
     [[deprecated("no step has it")]] static constexpr const Token* from = nullptr;
     [[deprecated("no step has it")]] static constexpr Nanos from_ttl{0};

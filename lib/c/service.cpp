@@ -1,5 +1,6 @@
 // The services and locks of the C interface.
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <functional>
@@ -14,6 +15,7 @@
 #include <quorumlock/election.h>
 #include <quorumlock/handover.h>
 #include <quorumlock/telemetry/prometheus.h>
+#include <quorumlock/token.h>
 
 #include "lib/base/bounds.h"
 #include "lib/c/events.h"
@@ -185,7 +187,11 @@ struct ql_lock {
           slot(ticket.has_slot && locks.size() == 1 ? locks[0].slot() : -1),
           desk(ticket.desk) {
         for (const Lock& lock : locks) {
-            texts.push_back({std::string(lock.token()), std::string(lock.resource())});
+            Texts& its = texts.emplace_back(Texts{std::string(lock.resource())});
+            Token token;
+            lock.token().copy(token.hex.data(), Token::kLength);
+            std::ranges::copy(token.hex, its.token.begin());
+            std::ranges::copy(token.for_reader().hex, its.downgraded.begin());
         }
     }
 
@@ -215,7 +221,8 @@ struct ql_lock {
     const std::shared_ptr<c::Job> job;  ///< Or else the job that owns the lock.
     const std::span<Lock> locks;
     struct Texts {
-        std::string token, resource;
+        std::string resource;
+        std::array<char, Token::kLength + 1> token{}, downgraded{};
     };
     std::vector<Texts> texts;  ///< Of each lock, with a null byte.
     const int slot;
@@ -513,7 +520,10 @@ uint64_t ql_fence_at(const ql_lock* lock, size_t index) {
 const char* ql_token(const ql_lock* lock) { return ql_token_at(lock, 0); }
 const char* ql_resource(const ql_lock* lock) { return ql_resource_at(lock, 0); }
 const char* ql_token_at(const ql_lock* lock, size_t index) {
-    return index < lock->texts.size() ? lock->texts[index].token.c_str() : nullptr;
+    if (index >= lock->texts.size()) return nullptr;
+    const ql_lock::Texts& its = lock->texts[index];
+    return (lock->locks[index].token() == its.downgraded.data() ? its.downgraded : its.token)
+        .data();
 }
 const char* ql_resource_at(const ql_lock* lock, size_t index) {
     return index < lock->texts.size() ? lock->texts[index].resource.c_str() : nullptr;
@@ -527,6 +537,10 @@ int ql_votes(const ql_lock* lock) {
 
 ql_ticket* ql_extend(ql_lock* lock, int64_t ttl) {
     return lock->on_all([ttl](Lock& each) { return each.extend(ms(ttl)); });
+}
+
+ql_ticket* ql_downgrade(ql_lock* lock) {
+    return lock->on_all([](Lock& each) { return each.downgrade(); });
 }
 
 ql_ticket* ql_release(ql_lock* lock) {

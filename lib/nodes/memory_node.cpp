@@ -129,6 +129,11 @@ NodeVote MemoryNode::swap_token(const Ask& ask, Resource& its, Answer& answer) {
     answer.value = std::chrono::ceil<std::chrono::milliseconds>(left).count();
     answer.counter = its.counter_end > env_.event_now() ? its.counter : 0;
     if (ask.former == *ask.token) return NodeVote::granted;
+    if (ask.fence) {  // Rule C6
+        const std::int64_t least = answer.counter != 0 ? 0 : env_.wall_now().count() / 1000;
+        answer.counter = its.counter = std::max(least, its.counter + 1);
+        its.counter_end = env_.event_now() + 2 * retention_;
+    }
     (void)set_lease({.step = Step::release, .resource = {}, .token = &ask.former}, its);
     const Nanos ttl = ask.ttl > Nanos{0} ? ask.ttl : left;
     return set_lease({.step = Step::acquire, .resource = {}, .token = ask.token, .ttl = ttl}, its);

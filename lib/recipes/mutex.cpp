@@ -49,7 +49,6 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         if (own_hold() == nullptr) {
             const std::shared_ptr<State> twin = blocking_twin(shared);
             if (twin && &twin->locks_ == &locks_) throw LockException(twin_error());
-            if (recursive_ && lock_or_warn(shared)) return;
         }
         while (!lock(shared, limits::kMaxWait)) {
         }
@@ -69,7 +68,9 @@ class Mutex::State : public std::enable_shared_from_this<State> {
                                      .wait = wait,
                                      .renew = {Nanos{0}, options_.max_hold},
                                      .shared = shared};
-        Result<Lock> lock = locks_.acquire(name_, options).get();
+        Operation<Lock> acquiring = locks_.acquire(name_, options);
+        if (recursive_ && wait == limits::kMaxWait) warn_if_stuck(acquiring, shared);
+        Result<Lock> lock = acquiring.get();
         if (!lock) {
             const Errc code = lock.error().code();
             if (code == Errc::contended || code == Errc::timed_out || code == Errc::expired)
@@ -80,13 +81,26 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         // A thread that has lost its lock may still be inside. This wait comes after that for the
         // distributed lock, so the servers decide whose turn it is.
         std::unique_lock guard(mutex_);
-        const auto may_enter = [&] {
-            return holds_.empty() || (shared && holds_.begin()->second.shared);
-        };
+        const auto may_enter = [&] { return admits(shared); };
         if (!hold_ended_.wait_for(guard, left, may_enter) || !lock->held()) return false;
         this_thread().locked.push_back(weak_from_this());
         holds_.emplace(std::this_thread::get_id(), Hold{*std::move(lock), shared});
         return true;
+    }
+
+    void downgrade() {
+        Hold* const hold = own_hold();
+        if (hold == nullptr)
+            throw LockException(Error(Errc::not_held, "this thread has not locked " + name_));
+        if (hold->depth > 1 && !hold->shared) {
+            throw LockException(Error(Errc::invalid_argument,
+                                      "only the outermost lock of " + name_ + " can downgrade it"));
+        }
+        if (auto done = hold->lock.downgrade().get(); !done)
+            throw LockException(std::move(done).error());
+        const std::lock_guard guard(mutex_);
+        hold->shared = true;
+        hold_ended_.notify_all();
     }
 
     void unlock() noexcept {
@@ -109,6 +123,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
     };
     static constexpr int kMaxSpins = 16;
     static constexpr Nanos kSuspiciousWait = std::chrono::seconds(10);
+    static constexpr Nanos kLookForError = std::chrono::milliseconds(100);
 
     /// Not thread_local: a guard that is static or thread_local would unlock after its destructor.
     static Thread& this_thread() {
@@ -140,6 +155,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         const std::lock_guard guard(mutex_);
         Lock lock = std::move(hold.lock);
         holds_.erase(std::this_thread::get_id());
+        ++ended_holds_;
         hold_ended_.notify_all();
         return lock;
     }
@@ -174,26 +190,27 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         if (!warned_.exchange(true)) detail::ServiceRef::warn(twin_error().message());
     }
 
-    /// The holder may be waiting for this thread, in the belief that they share the lock.
-    bool lock_or_warn(bool shared) {
-        const std::string holder = local_token();
-        if (holder.empty() || warned_) return false;
-        try {
-            if (lock(shared, kSuspiciousWait)) return true;
-        } catch (const LockException&) {
-            return false;  // The wait without a limit decides which errors are final.
-        }
-        if (holder == local_token() && !warned_.exchange(true)) {
-            detail::ServiceRef::warn("still waiting for the RecursiveMutex " + printable(name_) +
-                                     ", which another thread holds; if that thread waits for this "
-                                     "one, neither can continue");
-        }
-        return false;
+    /// Under mutex_.
+    bool admits(bool shared) const {
+        return holds_.empty() || (shared && holds_.begin()->second.shared);
     }
 
-    std::string local_token() {
-        const std::lock_guard guard(mutex_);
-        return holds_.empty() ? "" : std::string(holds_.begin()->second.lock.token());
+    /// The holder may be waiting for this thread, in the belief that they share the lock. The
+    /// acquire stays open meanwhile, so it keeps its place in the line.
+    void warn_if_stuck(Operation<Lock>& acquiring, bool shared) {
+        if (warned_ || detail::must_not_block(acquiring)) return;
+        std::unique_lock guard(mutex_);
+        const auto has_left = [&, before = ended_holds_] {
+            return admits(shared) || ended_holds_ != before;
+        };
+        for (Nanos waited{0}; waited < kSuspiciousWait; waited += kLookForError) {
+            if (has_left() || acquiring.done()) return;
+            if (hold_ended_.wait_for(guard, kLookForError, has_left)) return;
+        }
+        if (warned_.exchange(true)) return;
+        detail::ServiceRef::warn("still waiting for the RecursiveMutex " + printable(name_) +
+                                 ", which another thread holds; if that thread waits for this "
+                                 "one, neither can continue");
     }
 
     bool lock_again(Hold& hold, bool shared, Nanos wait) {
@@ -218,7 +235,8 @@ class Mutex::State : public std::enable_shared_from_this<State> {
     const bool recursive_;
     std::atomic<bool> warned_ = false;
     std::condition_variable hold_ended_;
-    std::mutex mutex_;  // guards holds_
+    std::mutex mutex_;  // guards all below
+    std::uint64_t ended_holds_ = 0;
     std::map<std::thread::id, Hold> holds_;
 };
 
@@ -240,6 +258,7 @@ bool Mutex::try_for(bool shared, Seconds wait) {
 }
 
 void Mutex::unlock() noexcept { state_->unlock(); }
+void Mutex::downgrade() { state_->downgrade(); }
 
 bool Mutex::held() const {
     const State::Hold* hold = state_->own_hold();

@@ -49,7 +49,7 @@ std::string cause_of(const NodeReply& reply, const RoundReport& report) {
             if (reply.step == NodeStep::acquire) return "this vote was undone";
             if (reply.step == NodeStep::extend) return "extended";
             if (reply.step == NodeStep::release) return "released";
-            if (reply.step == NodeStep::swap) return "had the sender's token";
+            if (reply.step == NodeStep::swap) return "had the lock";
             return "its fencing counter was raised, and the grant undone";
         case NodeVote::absent:
             return reply.asked ? "this token does not hold the lock here"
@@ -253,6 +253,15 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
     Error error = no_quorum("granted", report.votes.yes.size(), report);
     if (report.long_quarantine.empty()) return error;
     return {error.code(), error.message() + report.long_quarantine, error.nodes()};
+}
+
+Error downgrade_error(bool lost, const RoundReport& report) {
+    if (lost) {
+        return {Errc::lost, "the lock is lost: no majority has confirmed its downgrade",
+                lines(report)};
+    }
+    const Error error = no_quorum("can downgrade it", 0, report);
+    return with_message(error, "still a writer's lock: " + error.message());
 }
 
 Error split_error(const RoundReport& report, bool waited) {

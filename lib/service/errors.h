@@ -85,6 +85,8 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
 /// with it. Rule V3.
 Error split_error(const RoundReport& report, bool waited);
 Error extend_error(protocol::ExtendDecision decision, const RoundReport& report);
+/// `lost`: some nodes may have swapped. Otherwise the caller is still the writer.
+Error downgrade_error(bool lost, const RoundReport& report);
 Error release_error(protocol::ReleaseDecision decision, const RoundReport& report, Nanos ttl);
 
 /// Returns how long it takes until enough refusing nodes are free for a quorum, by the remaining

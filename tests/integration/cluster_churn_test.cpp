@@ -190,6 +190,22 @@ TEST_F(ClusterChurn, a_sole_reader_is_handed_over_while_its_slot_moves) {
     });
 }
 
+TEST_F(ClusterChurn, a_downgrade_keeps_the_lock_at_each_stage_of_a_moving_slot) {
+    LockService locks = connect();
+    for (int first_try = 0; first_try < 3; ++first_try) {
+        Lock lock = locks.acquire("orders:shared", {.wait = 30s}).get().value();
+        int stage = 0;
+        move_slot_of("orders:shared", [&] {
+            if (stage++ < first_try) return;
+            const Result<void> done = lock.downgrade().get();
+            EXPECT_TRUE(done || done.error().code() == Errc::no_quorum) << text_of(done);
+        });
+        EXPECT_TRUE(is_ok(lock.downgrade().get()));
+        EXPECT_TRUE(is_ok(locks.try_acquire("orders:shared", {.shared = true}).get()));
+        EXPECT_TRUE(is_ok(lock.release().get()));
+    }
+}
+
 TEST_F(ClusterChurn, all_kinds_of_lock_keep_their_guarantees) { churn(6s); }
 
 TEST_F(FullClusterChurn, all_kinds_of_lock_keep_their_guarantees) { churn(120s); }

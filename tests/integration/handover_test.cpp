@@ -1,4 +1,4 @@
-// Hand-over on real servers, as a user with the documented permissions. Rules P1 to P3.
+// Swaps on real servers, as a user with the documented permissions. Rules P1 to P3, and C6.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -36,6 +36,9 @@ class RealHandover : public ::testing::Test {
         }
     }
     LockService connect(const std::string& label) { return open_service(uris_, {.label = label}); }
+    void tell_all(const std::vector<std::string>& command) {
+        for (const auto& server : servers_) ASSERT_EQ(server->command(command), "OK");
+    }
 
   private:
     std::vector<std::unique_ptr<RedisServer>> servers_ = start_servers(3);
@@ -73,6 +76,49 @@ TEST_F(RealHandover, a_shared_lock_expires_with_its_last_reader) {
     EXPECT_LE(remaining(), 31s);
     EXPECT_TRUE(is_ok(adopted.release().get()));
     EXPECT_TRUE(is_ok(locks.try_acquire("orders:1").get()));
+}
+
+using RealDowngrade = RealHandover;
+
+TEST_F(RealDowngrade, a_waiting_reader_joins_and_the_lock_keeps_its_label_and_ttl) {
+    LockService locks = connect("editor");
+    LockService other = connect("");
+    for (const bool fence : {true, false}) {
+        Lock lock =
+            locks.acquire("orders:1", {.ttl = 1h, .wait = 30s, .fence = fence}).get().value();
+        const std::uint64_t written = lock.fence();
+        auto reading = other.acquire("orders:1", {.wait = 30s, .shared = true});
+        EXPECT_FALSE(other.try_acquire("orders:1", {.shared = true}).get());
+        ASSERT_TRUE(is_ok(lock.downgrade().get()));
+        EXPECT_EQ(lock.fence() > written, fence);
+        EXPECT_TRUE(is_ok(reading.get().value().release().get()));
+        EXPECT_FALSE(other.try_acquire("orders:1").get());
+        const Inspection seen = other.inspect("orders:1").get().value();
+        EXPECT_THAT(seen.held_by, ::testing::ContainsRegex("^readers.*editor"));
+        EXPECT_GT(seen.remaining, 55min);
+        EXPECT_TRUE(is_ok(lock.extend(2h).get()));
+        EXPECT_TRUE(is_ok(lock.release().get()));
+        EXPECT_GT(other.acquire("orders:1", {.wait = 30s}).get().value().fence(), lock.fence());
+    }
+}
+
+TEST_F(RealDowngrade, a_broken_lock_does_not_replace_the_next_writers) {
+    LockService locks = connect("");
+    Lock lock = locks.acquire("orders:1", {.wait = 30s}).get().value();
+    ASSERT_TRUE(is_ok(locks.break_lock("orders:1", lock.token(), "test").get()));
+    Lock next = locks.try_acquire("orders:1").get().value();
+    EXPECT_FALSE(lock.downgrade().get());
+    EXPECT_FALSE(lock.held());
+    EXPECT_TRUE(is_ok(next.release().get()));
+}
+
+TEST_F(RealDowngrade, a_user_who_may_not_be_a_reader_stays_the_writer) {
+    tell_all({"ACL", "SETUSER", "locks", "resetkeys", "~orders:*", "~quorumlock:fence:*"});
+    LockService locks = connect("");
+    Lock lock = locks.acquire("orders:1", {.wait = 30s}).get().value();
+    EXPECT_EQ(lock.downgrade().get().error().code(), Errc::rejected_by_server);
+    EXPECT_TRUE(lock.held());
+    EXPECT_TRUE(is_ok(lock.release().get()));
 }
 
 }  // namespace

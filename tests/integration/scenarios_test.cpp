@@ -34,6 +34,7 @@ class Interface {
     virtual std::uint64_t fence(const std::string& lock, std::size_t index = 0) = 0;
     virtual std::string token(const std::string& lock) = 0;
     virtual std::string extend(const std::string& lock, int ttl) = 0;
+    virtual std::string downgrade(const std::string& lock) = 0;
     virtual std::string release(const std::string& lock) = 0;
     virtual bool lost(const std::string& lock, int within) = 0;
     virtual std::string holder(const std::string& name) = 0;
@@ -124,6 +125,12 @@ class Cpp final : public Interface {
     }
     std::string extend(const std::string& lock, int ttl) override {
         return code(locks_[lock][0].extend(milliseconds(ttl)).get());
+    }
+    std::string downgrade(const std::string& lock) override {
+        for (Lock& one : locks_[lock]) {
+            if (const auto done = one.downgrade().get(); !done) return code(done);
+        }
+        return "ok";
     }
     std::string release(const std::string& lock) override {
         std::string all = "ok";
@@ -261,6 +268,9 @@ class C final : public Interface {
     std::string extend(const std::string& lock, int ttl) override {
         return end(ql_extend(locks_[lock], ttl));
     }
+    std::string downgrade(const std::string& lock) override {
+        return end(ql_downgrade(locks_[lock]));
+    }
     std::string release(const std::string& lock) override {
         const std::string code = end(ql_release(locks_[lock]));
         ql_ticket* const lost = ql_lost(locks_[lock]);
@@ -347,6 +357,8 @@ class Scenario {
             EXPECT_EQ(through_->fence(lock, count), 0U);
         } else if (what == "extend") {
             EXPECT_EQ(through_->extend(lock, step["ttl"]), step["expect"]);
+        } else if (what == "downgrade") {
+            EXPECT_EQ(through_->downgrade(lock), step["expect"]);
         } else if (what == "release") {
             EXPECT_EQ(through_->release(lock), step["expect"]);
         } else if (what == "lost") {

@@ -4,6 +4,8 @@
 // - No two hold a name at once, unless both read.
 // - A text is adopted at most once, and only if nobody else has had its locks since the sender.
 // - A receiver has the sender's fencing tokens. Any other holder has larger ones than all before.
+// - A writer is a reader from the start of its downgrade. If that fails, nobody has read meanwhile,
+//   or the lock is lost.
 #pragma once
 
 #include <algorithm>
@@ -12,6 +14,7 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -69,6 +72,17 @@ class Custody {
         release(holding);
         return text;
     }
+    /// For the first lock of the holding. Pass the result to downgraded().
+    Operation<void> downgrade(Holding holding) {
+        downgrading_.insert(&holding->front());
+        return holding->front().downgrade();
+    }
+    void downgraded(Holding holding, bool succeeded) {
+        const Lock& lock = holding->front();
+        downgrading_.erase(&lock);
+        if (succeeded && !reads(lock)) report(lock, "it is a writer's after its downgrade");
+        check(lock, !succeeded);
+    }
     void release(Holding holding) { holdings_.erase(holding); }
     void release_all() { holdings_.clear(); }
 
@@ -77,8 +91,9 @@ class Custody {
         std::uint64_t of_writers = 0, of_all = 0;
     };
 
-    static bool reads(const Lock& lock) {
-        return Token::parse(lock.token()).value_or(Token{}).shared();
+    bool reads(const Lock& lock) const {
+        return downgrading_.contains(&lock) ||
+               Token::parse(lock.token()).value_or(Token{}).shared();
     }
     static std::vector<std::uint64_t> fences_of(const std::vector<Lock>& locks) {
         std::vector<std::uint64_t> fences(locks.size());
@@ -87,23 +102,25 @@ class Custody {
     }
 
     Holding enter(std::vector<Lock> locks, bool handed) {
-        for (const Lock& lock : locks) {
-            if (!lock.held()) continue;  // Later holders may have been entered already.
-            check_exclusion(lock);
-            Largest& largest = largest_[std::string(lock.resource())];
-            const std::uint64_t before = reads(lock) ? largest.of_writers : largest.of_all;
-            if (handed && lock.fence() < before) report(lock, "it is adopted after another holder");
-            if (!handed && lock.fence() <= before) report(lock, "its fencing token has not grown");
-            largest.of_all = std::max(largest.of_all, lock.fence());
-            if (!reads(lock)) largest.of_writers = lock.fence();
-        }
+        for (const Lock& lock : locks) check(lock, handed);
         return holdings_.insert(holdings_.end(), std::move(locks));
+    }
+
+    void check(const Lock& lock, bool handed) {
+        if (!lock.held()) return;  // Later holders may have been entered already.
+        check_exclusion(lock);
+        Largest& largest = largest_[std::string(lock.resource())];
+        const std::uint64_t before = reads(lock) ? largest.of_writers : largest.of_all;
+        if (handed && lock.fence() < before) report(lock, "it is adopted after another holder");
+        if (!handed && lock.fence() <= before) report(lock, "its fencing token has not grown");
+        largest.of_all = std::max(largest.of_all, lock.fence());
+        if (!reads(lock)) largest.of_writers = lock.fence();
     }
 
     void check_exclusion(const Lock& lock) {
         for (const std::vector<Lock>& holding : holdings_) {
             for (const Lock& other : holding) {
-                const bool share = reads(other) && reads(lock);
+                const bool share = &other == &lock || (reads(other) && reads(lock));
                 if (other.resource() == lock.resource() && other.held() && !share)
                     report(lock, "it has two holders");
             }
@@ -119,6 +136,7 @@ class Custody {
     std::list<std::vector<Lock>> holdings_;
     std::map<std::string, std::vector<std::uint64_t>> sent_;  ///< Texts that were not adopted yet.
     std::map<std::string, Largest> largest_;
+    std::set<const Lock*> downgrading_;
     std::string violation_;
 };
 

@@ -78,6 +78,10 @@ class Player:
         await self.call(self.locks[lock], "extend", ttl / 1000)
         return "ok"
 
+    async def downgrade(self, lock):
+        await self.call(self.locks[lock], "downgrade")
+        return "ok"
+
     async def release(self, lock):
         await self.call(self.locks[lock], "release")
         return "ok"

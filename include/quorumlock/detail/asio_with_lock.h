@@ -33,7 +33,7 @@ using AsioError = ::boost::system::system_error;
 template <class T>
 struct AsioWork {
     template <class F>
-    net::awaitable<void> run(F& work, const Lock& lock) {
+    net::awaitable<void> run(F& work, Lock& lock) {
         try {
             if constexpr (std::is_void_v<T>) {
                 co_await work(lock);

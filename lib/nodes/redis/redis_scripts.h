@@ -21,6 +21,7 @@ extern const std::string_view kSwapScript;
 extern const std::string_view kAcquireSharedScript, kAcquireSharedSha;
 extern const std::string_view kRaiseSharedScript, kRaiseSharedSha;
 extern const std::string_view kSharedScript, kSharedSha;
+extern const std::string_view kDowngradeScript;
 extern const std::string_view kAnnounceScript;
 
 extern const std::string_view kMarkScript;

@@ -56,7 +56,10 @@ requests::Any RedisSender::choose(const Ask& ask) {
         case Step::release:
             return choose_release(ask);
         case Step::swap:
-            return requests::Swap{ask.former};
+            if (ask.former.shared() == ask.token->shared()) return requests::Swap{ask.former};
+            if (!ask.fence) return requests::Downgrade{ask.former};
+            return requests::Downgrade{ask.former, true,
+                                       commands_.propose(ask, clock_, env_.event_now())};
         case Step::read_mark:
             return requests::ReadMark{env_.event_now()};
         case Step::write_mark:

@@ -50,8 +50,10 @@ class Lease : public ListHook<Lease> {
   public:
     // ---- any thread while a handle exists ----
     std::string_view resource() const noexcept { return resource_.view(); }
-    const Token& token() const noexcept { return token_; }
-    std::int64_t fence() const noexcept { return fence_; }
+    const Token& token() const noexcept {
+        return downgraded_.load(std::memory_order_acquire) ? *reader_token_ : token_;
+    }
+    std::int64_t fence() const noexcept { return fence_.load(std::memory_order_relaxed); }
     Instant validity_end() const noexcept {
         return Instant(Nanos(validity_end_.load(std::memory_order_acquire)));
     }
@@ -85,7 +87,8 @@ class Lease : public ListHook<Lease> {
     void begin(std::string_view resource, const Token& token, Nanos first_ttl) {
         token_ = token;
         ttl = renew_ttl = first_ttl;
-        fence_ = 0;
+        downgraded_.store(false, std::memory_order_relaxed);
+        fence_.store(0, std::memory_order_relaxed);
         counter_end = Instant::max();
         obstacles.clear();
         renewal = {};
@@ -111,8 +114,15 @@ class Lease : public ListHook<Lease> {
 
     void grant(Instant end, std::int64_t fence) noexcept {
         validity_end_.store(end.time_since_epoch().count(), std::memory_order_release);
-        fence_ = fence;
+        fence_.store(fence, std::memory_order_relaxed);
         hold_.store(Hold::held, std::memory_order_release);
+    }
+
+    /// Rule C6. The writer's token stays in memory, because other threads may be reading it.
+    void become_reader(std::int64_t fence) {
+        reader_token_ = std::make_unique<Token>(token_.for_reader());
+        fence_.store(fence, std::memory_order_relaxed);
+        downgraded_.store(true, std::memory_order_release);
     }
 
     void extend(Instant end, NodeSet holders) noexcept {
@@ -160,6 +170,7 @@ class Lease : public ListHook<Lease> {
     std::int8_t turn_left = 0;
     /// Held, and local waiters are not yet notified of its end.
     bool keeps_others_waiting = false;
+    bool may_downgrade = false;   ///< Set at its grant: it is not a slot, a job's or a leader's.
     bool stays = false;           ///< It is never undone: only a release removes it (rule P4).
     bool release_queued = false;  ///< Its release waits in the BurstQueue.
     bool lacks_votes = false;     ///< Some nodes had not granted it when it was won (rule H3).
@@ -169,12 +180,14 @@ class Lease : public ListHook<Lease> {
   private:
     SmallBytes resource_;
     Token token_;
-    std::int64_t fence_ = 0;
+    std::unique_ptr<Token> reader_token_;
+    std::atomic<std::int64_t> fence_{0};
     std::atomic<Instant::rep> validity_end_{0};
     std::atomic<Instant::rep> expiry_{0};
     Instant confirmed_end_{};
     std::atomic<std::uint32_t> holders_{0};
     std::atomic<Hold> hold_{Hold::none};
+    std::atomic<bool> downgraded_{false};
 };
 
 /// Rule A2. Returns nullopt if the random generator failed. Then nothing may be locked. A forked

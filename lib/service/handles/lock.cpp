@@ -49,6 +49,15 @@ Operation<void> no_lock(const Lock& lock) {
     return Operation<void>::ready(detail::with_name(lock.resource(), error));
 }
 
+std::optional<Error> check_downgrade(const detail::Lease& lease, const nodes::Abilities& nodes) {
+    if (!lease.may_downgrade) {
+        return Error(Errc::invalid_argument,
+                     "a slot, or the lock of a job or a leader, cannot be downgraded");
+    }
+    if (nodes.shared && nodes.swap) return std::nullopt;
+    return Error(Errc::unsupported, "these nodes cannot downgrade a lock; Redis and Valkey can");
+}
+
 }  // namespace
 
 Lock::Lock(Lock&& other) noexcept : lease_(std::exchange(other.lease_, nullptr)) {}
@@ -130,6 +139,15 @@ Operation<void> Lock::extend(Nanos ttl) {
                                          call.lease = lease_;
                                          call.ttl = ttl;
                                          call.refuse(detail::check_extend(ttl, settings));
+                                     });
+}
+
+Operation<void> Lock::downgrade() {
+    if (has_no_lock(lease_)) return no_lock(*this);
+    return ServiceState::start<void>(lease_->keep, Verb::downgrade,
+                                     [&](auto& call, auto& settings) {
+                                         call.lease = lease_;
+                                         call.refuse(check_downgrade(*lease_, settings.abilities));
                                      });
 }
 

@@ -52,6 +52,7 @@ class OperationHome {
 enum class Verb : std::uint8_t {
     acquire,
     extend_lock,
+    downgrade,
     release_lock,
     extend_token,
     adopt,

@@ -189,7 +189,8 @@ void Core::start(OperationState& operation) {
 }
 
 void Core::dispatch(OperationState& operation) {
-    if (operation.verb == Verb::extend_lock) return held_.start_extend(operation, *operation.lease);
+    if (operation.verb == Verb::extend_lock || operation.verb == Verb::downgrade)
+        return held_.start_extend(operation, *operation.lease);
     if (operation.verb == Verb::release_lock)
         return held_.start_release(operation, *operation.lease);
     if (context_.servers().duplicate() && operation.verb != Verb::nodes) {  // Rule G2
@@ -246,6 +247,7 @@ void Core::cancel(OperationState& operation) {
 void Core::on_granted(OperationState& operation, Lease& lease) {
     lease.keep = context_.front().share();
     lease.is_term = operation.purpose == Purpose::election;
+    lease.may_downgrade = operation.purpose == Purpose::lock;
     held_.begin(lease, operation.renew);
     operations_.complete(operation, Result<Lock>(Lock(&lease)));
     burst_.look_soon();

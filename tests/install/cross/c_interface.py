@@ -88,6 +88,9 @@ class Client:
     def extend(self, lock, ttl):
         return self.wait(self.call("ql_extend", self.locks[lock], ttl))
 
+    def downgrade(self, lock):
+        return self.wait(self.call("ql_downgrade", self.locks[lock]))
+
     def release(self, lock):
         return self.wait(self.call("ql_release", self.locks[lock]))
 

@@ -28,6 +28,7 @@ class ReturnDrill {
         lock_ = acquire(0, options_);
         demand(lock_.held(), "progress", "a free lock is refused");
         drill_.pass(kSecond, luck().chance(1, 4) ? 200 * kSecond : 3 * kSecond);
+        if (luck().chance(1, 5)) downgrade();
         if (luck().chance(2, 3)) restart_one_by_one();
         if (lock_.held() && servers_ == 1 && luck().chance(1, 2)) {
             come_and_go();
@@ -39,6 +40,14 @@ class ReturnDrill {
     }
 
   private:
+    void downgrade() {
+        drill_.announce("the holder downgrades");
+        auto downgrading = lock_.downgrade();
+        drill_.pass(kSecond, 3 * kSecond);
+        demand(downgrading.done() && downgrading.get(), "progress", "the downgrade fails");
+        options_.shared = true;
+    }
+
     /// The lock survives, with the same key. On the only server, just a writer with a fencing token
     /// can tell that it has.
     void restart_one_by_one() {

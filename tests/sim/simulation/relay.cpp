@@ -171,8 +171,27 @@ class Relay final : private FaultEvents {
         const Time end = now() + luck_.scaled(100 * kMicro, 3 * kSecond);
         stage_.at(end, [this, process, holding] {
             if (service(process).process().dead()) return;
+            const bool has_readers = holding->front().resource() == "orders:shared";
+            if (luck_.chance(1, has_readers ? 2 : 8)) return downgrade(process, holding);
             if (luck_.chance(1, 3)) return custody_.release(holding);
             if (const auto text = custody_.send(holding)) enqueue(*text);
+        });
+    }
+
+    void downgrade(int process, Holding holding) {
+        Lock& lock = holding->front();
+        note(process, "downgrades " + std::string(lock.token()));
+        if (luck_.chance(1, 4)) lose_replies(process);
+        if (luck_.chance(1, 10)) {
+            (void)lock.downgrade();
+            return custody_.release(holding);
+        }
+        custody_.downgrade(holding).then([this, process, holding](const Result<void>& done) {
+            const std::string what = done ? "reads" : "fails: " + done.error().message();
+            if (over_) return;
+            custody_.downgraded(holding, done.has_value());
+            note(process, what);
+            work(process, holding);
         });
     }
 

@@ -34,6 +34,20 @@ class MutexTest : public ::testing::Test {
     LockService locks = LockService::open("memory:", {.node_timeout = 20s}).value();
 };
 
+TEST_F(MutexTest, a_writer_that_downgrades_lets_other_threads_read) {
+    RecursiveMutex mutex(locks, "a");
+    EXPECT_EQ(code_of([&] { mutex.downgrade(); }), Errc::not_held);
+    const std::scoped_lock guard(mutex);
+    auto reader = std::async(std::launch::async, [&] { const std::shared_lock reading(mutex); });
+    mutex.lock();
+    EXPECT_EQ(code_of([&] { mutex.downgrade(); }), Errc::invalid_argument);
+    mutex.unlock();
+    mutex.downgrade();
+    reader.get();
+    EXPECT_FALSE(on_another_thread([&] { return mutex.try_lock(); }));
+    EXPECT_EQ(code_of([&] { mutex.lock(); }), Errc::would_deadlock);
+}
+
 TEST_F(MutexTest, threads_that_lock_two_in_opposite_orders_take_turns) {
     Mutex a(locks, "a"), b(locks, "b");
     std::vector<std::uint64_t> tokens;

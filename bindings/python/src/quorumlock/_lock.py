@@ -76,7 +76,8 @@ class Lock(_c.Unique):
     """
 
     __slots__ = (
-        "name", "names", "_lock", "_connection", "_entered", "_given_up", "_abandoned", "_watch", "_seen"
+        "name", "names", "_lock", "_connection", "_entered", "_given_up", "_abandoned", "_watch", "_seen",
+        "_downgraded",
     )
 
     name: str  #: For a slot it is the name of the slot's own lock, such as "{crawler}:3".
@@ -87,6 +88,7 @@ class Lock(_c.Unique):
         self.names = names
         self._connection = connection
         self._entered = False
+        self._downgraded = False  # Or it may be: the wait for the result can be interrupted.
         self._given_up = False  # By the program: then it is not lost.
         self._abandoned = False  # Released because the owner of its Mutex has ended: a loss.
         self._watch: CancelOnLoss | None = None
@@ -142,6 +144,18 @@ class Lock(_c.Unique):
 
     async def aextend(self, ttl: Time) -> None:
         await self._connection.get_async(_c.extend(self._lock, ms("ttl", ttl)), check)
+
+    def downgrade(self) -> None:
+        """Turns a writer's lock into a reader's, and lets no other writer in between. Finish your
+        writes first. Afterwards `fence` and `token` are the reader's.
+
+        Raises LockLost, or NoQuorum: then you still hold the lock, and may try again."""
+        self._downgraded = True
+        self._connection.get(_c.downgrade(self._lock), check)
+
+    async def adowngrade(self) -> None:
+        self._downgraded = True
+        await self._connection.get_async(_c.downgrade(self._lock), check)
 
     def release(self) -> None:
         """Releases the lock. Raises NotHeld if it was gone before."""

@@ -222,6 +222,8 @@ class Mutex(_c.Unique):
             return None
         if not hold.lock.held():
             raise LockLost(f"the lock {self.name!r} was lost: another client may hold it now")
+        if hold.lock._downgraded:
+            raise RuntimeError(f"the lock {self.name!r} was downgraded: a reader cannot become a writer")
         return hold.lock
 
     def _deadlock_warning(self) -> tuple[int, Callable[[], None]] | None:

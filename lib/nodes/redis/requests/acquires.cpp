@@ -27,6 +27,21 @@ const Cause* foreign_key_cause(bool is_string, std::int64_t remaining) {
     return remaining == -1 ? &endless : nullptr;
 }
 
+/// Calls `run` with the arguments of scripts/parts/count.lua.
+template <class F>
+void with_counting(ScriptAcquire::Count count, const Proposal& proposal, const Wire& wire, F run) {
+    using Count = ScriptAcquire::Count;
+    if (count == Count::no) return run();
+    const resp::Decimal wall(wire.clock.own_seconds());
+    const resp::Decimal from(count == Count::anew ? kMaxFence : wire.commands.counts_from());
+    const std::string_view trusts = wire.clock.trusted() ? "1" : "0";
+    // Rule F4: the counter expires only after the clock has passed the proposal.
+    const resp::Decimal life = in_whole_ms(wire.commands.counter_life() + proposal.max_lead);
+    if (proposal.number == 0) return run(wall.view(), from.view(), trusts, life.view());
+    run(wall.view(), from.view(), trusts, life.view(), resp::Decimal(proposal.number).view(),
+        resp::Decimal(in_us(proposal.max_lead)).view());
+}
+
 Reading read_refusal(const resp::Value& reply, bool subscribed) {
     const bool has_token =
         reply.is_array_of({Type::integer, Type::integer, Type::string, Type::string});
@@ -67,7 +82,6 @@ void ScriptAcquire::encode(const Subject& subject, Wire& wire) const {
     const std::string_view key = subject.resource.view(), value = wire.value_of(subject);
     const std::string_view counter = count == Count::no ? key : wire.counter_of(subject);
     const resp::Decimal ttl = in_whole_ms(subject.ttl);
-    // `counting`: the arguments of scripts/parts/count.lua.
     const auto run = [&](const auto&... counting) {
         if (subject.token.shared()) {
             wire.script(by_text, kAcquireSharedScript, kAcquireSharedSha, "4", key, counter,
@@ -80,15 +94,7 @@ void ScriptAcquire::encode(const Subject& subject, Wire& wire) const {
                         counting...);
         }
     };
-    if (count == Count::no) return run();
-    const resp::Decimal wall(wire.clock.own_seconds());
-    const resp::Decimal from(count == Count::anew ? kMaxFence : wire.commands.counts_from());
-    const std::string_view trusts = wire.clock.trusted() ? "1" : "0";
-    // Rule F4: the counter expires only after the clock has passed the proposal.
-    const resp::Decimal life = in_whole_ms(wire.commands.counter_life() + proposal.max_lead);
-    if (proposal.number == 0) return run(wall.view(), from.view(), trusts, life.view());
-    run(wall.view(), from.view(), trusts, life.view(), resp::Decimal(proposal.number).view(),
-        resp::Decimal(in_us(proposal.max_lead)).view());
+    with_counting(count, proposal, wire, run);
 }
 
 Reading ScriptAcquire::read(const resp::Value& reply, const ReplyContext& context) const {
@@ -151,6 +157,28 @@ std::optional<ScriptAcquire> PlainAcquire::fallback() const {
                          .asked = asked,
                          .is_fallback = true,
                          .may_be_locked = may_be_locked};
+}
+
+void Downgrade::encode(const Subject& subject, Wire& wire) const {
+    const std::string_view key = subject.resource.view();
+    const std::string_view counter = counts ? wire.counter_of(subject) : key;
+    const std::string readers = subject.alone ? std::string(key) : wire.readers_of(subject);
+    const std::string both = std::string(former.view()).append(wire.value_of(subject));
+    with_counting(counts ? ScriptAcquire::Count::yes : ScriptAcquire::Count::no, proposal, wire,
+                  [&](const auto&... counting) {
+                      wire.command("EVAL", kDowngradeScript, "3", key, counter, readers, both,
+                                   in_whole_ms(subject.ttl).view(), counting...);
+                  });
+}
+
+Reading Downgrade::read(const resp::Value& reply, const ReplyContext& /*context*/) const {
+    if (!counts && reply.type == Type::status) return Reading::vote(NodeVote::granted);
+    const resp::Value& number = reply.is_array_of({Type::integer}) ? reply.elements[0] : reply;
+    if (number.type != Type::integer) return Reading::other(reply);
+    if (number.integer == 0) return Reading::vote(NodeVote::absent);
+    if (number.integer < 0) return Reading::vote(NodeVote::refused);
+    if (!counts || number.integer == 1) return Reading::other(reply);
+    return Reading::of({.vote = NodeVote::granted, .counter = number.integer});
 }
 
 }  // namespace quorumlock::nodes::requests

@@ -1,4 +1,4 @@
-// The three ways to ask a Redis server for a lock.
+// The three ways to ask a Redis server for a lock, and the downgrade, which counts like them.
 #pragma once
 
 #include <cstdint>
@@ -48,6 +48,18 @@ struct PlainAcquire {
     void encode(const Subject& subject, Wire& wire) const;
     Reading read(const resp::Value& reply, const ReplyContext& context);
     std::optional<ScriptAcquire> fallback() const;
+};
+
+/// The swap of a writer's token for a reader's. Always by text, like any swap. Rule C6.
+struct Downgrade {
+    static constexpr Step kStep = Step::swap;
+    Token former{};
+    bool counts = false;
+    Proposal proposal{};
+
+    void encode(const Subject& subject, Wire& wire) const;
+    Reading read(const resp::Value& reply, const ReplyContext& context) const;
+    static std::nullopt_t fallback() { return std::nullopt; }
 };
 
 }  // namespace quorumlock::nodes::requests

@@ -22,7 +22,7 @@ concept ForStep = requires {
 
 using Any =
     std::variant<Ping, Asking, History, UpdateRecord, FindDeletion, Caching, Tracking, SetAcquire,
-                 ScriptAcquire, PlainAcquire, Raise, RestoreCounter, Extend, Repair, Swap, Release,
-                 DeleteIfEqual, Inspect, ReadMark, WriteMark, Announce>;
+                 ScriptAcquire, PlainAcquire, Raise, RestoreCounter, Extend, Repair, Swap,
+                 Downgrade, Release, DeleteIfEqual, Inspect, ReadMark, WriteMark, Announce>;
 
 }  // namespace quorumlock::nodes::requests

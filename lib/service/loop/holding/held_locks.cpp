@@ -30,7 +30,11 @@ Error not_held_error(Hold hold) {
 bool needs_confirmation(const Lease& lease) {
     return lease.is_long() || lease.returned.await_round();  // Rules E8 and H4
 }
-bool is_extending(const Lease& lease) { return Round::is_open(lease, nodes::Step::extend); }
+bool is_downgrading(const Lease& lease) { return Round::is_open(lease, nodes::Step::swap); }
+/// A downgrade sets the expiry too.
+bool is_extending(const Lease& lease) {
+    return Round::is_open(lease, nodes::Step::extend) || is_downgrading(lease);
+}
 bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step::release); }
 
 }  // namespace
@@ -113,7 +117,8 @@ void HeldLocks::on_lease_timer(Lease& lease) {
     if (lease.hold() != Hold::held) return;
     const Instant now = env_.event_now();
     if (now >= lease.validity_end()) return lose(lease);  // rule L1: whatever the nodes do
-    if (std::exchange(lease.lacks_votes, false)) {        // rule H3
+    if (is_downgrading(lease)) return env_.arm(WatchedLease::of(lease), lease.validity_end());
+    if (std::exchange(lease.lacks_votes, false)) {  // rule H3
         restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()),
                                      context_.all_nodes().minus(lease.may_hold));
     }
@@ -145,6 +150,7 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
         return;
     }
     attach_lease(lease, operation);
+    if (operation.verb == Verb::downgrade) return downgrade(lease);
     extend(lease, operation.ttl, false);
 }
 
@@ -171,8 +177,7 @@ void HeldLocks::on_extended(Extension& extension) {
         lose(lease);
     }
     if (lease.hold() == Hold::held) watch(lease);
-    OperationState* operation = lease.operation;
-    OperationState* next = std::exchange(lease.next_extension, nullptr);
+    const OperationState* const operation = lease.operation;
     Result<void> result;
     if (decision != protocol::ExtendDecision::extended && (observations_ || operation != nullptr)) {
         result = extend_error(decision, extension.report());
@@ -180,7 +185,42 @@ void HeldLocks::on_extended(Extension& extension) {
     if (observations_ && operation == nullptr && !extension.only_confirms()) {
         observations_->on_renewal(lease, result);
     }
-    if (operation != nullptr) {
+    end_turn(lease, std::move(result));
+    leases_.recycle_if_unused(lease);
+}
+
+void HeldLocks::downgrade(Lease& lease) {
+    if (lease.token().shared()) return end_turn(lease, {});
+    rounds_.take(downgrades_, lease, *this).start(rounds_.time_limit(lease.ttl));
+}
+
+/// Rule C6
+void HeldLocks::on_downgrade_decided(Downgrade& round, Downgrade::Outcome outcome) {
+    Lease& lease = round.lease();
+    const bool broken = outcome == Downgrade::Outcome::broken;
+    if (broken || env_.event_now() >= lease.validity_end()) lose(lease);
+    Result<void> result;
+    if (outcome == Downgrade::Outcome::swapped) {
+        round.commit();
+        // A server may have restarted since it swapped, so this asks all of them.
+        restarts_.restorer().restore(lease, context_.all_nodes());
+        acquirer_.on_free(lease, {}, false);
+    } else {
+        result = downgrade_error(broken, round.report());
+    }
+    if (lease.hold() == Hold::held) {
+        watch(lease);
+    } else if (!broken) {
+        result = not_held_error(lease.hold());
+    }
+    if (broken) rounds_.undo(lease);
+    end_turn(lease, std::move(result));
+}
+
+/// Completes the lease's operation, if it has one, and starts those that have waited for its round.
+void HeldLocks::end_turn(Lease& lease, Result<void> result) {
+    OperationState* next = std::exchange(lease.next_extension, nullptr);
+    if (OperationState* const operation = lease.operation) {
         detach_lease(lease, *operation);
         operations_.complete(*operation, std::move(result));
     }
@@ -189,11 +229,12 @@ void HeldLocks::on_extended(Extension& extension) {
         next = std::exchange(waiting.next_extension, nullptr);
         start_extend(waiting, lease);
     }
-    leases_.recycle_if_unused(lease);
 }
 
 /// The lock was given up, so the current extension and those that wait for it fail.
 void HeldLocks::fail_extensions(Lease& lease) {
+    // The nodes will have swapped when the next command arrives.
+    if (is_downgrading(lease)) static_cast<Downgrade*>(lease.round)->commit();
     OperationState* next = std::exchange(lease.next_extension, nullptr);
     if (OperationState* current = lease.operation; current != nullptr && is_extending(lease)) {
         detach_lease(lease, *current);

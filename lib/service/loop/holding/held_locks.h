@@ -1,5 +1,5 @@
-// Looks after a lock from its grant to its end: renewal, extension, loss and release. On the loop.
-// Rules E1..E6, E8, H3, H4, R1..R4, L1 and L2.
+// Looks after a lock from its grant to its end: renewal, extension, downgrade, loss and release. On
+// the loop. Rules C6, E1..E6, E8, H3, H4, R1..R4, L1 and L2.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include "lib/service/loop/context.h"
 #include "lib/service/loop/gauge_watch.h"
 #include "lib/service/loop/operations.h"
+#include "lib/service/loop/rounds/downgrade.h"
 #include "lib/service/loop/rounds/leases.h"
 #include "lib/service/loop/rounds/round.h"
 #include "lib/service/loop/servers/restart_watch.h"
@@ -17,6 +18,7 @@ namespace quorumlock::detail {
 
 class HeldLocks final : private LeaseEvents,
                         private Extension::Events,
+                        private Downgrade::Events,
                         private Release::Events,
                         private Restorer::Events {
   public:
@@ -26,6 +28,7 @@ class HeldLocks final : private LeaseEvents,
 
     /// The lock has just been granted.
     void begin(Lease& lease, const Renewal& renew);
+    /// Starts an extension or a downgrade. Those of one lock take turns.
     void start_extend(OperationState& operation, Lease& lease);
     void start_release(OperationState& operation, Lease& lease);
     void start_bare(OperationState& operation);
@@ -49,6 +52,9 @@ class HeldLocks final : private LeaseEvents,
     void on_handle_dropped(Lease& lease) override;
     void extend(Lease& lease, Nanos ttl, bool renewal);
     void on_extended(Extension& extension) override;
+    void downgrade(Lease& lease);
+    void on_downgrade_decided(Downgrade& round, Downgrade::Outcome outcome) override;
+    void end_turn(Lease& lease, Result<void> result);
     void fail_extensions(Lease& lease);
     void on_released(Release& release) override;
     void on_taken_over(Lease& lease) override;
@@ -66,6 +72,7 @@ class HeldLocks final : private LeaseEvents,
     Rounds& rounds_;
     Acquirer& acquirer_;
     RestartWatch& restarts_;
+    Pool<Downgrade> downgrades_;
     Instant reconnect_at_{};  ///< A failed renewal makes the nodes reconnect, but not before this.
     bool warned_ = false;
 };
