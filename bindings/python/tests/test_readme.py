@@ -27,7 +27,7 @@ def test_examples(servers, capsys):
 
 
 PAGES = [README, *sorted((README.parents[2] / "docs/guides").glob("*.md"))]
-WORK = ("print", "write_video", "move_money", "asyncio.sleep")
+WORK = ("print", "write_video", "move_money", "read_prices", "write_prices", "asyncio.sleep")
 SNIPPETS = [
     pytest.param(code, id=f"{page.stem}-{i}")
     for page in PAGES
@@ -53,7 +53,7 @@ def test_work_that_raises_leaves_no_lock(new_servers, monkeypatch, code):
         code = code.replace(work + "(", "fail(")
     failures = []  # Their tracebacks keep the snippet's variables, as an error reporter would.
     with quorumlock.connect() as locks:
-        names = {"quorumlock": quorumlock, "locks": locks, "app": app, "fail": fail}
+        names = {"quorumlock": quorumlock, "locks": locks, "app": app, "fail": fail, "new_prices": {}}
         for statement in ast.parse(code).body:
             try:
                 exec(ast.unparse(statement), names)
