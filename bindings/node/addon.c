@@ -30,6 +30,7 @@ typedef enum {
     EXTEND_TOKEN,
     RELEASE_TOKEN,
     BREAK_LOCK,
+    SET_PASSWORD,
     EXTEND,
     DOWNGRADE,
     RELEASE,
@@ -560,6 +561,15 @@ static ql_ticket *by_token(napi_env env, Call call, ql_service *locks, const cha
     return ticket;
 }
 
+// args: service, node, password
+static ql_ticket *set_password(napi_env env, ql_service *locks, const char *node,
+                               const napi_value *args) {
+    char *password = string(env, args[2], NULL);
+    ql_ticket *ticket = ql_set_password(locks, password, node);
+    free(password);
+    return ticket;
+}
+
 static ql_ticket *begin(napi_env env, Call call, Service *service, const napi_value *args) {
     char name[4096 + 8];  // The library refuses names of more than 4096 bytes.
     void *lock = NULL;
@@ -595,6 +605,8 @@ static ql_ticket *begin(napi_env env, Call call, Service *service, const napi_va
         }
         case NODES:
             return ql_nodes(service->locks);
+        case SET_PASSWORD:
+            return set_password(env, service->locks, name, args);
         case CLOSE:
             return ql_close(service->locks);
         case EXTEND_TOKEN:
@@ -713,6 +725,7 @@ NAPI_MODULE_INIT() {
                      {"metrics", metrics, 0},
                      {"campaign", start, CAMPAIGN},
                      {"breakLock", start, BREAK_LOCK},
+                     {"setPassword", start, SET_PASSWORD},
                      {"onForgotten", on_forgotten, 0}};
     for (size_t i = 0; i < sizeof functions / sizeof *functions; i++) {
         napi_value function;

@@ -19,7 +19,7 @@ export interface ConnectOptions {
   connectTimeout?: number
   /** [0] A lock that would be valid for less than this is not acquired. */
   minValidity?: number
-  /** [1000] How long close() may take. */
+  /** [while the servers reply] How long close() may take. */
   drainTimeout?: number
   /** [a minute] How long the servers remember the fencing token of a lock that nobody uses. */
   fenceRetention?: number
@@ -141,6 +141,11 @@ export interface Locks extends AsyncDisposable {
    * extension. `by` says in the log who did it.
    */
   breakLock(name: string, token: string, by: string): Promise<void>
+  /**
+   * Replaces the password of all servers, or of the one that `nodes()` calls `node`. Use it for tokens
+   * that expire. Locks stay held. The error names the servers that refuse it, which keep their former one.
+   */
+  setPassword(password: string, node?: string): Promise<void>
   /** The metrics of this service in the text format of Prometheus. */
   metrics(): string
   /**

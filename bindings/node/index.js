@@ -680,6 +680,14 @@ class Locks extends EventEmitter {
       service.handle, text(name, 'the name'), text(token, 'the token'), text(by, 'by'))), name)
   }
 
+  async setPassword(password, node = '') {
+    // The usual message would show the value.
+    if (typeof password !== 'string') refuse(`the password must be a string, not of type ${typeof password}`)
+    const service = this.#service
+    value(await done(service, native.setPassword(
+      service.handle, text(node, 'the node'), text(password, 'the password'))))
+  }
+
   metrics() {
     return native.metrics(this.#service.handle) ?? ''
   }

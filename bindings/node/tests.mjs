@@ -325,6 +325,18 @@ test('errors have a code, the replies of the servers, and a stack that shows the
   await assert.rejects(nobody.acquire('errors'), code('closed'))
 })
 
+test('an open service takes a new password', async () => {
+  const token = 't'.repeat(5000)
+  await servers.send(`ACL SETUSER rotating on >${token} ~* +@all`)
+  const own = connect(servers.uris.replaceAll('://', '://rotating:expired@'))
+  await own.setPassword(token)
+  const lock = await own.acquire('rotating', { wait: 30_000 })
+  await assert.rejects(own.setPassword('wrong', (await own.nodes())[0].name), /refused/)
+  await assert.rejects(own.setPassword({ token: 'sesame' }), ({ message }) => !message.includes('sesame'))
+  await lock.release()
+  await own.close()
+})
+
 test('wrong arguments are refused, and the message names them', async () => {
   const refused = (call, message) => assert.rejects(async () => call(), (error) => {
     assert(error instanceof TypeError || error instanceof RangeError, error)

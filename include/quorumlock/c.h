@@ -106,7 +106,7 @@ typedef struct ql_service_options {
     int64_t node_timeout;    /* [by ttl] How long to wait for a server's reply. */
     int64_t connect_timeout; /* [1000] How long the first operations wait for the connections. */
     int64_t min_validity;    /* [0] A lock that is valid for less than this is not acquired. */
-    int64_t drain_timeout;   /* [1000] How long closing may take. */
+    int64_t drain_timeout;   /* [while the servers reply] How long closing may take. */
     int64_t
         fence_retention; /* [a minute] How long servers remember the number of an unused lock. */
     int64_t retry_delay; /* [10] The first pause of a waiting acquire without notifications, */
@@ -133,7 +133,7 @@ ql_service *ql_open(const char *uris, const ql_service_options *options, ql_erro
 /* Releases all locks and ends all open operations with QL_CLOSED. The result says on which servers
  * locks may remain until their ttl ends. */
 ql_ticket *ql_close(ql_service *service);
-/* Closes the service and frees it. Blocks for at most drain_timeout. NULL is possible. */
+/* Closes the service and frees it. Blocks as drain_timeout says. NULL is possible. */
 void ql_service_free(ql_service *service);
 /* 1 in a forked child process, which must open a service of its own. */
 int ql_inherited(const ql_service *service);
@@ -237,6 +237,10 @@ ql_ticket *ql_break_lock(ql_service *service, const char *resource, const char *
 ql_ticket *ql_inspect(ql_service *service, const char *resource);
 /* The state of every server. The result: ql_node_at(). */
 ql_ticket *ql_nodes(ql_service *service);
+/* Replaces the password of the server that ql_nodes() calls `node`, or of all if that is NULL.
+ * Locks stay held. QL_INVALID_ARGUMENT names the servers that refuse it, which keep their former
+ * one. */
+ql_ticket *ql_set_password(ql_service *service, const char *password, const char *node);
 
 /* Runs a job once per `period` on all machines together. The ticket is done when it is your turn,
  * or when the job need not run. Ask ql_must_run(): if it returns 1, run the job, and pass the

@@ -171,7 +171,7 @@ using ValueWithLock = std::decay_t<std::invoke_result_t<F, Lock&>>;
 /// The connections to the servers, and the locks that you hold. One for each process is enough.
 ///
 /// Any thread may call any method. Can be moved, not copied. The destructor closes the service. It
-/// blocks for at most ServiceOptions::drain_timeout, and until your callbacks have ended,
+/// blocks as ServiceOptions::drain_timeout says, and until your callbacks have ended,
 /// unless it runs in one of them. In a libuv loop of your own it does not block.
 ///
 /// After the service was closed, destroyed or moved from, and in a forked child process, every call
@@ -252,8 +252,14 @@ class LockService {
     /// Returns the state of every node. If some have not been connected yet, waits for them for at
     /// most ServiceOptions::connect_timeout.
     Operation<std::vector<NodeInfo>> nodes();
+    /// Replaces the password of all nodes, or of the one that nodes() calls `node`. Use it for
+    /// tokens that expire. Open connections log in again, and locks stay held. Waits at most
+    /// ServiceOptions::connect_timeout for the servers; one that is down gets the password later.
+    ///
+    /// Errors: `invalid_argument` lists the nodes that refuse it. They keep their former password.
+    Operation<void> set_password(std::string_view password, std::string_view node = {});
 
-    /// Releases all locks and ends all open operations with `closed`. Takes at most
+    /// Releases all locks and ends all open operations with `closed`. For how long that takes, see
     /// ServiceOptions::drain_timeout. An error says on which nodes locks may remain until their ttl
     /// ends. Further calls have no effect.
     Operation<void> close();

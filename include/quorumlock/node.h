@@ -264,6 +264,12 @@ class Node {
     /// The clocks of the other servers agree with this one's. If this machine's clock differs, then
     /// that one is wrong.
     virtual void trust_clock(bool /*trust*/) {}
+    /// See LockService::set_password(). An empty one restores the password that the node began
+    /// with.
+    virtual void set_password(std::string_view /*password*/) {}
+    /// Null until the server has judged that password or has proved unreachable; then call
+    /// on_node_changed(). The kind is `rejected` if the server has refused it.
+    virtual std::optional<Cause> login_result() const { return Cause{}; }
     /// Returns true while so many steps wait for the server that a burst of further ones would be
     /// `failed`. The service then holds new calls back.
     virtual bool has_long_backlog() const noexcept { return false; }

@@ -92,6 +92,10 @@ struct AcquireOptions {
 static_assert(std::is_trivially_copyable_v<AcquireOptions> &&
               std::is_trivially_destructible_v<AcquireOptions>);
 
+/// The default of ServiceOptions::drain_timeout: closing goes on while the servers confirm
+/// releases, for up to a minute, and gives up after one second without any.
+inline constexpr Nanos kDrainWhileServersReply = std::chrono::seconds(1) + Nanos{1};
+
 /// The options of a service. They are fixed when it is opened.
 struct ServiceOptions {
     /// The longest time for which a holder trusts one reply of the servers, and so the length of
@@ -101,7 +105,8 @@ struct ServiceOptions {
     /// How long to wait for a server's reply. 1 ms .. 60 s. Zero: a twentieth of the ttl, at least
     /// 5 ms and at most 500 ms, or up to 2 s for distant servers; 8 s with a Dapr sidecar.
     Nanos node_timeout{0};
-    /// How long the first operations wait for the connections. 1 ms .. 60 s.
+    /// How long the first operations wait for the connections. 1 ms .. 60 s. With more than the
+    /// default, they also wait for servers that are not up yet.
     Nanos connect_timeout = std::chrono::seconds(1);
     /// An acquire fails with `expired` if the lock would be valid for less than this. 0 .. max_ttl.
     Nanos min_validity{0};
@@ -114,7 +119,7 @@ struct ServiceOptions {
     /// How long close() and the destructor may take to release locks and to pass events to the
     /// observer. 0 .. 60 s. If only a minority of the servers does not reply, it gets about 0.1 s.
     /// The destructor also waits for your callbacks that run or are queued.
-    Nanos drain_timeout = std::chrono::seconds(1);
+    Nanos drain_timeout = kDrainWhileServersReply;
     /// How long the servers remember the fencing token of a resource that nobody uses. Give all
     /// clients the same value. Twice max_ttl .. 1 year. Zero: one minute, or max_ttl if that is
     /// more.

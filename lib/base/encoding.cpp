@@ -80,4 +80,21 @@ std::string plain_pem(std::string_view bytes) {
     return pem;
 }
 
+std::string certificates_in_variable(std::string_view text) {
+    constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
+    constexpr std::size_t kLine = 64;
+    std::string pem;
+    for (auto at = text.find(kBegin); at != text.npos; at = text.find(kBegin, at)) {
+        pem += kBegin;
+        std::size_t count = 0;
+        for (at += kBegin.size(); at < text.size() && text[at] != '-'; ++at) {
+            if (text[at] <= ' ' || text[at] == '\\' || text[at - 1] == '\\') continue;
+            if (count++ % kLine == 0) pem += '\n';
+            pem += text[at];
+        }
+        pem += "\n-----END CERTIFICATE-----\n";
+    }
+    return pem;
+}
+
 }  // namespace quorumlock

@@ -15,5 +15,7 @@ std::string as_utf8(std::string_view bytes);
 /// PEM as OpenSSL reads it: as_utf8(), with LF as line end, without indentation and empty lines.
 /// Files may have been joined, with their marks and without their last line ends.
 std::string plain_pem(std::string_view bytes);
+/// The same for certificates whose line ends may have become spaces or "\n", or were removed.
+std::string certificates_in_variable(std::string_view text);
 
 }  // namespace quorumlock

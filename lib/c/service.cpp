@@ -419,6 +419,12 @@ ql_ticket* ql_nodes(ql_service* service) {
     return ticket_for(service->desk, "", [&](auto&) { return service->locks.nodes(); });
 }
 
+ql_ticket* ql_set_password(ql_service* service, const char* password, const char* node) {
+    return ticket_for(service->desk, "", [&](auto&) {
+        return service->locks.set_password(text(password), text(node));
+    });
+}
+
 // ---- jobs ----
 
 ql_ticket* ql_once(ql_service* service, const char* job, int64_t period,

@@ -124,6 +124,11 @@ std::string read(const char* option, const std::string& path, std::string& bytes
 
 std::string read_authorities(const TlsOptions& options, TlsFiles& files, std::string& state) {
     std::error_code error;
+    if (!options.ca_env.empty()) {
+        const FileContent variable = read_variable(options.ca_env);
+        files.ca = certificates_in_variable(variable.bytes);
+        return variable.ok ? "" : "ca_env: the variable that it names is not set";
+    }
     if (options.ca.empty()) {
         state = system_state();
         return {};
@@ -202,6 +207,8 @@ std::string add_authorities(SSL_CTX* context, const TlsOptions& options, const T
     while (const Certificate one = next_certificate(from.get())) {
         count += X509_STORE_add_cert(store, one.get()) == 1 ? 1 : 0;
     }
+    if (count == 0 && !options.ca_env.empty())
+        return "ca_env: the variable has no certificate in PEM form; for a path, write ca=";
     return count > 0 ? "" : "ca: " + options.ca + " has no certificate in PEM form";
 }
 
@@ -237,7 +244,7 @@ std::string use_key(SSL_CTX* context, const TlsOptions& options, const TlsFiles&
 std::string fill(SSL_CTX* context, const TlsOptions& options, const TlsFiles& files,
                  bool with_system) {
     std::string why;
-    if (!options.ca.empty()) {
+    if (!options.ca.empty() || !options.ca_env.empty()) {
         why = add_authorities(context, options, files);
     } else if (with_system && options.verify != TlsOptions::Verify::none) {
         add_system_authorities(context);

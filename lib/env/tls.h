@@ -25,6 +25,7 @@ struct TlsOptions {
     std::string cert{}, key{};  ///< The client's own PEM files; both or none.
     std::string name{};         ///< The host name or numeric address in the certificate.
     std::string sni{};          ///< The host name to ask the server for; empty: none.
+    std::string ca_env{};  ///< In place of `ca`: the environment variable that has the PEM text.
 };
 
 /// The message never suggests plain text, because an attacker may have sent the answer.

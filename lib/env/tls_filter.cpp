@@ -91,10 +91,19 @@ std::string certificate_error(int error, const x509_st* certificate, std::string
     if (certificate == nullptr) return "the server's certificate is not accepted: " + said;
     if (error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
         return "the server's certificate is not for " + std::string(wanted) + ": " +
-               names_of(certificate);
+               names_of(certificate) +
+               "; give the URI sni= with one of its host names, or verify=ca to accept any name";
     }
+    const bool unknown_ca = error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
+                            error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+                            error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT ||
+                            error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+                            error == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE;
     return "the server's certificate is not accepted: " + said + " (" +
-           describe_certificate(certificate).subject + ")";
+           describe_certificate(certificate).subject + ")" +
+           (unknown_ca ? "; give the URI its CA with ca=FILE or ca_env=VARIABLE. If the provider "
+                         "publishes none, verify=none connects, but to anybody"
+                       : "");
 }
 
 /// Returns an error if the answer to a ClientHello cannot be TLS, otherwise an empty string.

@@ -244,7 +244,12 @@ std::shared_ptr<NameQuestion> UvEnv::ask(const std::string& host) {
         return question->answered.load();
     });
     const auto same = std::ranges::find(questions_, host, &NameQuestion::host);
-    if (same != questions_.end()) return *same;
+    if (same != questions_.end()) {
+        // After a lost packet, the system's resolver waits for 5 s.
+        constexpr Nanos kSeemsLost = std::chrono::milliseconds(900);
+        const bool has_second = std::ranges::count(questions_, host, &NameQuestion::host) > 1;
+        if (has_second || now() - (*same)->asked < kSeemsLost) return *same;
+    }
     questions_.reserve(questions_.size() + 1);  // A running query must not be lost.
     return questions_.emplace_back(NameQuestion::ask(host, *this));
 }

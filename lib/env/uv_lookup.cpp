@@ -14,6 +14,7 @@ namespace quorumlock::env {
 std::shared_ptr<NameQuestion> NameQuestion::ask(const std::string& host, UvEnv& env) {
     auto question = std::make_shared<NameQuestion>();
     question->host = host;
+    question->asked = env.now();
     question->env = &env;
     try {
         if (!numeric_address(host, 0)) {

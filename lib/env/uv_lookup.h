@@ -13,7 +13,8 @@
 namespace quorumlock::env {
 
 /// One query to the resolver, shared with the thread that runs it. Look-ups of a name that is
-/// already being resolved join its query, so a resolver that hangs costs one thread per name.
+/// already being resolved join its query, or a second one if that seems lost. So a resolver that
+/// hangs costs two threads per name.
 struct NameQuestion {
     /// Starts the query. Wakes `env` when it is answered, unless forget() came first.
     static std::shared_ptr<NameQuestion> ask(const std::string& host, UvEnv& env);
@@ -24,6 +25,7 @@ struct NameQuestion {
     }
 
     std::string host;
+    Instant asked{};
     std::atomic<bool> answered = false;
     std::vector<std::string> addresses;  ///< After the answer: these, or why there are none.
     std::string why;

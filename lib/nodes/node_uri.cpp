@@ -25,10 +25,11 @@ struct Scheme {
 /// Those that begin with "redis" also exist as "rediss", with TLS.
 constexpr Scheme kSchemes[] = {
     {"redis", Kind::redis_tcp, 6379, "host[:port][/db]", "name, password_file, password_env"},
-    {"redis+cluster", Kind::redis_tcp, 6379, "host,host,host", "name, password_file, password_env"},
+    {"redis+cluster", Kind::redis_tcp, 6379, "host,host,host",
+     "name, password_file, password_env, map"},
     {"redis+sentinel", Kind::redis_tcp, 26379, "host,host,host/NAME",
      "name, password_file, password_env, sentinel_user, sentinel_password_file, "
-     "sentinel_password_env"},
+     "sentinel_password_env, map"},
     {"unix", Kind::redis_unix, 6379,
      "/path; the user goes in ?user=, the password in ?password_file= or ?password_env=",
      "db, user, name, password_file, password_env"},
@@ -37,7 +38,7 @@ constexpr Scheme kSchemes[] = {
      "store, name, token_file, token_env, independent"},
     {"memory", Kind::memory, 6379, "", "name"},
 };
-constexpr const char* kTlsKeys = "ca, cert, key, verify, sni";
+constexpr const char* kTlsKeys = "ca, cert, key, verify, sni, ca_env";
 constexpr const char* kKnownSchemes =
     "; write redis://host[:port][/db], rediss:// (TLS), unix:///path, redis+sentinel://, "
     "redis+cluster://, dapr://host:port/store or memory:";
@@ -315,7 +316,8 @@ class UriParser {
                      "; join options by '&', and begin each URI with a comma and its scheme");
             if (own_key.empty()) continue;
             check_key(key, own_key);
-            need(seen.insert(own_key).second, "the query key " + key + " is given twice");
+            need(seen.insert(own_key).second || own_key == "map",
+                 "the query key " + key + " is given twice");
             const std::string value = decoded(key, pair.after);
             need(!value.empty(), key + " is empty");
             need(!has_control(value) || key == "password", key + " contains a control character");
@@ -377,6 +379,8 @@ class UriParser {
         if (key == "sentinel_password_file") uri_.sentinel_password_file = value;
         if (key == "sentinel_password_env") uri_.sentinel_password_env = value;
         if (key == "ca") uri_.tls->ca = value;
+        if (key == "ca_env") uri_.tls->ca_env = value;
+        if (key == "map") take_map(value);
         if (key == "cert") uri_.tls->cert = value;
         if (key == "key") uri_.tls->key = value;
         if (key == "name") {
@@ -397,6 +401,28 @@ class UriParser {
         }
     }
 
+    /// ANNOUNCED=REACHABLE, or several with commas between them.
+    void take_map(std::string_view all) {
+        for (const std::string_view text : split(all, ',')) {
+            const Cut sides = cut(text, '=');
+            need(!sides.before.empty() && !sides.after.empty(),
+                 "write map=ANNOUNCED=REACHABLE, as in map=172.18.0.2:6379=localhost:7001");
+            AddressMapping mapping;
+            std::string wrong = parse_host_and_port(sides.before, mapping.from);
+            if (wrong.empty()) wrong = parse_host_and_port(sides.after, mapping.to);
+            need(wrong.empty(), "map: " + wrong);
+            need((mapping.from.port == 0) == (mapping.to.port == 0),
+                 "map: give a port on both sides of the '=', or on neither");
+            for (const AddressMapping& earlier : uri_.map) {
+                need(earlier.from != mapping.from, "map has an announced address twice");
+                // After a failover, the former primary would be taken for the new one.
+                need(earlier.to != mapping.to || mapping.to.port == 0,
+                     "map leads two addresses to the same one; each server needs its own");
+            }
+            uri_.map.push_back(std::move(mapping));
+        }
+    }
+
     void check_combinations() {
         need(!uri_.is_dapr() || !uri_.store.empty(), "the store is missing; write ?store=NAME");
         const int secrets =
@@ -408,6 +434,8 @@ class UriParser {
                                             "and password_env; give one of them");
         if (!uri_.tls) return;
         if (!checks_name_ && uri_.tls->verify == Verify::full) uri_.tls->verify = Verify::chain;
+        need(uri_.tls->ca.empty() || uri_.tls->ca_env.empty(),
+             "both ca and ca_env; give one of them");
         need(uri_.tls->cert.empty() || !uri_.tls->key.empty(), "cert without key; give both");
         need(uri_.tls->key.empty() || !uri_.tls->cert.empty(), "key without cert; give both");
     }
@@ -442,6 +470,16 @@ std::string NodeUri::address() const {
     if (by_sentinel()) return primary;
     if (is_cluster()) return "cluster " + seeds[0].text();
     return is_dapr() ? place() + "/" + store : place();
+}
+
+HostAndPort NodeUri::reachable(HostAndPort announced) const {
+    for (const std::uint16_t its_port : {announced.port, std::uint16_t{0}}) {
+        const auto found = std::ranges::find(map, HostAndPort{lower(announced.host), its_port},
+                                             &AddressMapping::from);
+        if (found != map.end())
+            return {found->to.host, its_port == 0 ? announced.port : found->to.port};
+    }
+    return announced;
 }
 
 std::string NodeUri::identity() const {
@@ -508,6 +546,8 @@ bool has_secret_elsewhere(const NodeUri& uri) {
 }  // namespace
 
 bool read_secret(const NodeUri& uri, env::Env& env, std::string& secret, Cause& why) {
+    secret = *uri.new_password;
+    if (!secret.empty()) return true;
     secret = uri.password;
     if (!has_secret_elsewhere(uri)) return true;
     const bool in_file = !uri.password_file.empty();
@@ -540,6 +580,8 @@ std::string remark_about_password(const NodeUri& uri, std::string_view password)
     if (trimmed(password) != password) return "the password begins or ends with a space";
     if (unwrapped(password) != password) return "the password has quotes around it";
     if (!is_utf8(password)) return "the password is not UTF-8";
+    if (uri.user == "h") return "the user h in Heroku's URLs is a placeholder: remove it";
+    if (!uri.new_password->empty()) return "it is the password that the program has set";
     return uri.password_file.empty() ? "" : "the whole first line of password_file is the password";
 }
 

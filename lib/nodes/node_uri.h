@@ -22,17 +22,23 @@ namespace quorumlock::nodes {
 
 class RedisCommands;
 
+/// An address that Sentinels or a cluster announce, and where this client reaches it. Without
+/// ports, it applies to all ports of the host.
+struct AddressMapping {
+    HostAndPort from{}, to{};
+};
+
 /// redis://[user[:password]@]host[:port][/db]?name=&password_file=&password_env=
 /// unix:///path?db=&user=&name=&password_file=&password_env=
 /// memory:[?name=]
 /// dapr://[host[:port]]/store?name=&token_file=&token_env=&independent=
 /// dapr+unix:///path?store=&name=&token_file=&token_env=&independent=
 /// redis+sentinel://[user[:password]@]host[:port],.../NAME[/db]?name=&password_file=&password_env=
-///     &sentinel_user=&sentinel_password_file=&sentinel_password_env=
-/// redis+cluster://[user[:password]@]host[:port],...?name=&password_file=&password_env=
+///     &sentinel_user=&sentinel_password_file=&sentinel_password_env=&map=
+/// redis+cluster://[user[:password]@]host[:port],...?name=&password_file=&password_env=&map=
 ///
 /// rediss://, rediss+sentinel:// and rediss+cluster:// use TLS. They also accept
-/// ca=&cert=&key=&verify=full|ca|none&sni=
+/// ca=&ca_env=&cert=&key=&verify=full|ca|none&sni=
 ///
 /// uri_forms.h has the forms of other clients.
 struct NodeUri {
@@ -47,6 +53,7 @@ struct NodeUri {
     std::vector<HostAndPort> seeds;
     std::string primary;  ///< The primary's name, if the seeds are Sentinels.
     std::string sentinel_user, sentinel_password_file, sentinel_password_env;
+    std::vector<AddressMapping> map;
     bool in_cluster = false;  ///< A cluster member, as ClusterNode asks it.
     std::string path;         ///< unix only
     int database = 0;
@@ -59,9 +66,21 @@ struct NodeUri {
     std::optional<env::TlsOptions> tls;  ///< rediss only.
     std::string label;                   ///< ?name=, else address().
 
+    // What changes while a node is open.
+    /// Unless it is empty, it replaces the password. All copies of the URI share it.
+    std::shared_ptr<std::string> new_password = std::make_shared<std::string>();
+    /// Where `host` last led to a server that can be recognized. May be empty. Rule N17.
+    std::string last_address;
+
     bool is_dapr() const noexcept { return kind == Kind::dapr_tcp || kind == Kind::dapr_unix; }
     bool by_sentinel() const noexcept { return !primary.empty(); }
     bool is_cluster() const noexcept { return !seeds.empty() && primary.empty(); }
+    bool has_password() const noexcept {
+        return !(password.empty() && password_file.empty() && password_env.empty() &&
+                 new_password->empty());
+    }
+    /// Applies `map`.
+    HostAndPort reachable(HostAndPort announced) const;
     /// "host:port", "[v6]:port" or the path.
     std::string place() const { return path.empty() ? HostAndPort{host, port}.text() : path; }
     /// Like place(), followed by "/store" for Dapr. With seeds, it is the name of the primary, or

@@ -45,7 +45,7 @@ TEST_P(ServerTest, nodes_report_what_server_they_are) {
     for (const NodeInfo& node : *nodes) {
         EXPECT_EQ(node.app_id, "");
         if (!node.ready) continue;
-        EXPECT_GE(node.version, "6.2");
+        EXPECT_GE(node.version, "6.0");
         EXPECT_EQ(node.role, "master");
         EXPECT_EQ(node.run_id.size(), 40U);
         EXPECT_GT(node.round_trip, 0ns);

@@ -43,6 +43,7 @@ class Written {
         if (uri.independent) add("independent", "yes");
         if (uri.tls) {
             add("ca", uri.tls->ca);
+            add("ca_env", uri.tls->ca_env);
             add("cert", uri.tls->cert);
             add("key", uri.tls->key);
             add("sni", uri.tls->sni);

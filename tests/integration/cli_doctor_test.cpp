@@ -321,7 +321,7 @@ TEST_F(CliDoctor, a_server_that_is_too_old) {
     EXPECT_EQ(end.how, "exit code 2");
     EXPECT_THAT(complaints(end), ElementsAre("version " + old.label()));
     EXPECT_THAT(said(end, "version", "error", old.label()), HasSubstr("too old"));
-    EXPECT_THAT(end.out, HasSubstr("upgrade to Redis 6.2 or newer"));
+    EXPECT_THAT(end.out, HasSubstr("upgrade to Redis 6.0 or newer"));
 }
 
 class CliDoctorClock : public CliDoctor {

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import fcntl
 import functools
+import platform
 import re
 import shutil
 import sys
@@ -22,31 +23,35 @@ class Package:
     files: Path
 
 
-def apt(architecture: str, program: str, *arguments: str, cwd: Path | None = None) -> str:
-    directory = CACHE / f"apt-{architecture}"
+def apt(architecture: str, program: str, *arguments: str, cwd: Path | None = None, release: str = "") -> str:
+    """`release`: the code name of another Debian release than the machine's."""
+    directory = CACHE / f"apt-{architecture}{release}"
     directory.mkdir(parents=True, exist_ok=True)
     with open(directory / "lock", "w") as lock:  # apt fails instead of waiting for another apt.
         fcntl.flock(lock, fcntl.LOCK_EX)
-        return run(program, "-c", configuration(architecture, directory), *arguments, cwd=cwd)
+        return run(program, "-c", configuration(architecture, directory, release), *arguments, cwd=cwd)
 
 
-def copy_sources(kind: str, to: Path) -> None:
+def copy_sources(kind: str, to: Path, release: str) -> None:
     """Copies the machine's sources of binary packages, as sources of the given kind."""
     shutil.rmtree(to, ignore_errors=True)
     to.mkdir()
     for file in [*Path("/etc/apt").glob("sources.list"), *Path("/etc/apt/sources.list.d").glob("*")]:
         if file.suffix in (".list", ".sources"):
             text = re.sub(r"(?m)^\s*deb-src\s.*", "", file.read_text())
+            if release:  # Without its updates, which leave the mirrors earlier.
+                own = platform.freedesktop_os_release()["VERSION_CODENAME"]
+                text = re.sub(rf"(?<=\s){own}(?=\s)", release, text)
             (to / file.name).write_text(re.sub(r"(?m)^(Types: *|[ \t]*)deb( deb-src)?(?=\s)", rf"\1{kind}", text))
 
 
 @functools.cache
-def configuration(architecture: str, directory: Path) -> Path:
+def configuration(architecture: str, directory: Path, release: str) -> Path:
     """Also updates the lists, so that a release gets the latest security fixes."""
     for name in ("lists/partial", "cache/archives/partial"):
         (directory / name).mkdir(parents=True, exist_ok=True)
     (directory / "status").touch()
-    copy_sources("deb-src" if architecture == SOURCE else "deb", directory / "sources")
+    copy_sources("deb-src" if architecture == SOURCE else "deb", directory / "sources", release)
     paths = {"Etc::SourceList": "none", "Etc::SourceParts": "sources", "State::Lists": "lists",
              "State::status": "status", "Cache": "cache"}
     # The machine's hooks would work on the machine's own lists and caches.

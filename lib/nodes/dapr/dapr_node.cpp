@@ -177,6 +177,11 @@ void DaprNode::attempt_failed(Cause cause) {
     notify();
 }
 
+void DaprNode::reconnect() {
+    if (phase_ == Phase::waiting && !needs_a_person(cause_.kind))
+        env_.arm(alarm_, env_.event_now());
+}
+
 void DaprNode::on_alarm() {
     if (phase_ == Phase::waiting) {
         start_attempt();

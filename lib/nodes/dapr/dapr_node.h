@@ -37,6 +37,10 @@ class DaprNode final : public Node, private env::LookupEvents, private env::Http
         return acquires_.size() >= options_.max_backlog / 2;
     }
     /// Answers all open questions during this call. No other method does that.
+    void reconnect() override;
+    std::optional<Cause> login_result() const override {
+        return Cause{CauseClass::rejected, "a Dapr sidecar takes its API token from token_file"};
+    }
     void close() override;
     NodeStatus status() const override;
     const std::string& label() const noexcept override { return uri_.label; }

@@ -36,8 +36,8 @@ std::optional<HostAndPort> member_in(const resp::Value& member, const NodeUri& s
     }
     // A server that does not know its own address leaves it out. It is the one that we asked.
     const std::string host(member.elements[0].text);
-    return HostAndPort{host.empty() || host == "?" ? seed.host : host,
-                       static_cast<std::uint16_t>(member.elements[1].integer)};
+    return seed.reachable({host.empty() || host == "?" ? seed.host : host,
+                           static_cast<std::uint16_t>(member.elements[1].integer)});
 }
 
 std::vector<HostAndPort> all_members(const std::vector<SlotRange>& ranges) {
@@ -343,7 +343,8 @@ bool ClusterNode::moved(std::uint32_t place, const Refusal& refusal) {
     const HostAndPort& target = refusal.target;
     if (target.port == 0 || ++question.moves > kMostMoves) return false;
     const std::string host = target.host.empty() ? at(question.member).place.host : target.host;
-    const int owner = member_at(host, target.port);
+    const HostAndPort reachable = uri_.reachable({host, target.port});
+    const int owner = member_at(reachable.host, reachable.port);
     RedisNode& node = *at(owner).node;
     // Rule N15: ASK names a server without slots for one attempt to connect.
     node.set_named(true);
@@ -408,6 +409,22 @@ void ClusterNode::reconnect() {
     for (const Member& member : members_) {
         if (member.owns) member.node->reconnect();
     }
+}
+void ClusterNode::set_password(std::string_view password) {
+    uri_.new_password->assign(password);
+    for (const Member& member : members_) member.node->set_password(password);
+    if (!mapped_) map_question_.ask();
+}
+std::optional<Cause> ClusterNode::login_result() const {
+    if (!mapped_) return map_question_.asking() ? std::nullopt : std::optional(cause_);
+    std::optional<Cause> all{Cause{}};
+    for (const Member& member : members_) {
+        if (!member.owns) continue;
+        std::optional<Cause> one = member.node->login_result();
+        if (one && one->kind == CauseClass::rejected) return one;
+        if (!one) all.reset();
+    }
+    return all;
 }
 void ClusterNode::trust_clock(bool trust) {
     clock_trusted_ = trust;

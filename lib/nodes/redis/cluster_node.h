@@ -55,6 +55,8 @@ class ClusterNode final : public Node,
     void set_quarantine(std::string_view run_id, Instant until) override;
     void update_record(std::span<const RecordEntry> entries) override;
     void reconnect() override;
+    void set_password(std::string_view password) override;
+    std::optional<Cause> login_result() const override;
     void trust_clock(bool trust) override;
     Ticket ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) override;
     void give_up(Ticket ticket, bool unresponsive) override;

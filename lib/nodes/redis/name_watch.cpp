@@ -19,6 +19,7 @@ void NameWatch::start(const RedisSession& session, std::string_view run_id) {
     checked_ = session.addresses();
     run_id_ = run_id;
     misses_ = 0;
+    if (session.guessed()) return look_up();  // Rule N17
     wait();
 }
 

@@ -8,6 +8,7 @@
 #include "lib/base/bounds.h"
 #include "lib/base/check.h"
 #include "lib/base/text.h"
+#include "lib/nodes/redis/address_advice.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
 
@@ -46,7 +47,12 @@ RedisConnector::RedisConnector(NodeUri uri, const NodeOptions& options, env::Env
         cause_ = {CauseClass::unreachable, "no Sentinel has answered yet"};
         return;
     }
+    expect_first_answer();
+}
+
+void RedisConnector::expect_first_answer() {
     cause_ = {CauseClass::unreachable, "has not answered yet" + session_.place()};
+    add_remark(cause_.text, address_advice(uri_));
 }
 
 void RedisConnector::open() {
@@ -70,8 +76,23 @@ void RedisConnector::reconnect(Cause why, Instant last_alive, bool at_once) {
 }
 
 void RedisConnector::skip_pause() {
-    if (phase_ == Phase::waiting && !needs_a_person(cause_.kind))
+    if (phase_ == Phase::waiting && (!needs_a_person(cause_.kind) || has_new_password()))
         env_.arm(alarm_, env_.event_now());
+}
+
+bool RedisConnector::has_new_password() const {
+    std::string password;
+    Cause unread;
+    return read_secret(uri_, env_, password, unread) && password != session_.password();
+}
+
+void RedisConnector::start_over() {
+    if (phase_ == Phase::fresh || phase_ >= Phase::ready) return;
+    others_.reset();
+    session_.drop();
+    if (sentinels_) sentinels_->stop();
+    rejected_backoff_.reset();
+    wait_for_next_attempt(true);
 }
 
 void RedisConnector::set_named(bool named) {
@@ -108,8 +129,11 @@ void RedisConnector::start_attempt() {
 void RedisConnector::on_primary(const HostAndPort& place) {
     failover_since_.reset();
     if (phase_ == Phase::locating) {
+        const bool is_first = uri_.host.empty();
+        if (place.host != uri_.host) uri_.last_address.clear();
         uri_.host = place.host;
         uri_.port = place.port;
+        if (is_first) expect_first_answer();
         phase_ = Phase::connecting;
         return session_.connect();
     }
@@ -130,12 +154,29 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
     if (handshake_.unanswered()) round_trip_ = env_.event_now() - greeted_at_;
     const auto progress = handshake_.on_reply(reply);
     if (progress == RedisHandshake::Progress::more) return;
+    if (session_.guessed() && !admitted(handshake_.server().run_id)) {  // Rule N17
+        uri_.last_address.clear();
+        return address_failed({CauseClass::unreachable, "another server has its last address"});
+    }
     server_ = handshake_.server();
     if (progress == RedisHandshake::Progress::failed) {
         if (server_.role == "replica") former_.note_replica(server_);
         if (handshake_.cause().kind == CauseClass::busy) loading_at_ = env_.event_now();
         return address_failed(handshake_.cause());
     }
+    if (!server_.before_6_2) return confirm_primary();
+    phase_ = Phase::timing;  // within the handshake's time limit
+    session_.write(resp::command({"TIME"}));
+}
+
+/// The INFO of Redis 6.0 lacks the clock. If TIME is refused, the clock is hidden.
+void RedisConnector::on_time(const resp::Value& reply) {
+    server_.wall_us = time_in(reply);
+    phase_ = Phase::handshaking;
+    confirm_primary();
+}
+
+void RedisConnector::confirm_primary() {
     if (!sentinels_ || !sentinels_->may_be_outdated(server_.replicas)) return ask_other_addresses();
     phase_ = Phase::confirming;  // within the handshake's time limit
     sentinels_->locate();
@@ -278,6 +319,7 @@ void RedisConnector::become_ready(Former former) {
     unreachable_backoff_.reset();
     rejected_backoff_.reset();
     cause_ = {};
+    uri_.last_address = session_.by_name() && !server_.run_id.empty() ? session_.address() : "";
     name_.start(session_, server_.run_id);
     events_.on_ready(former);
 }
@@ -316,6 +358,7 @@ void RedisConnector::on_primary_deposed() {
 
 /// Rule N16
 void RedisConnector::on_name_moved() {
+    uri_.last_address.clear();  // Rule N17: the former server would be recognized there.
     events_.on_deposed({CauseClass::broken, uri_.host + " leads to another server now"});
 }
 
@@ -330,6 +373,10 @@ void RedisConnector::on_disconnected(const Cause& cause) {
 void RedisConnector::address_failed(Cause cause) {
     others_.reset();
     excuse_failover(cause);
+    if (session_.name_lacks(uri_.last_address)) uri_.last_address.clear();
+    // A stranger's refusal says nothing about our configuration.
+    if (session_.guessed()) cause.kind = CauseClass::unreachable;
+    if (needs_a_person(cause.kind)) cause_ = cause;  // The next address may be silent for long.
     // An error from a server says more than a failed connection.
     if (cause.kind != CauseClass::unreachable || attempt_cause_.kind == CauseClass::none ||
         attempt_cause_.kind == CauseClass::unreachable) {
@@ -362,6 +409,7 @@ void RedisConnector::on_heard() {
 void RedisConnector::on_reply(const resp::Value& reply) {
     if (phase_ == Phase::ready) return events_.on_reply(reply);
     if (phase_ == Phase::settling) return on_kill_reply(reply);
+    if (phase_ == Phase::timing) return on_time(reply);
     if (phase_ == Phase::examining) return on_statistics(reply);
     if (phase_ == Phase::dating) return on_promotion_reply(reply);
     on_handshake_reply(reply);

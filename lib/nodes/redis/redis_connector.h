@@ -75,8 +75,11 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     /// Drops the ready connection and makes a new one, `at_once` or after a pause. The server was
     /// still there at `last_alive`.
     void reconnect(Cause why, Instant last_alive, bool at_once);
-    /// See Node::reconnect(). A server that has rejected the client keeps its pause.
+    /// See Node::reconnect(). A server that has rejected the client keeps its pause, unless the
+    /// password has changed.
     void skip_pause();
+    /// The password has changed: begins a new attempt, unless the connection is ready.
+    void start_over();
     /// No event follows.
     void close();
 
@@ -136,6 +139,7 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
         connecting,   ///< step 1: the name, and the connect
         handshaking,  ///< steps 2 and 3
         confirming,   ///< step 2: the Sentinels again
+        timing,       ///< step 2: the clock of Redis 6.0
         examining,    ///< step 4: whether
         dating,       ///< step 4: when
         settling,     ///< step 6
@@ -148,6 +152,8 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     void on_primary(const HostAndPort& place) override;
     void on_connected() override;
     void on_handshake_reply(const resp::Value& reply);
+    void on_time(const resp::Value& reply);
+    void confirm_primary();
     void ask_other_addresses();
     void on_others_known();
     void on_statistics(const resp::Value& reply);
@@ -167,6 +173,8 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     void on_disconnected(const Cause& cause) override;
     void address_failed(Cause cause);
     void end_attempt();
+    void expect_first_answer();
+    bool has_new_password() const;
     void wait_for_next_attempt(bool at_once);
 
     void on_heard() override;

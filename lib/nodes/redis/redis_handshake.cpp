@@ -84,7 +84,17 @@ std::optional<bool> is_at_least(std::string_view version, std::pair<int, int> le
 
 }  // namespace
 
-bool new_enough(std::string_view version) { return is_at_least(version, {6, 2}).value_or(true); }
+bool new_enough(std::string_view version) { return is_at_least(version, {6, 0}).value_or(true); }
+bool is_before_6_2(std::string_view version) {
+    return !is_at_least(version, {6, 2}).value_or(true);
+}
+
+std::int64_t time_in(const resp::Value& reply) {
+    if (!reply.is_array_of({resp::Type::string, resp::Type::string})) return 0;
+    const std::int64_t whole = parse_number<std::uint32_t>(reply.elements[0].text).value_or(0);
+    const auto micros = parse_number<std::uint32_t>(reply.elements[1].text);
+    return whole > 0 && micros ? whole * 1'000'000 + *micros : 0;
+}
 
 std::string_view hidden_fields(const ServerInfo& server) noexcept {
     if (server.run_id.empty()) return "run_id";
@@ -210,6 +220,7 @@ bool RedisHandshake::take_server(std::string_view info) {
     server_.version = one_line(redis);
     server_.uptime_s = uptime_seconds(info);
     server_.wall_us = info_number(info, "server_time_usec", 0);
+    server_.before_6_2 = is_before_6_2(redis);
     server_.deletes_if_equal =
         is_at_least(redis, {8, 4}).value_or(false) || is_at_least(valkey, {9, 0}).value_or(false);
     if (!valkey.empty()) server_.version += " (valkey " + one_line(valkey) + ")";
@@ -218,7 +229,7 @@ bool RedisHandshake::take_server(std::string_view info) {
     }
     if (new_enough(redis)) return true;
     return fail(CauseClass::rejected, "version " + server_.version +
-                                          " is too old (6.2 or newer is needed: upgrade the "
+                                          " is too old (6.0 or newer is needed: upgrade the "
                                           "server)");
 }
 

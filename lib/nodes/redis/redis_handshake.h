@@ -51,9 +51,13 @@ std::string replica_now(std::string_view info);
 /// would work. `place` is its host and port. Empty: it is a plain server.
 std::string wrong_mode(std::string_view info, std::string_view place);
 
-/// Returns true from 6.2 on, which the scripts and CLIENT KILL ID need, and if the version cannot
-/// be read.
+/// Returns true from 6.0 on, which the scripts need, and if the version cannot be read.
 bool new_enough(std::string_view version);
+/// Such a server lacks GETEX, SET PXAT, ZADD GT, and its clock in INFO.
+bool is_before_6_2(std::string_view version);
+
+/// The reply to TIME in microseconds, or 0.
+std::int64_t time_in(const resp::Value& reply);
 
 /// What the handshake has read. FormerServer::compare() makes a ServerIdentity of it.
 struct ServerInfo {
@@ -74,6 +78,7 @@ struct ServerInfo {
     std::int64_t wall_us = 0;             ///< Its wall clock. 0: not known.
     std::string eviction_policy;          ///< Empty: not known.
     bool loads_scripts = true;            ///< False: SCRIPT LOAD is refused, so scripts go by EVAL.
+    bool before_6_2 = false;              ///< See is_before_6_2().
     bool deletes_if_equal = false;        ///< By its version, it has DELEX or DELIFEQ.
     std::optional<std::string> record{};  ///< The restart record. Null: it cannot be read.
     std::string note;                     ///< A problem that does not keep the server from voting.

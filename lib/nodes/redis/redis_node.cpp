@@ -131,7 +131,23 @@ void RedisNode::update_record(std::span<const RecordEntry> entries) {
         sender_.update_record(entries);
 }
 
+/// Rule N20
+void RedisNode::set_password(std::string_view password) {
+    connector_.uri().new_password->assign(password);
+    login_result_.reset();
+    if (!connector_.ready()) return connector_.start_over();
+    std::string command;
+    Cause unread;
+    if (session().read_password(unread) &&
+        append_auth(command, connector_.uri(), session().password())) {
+        ++open_logins_;
+        sender_.log_in(command);
+    }
+}
+
 void RedisNode::on_ready(Former former) {
+    login_result_.emplace();
+    open_logins_ = 0;
     const Instant now = env_.event_now();
     settled_ = true;
     ready_since_ = now;
@@ -150,6 +166,7 @@ void RedisNode::on_ready(Former former) {
 }
 
 void RedisNode::on_attempt_failed(const Cause& cause) {
+    login_result_ = cause;
     settled_ = true;
     clock_.forget();
     refuse_waiting(cause);
@@ -382,6 +399,18 @@ void RedisNode::on_reply_to(requests::Ping, const resp::Value& reply) {
     if (reply.type == Type::status)
         connector_.note_round_trip(silence_.quiet_since() - sender_.last_asked());
     on_reply_to(requests::Asking{}, reply);
+}
+
+/// After a refusal, the connection keeps its former login.
+void RedisNode::on_reply_to(requests::LogIn, const resp::Value& reply) {
+    if (reply.type != Type::status && reply.type != Type::error) return on_bad_reply();
+    finish({});
+    if (--open_logins_ > 0) return;
+    login_result_ = reply.type == Type::error ? cause_of(reply.text) : Cause{};
+    // Each provider has its own words for a bad token.
+    if (reply.type == Type::error && classify(reply.text).what == ServerError::other)
+        login_result_->kind = CauseClass::rejected;
+    notify();
 }
 
 void RedisNode::on_reply_to(requests::Asking, const resp::Value& reply) {

@@ -56,6 +56,8 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void set_quarantine(std::string_view run_id, Instant until) override;
     void update_record(std::span<const RecordEntry> entries) override;
     void reconnect() override { connector_.skip_pause(); }
+    void set_password(std::string_view password) override;
+    std::optional<Cause> login_result() const override { return login_result_; }
     void trust_clock(bool trust) override { clock_.trust(trust); }
     Ticket ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) override {
         return ask_by({}, ask, to, tag);
@@ -127,6 +129,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     template <requests::ForStep Request>
     void on_reply_to(Request& request, const resp::Value& reply);
     void on_reply_to(requests::Ping, const resp::Value& reply);
+    void on_reply_to(requests::LogIn, const resp::Value& reply);
     void on_reply_to(requests::Asking, const resp::Value& reply);
     void on_reply_to(requests::History, const resp::Value& reply);
     void on_reply_to(requests::UpdateRecord, const resp::Value& reply);
@@ -188,7 +191,10 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     std::string text_;          ///< Answer::text of a mark points to it.
     Refusal refusal_;           ///< The last error reply.
 
+    std::optional<Cause> login_result_{Cause{}};
+
     // This connection.
+    int open_logins_ = 0;
     Instant ready_since_{};
     bool demoted_ = false;  ///< The server has reported that it is a replica.
 

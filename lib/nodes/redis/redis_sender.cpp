@@ -78,8 +78,9 @@ requests::Any RedisSender::choose_acquire(const Ask& ask) {
     if (!shared && !ask.fence && !subscribes && !ask.want_remaining) return requests::SetAcquire{};
     const Instant now = env_.event_now();
     const Proposal proposal = ask.fence ? commands_.propose(ask, clock_, now) : Proposal{};
-    // Rule F9. ASKING holds for one command only.
-    if (ask.fence && !shared && !asked_for_import_ && connector_.ready()) {
+    // Rule F9. ASKING holds for one command only, and Redis 6.0 has no SET PXAT.
+    if (ask.fence && !shared && !asked_for_import_ && connector_.ready() &&
+        !connector_.server().before_6_2) {
         const std::int64_t start = commands_.plain_start(names_, proposal, clock_, now);
         if (start > 0) return requests::PlainAcquire{.proposal = start, .asked = now};
     }

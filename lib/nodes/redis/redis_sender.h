@@ -44,6 +44,7 @@ class RedisSender {
     bool fall_back();
 
     void ping();
+    void log_in(std::string_view command) { keep_house(requests::LogIn{command}); }
     void update_record(std::span<const RecordEntry> entries);
     /// The next command is for a slot that this cluster member is importing.
     void asking();

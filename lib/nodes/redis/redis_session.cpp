@@ -1,9 +1,11 @@
 #include "lib/nodes/redis/redis_session.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/env/tls.h"
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/address_advice.h"
 #include "lib/nodes/redis/redis_errors.h"
 
 namespace quorumlock::nodes {
@@ -40,7 +42,7 @@ class RedisSession::PlainProbe final : private env::StreamEvents {
 };
 
 RedisSession::RedisSession(const NodeUri& uri, Nanos limit, env::Env& env, SessionEvents& events)
-    : uri_(uri), limit_(limit), env_(env), events_(events) {}
+    : uri_(uri), limit_(limit), env_(env), events_(events), dialer_(uri, limit, env, *this) {}
 
 RedisSession::~RedisSession() = default;
 
@@ -48,32 +50,25 @@ bool RedisSession::read_password(Cause& why) { return read_secret(uri_, env_, pa
 
 void RedisSession::connect(const std::string& only) {
     drop();
-    addresses_.clear();
-    next_ = 0;
-    if (uri_.kind == NodeUri::Kind::redis_unix) return start({{}, 0, uri_.path});
     // With Sentinels or a cluster, the host may change from one attempt to the next.
     if (uri_.tls && (!tls_ || tls_->options().name != tls_options_for(uri_).name)) {
         tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_));
     }
-    looking_up_ = true;
-    if (!only.empty()) {
-        on_addresses({&only, 1}, {});
-        return env_.disarm(probe_timer_);  // Nobody asks why such an attempt fails.
-    }
-    env_.arm(timer_, env_.event_now() + limit_);
-    lookup_ = env_.look_up(uri_.host, *this);
+    dialer_.dial(tls_, only);
+    if (!only.empty()) env_.disarm(probe_timer_);  // Nobody asks why such an attempt fails.
 }
 
 bool RedisSession::try_next() {
     drop();
-    if (next_ >= addresses_.size()) return false;
-    start({addresses_[next_++], uri_.port, {}, tls_});
-    return true;
+    return dialer_.try_next();
+}
+
+bool RedisSession::name_lacks(const std::string& wanted) const {
+    return !addresses().empty() && std::ranges::count(addresses(), wanted) == 0;
 }
 
 /// The attempt has succeeded or failed: stops its timers and the probe.
 void RedisSession::settle() {
-    env_.disarm(timer_);
     env_.disarm(probe_timer_);
     probe_.reset();
 }
@@ -81,9 +76,7 @@ void RedisSession::settle() {
 void RedisSession::drop() {
     ++number_;
     settle();
-    lookup_.reset();
-    stream_.reset();
-    looking_up_ = false;
+    dialer_.drop();
     greeting_ = false;
 }
 
@@ -96,24 +89,9 @@ std::string RedisSession::place() const {
     return text == uri_.label ? "" : " (" + text + ")";
 }
 
-void RedisSession::start(const env::Endpoint& to) {
-    const Instant now = env_.event_now();
-    env_.arm(timer_, now + limit_);
+void RedisSession::on_dialing() {
     // Early enough to find the reason before the time limit.
-    if (to.tls) env_.arm(probe_timer_, now + limit_ / 2);
-    endpoint_ = to;
-    stream_ = env_.connect(to, *this);
-}
-
-void RedisSession::on_addresses(std::span<const std::string> addresses, std::string_view why) {
-    if (!looking_up_) return;
-    looking_up_ = false;
-    env_.disarm(timer_);
-    addresses_.assign(addresses.begin(), addresses.end());
-    if (addresses_.empty()) {
-        return end(why.empty() ? "the name has no address" : one_line(why));
-    }
-    start({addresses_[next_++], uri_.port, {}, tls_});
+    if (tls_ && !guessed()) env_.arm(probe_timer_, env_.event_now() + limit_ / 2);
 }
 
 void RedisSession::on_open() {
@@ -127,6 +105,7 @@ void RedisSession::on_open() {
 void RedisSession::on_data(const char* bytes, std::size_t size) {
     const std::uint64_t number = number_;
     const bool first = heard_++ == heard_before_;
+    if (first) heard_from_ = uri_.place();
     if (first && !tls_ && size > 0 && bytes[0] == 0x15 && (size == 1 || bytes[1] == 0x03)) {
         return end("answered by a TLS alert: the server seems to want TLS; use rediss://",
                    CauseClass::rejected);
@@ -154,7 +133,7 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
 
 /// Redis takes a ClientHello for an unfinished line, and waits for the rest forever.
 void RedisSession::on_silence() {
-    probe_ = std::make_unique<PlainProbe>(*this, endpoint_,
+    probe_ = std::make_unique<PlainProbe>(*this, dialer_.endpoint(),
                                           Cause{CauseClass::rejected, env::kAnsweredInPlainText});
 }
 
@@ -162,25 +141,16 @@ void RedisSession::on_silence() {
 /// a command which it does not support. A server that was restarting may look like either, so both
 /// causes are `unreachable`.
 void RedisSession::explain_close(std::string_view why) {
-    const Cause tls{CauseClass::unreachable,
-                    "closed during the handshake (does the server want TLS? then use rediss://): " +
-                        one_line(why)};
+    Cause tls{CauseClass::unreachable,
+              "closed during the handshake (does the server want TLS? then use rediss://): " +
+                  one_line(why)};
     if (heard_ > 0) return end(tls.text);  // It has spoken plain text before.
+    tls.text += "; a forwarded port does the same if no server listens behind it";
     const Cause proxy{CauseClass::unreachable,
                       "replies to PING, but closes the connection at CLIENT, INFO or SCRIPT. A "
                       "proxy such as twemproxy does that: name the Redis servers behind it"};
     drop();
-    probe_ = std::make_unique<PlainProbe>(*this, endpoint_, proxy, tls);
-}
-
-void RedisSession::on_limit() {
-    const std::string what = looking_up_ ? "no answer from the name service"
-                             : uri_.tls  ? "no answer to the connect or the TLS handshake"
-                                         : "no answer to the connect";
-    drop();
-    end(what + " within " +
-        std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(limit_).count()) +
-        " ms");
+    probe_ = std::make_unique<PlainProbe>(*this, dialer_.endpoint(), proxy, tls);
 }
 
 void RedisSession::on_closed(std::string_view why) {
@@ -192,7 +162,10 @@ void RedisSession::on_rejected(std::string_view why) { end(one_line(why), CauseC
 
 void RedisSession::end(const std::string& why, CauseClass kind) {
     settle();
-    events_.on_disconnected({kind, why + place()});
+    Cause cause{kind, why + place()};
+    if (kind == CauseClass::unreachable && heard_from_ != uri_.place())
+        add_remark(cause.text, address_advice(uri_));
+    events_.on_disconnected(cause);
 }
 
 }  // namespace quorumlock::nodes

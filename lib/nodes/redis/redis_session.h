@@ -1,5 +1,4 @@
-// A connection to one Redis server. It looks up the name, tries each address and delivers the
-// replies.
+// A connection to one Redis server. It delivers the replies, and explains why a connection fails.
 #pragma once
 
 #include <memory>
@@ -11,6 +10,7 @@
 
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/dialer.h"
 #include "lib/resp/reader.h"
 
 namespace quorumlock::nodes {
@@ -29,7 +29,7 @@ class SessionEvents {
     ~SessionEvents() = default;
 };
 
-class RedisSession final : private env::StreamEvents, private env::LookupEvents {
+class RedisSession final : private DialerEvents {
   public:
     /// `limit` bounds the look-up and each address. `uri`, `env` and `events` must outlive this.
     RedisSession(const NodeUri& uri, Nanos limit, env::Env& env, SessionEvents& events);
@@ -37,7 +37,7 @@ class RedisSession final : private env::StreamEvents, private env::LookupEvents 
 
     /// Reads the current password. Returns false if it cannot be read, and sets `why`.
     bool read_password(Cause& why);
-    /// Looks up the name and connects to its first address, or only to the given one.
+    /// Looks up the name and connects to one of its addresses, or only to the given one.
     void connect(const std::string& only = {});
     /// Connects to the next address. Returns false if there is none.
     bool try_next();
@@ -45,15 +45,15 @@ class RedisSession final : private env::StreamEvents, private env::LookupEvents 
     void drop();
 
     /// Allowed only between on_connected() and on_disconnected() or drop().
-    void write(std::string_view bytes) { stream_->write(bytes); }
+    void write(std::string_view bytes) { stream()->write(bytes); }
     /// Writes the first commands of a connection. If the other side closes it without a reply, the
     /// session finds out why before it calls on_disconnected(). The caller limits that time.
     void greet(std::string_view bytes) {
         greeting_ = true;
         write(bytes);
     }
-    std::uint64_t accepted() const noexcept { return stream_ ? stream_->accepted() : 0; }
-    std::uint64_t sent() const noexcept { return stream_ ? stream_->sent() : 0; }
+    std::uint64_t accepted() const noexcept { return stream() ? stream()->accepted() : 0; }
+    std::uint64_t sent() const noexcept { return stream() ? stream()->sent() : 0; }
 
     /// Changes when a connection begins or ends.
     std::uint64_t number() const noexcept { return number_; }
@@ -66,10 +66,14 @@ class RedisSession final : private env::StreamEvents, private env::LookupEvents 
     /// Null without TLS, and before connect().
     const std::shared_ptr<env::TlsServer>& tls() const noexcept { return tls_; }
     /// All addresses of the name. address() is the one in use.
-    const std::vector<std::string>& addresses() const noexcept { return addresses_; }
-    const std::string& address() const noexcept { return addresses_[next_ - 1]; }
+    const std::vector<std::string>& addresses() const noexcept { return dialer_.addresses(); }
+    const std::string& address() const noexcept { return dialer_.endpoint().address; }
+    /// See Dialer::guessed(). The caller must find out whether the server is still the same.
+    bool guessed() const noexcept { return dialer_.guessed(); }
+    /// The last look-up has returned other addresses than this one.
+    bool name_lacks(const std::string& wanted) const;
     /// The host is a name, so it may lead to another server next time.
-    bool by_name() const noexcept { return next_ > 0 && address() != uri_.host; }
+    bool by_name() const noexcept { return !address().empty() && address() != uri_.host; }
     /// For messages: "host:port", "[v6]:port" or the path, and the address if a name was looked up.
     std::string where() const;
     /// " (" + where() + ")", to be appended to a message. Empty if where() is the node's label,
@@ -79,15 +83,14 @@ class RedisSession final : private env::StreamEvents, private env::LookupEvents 
   private:
     class PlainProbe;
 
-    void on_addresses(std::span<const std::string> addresses, std::string_view why) override;
+    env::Stream* stream() const noexcept { return dialer_.stream(); }
+    void on_dialing() override;
     void on_open() override;
     void on_data(const char* bytes, std::size_t size) override;
     void on_closed(std::string_view why) override;
     void on_rejected(std::string_view why) override;
-    void on_limit();
     void on_silence();
     void explain_close(std::string_view why);
-    void start(const env::Endpoint& to);
     void settle();
     void end(const std::string& why, CauseClass kind = CauseClass::unreachable);
 
@@ -96,18 +99,13 @@ class RedisSession final : private env::StreamEvents, private env::LookupEvents 
     env::Env& env_;
     SessionEvents& events_;
     std::shared_ptr<env::TlsServer> tls_;
-    env::TimerOf<&RedisSession::on_limit> timer_{*this};
     env::TimerOf<&RedisSession::on_silence> probe_timer_{*this};
     std::unique_ptr<PlainProbe> probe_;
-    std::unique_ptr<env::Lookup> lookup_;
-    std::unique_ptr<env::Stream> stream_;
+    Dialer dialer_;
     std::unique_ptr<resp::Reader> reader_;
-    std::vector<std::string> addresses_;
-    std::size_t next_ = 0;    ///< Address to be tried next.
-    env::Endpoint endpoint_;  ///< Of the last connect.
-    bool looking_up_ = false;
     bool greeting_ = false;
     std::string password_;
+    std::string heard_from_;  ///< The last host and port that have replied.
     std::uint64_t number_ = 0;
     std::uint32_t heard_ = 0;
     std::uint32_t heard_before_ = 0;  ///< heard_ when this connection was opened.

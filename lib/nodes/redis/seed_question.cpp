@@ -11,7 +11,7 @@ namespace quorumlock::nodes {
 
 SeedQuestion::SeedQuestion(const NodeUri& uri, std::string command, Nanos limit, env::Env& env,
                            Events& events)
-    : access_(seed_access(uri)),
+    : uri_(uri),
       places_(uri.seeds),
       named_(places_.size()),
       command_(std::move(command)),
@@ -62,7 +62,7 @@ void SeedQuestion::on_failed(const Cause& cause) {
 // ---- the question to one server ----
 
 SeedQuestion::Call::Call(SeedQuestion& owner)
-    : all(owner), seed(owner.access_), session(seed, owner.limit_, owner.env_, *this) {}
+    : all(owner), seed(seed_access(owner.uri_)), session(seed, owner.limit_, owner.env_, *this) {}
 
 void SeedQuestion::Call::start(const HostAndPort& place) {
     seed.host = place.host;
@@ -86,13 +86,15 @@ void SeedQuestion::Call::on_connected() {
 }
 
 void SeedQuestion::Call::on_reply(const resp::Value& reply) {
+    const bool is_sentinel = all.uri_.by_sentinel();
     if (reply.type == resp::Type::error) {
-        const bool is_sentinel = all.command_.find("SENTINEL") != std::string::npos;
+        if (classify(reply.text).what == ServerError::noauth && share_password(all.uri_, seed))
+            return start({seed.host, seed.port});
         return fail(seed_error(reply.text, session.where(), is_sentinel));
     }
     if (std::exchange(logging_in, false)) return;
     if (all.events_.on_seed_reply(reply, seed)) return all.stop();
-    fail({CauseClass::rejected, session.where() + ": does not know it"});
+    fail(seed_knows_nothing(session.where(), is_sentinel));
 }
 
 void SeedQuestion::Call::on_disconnected(const Cause& cause) {
@@ -114,17 +116,33 @@ void SeedQuestion::Call::fail(const Cause& cause) {
 NodeUri seed_access(const NodeUri& uri) {
     NodeUri seed;
     seed.tls = uri.tls;
+    seed.map = uri.map;
     if (uri.by_sentinel()) {
         seed.user = uri.sentinel_user;
         seed.password_file = uri.sentinel_password_file;
         seed.password_env = uri.sentinel_password_env;
     } else {
-        seed.user = uri.user;
-        seed.password = uri.password;
-        seed.password_file = uri.password_file;
-        seed.password_env = uri.password_env;
+        share_password(uri, seed);
     }
     return seed;
+}
+
+bool share_password(const NodeUri& uri, NodeUri& seed) {
+    if (seed.has_password()) return false;
+    if (uri.by_sentinel() && !uri.has_password()) return false;
+    if (seed.user.empty()) seed.user = uri.user;
+    seed.password = uri.password;
+    seed.password_file = uri.password_file;
+    seed.password_env = uri.password_env;
+    seed.new_password = uri.new_password;
+    return seed.has_password();
+}
+
+Cause seed_knows_nothing(const std::string& where, bool is_sentinel) {
+    return {CauseClass::rejected,
+            where + ": does not know it" +
+                (is_sentinel ? " (end the URI with a name that SENTINEL MASTERS lists)"
+                             : " (has the cluster been given its slots?)")};
 }
 
 Cause seed_error(std::string_view error, const std::string& where, bool is_sentinel) {
@@ -133,6 +151,12 @@ Cause seed_error(std::string_view error, const std::string& where, bool is_senti
         cause.text =
             "is a server, not a Sentinel; Sentinels usually have port 26379, and for a "
             "server the URI begins with redis://";
+    }
+    const ServerError what = classify(error).what;
+    if (is_sentinel && (what == ServerError::noauth || what == ServerError::bad_credentials)) {
+        cause.text = one_line(error) +
+                     " (the Sentinels' login is set by sentinel_password_file or "
+                     "sentinel_password_env, and sentinel_user, in the node URI)";
     }
     cause.text = where + ": " + cause.text;
     return cause;
@@ -150,8 +174,9 @@ bool take_primary(const resp::Value& reply, NodeUri& uri) {
     if (reply.type != resp::Type::array || reply.size != 2) return false;
     const auto port = parse_number<std::uint16_t>(reply.elements[1].text).value_or(0);
     if (reply.elements[0].text.empty() || port == 0) return false;
-    uri.host.assign(reply.elements[0].text);
-    uri.port = port;
+    const HostAndPort place = uri.reachable({std::string(reply.elements[0].text), port});
+    uri.host = place.host;
+    uri.port = place.port;
     return true;
 }
 

@@ -69,7 +69,7 @@ class SeedQuestion final {
     void ask_next();
     void on_failed(const Cause& cause);
 
-    const NodeUri access_;
+    const NodeUri uri_;
     std::vector<HostAndPort> places_;  ///< Those of the URI come first.
     const std::size_t named_;
     const std::string command_;
@@ -88,8 +88,13 @@ class SeedQuestion final {
 
 /// How to reach the seeds of `uri`, without host and port. Sentinels have passwords of their own.
 NodeUri seed_access(const NodeUri& uri);
+/// Gives a seed that has no password of its own the one of the servers. Returns false if that
+/// changes nothing.
+bool share_password(const NodeUri& uri, NodeUri& seed);
 /// The cause for a seed's error reply. `where` names the seed.
 Cause seed_error(std::string_view error, const std::string& where, bool is_sentinel);
+/// The cause for a seed that has no address for us.
+Cause seed_knows_nothing(const std::string& where, bool is_sentinel);
 /// Keeps the first cause from a server that could be reached, or else the last one.
 void keep_best_cause(Cause& best, const Cause& next);
 

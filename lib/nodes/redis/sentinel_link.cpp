@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/base/text.h"
+#include "lib/nodes/redis/redis_errors.h"
 #include "lib/nodes/redis/redis_handshake.h"
 #include "lib/nodes/redis/seed_question.h"
 #include "lib/resp/writer.h"
@@ -46,18 +47,18 @@ void take_id(const resp::Value& server, SentinelReport& report) {
 
 /// SENTINEL MASTER describes the old primary until the failover has ended. GET-MASTER-ADDR-BY-NAME
 /// names the new one as soon as Sentinel has seen the promotion, and the epoch changes then too.
-void take_state(const resp::Value& primary, SentinelReport& report) {
+void take_state(const resp::Value& primary, const NodeUri& uri, SentinelReport& report) {
     take_id(primary, report);
     report.epoch = parse_number<std::int64_t>(sentinel_field(primary, "config-epoch")).value_or(-1);
     report.replicas = parse_number<std::int64_t>(sentinel_field(primary, "num-slaves")).value_or(0);
-    report.failing_over =
-        has_flag(primary, "failover_in_progress") && place_of(primary) == report.primary;
+    report.failing_over = has_flag(primary, "failover_in_progress") &&
+                          uri.reachable(place_of(primary)) == report.primary;
 }
 
-void take_others(const resp::Value& all, SentinelReport& report) {
+void take_others(const resp::Value& all, const NodeUri& uri, SentinelReport& report) {
     for (std::size_t i = 0; all.type == resp::Type::array && i < all.size; ++i) {
         const resp::Value& other = all.elements[i];
-        HostAndPort place = place_of(other);
+        HostAndPort place = uri.reachable(place_of(other));
         if (place.host.empty() || place.port == 0) continue;
         take_id(other, report);
         report.others.push_back({std::move(place), std::string(sentinel_field(other, "runid")),
@@ -68,7 +69,8 @@ void take_others(const resp::Value& all, SentinelReport& report) {
 }  // namespace
 
 SentinelLink::SentinelLink(const NodeUri& uri, Nanos limit, env::Env& env, Events& events)
-    : name_(uri.primary),
+    : uri_(uri),
+      name_(uri.primary),
       limit_(limit),
       env_(env),
       events_(events),
@@ -80,6 +82,7 @@ void SentinelLink::point_to(const HostAndPort& place) {
     stop();
     access_.host = place.host;
     access_.port = place.port;
+    access_.last_address.clear();
     named_before_.reset();
     awaited = late = due = met_stranger_ = false;
 }
@@ -87,6 +90,7 @@ void SentinelLink::point_to(const HostAndPort& place) {
 void SentinelLink::expect(const SentinelPeer& peer, const SentinelReport& source) {
     expected_id_ = peer.id;
     source_ids_ = source.ids;
+    if (source.has_password) share_password(uri_, access_);
 }
 
 void SentinelLink::stop() {
@@ -106,6 +110,10 @@ void SentinelLink::ask() {
     parts_.clear();
     cause_ = {};
     if (reuses) return write_question({});
+    connect();
+}
+
+void SentinelLink::connect() {
     env_.disarm(alarm_);
     // A missing password is reported only if the Sentinel does not reply without one.
     (void)session_.read_password(cause_);
@@ -148,19 +156,26 @@ void SentinelLink::on_reply(const resp::Value& reply) {
 bool SentinelLink::take(Part part, const resp::Value& reply) {
     const bool refused = reply.type == resp::Type::error;
     if (refused && part <= Part::address) {
-        fail(seed_error(reply.text, session_.where(), true));
+        // Rule N19: a stranger at a learned or guessed address cannot ask for the password.
+        const bool configured = !expected_id_ && !session_.guessed();
+        if (configured && classify(reply.text).what == ServerError::noauth &&
+            share_password(uri_, access_)) {
+            connect();
+        } else {
+            fail(seed_error(reply.text, session_.where(), true));
+        }
         return false;
     }
     if (part == Part::address) {
         NodeUri found;
         if (!take_primary(reply, found)) {
-            fail({CauseClass::rejected, session_.where() + ": does not know it"});
+            fail(seed_knows_nothing(session_.where(), true));
             return false;
         }
-        draft_.primary = {found.host, found.port};
+        draft_.primary = uri_.reachable({found.host, found.port});
     }
-    if (part == Part::state) take_state(reply, draft_);
-    if (part == Part::others) take_others(reply, draft_);
+    if (part == Part::state) take_state(reply, uri_, draft_);
+    if (part == Part::others) take_others(reply, uri_, draft_);
     if (part == Part::id && !refused) draft_.own_id = reply.text;
     if (part == Part::subscribe) subscribed_ = !refused;
     return true;
@@ -168,6 +183,8 @@ bool SentinelLink::take(Part part, const resp::Value& reply) {
 
 /// Rule N14. A Sentinel that may not say its id must know a process that its source knows.
 bool SentinelLink::is_expected(const SentinelReport& report) const {
+    if (session_.guessed() && std::ranges::find_first_of(report.ids, last_ids_) == report.ids.end())
+        return false;  // Rule N17
     if (!expected_id_ || expected_id_->empty()) return true;
     if (!report.own_id.empty()) return report.own_id == *expected_id_;
     return std::ranges::find_first_of(report.ids, source_ids_) != report.ids.end();
@@ -183,6 +200,9 @@ void SentinelLink::deliver() {
     env_.arm(alarm_, env_.event_now() + (subscribed_ ? kSentinelPing : kSentinelPoll));
     const bool differs = named_before_ && *named_before_ != draft_.primary;
     named_before_ = draft_.primary;
+    last_ids_ = draft_.ids;
+    access_.last_address = session_.by_name() && !last_ids_.empty() ? session_.address() : "";
+    draft_.has_password = access_.has_password();
     report_ = std::move(draft_);
     awaited = late = false;
     events_.on_sentinel_reply(*this, differs);
@@ -203,7 +223,7 @@ void SentinelLink::on_message(const resp::Value& reply) {
         events_.on_failover(std::nullopt);
     } else if (channel == kFailoverEnds && words.before == name_) {
         const Cut to = cut(cut(cut(words.after, ' ').after, ' ').after, ' ');
-        events_.on_failover(place_of(to.before, to.after));
+        events_.on_failover(uri_.reachable(place_of(to.before, to.after)));
     }
 }
 
@@ -222,6 +242,12 @@ void SentinelLink::on_disconnected(const Cause& cause) {
 }
 
 void SentinelLink::fail(Cause cause) {
+    if (session_.name_lacks(access_.last_address)) access_.last_address.clear();
+    if (asking() && session_.guessed()) {  // Only the name can lead to the Sentinel now.
+        access_.last_address.clear();
+        met_stranger_ = false;
+        return connect();
+    }
     stop();
     awaited = false;
     if (cause_.kind == CauseClass::none) cause_ = std::move(cause);

@@ -32,6 +32,7 @@ struct SentinelReport {
     std::vector<SentinelPeer> others{};
     std::vector<std::string> ids{};  ///< Of the primary and the other Sentinels.
     std::string own_id{};            ///< Empty: it was not asked, or SENTINEL MYID is forbidden.
+    bool has_password = false;       ///< The link has logged in.
 };
 
 class SentinelLink final : private SessionEvents {
@@ -85,6 +86,7 @@ class SentinelLink final : private SessionEvents {
     enum class Phase : std::uint8_t { off, asking, listening, polling };
     enum class Part : std::uint8_t { auth, address, state, others, id, subscribe };
 
+    void connect();
     void on_connected() override;
     void write_question(std::string bytes);
     void on_reply(const resp::Value& reply) override;
@@ -96,6 +98,7 @@ class SentinelLink final : private SessionEvents {
     void on_disconnected(const Cause& cause) override;
     void fail(Cause cause);
 
+    const NodeUri uri_;
     const std::string name_;  ///< Of the primary.
     const Nanos limit_;
     env::Env& env_;
@@ -114,6 +117,7 @@ class SentinelLink final : private SessionEvents {
     std::optional<HostAndPort> named_before_;
     std::optional<std::string> expected_id_;  ///< Null: the address is from the URI.
     std::vector<std::string> source_ids_;     ///< SentinelReport::ids of the address's source.
+    std::vector<std::string> last_ids_;       ///< Those of the Sentinel at NodeUri::last_address.
     bool met_stranger_ = false;
     Cause cause_;
 };

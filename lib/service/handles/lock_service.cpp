@@ -18,6 +18,7 @@
 #include "lib/service/handles/joined_names.h"
 #include "lib/service/handles/service_state.h"
 #include "lib/service/loop/servers/servers.h"
+#include "lib/service/new_password.h"
 
 namespace quorumlock {
 
@@ -314,6 +315,14 @@ Operation<Inspection> LockService::inspect(std::string_view resource) {
 
 Operation<std::vector<NodeInfo>> LockService::nodes() {
     return ServiceState::start<std::vector<NodeInfo>>(state(), Verb::nodes, [](auto&, auto&) {});
+}
+
+Operation<void> LockService::set_password(std::string_view password, std::string_view node) {
+    return ServiceState::start<void>(state(), Verb::set_password, [&](auto& call, auto&) {
+        call.resource.assign(std::string_view{});
+        call.login = std::make_unique<detail::NewPassword>();
+        *call.login = {std::string(password), std::string(node)};
+    });
 }
 
 Operation<void> LockService::close() {

@@ -8,6 +8,7 @@
 #include "lib/service/errors.h"
 #include "lib/service/loop/survey.h"
 #include "lib/service/marks.h"
+#include "lib/service/new_password.h"
 
 namespace quorumlock::detail {
 
@@ -66,6 +67,7 @@ void OperationState::clear() {
     broken_by.reset();
     survey.reset();
     marks.reset();
+    login.reset();
     renew = Renewal{};
     wait = Nanos{0};
     advises_wait = false;

@@ -28,6 +28,7 @@ class OperationState;
 class Survey;
 struct HandedLock;
 struct MarkExchange;
+struct NewPassword;
 
 /// What an operation needs from its service. ServiceState implements it.
 class OperationHome {
@@ -60,6 +61,7 @@ enum class Verb : std::uint8_t {
     inspect,
     nodes,
     marks,
+    set_password,
     close,
     custom,  ///< completed by code above the service, not by the loop
 };
@@ -136,6 +138,7 @@ class OperationState final : public ListHook<OperationState>, public AcquireOpti
     Token token;
     HandedLock* handed = nullptr;            ///< For Verb::adopt.
     std::shared_ptr<MarkExchange> marks;     ///< For Verb::marks.
+    std::unique_ptr<NewPassword> login;      ///< For Verb::set_password.
     std::unique_ptr<std::string> broken_by;  ///< release_token: set if this breaks the lock.
     /// If set, the operation ends with this error at once.
     std::optional<Error> refused;

@@ -75,6 +75,7 @@ void Core::open() {
 void Core::on_node_changed(int index) {
     rounds_.on_node_changed(index);
     adopter_.on_node_changed();
+    passwords_.on_node_changed();
     restarts_.update();
     gauges_.update();
     consider_running();
@@ -127,6 +128,7 @@ void Core::consider_running() {
     int ready = 0;
     context_.all_nodes().each([&](int i) { ready += context_.node(i).ready() ? 1 : 0; });
     Instant wait_until = restarts_.start_not_before(phase_end_);
+    if (late_servers_.await()) wait_until = std::max(wait_until, phase_end_);
     // A caller with a short wait keeps half of it to ask for the lock.
     operations_.each([&](OperationState& operation) {
         if (!operation.waiting_for_nodes || operation.wait <= Nanos{0}) return;
@@ -152,6 +154,7 @@ void Core::on_phase_timer() {
 
 void Core::run() {
     context_.phase = Phase::running;
+    late_servers_.stop();
     env_.disarm(phase_timer_);
     context_.servers().on_opened();
     end_head_start(context_);
@@ -177,6 +180,8 @@ void Core::start(OperationState& operation) {
         start_close();
     } else if (context_.phase == Phase::closing || context_.phase == Phase::closed) {
         operations_.fail(operation, closed());
+    } else if (operation.verb == Verb::set_password) {
+        passwords_.start(operation);
     } else if (context_.phase == Phase::connecting) {
         operation.waiting_for_nodes = true;
         if (operation.wait <= Nanos{0}) return;
@@ -264,11 +269,14 @@ void Core::start_close() {
     context_.phase = Phase::closing;
     restarts_.close();
     adopter_.close();
-    phase_end_ = env_.event_now() + settings_.options.drain_timeout;
+    late_servers_.stop();
+    passwords_.close();
+    drain_.emplace(settings_.options.drain_timeout, env_.event_now());
     operations_.each([&](OperationState& operation) {
         if (operation.verb != Verb::close) end_for_close(operation);
     });
     held_.close(out_of_memory_);  // Nobody has asked to close if memory ran out.
+    drain_->on_written(env_.now());
     consider_closed();
 }
 
@@ -302,9 +310,14 @@ void Core::end_for_close(OperationState& operation) {
 void Core::consider_closed() {
     std::vector<NodeReport> lines;
     Nanos moment = std::max(kGrace, settings_.abilities.patience);
-    for (const auto& node : context_.nodes()) {
+    for (std::size_t i = 0; i < context_.nodes().size(); ++i) {
+        const auto& node = context_.nodes()[i];
         if (const std::size_t pending_undos = node->pending_undos(); pending_undos > 0) {
-            moment = std::max(moment, 4 * node->status().round_trip.value_or(Nanos{0}));
+            const nodes::NodeStatus status = node->status();
+            // The undos of a server that is down become fewer too, as they expire.
+            if (status.ready || status.backlog > 0)
+                drain_->note(i, pending_undos, env_.event_now());
+            moment = std::max(moment, 4 * status.round_trip.value_or(Nanos{0}));
             lines.push_back({node->label(), NodeVote::unknown,
                              "releases not confirmed: " + std::to_string(pending_undos) +
                                  "; these locks may stay here until they expire"});
@@ -313,8 +326,7 @@ void Core::consider_closed() {
     // A minority of the servers keeps nobody from the lock, so it gets only a moment to reply.
     const bool minority =
         std::ssize(lines) <= context_.node_count() - protocol::quorum(context_.node_count());
-    const Nanos longest = settings_.options.drain_timeout;
-    const Instant end = phase_end_ - longest + (minority ? std::min(moment, longest) : longest);
+    const Instant end = drain_->end(minority ? moment : Nanos::max());
     if ((!lines.empty() || restarts_.is_sharing()) && env_.event_now() < end) {
         env_.arm(phase_timer_, std::min(end, env_.event_now() + kDrainStep));
         return;

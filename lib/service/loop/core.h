@@ -17,11 +17,14 @@
 #include "lib/service/loop/acquiring/adopter.h"
 #include "lib/service/loop/burst_queue.h"
 #include "lib/service/loop/context.h"
+#include "lib/service/loop/drain.h"
 #include "lib/service/loop/gauge_watch.h"
 #include "lib/service/loop/holding/held_locks.h"
 #include "lib/service/loop/operations.h"
 #include "lib/service/loop/rounds/leases.h"
 #include "lib/service/loop/rounds/round.h"
+#include "lib/service/loop/servers/late_servers.h"
+#include "lib/service/loop/servers/password_changes.h"
 #include "lib/service/loop/servers/restart_watch.h"
 
 namespace quorumlock::detail {
@@ -109,6 +112,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     RestartWatch restarts_{context_, gauges_, leases_, rounds_};
     HeldLocks held_{context_, gauges_, operations_, leases_, rounds_, acquirer_, restarts_};
     Adopter adopter_{context_, operations_, leases_, rounds_, acquirer_};
+    LateServers late_servers_{context_};
+    PasswordChanges passwords_{context_, operations_};
     BurstQueue burst_{context_, leases_, *this};
 
     env::Env& env_;
@@ -116,6 +121,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     env::TimerOf<&Core::on_phase_timer> phase_timer_{*this};
     Instant phase_end_{};
     bool quorum_seen_ = false;
+    std::optional<Drain> drain_;  ///< Set while it closes.
     std::optional<Error> left_behind_;
     bool out_of_memory_ = false;
 };

@@ -80,7 +80,7 @@ TEST(NodeUriTls, a_bad_part_is_named_with_its_bound) {
         {"sni=" + std::string(254, 'a'), "sni has 254 bytes, more than 253"},
         {"crl=1",
          "the query key crl is unknown; known keys: name, password_file, password_env, ca, cert, "
-         "key, verify, sni"},
+         "key, verify, sni, ca_env"},
     };
     for (const auto& [query, why] : cases) {
         const std::string said = refused("rediss://h?" + query);

@@ -124,8 +124,8 @@ const ErrorCase kRefusals[] = {
      "ERR max number of clients reached (raise maxclients", false},
     {"protected_mode", "AUTH", "-DENIED Redis is running in protected mode\r\n",
      CauseClass::rejected, "DENIED Redis is running in protected mode", true},
-    {"old_version", "INFO server", bulk("redis_version:6.0.16\r\n"), CauseClass::rejected,
-     "version 6.0.16 is too old (6.2", true},
+    {"old_version", "INFO server", bulk("redis_version:5.0.14\r\n"), CauseClass::rejected,
+     "version 5.0.14 is too old (6.0", true},
     {"older_version", "INFO server", bulk("redis_version:5.9.9\r\n"), CauseClass::rejected,
      "version 5.9.9 is too old", true},
     {"cluster", "INFO server", bulk("redis_version:7.0.15\r\nredis_mode:cluster\r\n"),
@@ -337,6 +337,17 @@ TEST_F(RedisNodeHandshake, names_are_looked_up_again_and_every_address_is_tried)
     EXPECT_THAT(env.looked_up, ElementsAre("db", "db"));
 }
 
+TEST_F(RedisNodeHandshake, the_clock_of_redis_6_0_is_read_before_it_votes) {
+    redis.version = "6.0.16";
+    open();
+    EXPECT_THAT(redis.take(), ::testing::ElementsAre("1: TIME"));
+    EXPECT_FALSE(node->ready());
+    const s shown = std::chrono::floor<s>(env.wall_now()) + s(7);
+    redis.reply("*2\r\n" + bulk(std::to_string(shown.count())) + bulk("0"));
+    EXPECT_TRUE(node->ready());
+    EXPECT_EQ(node->status().clock_ahead, shown - env.wall_now());
+}
+
 TEST_F(RedisNodeHandshake, an_address_that_does_not_answer_gives_way_to_the_next) {
     uri.host = "db";
     env.names["db"] = {"10.0.0.1", "10.0.0.2"};
@@ -344,7 +355,7 @@ TEST_F(RedisNodeHandshake, an_address_that_does_not_answer_gives_way_to_the_next
         if (c.to.address == "10.0.0.2") c.open();
     };
     open();
-    env.advance(ms(999));
+    env.advance(ms(199));
     EXPECT_EQ(env.connections.size(), 1u);
     env.advance(ms(1));
     EXPECT_EQ(env.connections.size(), 3u);

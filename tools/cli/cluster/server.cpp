@@ -76,6 +76,16 @@ std::string last_line(const std::string& path) {
     return last;
 }
 
+/// Redis 6.0 does not start if its ACL names channels.
+bool server_lacks_channel_rules() {
+    FILE* const output = ::popen("redis-server --version 2>/dev/null", "re");
+    if (output == nullptr) return false;
+    std::array<char, 256> line{};
+    const bool has_line = std::fgets(line.data(), line.size(), output) != nullptr;
+    ::pclose(output);
+    return has_line && std::strstr(line.data(), " v=6.0.") != nullptr;
+}
+
 /// Percent-encodes what is special in a URI, a list of URIs or a shell.
 std::string encoded(std::string_view path) {
     std::string text;
@@ -152,13 +162,14 @@ Result<void> ClusterServer::start(int port) {
                     "--appendonly",
                     "no"};
     if (port > 0) {
-        // Without these, any local user could make the server write files as its owner. Redis 6.2
+        // Without these, any local user could make the server write files as its owner. Redis 6.0
         // knows all of these names.
         for (const char* word :
-             {"--user", "default", "on", "nopass", "~*", "&*", "+@all", "-@dangerous", "+info",
-              "+client", "+config|get", "+keys", "+flushdb", "+flushall"}) {
+             {"--user", "default", "on", "nopass", "~*", "+@all", "-@dangerous", "+info", "+client",
+              "+config|get", "+keys", "+flushdb", "+flushall"}) {
             spec.command.emplace_back(word);
         }
+        if (!server_lacks_channel_rules()) spec.command.emplace_back("&*");
         std::ofstream(file(".port")) << port;
     }
     sigemptyset(&spec.mask);

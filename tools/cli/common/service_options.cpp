@@ -99,7 +99,7 @@ constexpr std::array<ServiceOption, 14> kOptions{{
      time_flag<&ServiceOptions::retry_delay>},
     {"retry-delay-max", "the longest pause between two attempts [200ms]",
      time_flag<&ServiceOptions::retry_delay_max>},
-    {"drain-timeout", "how long to wait at exit for pending releases [1s]",
+    {"drain-timeout", "how long to wait at exit for releases [while servers reply]",
      time_flag<&ServiceOptions::drain_timeout>},
     {"max-backlog", "commands that may wait for an unresponsive node [1024]", max_backlog},
     {"client-name", "shown by CLIENT LIST on the servers [quorumlock]", client_name},

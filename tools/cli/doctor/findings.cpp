@@ -7,15 +7,37 @@
 namespace quorumlock::cli {
 namespace {
 
-std::string advice_for(CauseClass kind) {
-    switch (kind) {
+/// Names the part of the URI that the cause is about. Null if it is about none.
+const char* uri_advice(std::string_view cause) {
+    const auto has = [cause](std::string_view part) { return cause.find(part) != cause.npos; };
+    if (has("map="))
+        return "start it, make it announce a reachable address, or use map= in the node URI";
+    if (has("sentinel_password"))
+        return "fix sentinel_password_file, sentinel_password_env or sentinel_user in the node URI";
+    if (has("SENTINEL MASTERS")) return "fix the name of the primary in the node URI";
+    if (has("sni=")) return "fix the host or sni= in the node URI";
+    if (has("ca=")) return "fix ca= or ca_env= in the node URI";
+    if (has("cert=")) return "fix cert= and key= in the node URI";
+    if (has("server's certificate")) return "renew the certificate, or set this machine's clock";
+    if (has("forwarded port"))
+        return "use rediss://, or check the forwarding and the server's bind setting";
+    if (has("rediss://") || has("redis://")) return "fix the scheme or the port in the node URI";
+    if (has("DENIED")) return "give the server a password, and put that into the node URI";
+    if (has(" password") || has("password_") || has("database number"))
+        return "fix the user, the password or the database in the node URI";
+    return nullptr;
+}
+
+std::string advice_for(const Cause& cause) {
+    if (const char* const advice = uri_advice(cause.text)) return advice;
+    switch (cause.kind) {
         case CauseClass::unreachable:
             return "start it, or fix the network or the node URI";
         case CauseClass::unresponsive:
             return "the server is frozen or blocked, or the network drops its replies: see the "
                    "server's log";
         case CauseClass::rejected:
-            return "fix the user, the password or the database in the node URI";
+            return "fix the node URI or the server's configuration";
         case CauseClass::broken:
             return "check that this is the port of a Redis server";
         case CauseClass::busy:
@@ -30,7 +52,7 @@ void judge_unreached(int index, const DoctorNode& node, const DoctorTerms& terms
     const Cause& cause = node.redis->failed;
     const bool login = cause.kind == CauseClass::rejected;
     const bool for_trials = terms.for_trials || node.label.find(kClusterName) != std::string::npos;
-    std::string advice = advice_for(cause.kind);
+    std::string advice = advice_for(cause);
     if (node.redis->out_of_files) {
         advice = "this process may not open more files: raise its limit (ulimit -n)";
     } else if (for_trials) {

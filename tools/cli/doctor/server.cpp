@@ -163,7 +163,7 @@ class ServerJudge {
             valkey.empty() ? "Redis " + one_line(redis) : "Valkey " + one_line(valkey);
         if (!facts_.too_old()) return say("version", Severity::ok, is);
         say("version", Severity::error, is + " is too old and has no vote",
-            "upgrade to Redis 6.2 or newer, or Valkey");
+            "upgrade to Redis 6.0 or newer, or Valkey");
     }
 
     void writes() {

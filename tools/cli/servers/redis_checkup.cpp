@@ -251,6 +251,7 @@ void RedisCheckup::take_right(Right right, const resp::Value& reply) {
         if (right == Right::info) facts_.info = std::string(reply.text);
         return;
     }
+    if (right == Right::getex && is_before_6_2(facts_.field("redis_version"))) return;
     const ErrorMeaning& meaning = classify(reply.text);
     // These two cannot fail in any other way, and each server has its own words for a refusal.
     const bool cannot_fail = right == Right::client_tracking || right == Right::script_load;
@@ -309,8 +310,8 @@ void RedisCheckup::take_clock(const resp::Value& reply) {
 void RedisCheckup::take_record(std::string_view value) {
     ServerInfo server;
     server.run_id = facts_.run_id();
-    const Nanos wall =
-        clamped<std::chrono::microseconds>(facts_.count("server_time_usec").value_or(0));
+    const Nanos wall = clamped<std::chrono::microseconds>(
+        facts_.count("server_time_usec").value_or(in_us(env_.wall_now())));
     facts_.record = parse_record(value, server, wall - facts_.asked.time_since_epoch());
 }
 

@@ -203,6 +203,7 @@ release_token = _function("ql_release_token", Ticket, c_void_p, c_char_p, c_char
 break_lock = _function("ql_break_lock", Ticket, c_void_p, c_char_p, c_char_p, c_char_p)
 inspect = _function("ql_inspect", Ticket, c_void_p, c_char_p)
 nodes = _function("ql_nodes", Ticket, c_void_p)
+set_password = _function("ql_set_password", Ticket, c_void_p, c_char_p, c_char_p)
 once = _function("ql_once", Ticket, c_void_p, c_char_p, c_int64, POINTER(AcquireOptions))
 must_run = _function("ql_must_run", c_int, c_void_p)
 job_lock = _function("ql_job_lock", Lock, c_void_p)

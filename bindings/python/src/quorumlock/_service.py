@@ -104,6 +104,10 @@ def _acquire_options(
     )
 
 
+def _login(password: str, node: str) -> tuple[bytes, bytes]:
+    return text("password", password), text("node", node)
+
+
 def _seconds(count: int) -> float | None:
     return None if count < 0 else count / 1000
 
@@ -149,14 +153,21 @@ class LockService(_c.Unique):
         self._nodes, self._options = nodes, options
         self._connection = Connection(nodes, options)
         self._inherited: list[Connection] = []  # Their locks may be in use.
+        self._passwords: dict[bytes, bytes] = {}  # By node, for forked children.
 
     def _connect(self) -> Connection:
         # Asks the C library, because uWSGI forks without running Python's hooks.
         while _c.inherited((connection := self._connection).service):
             if not connection.successors:  # If two threads do this at once, the first one wins.
-                connection.successors.append(Connection(self._nodes, self._options))
+                connection.successors.append(self._connect_anew())
             self._inherited.append(connection)
             self._connection = connection.successors[0]
+        return connection
+
+    def _connect_anew(self) -> Connection:
+        connection = Connection(self._nodes, self._options)
+        for node, password in self._passwords.items():
+            connection.wait(_c.set_password(connection.service, password, node))
         return connection
 
     def acquire(
@@ -459,6 +470,22 @@ class LockService(_c.Unique):
         connection = self._connect()
         return await connection.get_async(_c.nodes(connection.service), _nodes)
 
+    def set_password(self, password: str, node: str = "") -> None:
+        """Replaces the password of all servers, or of the one that nodes() calls `node`. Use it for
+        tokens that expire. Locks stay held. InvalidArgument names the servers that refuse it, which
+        keep their former password."""
+        connection, login = self._connect(), _login(password, node)
+        connection.get(_c.set_password(connection.service, *login), check)
+        self._remember(*login)
+
+    async def aset_password(self, password: str, node: str = "") -> None:
+        connection, login = self._connect(), _login(password, node)
+        await connection.get_async(_c.set_password(connection.service, *login), check)
+        self._remember(*login)
+
+    def _remember(self, password: bytes, node: bytes) -> None:
+        self._passwords = {**(self._passwords if node else {}), node: password}
+
     def metrics(self) -> str:
         """The metrics of this process in the text format of Prometheus."""
         service, size = self._connect().service, 0
@@ -521,7 +548,7 @@ def connect(
     node_timeout: [a twentieth of the ttl] How long to wait for a server's reply.
     connect_timeout: [1 s] How long the first operations wait for the connections.
     min_validity: [0] A lock that is valid for less than this is not acquired.
-    drain_timeout: [1 s] How long closing may take.
+    drain_timeout: [while the servers reply] How long closing may take.
     fence_retention: [a minute] How long servers remember the fencing token of an unused lock.
     drift_factor: [0.01] By how much the speeds of two clocks may differ.
     restart_guard: A server that restarts may have lost its locks. "automatic": it grants none

@@ -8,6 +8,7 @@
 #include "lib/base/text.h"
 #include "lib/env/lasting.h"
 #include "lib/nodes/redis/redis_errors.h"
+#include "lib/nodes/redis/redis_handshake.h"
 
 namespace quorumlock::nodes::requests {
 
@@ -56,14 +57,6 @@ Reading read_refusal(const resp::Value& reply, bool subscribed) {
                         .note = has_note ? reply.elements[2].text : std::string_view{},
                         .cause = foreign_key_cause(has_note, reply.elements[1].integer),
                         .subscribed = subscribed});
-}
-
-/// The reply to TIME in microseconds, or 0.
-std::int64_t time_in(const resp::Value& reply) {
-    if (!reply.is_array_of({Type::string, Type::string})) return 0;
-    const std::int64_t whole = parse_number<std::uint32_t>(reply.elements[0].text).value_or(0);
-    const auto micros = parse_number<std::uint32_t>(reply.elements[1].text);
-    return whole > 0 && micros ? whole * 1'000'000 + *micros : 0;
 }
 
 }  // namespace

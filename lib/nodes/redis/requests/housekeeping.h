@@ -13,6 +13,12 @@ struct Ping {
     static void encode(Wire& wire) { wire.command("PING"); }
 };
 
+/// Logs in with a new password. Rule N20.
+struct LogIn {
+    std::string_view command;  ///< Valid until it is encoded.
+    void encode(Wire& wire) const { wire.encoded(command); }
+};
+
 /// The next command is for a slot that this cluster member is importing.
 struct Asking {
     static void encode(Wire& wire) { wire.command("ASKING"); }

@@ -21,8 +21,8 @@ concept ForStep = requires {
 };
 
 using Any =
-    std::variant<Ping, Asking, History, UpdateRecord, FindDeletion, Caching, Tracking, SetAcquire,
-                 ScriptAcquire, PlainAcquire, Raise, RestoreCounter, Extend, Repair, Swap,
-                 Downgrade, Release, DeleteIfEqual, Inspect, ReadMark, WriteMark, Announce>;
+    std::variant<Ping, LogIn, Asking, History, UpdateRecord, FindDeletion, Caching, Tracking,
+                 SetAcquire, ScriptAcquire, PlainAcquire, Raise, RestoreCounter, Extend, Repair,
+                 Swap, Downgrade, Release, DeleteIfEqual, Inspect, ReadMark, WriteMark, Announce>;
 
 }  // namespace quorumlock::nodes::requests

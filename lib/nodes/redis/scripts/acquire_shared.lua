@@ -8,6 +8,8 @@
 -- ARGV and the replies are those of acquire.lua, but a refused repair replies nil.
 --#include clock
 --#include errors
+--#include peek
+--#include postpone
 --#include readers
 --#include value
 
@@ -32,7 +34,7 @@ local function join(held, now)
         start_set(held, now)
     end
     local expiry = now + ttl_ms
-    local changed = redis.call('ZADD', readers, 'GT', 'CH', expiry, token_of(value), expiry, LATEST)
+    local changed = postpone(readers, expiry, token_of(value), LATEST)
     local expires_last = changed == 2
     if expires_last then
         redis.call('PEXPIRE', readers, ttl_ms)
@@ -43,9 +45,9 @@ end
 -- A script that reads subscribes to all of its keys (rule W1). The server does not count GETEX as
 -- reading, so usually only a refusal subscribes. A reader that yields to a waiting writer is
 -- notified too: the lock's key changes when the writer gets the lock or gives up.
-local writer_waits = announcement and redis.pcall('GETEX', announcement)
+local writer_waits = announcement and peek(announcement)
 if failed(writer_waits) then return writer_waits end
-local held = redis.pcall('GETEX', lock)
+local held = peek(lock)
 local shared = is_shared(held)
 if writer_waits and (shared or not held) then
     return {0, redis.call('PTTL', announcement), 'writer'}

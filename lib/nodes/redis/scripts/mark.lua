@@ -1,5 +1,6 @@
 -- Writes a job's run record: its expiry in ms of the server's clock, a space and a text. A newer
 -- record is kept. Rule O5.
+--#include clock
 --#include errors
 --#include replies
 
@@ -25,4 +26,9 @@ local old, new = redis.pcall('GET', key), expiry .. ' ' .. text
 if failed(old) then return old end
 if old and not replaces(new, old) then return DONE end
 local stored = redis.pcall('SET', key, new, 'PXAT', expiry)
+if failed(stored) and string.find(stored.err, 'syntax error', 1, true) then
+    -- Redis 6.0 has no PXAT.
+    local left_ms = math.max(expiry - to_ms(redis.call('TIME')), 1)
+    stored = redis.pcall('SET', key, new, 'PX', string.format('%.0f', left_ms))
+end
 return failed(stored) and stored or DONE

@@ -9,6 +9,7 @@
 -- each change wakes the waiting writers.
 --#include clock
 --#include errors
+--#include postpone
 --#include readers
 --#include replies
 --#include value
@@ -23,7 +24,7 @@ end
 
 local function extend_share(now)
     local expiry = now + ttl_ms
-    local expires_last = redis.call('ZADD', readers, 'GT', 'CH', expiry, token, expiry, LATEST) == 2
+    local expires_last = postpone(readers, expiry, token, LATEST) == 2
     if expires_last then expire_both(ttl_ms) end
 end
 

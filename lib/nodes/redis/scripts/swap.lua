@@ -10,6 +10,7 @@
 -- Replies {the ms that the former token had left, the counter or 0}, ABSENT, or TAKEN.
 --#include clock
 --#include errors
+--#include postpone
 --#include readers
 --#include replies
 --#include value
@@ -37,7 +38,7 @@ local function swap_share()
     if not expiry or expiry - now <= 0 then return ABSENT end
     if token == former then return granted(expiry - now) end
     redis.call('ZREM', readers, former)
-    redis.call('ZADD', readers, 'GT', ttl_ms > 0 and now + ttl_ms or expiry, token)
+    postpone(readers, ttl_ms > 0 and now + ttl_ms or expiry, token)
     -- Rule C2: both keys expire with the last reader.
     redis.call('ZREM', readers, LATEST)
     local last = redis.call('ZRANGE', readers, -1, -1, 'WITHSCORES')[2]

@@ -1,0 +1,95 @@
+// Opens a stream to a host. It looks up the name, and tries the next address while an earlier one
+// is still silent, as RFC 8305 does. Rules N17 and N18.
+#pragma once
+
+#include <list>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/env/env.h"
+#include "lib/nodes/node_uri.h"
+
+namespace quorumlock::nodes {
+
+/// The events of the one stream that wins. on_closed() also reports that none could be opened.
+class DialerEvents : public env::StreamEvents {
+  public:
+    /// A connect to Dialer::endpoint() has begun.
+    virtual void on_dialing() = 0;
+
+  protected:
+    ~DialerEvents() = default;
+};
+
+class Dialer final : private env::LookupEvents {
+  public:
+    /// `limit` bounds the look-up and each address. The references must outlive the dialer.
+    Dialer(const NodeUri& uri, Nanos limit, env::Env& env, DialerEvents& events)
+        : uri_(uri), limit_(limit), env_(env), events_(events) {}
+
+    /// Tries the host's addresses, or `only` this one. `tls` may be null.
+    void dial(std::shared_ptr<env::TlsServer> tls, const std::string& only);
+    /// Goes on with the addresses that have not had their chance. Returns false if there is none.
+    bool try_next();
+    /// Closes at once. No event follows.
+    void drop();
+
+    /// Set from on_open() until the next call of one of the above.
+    env::Stream* stream() const noexcept { return stream_; }
+    /// Of the winner, or else of the latest connect.
+    const env::Endpoint& endpoint() const noexcept { return endpoint_; }
+    /// What the look-up has returned.
+    const std::vector<std::string>& addresses() const noexcept { return addresses_; }
+    /// The endpoint is NodeUri::last_address, and no look-up has confirmed it.
+    bool guessed() const noexcept { return addresses_.empty() && !endpoint_.address.empty(); }
+
+  private:
+    /// A connect to one address.
+    struct Attempt final : env::StreamEvents {
+        Attempt(Dialer& owner, const env::Endpoint& to)
+            : dialer(owner), address(to.address), stream(owner.env_.connect(to, *this)) {}
+        void on_open() override { dialer.choose(*this).on_open(); }
+        void on_data(const char* bytes, std::size_t size) override {
+            dialer.events_.on_data(bytes, size);
+        }
+        void on_closed(std::string_view why) override { dialer.on_closed(*this, std::string(why)); }
+        void on_rejected(std::string_view why) override { dialer.choose(*this).on_rejected(why); }
+
+        Dialer& dialer;
+        const std::string address;
+        const std::unique_ptr<env::Stream> stream;
+    };
+
+    void look_up(bool may_guess);
+    void on_addresses(std::span<const std::string> addresses, std::string_view why) override;
+    void start_next();
+    void start(std::string address);
+    Nanos head_start() const;
+    void on_moment();
+    env::Endpoint at(std::string address) const;
+    void on_closed(const Attempt& attempt, const std::string& why);
+    DialerEvents& choose(const Attempt& winner);
+    void on_limit();
+
+    const NodeUri& uri_;
+    const Nanos limit_;
+    env::Env& env_;
+    DialerEvents& events_;
+    env::TimerOf<&Dialer::on_limit> limit_timer_{*this};
+    env::TimerOf<&Dialer::on_moment> moment_{*this};
+    std::unique_ptr<env::Lookup> lookup_;
+    bool looking_up_ = false;
+    bool may_guess_ = false;
+    std::vector<std::string> addresses_;
+    std::list<std::string> untried_;
+    std::list<std::string> refused_;  ///< These have failed while another address was silent.
+    std::string refusal_;             ///< The last such failure.
+    std::list<Attempt> attempts_;
+    env::Stream* stream_ = nullptr;
+    env::Endpoint endpoint_;
+};
+
+}  // namespace quorumlock::nodes

@@ -1,0 +1,40 @@
+// How long a closing service waits for the servers to confirm its releases. Rule R6.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstddef>
+
+#include <quorumlock/options.h>
+
+namespace quorumlock::detail {
+
+class Drain {
+  public:
+    Drain(Nanos timeout, Instant began)
+        : patience_(timeout == kDrainWhileServersReply ? std::chrono::seconds(1) : timeout),
+          latest_(began + (timeout == kDrainWhileServersReply ? std::chrono::minutes(1) : timeout)),
+          progress_(began) {}
+
+    /// All releases are written, which takes a while if there are many.
+    void on_written(Instant now) { progress_ = now; }
+    /// This node is connected, and has that many releases left.
+    void note(std::size_t node, std::size_t pending, Instant now) {
+        std::size_t& fewest = fewest_[node];
+        if (pending < fewest) progress_ = now;
+        if (pending < fewest || fewest == 0) fewest = pending;
+    }
+    /// When to give up, if servers that confirm nothing get at most `silence`.
+    Instant end(Nanos silence) const {
+        return std::min(latest_, progress_ + std::min(silence, patience_));
+    }
+
+  private:
+    Nanos patience_;
+    Instant latest_;
+    Instant progress_;
+    std::array<std::size_t, limits::kMaxNodes> fewest_{};
+};
+
+}  // namespace quorumlock::detail
