@@ -78,6 +78,7 @@ nav:
       - operations/restarts.md
       - operations/troubleshooting.md
       - operations/starting-jobs.md
+      - operations/deploy.md
       - operations/locks.md
       - operations/jobs.md
       - operations/monitoring.md

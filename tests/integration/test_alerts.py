@@ -31,6 +31,7 @@ def work(name, wait):
         with contextlib.suppress(quorumlock.Contended), locks.acquire(name, wait=wait):
             pass
         time.sleep(0.2)
+wsgiref.simple_server.WSGIRequestHandler.log_message = lambda *_: None
 threading.Thread(target=wsgiref.simple_server.make_server("127.0.0.1", int(sys.argv[2]), page).serve_forever).start()
 exec(sys.argv[3])
 threading.Event().wait()
@@ -102,7 +103,9 @@ def test_prometheus_sees_a_slow_server_a_lost_quorum_a_stuck_lock_and_a_missing_
     def firing():
         time.sleep(5)
         alerts = [each["labels"] for each in json.loads(get(web, "/api/v1/alerts"))["data"]["alerts"] if each["state"] == "firing"]
-        return {(each["alertname"].removeprefix("Quorumlock"), each.get("node") or each.get("name") or each["job"]) for each in alerts}
+        found = {(each["alertname"].removeprefix("Quorumlock"), each.get("node") or each.get("name") or each["job"]) for each in alerts}
+        print(time.strftime("%X"), sorted(found))
+        return found
 
     with Servers(3) as failing:
         proxy = start(BIN / "quorumlock_delay", "150000", servers[2].uri, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
