@@ -2,6 +2,8 @@
 // library with. It sends the cheapest correct protocol, and handles no failures.
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <map>
+#include <string>
 
 #include "benchmarks/floor_client.h"
 
@@ -31,9 +33,15 @@ int main(int argc, char** argv) {
     app.add_flag("--fence,!--no-fence", options.fence, "get a fencing token with each lock [yes]");
     app.add_flag("--reuse-names", options.reuse_names,
                  "each worker locks one name again and again");
+    app.add_option("--pause", options.pause_ms,
+                   "sleep this long inside each lock and between locks")
+        ->transform(CLI::AsNumberWithUnit(std::map<std::string, int>{{"ms", 1}}))
+        ->check(CLI::Range(0, 1000));
     app.add_flag("--json", json, "print one JSON object");
     try {
         app.parse(argc, argv);
+        if (options.pause_ms > 0 && options.workers > 1)
+            throw CLI::ValidationError("--pause needs --workers 1");
     } catch (const CLI::ParseError& error) {
         return app.exit(error) == 0 ? 0 : 64;
     }

@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <cstring>
 #include <ctime>
+#include <thread>
 
 #include "benchmarks/floor_socket.h"
 
@@ -62,7 +63,8 @@ FloorClient::FloorClient(FloorOptions options) : options_(std::move(options)) {
     std::snprintf(run, sizeof run, "%08x", static_cast<unsigned>(next_random(random_)));
     for (int i = 0; i < options_.workers; ++i) {
         const std::string stem = "bench:" + std::string(run) + ":" + std::to_string(i);
-        Worker& worker = workers_.emplace_back(cli::BenchNames(stem, options_.reuse_names));
+        Worker& worker = workers_.emplace_back(
+            cli::BenchNames(stem, options_.reuse_names, options_.pause_ms > 0));
         worker.started.resize(static_cast<std::size_t>(options_.in_a_row));
     }
 }
@@ -132,10 +134,19 @@ void FloorClient::start_cycle(std::uint32_t index, std::int64_t now) {
     worker.releasing = false;
     worker.started[worker.begun++ % worker.started.size()] = now;
     ++begun_;
+    pause(worker);
     worker.name = worker.names.next();
     write_hex(worker.token.data(), next_random(random_));
     write_hex(worker.token.data() + 16, next_random(random_));
     ask_all(index);
+}
+
+void FloorClient::pause(Worker& worker) {
+    if (options_.pause_ms == 0) return;
+    const std::int64_t before = now_nanos();
+    std::this_thread::sleep_for(std::chrono::milliseconds(options_.pause_ms));
+    const std::int64_t slept = now_nanos() - before;
+    for (std::int64_t& started : worker.started) started += slept;
 }
 
 void FloorClient::ask_all(std::uint32_t index) {
@@ -186,6 +197,7 @@ void FloorClient::step_done(std::uint32_t index, bool won) {
         return;
     }
     worker.releasing = true;
+    pause(worker);
     ask_all(index);
 }
 

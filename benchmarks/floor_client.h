@@ -25,6 +25,9 @@ struct FloorOptions {
     std::uint64_t warmup = 500;  ///< Cycles before the counting starts.
     bool fence = true;           ///< If false, an acquire is a plain SET.
     bool reuse_names = false;    ///< Each worker keeps one name.
+    /// One worker sleeps this long inside each lock and between locks, which does not count. Every
+    /// tenth name is then a known one.
+    int pause_ms = 0;
     /// The latency reported is that of this many successive cycles of one worker. That is how long
     /// a client waits at this position in a wait queue.
     int in_a_row = 1;
@@ -72,6 +75,7 @@ class FloorClient {
     };
 
     void start_cycle(std::uint32_t index, std::int64_t now);
+    void pause(Worker& worker);
     void ask_all(std::uint32_t index);
     void encode_acquire(const Worker& worker);
     void encode_release(const Worker& worker, Release release);

@@ -31,7 +31,7 @@ class Driver {
         }
     }
 
-    static String work(int worker, IntFunction<RLock> locks, long start, double seconds, int hold)
+    static String work(int worker, IntFunction<RLock> locks, long start, double seconds, int hold, int pause)
             throws InterruptedException {
         StringBuilder lines = new StringBuilder();
         long wanted = 0;
@@ -44,7 +44,7 @@ class Driver {
                 continue;
             }
             long held = now(start);
-            Thread.sleep(hold);
+            Thread.sleep(hold + pause);
             long left = now(start);
             try {
                 lock.unlock();
@@ -53,7 +53,8 @@ class Driver {
             }
             long ended = now(start);
             lines.append(String.format("lock %d %d %d %d %d%n", worker, wanted, held, left, ended));
-            wanted = ended;
+            if (pause > 0) Thread.sleep(pause);
+            wanted = now(start);
         }
         return lines.toString();
     }
@@ -78,14 +79,16 @@ class Driver {
             double seconds = Double.parseDouble(requests.next());
             int hold = requests.nextInt();
             boolean newNames = requests.nextInt() == 1;
+            int pause = requests.nextInt();
             List<Callable<String>> work = new ArrayList<>();
             long start = System.nanoTime();
             for (int i = 0; i < workers; i++) {
                 int worker = i;
                 String own = hold > 0 ? name : name + i;
                 IntFunction<RLock> locks = cycle -> new RedissonRedLock(clients.stream()
-                        .map(client -> client.getLock(newNames ? own + ":" + cycle : own)).toArray(RLock[]::new));
-                work.add(() -> work(worker, locks, start, seconds, hold));
+                        .map(client -> client.getLock(newNames && (pause == 0 || cycle % 10 != 9) ? own + ":" + cycle : own))
+                        .toArray(RLock[]::new));
+                work.add(() -> work(worker, locks, start, seconds, hold, pause));
             }
             for (Future<String> lines : threads.invokeAll(work)) System.out.print(lines.get());
             System.out.println("done");

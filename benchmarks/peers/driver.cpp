@@ -16,6 +16,7 @@ struct Request {
     double seconds = 0;
     int hold_ms = 0;
     bool new_names = false;
+    int pause_ms = 0;
 };
 
 struct Worker {
@@ -27,18 +28,20 @@ struct Worker {
         auto now = [&] { return long((Clock::now() - start) / 1us); };
         const long end = long(request.seconds * 1e6);
         for (long wanted = 0, cycle = 0; now() < end; ++cycle) {
-            const std::string name = request.new_names ? stem + ':' + std::to_string(cycle) : stem;
+            const bool is_new = request.new_names && (request.pause_ms == 0 || cycle % 10 != 9);
+            const std::string name = is_new ? stem + ':' + std::to_string(cycle) : stem;
             auto lock = service.acquire(name, {.ttl = 30s, .wait = 5s}).get();
             if (!lock) {
                 errors.push_back(lock.error().message());
                 continue;
             }
             const long held = now();
-            if (request.hold_ms) std::this_thread::sleep_for(request.hold_ms * 1ms);
+            std::this_thread::sleep_for((request.hold_ms + request.pause_ms) * 1ms);
             const long left = now();
             if (auto released = lock->release().get(); !released)
                 errors.push_back(released.error().message());
             locks.push_back({wanted, held, left, now()});
+            std::this_thread::sleep_for(request.pause_ms * 1ms);
             wanted = now();
         }
     }
@@ -50,7 +53,7 @@ int main(int count, char** arguments) {
     std::cout << "ready" << std::endl;
     Request request;
     while (std::cin >> request.name >> request.workers >> request.seconds >> request.hold_ms >>
-           request.new_names) {
+           request.new_names >> request.pause_ms) {
         std::vector<Worker> workers(request.workers);
         {
             std::vector<std::jthread> threads;

@@ -91,7 +91,7 @@ func useEtcd(uris []string, limit time.Duration) newWorker {
 	}
 }
 
-func work(worker int, next func() lock, end, hold time.Duration, start time.Time) string {
+func work(worker int, next func() lock, end, hold, pause time.Duration, start time.Time) string {
 	var lines strings.Builder
 	fail := func(err error) { fmt.Fprintf(&lines, "error %s\n", strings.Split(err.Error(), "\n")[0]) }
 	for wanted := time.Duration(0); time.Since(start) < end; {
@@ -101,7 +101,7 @@ func work(worker int, next func() lock, end, hold time.Duration, start time.Time
 			continue
 		}
 		held := time.Since(start)
-		time.Sleep(hold)
+		time.Sleep(hold + pause)
 		left := time.Since(start)
 		if err := mine.release(); err != nil {
 			fail(err)
@@ -109,7 +109,8 @@ func work(worker int, next func() lock, end, hold time.Duration, start time.Time
 		ended := time.Since(start)
 		fmt.Fprintln(&lines, "lock", worker, wanted.Microseconds(), held.Microseconds(), left.Microseconds(),
 			ended.Microseconds())
-		wanted = ended
+		time.Sleep(pause)
+		wanted = time.Since(start)
 	}
 	return lines.String()
 }
@@ -122,9 +123,9 @@ func main() {
 	fmt.Println("ready")
 	for {
 		var name string
-		var workers, holdMs, newNames int
+		var workers, holdMs, newNames, pauseMs int
 		var seconds float64
-		if _, err := fmt.Scan(&name, &workers, &seconds, &holdMs, &newNames); err != nil {
+		if _, err := fmt.Scan(&name, &workers, &seconds, &holdMs, &newNames, &pauseMs); err != nil {
 			return
 		}
 		locks := make([]func() lock, workers)
@@ -135,10 +136,10 @@ func main() {
 			}
 			lockOf := prepare(i, wait)
 			locks[i] = func() lock {
-				if newNames == 0 {
+				cycle++
+				if newNames == 0 || (pauseMs > 0 && cycle%10 == 0) {
 					return lockOf(stem)
 				}
-				cycle++
 				return lockOf(stem + ":" + strconv.Itoa(cycle))
 			}
 		}
@@ -147,7 +148,8 @@ func main() {
 		start := time.Now()
 		for i := range locks {
 			all.Go(func() {
-				results[i] = work(i, locks[i], time.Duration(seconds*1e9), time.Duration(holdMs)*time.Millisecond, start)
+				results[i] = work(i, locks[i], time.Duration(seconds*1e9), time.Duration(holdMs)*time.Millisecond,
+					time.Duration(pauseMs)*time.Millisecond, start)
 			})
 		}
 		all.Wait()

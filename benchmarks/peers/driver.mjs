@@ -38,14 +38,14 @@ const libraries = {
   },
 }
 
-async function work(worker, stem, start, { seconds, hold, newNames }, lines) {
+async function work(worker, stem, start, { seconds, hold, newNames, pause }, lines) {
   const now = () => Math.round((performance.now() - start) * 1000)
   for (let wanted = 0, cycle = 0; now() < seconds * 1e6; cycle++) {
     let held, left
     try {
-      await withLock(newNames ? `${stem}:${cycle}` : stem, async () => {
+      await withLock(newNames && !(pause && cycle % 10 === 9) ? `${stem}:${cycle}` : stem, async () => {
         held = now()
-        if (hold) await sleep(hold)
+        if (hold || pause) await sleep(hold + pause)
         left = now()
       })
     } catch (error) {
@@ -54,18 +54,19 @@ async function work(worker, stem, start, { seconds, hold, newNames }, lines) {
     }
     const ended = now()
     lines.push(`lock ${worker} ${wanted} ${held} ${left} ${ended}`)
-    wanted = ended
+    if (pause) await sleep(pause)
+    wanted = now()
   }
 }
 
 const withLock = await libraries[library]()
 console.log('ready')
 for await (const line of createInterface({ input: process.stdin })) {
-  const [name, workers, seconds, hold, newNames] = line.split(' ').map((word, i) => (i ? Number(word) : word))
+  const [name, workers, seconds, hold, newNames, pause] = line.split(' ').map((word, i) => (i ? Number(word) : word))
   const lines = []
   const start = performance.now()
   await Promise.all(Array.from({ length: workers }, (_, i) =>
-    work(i, hold ? name : name + i, start, { seconds, hold, newNames }, lines)))
+    work(i, hold ? name : name + i, start, { seconds, hold, newNames, pause }, lines)))
   console.log([...lines, 'done'].join('\n'))
 }
 process.exit()

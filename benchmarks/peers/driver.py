@@ -52,15 +52,15 @@ def redis_py(uris, limit):
     return lambda name: client.lock(name, timeout=10)
 
 
-def work(new_lock, names, start, seconds, hold, locks, errors):
+def work(new_lock, names, start, seconds, hold, pause, locks, errors):
     wanted = 0.0
     while time.perf_counter() - start < seconds:
         left = None
         try:
             with new_lock(next(names)):
                 held = time.perf_counter() - start
-                if hold:
-                    time.sleep(hold)
+                if hold or pause:
+                    time.sleep(hold + pause)
                 left = time.perf_counter() - start
         except Exception as error:
             errors.append(error)
@@ -68,11 +68,14 @@ def work(new_lock, names, start, seconds, hold, locks, errors):
                 continue
         ended = time.perf_counter() - start
         locks.append((wanted, held, left, ended))
-        wanted = ended
+        if pause:
+            time.sleep(pause)
+        wanted = time.perf_counter() - start
 
 
-def names_of(stem, new_names):
-    return (f"{stem}:{cycle}" for cycle in itertools.count()) if new_names else itertools.repeat(stem)
+def names_of(stem, new_names, pause):
+    for cycle in itertools.count():
+        yield f"{stem}:{cycle}" if new_names and not (pause and cycle % 10 == 9) else stem
 
 
 def main():
@@ -81,15 +84,15 @@ def main():
     new_lock = libraries[library](uris, limit)
     print("ready", flush=True)
     for line in sys.stdin:
-        name, workers, seconds, hold_ms, new_names = line.split()
-        hold = int(hold_ms) / 1000
+        name, workers, seconds, hold_ms, new_names, pause_ms = line.split()
+        hold, pause = int(hold_ms) / 1000, int(pause_ms) / 1000
         locks = [[] for _ in range(int(workers))]
         errors = []
         start = time.perf_counter()
         threads = [
             threading.Thread(target=work, args=(
-                new_lock, names_of(name if hold else f"{name}{i}", new_names == "1"), start, float(seconds), hold,
-                mine, errors))
+                new_lock, names_of(name if hold else f"{name}{i}", new_names == "1", pause), start, float(seconds),
+                hold, pause, mine, errors))
             for i, mine in enumerate(locks)
         ]
         for thread in threads:

@@ -11,13 +11,14 @@ async fn work(
     end: f64,
     hold: u64,
     new_names: bool,
+    pause: u64,
 ) -> String {
     let mut lines = String::new();
     let mut wanted = 0;
     let mut cycle = 0;
     while start.elapsed().as_secs_f64() < end {
         cycle += 1;
-        let name = if new_names {
+        let name = if new_names && (pause == 0 || cycle % 10 != 0) {
             format!("{stem}:{cycle}")
         } else {
             stem.clone()
@@ -30,14 +31,17 @@ async fn work(
             }
         };
         let held = start.elapsed().as_micros();
-        if hold > 0 {
-            tokio::time::sleep(Duration::from_millis(hold)).await;
+        if hold + pause > 0 {
+            tokio::time::sleep(Duration::from_millis(hold + pause)).await;
         }
         let left = start.elapsed().as_micros();
         guard.release().await;
         let ended = start.elapsed().as_micros();
         lines += &format!("lock {worker} {wanted} {held} {left} {ended}\n");
-        wanted = ended;
+        if pause > 0 {
+            tokio::time::sleep(Duration::from_millis(pause)).await;
+        }
+        wanted = start.elapsed().as_micros();
     }
     lines
 }
@@ -53,6 +57,7 @@ async fn main() {
         let end: f64 = words[2].parse().unwrap();
         let hold: u64 = words[3].parse().unwrap();
         let new_names = words[4] == "1";
+        let pause: u64 = words[5].parse().unwrap();
         let start = Instant::now();
         let tasks: Vec<_> = (0..words[1].parse().unwrap())
             .map(|i| {
@@ -61,7 +66,8 @@ async fn main() {
                 } else {
                     format!("{}{i}", words[0])
                 };
-                tokio::spawn(work(locks.clone(), name, i, start, end, hold, new_names))
+                let locks = locks.clone();
+                tokio::spawn(work(locks, name, i, start, end, hold, new_names, pause))
             })
             .collect();
         for task in tasks {

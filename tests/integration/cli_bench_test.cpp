@@ -164,6 +164,20 @@ TEST_F(CliBench, the_default_workload_is_the_call_in_the_readme) {
     EXPECT_EQ(said["options"]["fence"], true);
 }
 
+TEST_F(CliBench, pauses_take_time_but_do_not_count_as_latency) {
+    const auto said = cli({"bench", "--pause", "100ms", "--cycles", "3", "--warmup", "0", "--json",
+                           "--nodes", "memory:"})
+                          .json();
+    EXPECT_GE(said["seconds"], 0.6);
+    EXPECT_LT(said["p50_us"], 100'000);
+    EXPECT_EQ(said["options"]["pause"], "100ms");
+}
+
+TEST_F(CliBench, with_pauses_every_tenth_name_is_a_known_one) {
+    cli({"bench", "--pause", "1ms", "--cycles", "30", "--warmup", "0", "--nodes", uris()[0]});
+    EXPECT_EQ(count(0, "quorumlock:fence:*"), 27 + 1);
+}
+
 TEST_F(CliBench, compare_warns_of_different_workloads) {
     const TempDir dir;
     const std::string old_run = dir.file("old.json"), new_run = dir.file("new.json");
@@ -172,6 +186,7 @@ TEST_F(CliBench, compare_warns_of_different_workloads) {
                    .json();
     std::ofstream(new_run) << run;
     run["options"].erase("names");  // As versions before 0.4.0 wrote it.
+    run["options"].erase("pause");
     std::ofstream(old_run) << run;
     const auto same = cli({"bench", "compare", "--json", old_run, new_run}).json();
     EXPECT_EQ(same["same_workload"], true);

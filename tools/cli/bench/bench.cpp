@@ -40,6 +40,7 @@ struct BenchFlags {
     std::string ttl = "30s";
     std::string wait;
     std::string hold_time = "0s";
+    std::string pause = "0s";
     std::string rate, max_p99 = "0";
     std::string html, hdr;
     bool renew = false;
@@ -310,6 +311,10 @@ int run_bench(const Context& context, BenchFlags flags) {
         plan.hold_time = *hold_time;
         if (plan.threads == 0) plan.threads = plan.workers;  // A worker must be able to sleep.
     }
+    const Nanos max_pause = std::min<Nanos>(*ttl / 2, std::chrono::seconds(1));
+    const auto pause = parse_duration("--pause", flags.pause, {Nanos{0}, max_pause});
+    if (!pause) return context.fail("bench", pause.error());
+    plan.pause = *pause;
     if (!flags.rate.empty()) {
         if (auto rate = parse_rate(flags.rate, plan); !rate) {
             return context.fail("bench", rate.error());
@@ -351,6 +356,7 @@ void choose_workload(const CLI::App& verb, BenchFlags& flags) {
     }
     if (given("--warmup")) return;
     if (given("--hold-time")) plan.warmup = 20;
+    if (given("--pause")) plan.warmup = 100;
     if (!given("--cycles") || paced) plan.warmup_seconds = std::max(0.1, plan.seconds);
 }
 
@@ -400,10 +406,16 @@ void add_bench(CLI::App& app, Context& context) {
             "--hold-time", flags->hold_time,
             "with --contended: how long each worker keeps the lock; workers are then threads")
         ->capture_default_str();
-    add_holding_and_files(verb, flags.get())->excludes(workers, threads, cycles, rate, contended);
+    auto* pause = verb->add_option("--pause", flags->pause,
+                                   "sleep this long inside each lock and between locks, without "
+                                   "counting it; every tenth name is then a known one")
+                      ->type_name("DURATION")
+                      ->excludes(workers, rate, contended);
+    add_holding_and_files(verb, flags.get())
+        ->excludes(workers, threads, cycles, rate, contended, pause);
     verb->add_option("--warmup", plan.warmup,
                      "cycles that each process runs before the count starts [500; "
-                     "with --hold-time: 20; but no longer than --seconds]");
+                     "with --hold-time: 20; with --pause: 100; but no longer than --seconds]");
     add_bench_compare(*verb, context);
     verb->footer(kBenchFooter);
     verb->callback([&context, flags, verb] {

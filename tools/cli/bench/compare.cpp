@@ -84,6 +84,7 @@ ordered_json options_of(const ordered_json& run) {
     ordered_json options = run.value("options", ordered_json::object());
     if (!options.is_object()) options = ordered_json::object();
     options.emplace("names", "reused");  // Versions before 0.4.0 have only this workload.
+    options.emplace("pause", format_duration(Nanos{0}));
     return options;
 }
 
@@ -95,7 +96,7 @@ std::string workload_warning(const ordered_json& before, const ordered_json& aft
         return old_options.value(name, ordered_json()) != new_options.value(name, ordered_json());
     };
     const auto workload = {"names",   "workers", "threads",   "processes", "contended", "rate",
-                           "rate_to", "hold",    "hold_time", "wait",      "fence"};
+                           "rate_to", "hold",    "hold_time", "wait",      "fence",     "pause"};
     if (std::none_of(workload.begin(), workload.end(), differ)) return "";
     const std::string warning =
         "OLD and NEW measure different workloads; repeat NEW with the options of OLD";

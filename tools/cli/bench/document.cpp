@@ -83,6 +83,7 @@ ordered_json options_json(const BenchPlan& plan, const ServiceOptions& service) 
             {"warmup", plan.warmup},
             {"hold", plan.hold},
             {"hold_time", format_duration(plan.hold_time)},
+            {"pause", format_duration(plan.pause)},
             {"ttl", format_duration(plan.acquire.ttl)},
             {"wait", format_duration(plan.acquire.wait)},
             {"fence", plan.acquire.fence},

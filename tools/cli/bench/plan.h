@@ -35,13 +35,14 @@ struct BenchPlan {
     bool reuse_names = false;    ///< Each worker keeps one name. Always true with `contended`.
     int processes = 1;           ///< Only with `contended`.
     Nanos hold_time{0};          ///< How long each cycle keeps the lock; only with `contended`.
+    Nanos pause{0};              ///< Sleep inside each lock and between locks; only with `threads`.
     std::uint64_t hold = 0;      ///< Locks held during the whole run.
     std::string run;             ///< Part of every name, so that two runs don't disturb each other.
     AcquireOptions acquire;
 
     BenchNames names(int worker) const {
         return {"bench:" + run + ":" + (contended ? "contended" : std::to_string(worker)),
-                reuse_names};
+                reuse_names, pause > Nanos{0}};
     }
     /// When a warm-up that begins now ends at the latest.
     std::int64_t warmup_end(std::int64_t now) const {

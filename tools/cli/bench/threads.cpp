@@ -76,8 +76,20 @@ class ThreadsBench {
         return begun_.fetch_add(1, std::memory_order_relaxed) - warm_begun_ < plan_.cycles;
     }
 
+    /// The pause does not count, so the cycle's earlier times move by its length.
+    void pause(CycleTimes& times) const {
+        if (plan_.pause == Nanos{0}) return;
+        const std::int64_t before = bench_now();
+        std::this_thread::sleep_for(plan_.pause);
+        const std::int64_t slept = bench_now() - before;
+        times.started += slept;
+        times.granted += slept;
+        times.left += slept;
+    }
+
     bool cycle(std::string_view resource, CycleTimes& times) {
         run_.progress.fetch_add(1, std::memory_order_relaxed);
+        pause(times);
         auto lock = run_.service.acquire(resource, plan_.acquire).get();
         if (!lock) {
             run_.errors.add(lock.error());
@@ -85,6 +97,7 @@ class ThreadsBench {
         }
         times.granted = times.left = bench_now();
         check_entered(run_, *lock);
+        pause(times);
         check_leaving(run_);
         auto answer = lock->release().get();
         if (!answer) run_.errors.add(answer.error());
