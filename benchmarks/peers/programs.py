@@ -26,9 +26,12 @@ class Program:
     def run(self, workload: Any) -> dict[str, Any]:
         values = {"nodes": ",".join(self.servers.uris()), "workers": workload.workers, "seconds": workload.seconds}
         words = [re.sub(r"{(nodes|workers|seconds)}", lambda found: str(values[str(found[1])]), word) for word in self.words]
+        if workload.pause_ms:
+            words += ["--pause", f"{workload.pause_ms}ms", "--warmup", "5"]
         result = measure(words + (["--reuse-names"] if workload.reuse else []), limit=60)
         try:
-            return {"rate": result["throughput"], "p50": result["p50_us"], "p99": result["p99_us"],
+            tail = {} if workload.pause_ms else {"p99": result["p99_us"]}  # One turn has too few locks for it.
+            return {"rate": result["throughput"], "p50": result["p50_us"], **tail,
                     "errors": [result["stderr"].partition("\n")[0]] * result.get("errors", 0)}
         except KeyError as missing:
             raise RunFailed(f"{words[0]}: its JSON has no {missing}") from None

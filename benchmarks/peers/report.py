@@ -24,7 +24,7 @@ def summary(processes, workload, client_cpu, server_cpu):
             last[worker] = ended
             longest = max(longest, ended - wanted)
             if ended <= end:
-                durations.append(ended - wanted)
+                durations.append(ended - wanted - (left - held if workload.pause_ms else 0))
                 count[worker] += 1
         longest = max([longest] + [end - ended for ended in last])  # may still wait at the end
         counts += count
@@ -46,45 +46,48 @@ def summary(processes, workload, client_cpu, server_cpu):
         "client_cpu": client_cpu / found * 1e6,
         "server_cpu": server_cpu / found * 1e6,
         "errors": errors,
+        "locks": sum(line[0] == "lock" for lines in processes for line in lines),
+        "durations": durations if workload.pause_ms else [],
     }
 
 
-def round_trips(processes, counted, delay):
+def pool(turns):
+    """A turn with pauses has too few locks for a p99, so each gets that of all turns together."""
+    durations = sorted(time for turn in turns for time in turn.pop("durations", []))
+    for turn in turns if durations else []:
+        turn["p99"] = durations[len(durations) * 99 // 100]
+
+
+def round_trips(processes, counted):
     """The figures of a turn with one worker, in which the proxy has counted so many round trips."""
     acquires = sorted(int(line[3]) - int(line[2]) for lines in processes for line in lines if line[0] == "lock")
     if not acquires:
         return {}
-    per_lock = counted / len(acquires)
-    # Two lower bounds. An acquire that is faster than two delays had only one round trip. And a lock
-    # needs at least two, so each acquire that needs more adds to the count.
-    fast = sum(time < 2 * delay for time in acquires) / len(acquires)
-    return {"acquire": acquires[len(acquires) // 2], "round_trips": per_lock,
-            "one_trip": min(1, max(fast, 3 - per_lock))}
+    return {"acquire": acquires[len(acquires) // 2], "round_trips": counted / len(acquires)}
 
 
 # Name -> whether more is better, and the columns: title, workload, metric, and its unit. Rows are in
 # the order of the first column.
 TABLES = {
-    "one": (False, [("µs to acquire and release", "one", "p50", 1), ("99 % take less than", "one", "p99", 1)]),
-    "many": (True, [("locks/s", "many", "rate", 1)]),
+    "work": (False, [("p50, µs", "work", "p50", 1), ("p99, µs", "work", "p99", 1)]),
+    "single-work": (False, [("p50, µs", "single-work", "p50", 1), ("p99, µs", "single-work", "p99", 1)]),
+    "one": (False, [("five servers, p50, µs", "one", "p50", 1), ("p99, µs", "one", "p99", 1)]),
+    "many": (True, [("five servers, locks/s", "many", "rate", 1), ("client CPU, µs", "many", "client_cpu", 1),
+                    ("servers' CPU, µs", "many", "server_cpu", 1)]),
     "reused": (False, [("µs to acquire and release", "reused", "p50", 1), ("99 % take less than", "reused", "p99", 1),
                        ("32 workers, locks/s", "reused-many", "rate", 1)]),
     "delay": (False, [("µs to acquire", "delay", "acquire", 1), ("with the release", "delay", "p50", 1),
-                      ("round trips for both", "delay", "round_trips", 1),
-                      ("acquires with one round trip, at least %", "delay", "one_trip", 0.01)]),
-    "single": (False, [("µs to acquire and release", "single", "p50", 1), ("99 % take less than", "single", "p99", 1),
+                      ("round trips for both", "delay", "round_trips", 1)]),
+    "single": (False, [("one server, p50, µs", "single", "p50", 1), ("p99, µs", "single", "p99", 1),
                        ("32 workers, locks/s", "single-many", "rate", 1)]),
-    "cpu": (False, [("client, µs", "many", "client_cpu", 1), ("servers, µs", "many", "server_cpu", 1),
-                    ("client, one at a time", "one", "client_cpu", 1),
-                    ("servers, one at a time", "one", "server_cpu", 1)]),
     "contended": (True, [("locks/s", "contended", "rate", 1), ("longest wait, ms", "contended", "longest", 1000),
                          ("unluckiest worker, % of a fair share", "contended", "unluckiest", 0.01),
                          ("luckiest, %", "contended", "luckiest", 0.01)]),
     "frozen": (False, [("ms to acquire and release", "frozen", "p50", 1000),
                        ("longest, ms", "frozen", "longest", 1000)]),
 }
-PICTURES = {"one": "Microseconds to acquire and release a lock: shorter is better",
-            "contended": "32 workers want the same lock: locks a second, longer is better"}
+PICTURES = {"work": "Microseconds to acquire and release a lock around 3 ms of work: shorter is better"}
+FLOOR = "the floor (a raw client)"
 OURS = "quorumlock"
 
 

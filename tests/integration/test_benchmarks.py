@@ -13,7 +13,9 @@ from project import BIN, ROOT, output_of, until
 from redis_servers import HOST, ask
 
 sys.path.extend([str(ROOT / "benchmarks"), str(ROOT / "benchmarks/peers")])
+import ratios
 import tables
+import wire
 from contention.history import History
 from measuring import MeasuredServers
 from servers import DelayedRedis
@@ -76,6 +78,23 @@ def test_the_delay_applies_to_every_round_trip_and_counts_them():
             assert ask((HOST, int(port)), "PING") == "PONG"
         assert time.monotonic() - start >= 5 * 0.02
         assert servers.round_trips() == 5
+
+
+def test_requests_are_counted_on_the_wire_without_the_commands_inside_scripts():
+    with MeasuredServers(1) as servers:
+        def twenty_locks():
+            output_of(BIN / "quorumlock_floor", "--nodes", servers.nodes, "--pause", "1ms", "--cycles", "20", "--warmup", "0")
+            return {"locks": 20}
+
+        requests = wire.count_requests(servers[0], twenty_locks)["requests"]
+        assert sum(requests.get(name, 0) for name in ("EVALSHA", "DELEX", "DELIFEQ")) == 2 and "SET" not in requests
+        assert servers.command("DBSIZE") == [18 + 1]  # Every tenth name is a known one.
+
+
+def test_a_ratio_is_that_to_the_best_peer_of_the_language():
+    times = {"quorumlock (Python)": 3, "slow (Python)": 12, "fast (Python)": 6, "fast (Go)": 2, ratios.FLOOR: 1}
+    results = {("work", name): [{"p50": p50}] for name, p50 in times.items()}
+    assert [ratios.ratio(results, "Python", word, "work", "p50") for word in ("Python", "", ratios.FLOOR)] == ["0.50", "1.50", "3.00"]
 
 
 def test_the_floor_leaves_no_lock_on_a_slow_server():
