@@ -82,7 +82,7 @@ struct ql_ticket final : quorumlock::ListHook<ql_ticket> {
 
     template <class T>
     void finish(quorumlock::Result<T> result) noexcept {
-        const auto guard = desk->lock();
+        auto guard = desk->lock();
         if (is_done) return;
         if (!result.has_value()) {
             keep(result.error());
@@ -93,6 +93,7 @@ struct ql_ticket final : quorumlock::ListHook<ql_ticket> {
         is_done = true;
         if (enqueued) desk->push(*this);
         if (ready.fd() >= 0) ready.raise();
+        if (guard) guard.unlock();  // A thread that wakes needs the mutex at once.
         changed.notify_all();
     }
     /// The operation has its result, and no longer needs the ticket.

@@ -228,7 +228,7 @@ class Lock(_c.Unique):
         return f"<quorumlock.Lock {self.name!r}, {state}>"
 
     def __enter__(self) -> Lock:
-        if not self.held():
+        if not _c.held(self._lock):
             raise NotHeld(f"the lock {self.name!r} is not held any more: acquire it again")
         if self._entered:
             raise RuntimeError(f"the lock {self.name!r} is in a `with` block already")
@@ -239,7 +239,7 @@ class Lock(_c.Unique):
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         if self._given_up:
             return
-        held = self.held()
+        held = bool(_c.held(self._lock))
         ticket = _c.release(self._lock)
         self._connection.wait(ticket)
         if error is None:
@@ -350,7 +350,7 @@ class Acquire(_c.Unique):
         handover: bytes | None = None,
     ) -> None:
         self._handover = handover
-        self._several = isinstance(name, Iterable) and not isinstance(name, (str, bytes))
+        self._several = not isinstance(name, (str, bytes)) and isinstance(name, Iterable)
         self._names: tuple[str, ...] = tuple(name) if self._several else (cast(str, name),)
         self._options = options
         self._connect = connect
@@ -364,9 +364,10 @@ class Acquire(_c.Unique):
         connection.log.follow()
         if self._handover is not None:
             return connection, _c.adopt(connection.service, self._handover, self._options)
-        names = [text("name", name) for name in self._names]
         if not self._several:
-            return connection, _c.acquire(connection.service, names[0], self._options)
+            name = text("name", self._names[0])
+            return connection, _c.acquire(connection.service, name, self._options)
+        names = [text("name", each) for each in self._names]
         array = (_c.c_char_p * len(names))(*names)
         return connection, _c.acquire_all(connection.service, array, len(names), self._options)
 

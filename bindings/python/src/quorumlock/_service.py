@@ -8,6 +8,7 @@ import sys
 import threading
 from collections.abc import AsyncIterator, Iterable, Iterator
 from datetime import timedelta
+from functools import lru_cache
 from inspect import iscoroutinefunction
 from math import inf
 from numbers import Real
@@ -108,6 +109,11 @@ def _login(password: str, node: str) -> tuple[bytes, bytes]:
     return text("password", password), text("node", node)
 
 
+# Checking and converting options takes much of the time that a lock spends in Python. The
+# result is shared, so nobody may change it.
+_known_options = lru_cache(maxsize=256, typed=True)(_acquire_options)
+
+
 def _seconds(count: int) -> float | None:
     return None if count < 0 else count / 1000
 
@@ -201,7 +207,15 @@ class LockService(_c.Unique):
 
         Raises Contended, NoQuorum and other kinds of LockError.
         """
-        options = _acquire_options(ttl, wait, renew, max_hold, slots, shared, fence, renew_every)
+        given = (ttl, wait, renew, max_hold, slots, shared, fence, renew_every)
+        options = None
+        if not (ttl is True or wait is True or max_hold is True or renew_every is True):  # These warn.
+            try:  # noqa: SIM105
+                options = _known_options(*given)
+            except TypeError:  # It may only say that a value has no hash.
+                pass
+        if options is None:
+            options = _acquire_options(*given)
         return Acquire(name, options, self._connect)
 
     def try_acquire(
