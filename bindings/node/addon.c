@@ -5,7 +5,8 @@
 // A failed operation's result is an object with the property `error`.
 // The result for the slot -1 is an array of events.
 //
-// It uses only Node-API, so that it also runs in Bun.
+// It needs only Node-API, so that it also runs in Bun. In Node.js, the event loop itself reads the
+// replies to a call that is alone.
 #define NAPI_VERSION 8
 #include <node_api.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 
 #include <quorumlock/c.h>
 
+#include "bindings/node/host_poll.h"
 #include "lib/c/wake.h"
 
 typedef enum {
@@ -50,6 +52,10 @@ typedef struct {
     ql_service *locks;               // NULL: it is closed.
     ql_ticket *events;               // Done when there are any.
     napi_threadsafe_function ready;  // Runs on_ready(). NULL: it is finalized.
+    napi_ref deliver;
+    napi_async_context async;
+    HostPoll *replies;  // Runs on_replies(). NULL: not needed yet.
+    int reads_replies;  // The program has an event loop for that.
     Slot *slots;
     int size, first_free;
     int used;     // slots
@@ -100,6 +106,7 @@ static void leave(Service *service) {
 static void end(Service *service) {
     if (service->locks == NULL) return;
     quorumlock_wake_with(service->locks, NULL, NULL);
+    host_poll_close(service->replies);
     for (int i = 0; i < service->size; i++) ql_ticket_free(service->slots[i].ticket);
     free(service->slots);
     ql_ticket_free(service->events);
@@ -121,6 +128,8 @@ static void on_ready_finalized(napi_env env, void *data, void *hint) {
     service->ready = NULL;
     if (service->hooked) napi_remove_env_cleanup_hook(service->env, on_cleanup, service);
     end(service);
+    napi_delete_reference(service->env, service->deliver);
+    if (service->async != NULL) napi_async_destroy(service->env, service->async);
     leave(service);
 }
 
@@ -336,14 +345,15 @@ static napi_value take_events(napi_env env, Service *service) {
     return events;
 }
 
-// Any thread may call it.
-static void wake(void *ready) { napi_call_threadsafe_function(ready, NULL, napi_tsfn_nonblocking); }
+static _Thread_local bool is_reading;  // This thread collects the results next.
 
-static void on_ready(napi_env env, napi_value deliver, void *context, void *data) {
-    (void)data;
-    Service *service = context;
-    if (env == NULL || service->locks == NULL) return;
-    napi_value results[128], global;
+// Any thread may call it.
+static void wake(void *ready) {
+    if (!is_reading) napi_call_threadsafe_function(ready, NULL, napi_tsfn_nonblocking);
+}
+
+// Fills in the arguments of deliver(), and returns their number.
+static size_t collect(napi_env env, Service *service, napi_value results[128]) {
     size_t length = 0;
     for (ql_ticket *ticket; length < 128 && (ticket = ql_next(service->locks)) != NULL;) {
         const int slot = (int)(intptr_t)ql_tag(ticket);
@@ -361,8 +371,54 @@ static void on_ready(napi_env env, napi_value deliver, void *context, void *data
     }
     if (length == 128) wake(service->ready);  // There may be more.
     if (service->closed && service->used == 0) end(service);
-    napi_get_global(env, &global);
-    if (length > 0) napi_call_function(env, global, deliver, length, results, NULL);
+    return length;
+}
+
+static void on_ready(napi_env env, napi_value deliver, void *context, void *data) {
+    (void)data;
+    Service *service = context;
+    if (env == NULL || service->locks == NULL) return;
+    napi_value results[128];
+    const size_t length = collect(env, service, results);
+    if (length > 0) napi_call_function(env, deliver, deliver, length, results, NULL);
+}
+
+static void on_replies(void *context) {
+    Service *service = context;
+    napi_env env = service->env;
+    is_reading = true;
+    host_poll_watch(service->replies, quorumlock_turn(service->locks));
+    is_reading = false;
+    napi_handle_scope scope;
+    napi_value results[128], deliver;
+    napi_open_handle_scope(env, &scope);
+    napi_get_reference_value(env, service->deliver, &deliver);
+    const size_t length = collect(env, service, results);
+    if (length > 0) {
+        // Promises and ticks run when this scope closes. napi_make_callback() would catch their
+        // errors.
+        napi_callback_scope callbacks;
+        napi_open_callback_scope(env, deliver, service->async, &callbacks);
+        napi_call_function(env, deliver, deliver, length, results, NULL);
+        napi_close_callback_scope(env, callbacks);
+    }
+    napi_close_handle_scope(env, scope);
+}
+
+// Calls that overlap go through the library's thread, where they share their writes.
+static void await_result(Service *service, int slot) {
+    ql_ticket *ticket = service->slots[slot].ticket;
+    void *tag = (void *)(intptr_t)slot;
+    if (!service->reads_replies || service->awaited > 1) {
+        ql_enqueue(ticket, tag);
+        return;
+    }
+    const int fd = quorumlock_enqueue_here(ticket, tag);
+    if (fd >= 0 && service->replies == NULL) {
+        service->replies = host_poll_open(service->env, fd, on_replies, service);
+        service->reads_replies = service->replies != NULL;
+    }
+    host_poll_watch(service->replies, fd >= 0);
 }
 
 // ---- calls ----
@@ -431,10 +487,10 @@ static ql_service *open_with(napi_env env, napi_value uris, napi_value given, ql
     return locks;
 }
 
-// open(uris, options, deliver)
+// open(uris, options, deliver, hasLibuv)
 static napi_value open_service(napi_env env, napi_callback_info info) {
-    napi_value args[3], name, value;
-    size_t count = 3;
+    napi_value args[4], name, value;
+    size_t count = 4;
     napi_get_cb_info(env, info, &count, args, NULL, NULL);
     ql_error error;
     ql_service *locks = open_with(env, args[0], args[1], &error);
@@ -451,6 +507,9 @@ static napi_value open_service(napi_env env, napi_callback_info info) {
         return failure(env, QL_CLOSED, "cannot open a service while this thread is ending");
     }
     napi_unref_threadsafe_function(env, service->ready);
+    napi_create_reference(env, args[2], 1, &service->deliver);
+    service->reads_replies =
+        integer(env, args[3]) && napi_async_init(env, args[2], name, &service->async) == napi_ok;
     service->hooked = napi_add_env_cleanup_hook(env, on_cleanup, service) == napi_ok;
     quorumlock_wake_with(locks, wake, service->ready);
     await_events(service);
@@ -640,7 +699,7 @@ static napi_value start(napi_env env, napi_callback_info info) {
     const int slot = new_slot(service);
     service->slots[slot] = (Slot){.ticket = ticket, .call = call};
     if (call != LOST) count(service, 1);
-    ql_enqueue(ticket, (void *)(intptr_t)slot);
+    await_result(service, slot);
     napi_create_int32(env, slot, &result);
     return result;
 }
@@ -733,6 +792,7 @@ NAPI_MODULE_INIT() {
                              (void *)functions[i].data, &function);
         set(env, exports, functions[i].name, function);
     }
+    quorumlock_trust_signal_handlers();  // JavaScript handles a signal in a later turn of its loop.
     napi_value contains_libuv;
     napi_get_boolean(env, CONTAINS_LIBUV, &contains_libuv);
     set(env, exports, "containsLibuv", contains_libuv);

@@ -19,6 +19,8 @@ if (process.versions.bun && !native.containsLibuv) {
   throw new Error('quorumlock: this build uses a shared libuv, which Bun cannot run. Install a built package')
 }
 
+const hasLibuv = process.versions.bun || process.versions.deno ? 0 : 1
+
 /** Why a call failed: see `code`. `nodes` says what each server replied. */
 class LockError extends Error {
   constructor({ error, message, nodes = [], holderRemaining = null }) {
@@ -105,14 +107,15 @@ function checkSignal(signal) {
 }
 
 /** The options of an acquire, as the addon reads them. */
-function acquireOptions({ ttl, wait, renew, fence = true, signal, slots, shared = false, runKey, again = false, parallel = false }) {
+function acquireOptions({ ttl, wait, renew, fence = true, signal, slots, shared = false, runKey, again = false, parallel = false },
+  renewsByDefault = undefined) {
   checkSignal(signal)
   const plain = renew === undefined || typeof renew === 'boolean'
   const { every, maxHold } = plain ? {} : check(renew, forRenew, 'renew must be a boolean or')
   return {
     ttl: time(ttl, 'ttl', 10),
     wait: time(wait, 'wait', 0),
-    renew: plain ? renew : true,
+    renew: plain ? renew ?? renewsByDefault : true,
     every: time(every, 'renew.every'),
     maxHold: time(maxHold, 'renew.maxHold'),
     fence: flag(fence, 'fence'),
@@ -208,6 +211,7 @@ native.onForgotten((name) => warnOnce('QUORUMLOCK_FORGOTTEN',
 
 /** `result`: what a function returned while it had the lock `name`. */
 function warnIfUnfinished(result, name) {
+  if (typeof result !== 'object') return
   const promises = Array.isArray(result) && types.isPromise(result[0])
   if (!promises && !types.isGeneratorObject(result)) return
   warnOnce('QUORUMLOCK_UNFINISHED', `The lock "${name}" is released before your work has finished: ` +
@@ -269,7 +273,7 @@ class Lock {
     this.#service = service
     this.#handle = handle
     this.names = names
-    this.name = names.join(', ')
+    this.name = names.length === 1 ? names[0] : names.join(', ')
   }
 
   get held() { return native.held(this.#handle) }
@@ -506,7 +510,7 @@ class Locks extends EventEmitter {
       }
     }
     uris = uriText(uris, 'the list of URIs')
-    const handle = value(native.open(uris, serviceOptions(options), deliver), uris)
+    const handle = value(native.open(uris, serviceOptions(options), deliver, hasLibuv), uris)
     this.#service = { handle, pending, jobs: new Set() }
     services.add(this.#service)
   }
@@ -525,21 +529,21 @@ class Locks extends EventEmitter {
     return watched(this.#acquire(name, options), name)
   }
 
-  async #acquire(name, options) {
+  async #acquire(name, options, renewsByDefault = undefined) {
     const service = this.#service
     const { slots, signal } = check(options, forAcquire)
     if (slots !== undefined && !(Number.isInteger(slots) && slots >= 1 && slots <= 1000)) {
       refuse(`slots must be a whole number within 1 .. 1000, not ${shown(slots)}`, RangeError)
     }
     if (!Array.isArray(name)) {
-      const slot = native.acquire(service.handle, text(name, 'the name'), acquireOptions(options))
+      const slot = native.acquire(service.handle, text(name, 'the name'), acquireOptions(options, renewsByDefault))
       const handle = value(await done(service, slot, signal), name)
       return new Lock(service, handle, [slots ? native.resource(handle) : name])
     }
     if (slots) refuse('slots is for a single name, not for several')
     if (name.length > 100) refuse(`there are ${name.length} names; 1 .. 100 are possible`, RangeError)
     const names = Array.from(name, (each) => text(each, 'a name'))
-    const slot = native.acquireAll(service.handle, names.map((each) => `${each}\0`).join(''), acquireOptions(options))
+    const slot = native.acquireAll(service.handle, names.map((each) => `${each}\0`).join(''), acquireOptions(options, renewsByDefault))
     return new Lock(service, value(await done(service, slot, signal), names), names)
   }
 
@@ -579,8 +583,7 @@ class Locks extends EventEmitter {
   async using(name, options, work) {
     if (typeof options === 'function') [options, work] = [work ?? {}, options]
     checkRunsWhenCalled(work, 'using()')
-    const { renew = true } = check(options, forAcquire)
-    const lock = await this.#acquire(name, { ...options, renew })
+    const lock = await this.#acquire(name, options, true)
     let result
     try {
       result = await work(lock)

@@ -607,6 +607,31 @@ test('a process does not end while it waits for a lock', async () => {
   assert.equal(stdout, 'acquired\n')
 })
 
+test('locks are renewed while the event loop is blocked in the middle of a call', async () => {
+  const lock = await locks.acquire('blocked', { ttl: 1500, renew: true })
+  await sleep(20)
+  const next = locks.using('sent', () => 'done')
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2000)
+  assert(lock.held)
+  assert.equal(await next, 'done')
+  await lock.release()
+})
+
+test('an error in a tick after a call stays an uncaught one, and the context is kept', async () => {
+  const { stdout } = await run(`
+    const locks = connect(), context = new (require('node:async_hooks').AsyncLocalStorage)()
+    let errors = 0, kept = 0
+    process.on('uncaughtException', () => errors++)
+    for (let i = 0; i < 50; i++) {
+      await context.run(i, () => locks.using('tick', { wait: 5000 }, () => {
+        kept += context.getStore() === i
+        process.nextTick(() => { throw new Error('of the program') })
+      }))
+    }
+    console.log(errors, kept)`)
+  assert.equal(stdout, '50 50\n')
+})
+
 test('workers release their locks when they end', async () => {
   const { stdout } = await run(`
     const { Worker } = require('node:worker_threads')

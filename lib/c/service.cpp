@@ -317,6 +317,11 @@ void quorumlock_wake_with(ql_service* service, void (*wake)(void*), void* argume
     service->desk->wake_with(wake, argument);
 }
 
+int quorumlock_turn(ql_service* service) {
+    const auto runner = service->desk->runner.lock();
+    return runner && !runner->forked() && runner->take_one_turn() ? 1 : 0;
+}
+
 ql_ticket* ql_next(ql_service* service) {
     const auto guard = service->desk->lock();
     return service->desk->next();

@@ -9,6 +9,8 @@
 #include "lib/base/bounds.h"
 #include "lib/base/text.h"
 #include "lib/c/loss_watches.h"
+#include "lib/c/wake.h"
+#include "lib/env/caller_guard.h"
 
 using namespace quorumlock;
 
@@ -151,13 +153,29 @@ void ql_cancel(ql_ticket* ticket) {
     if (ticket != nullptr && !ticket->desk->forked()) ticket->stop.request_stop();
 }
 
-void ql_enqueue(ql_ticket* ticket, void* tag) {
-    ticket->desk->hurry();
+namespace {
+
+void enqueue(ql_ticket* ticket, void* tag) {
     const auto guard = ticket->desk->lock();
     if (std::exchange(ticket->enqueued, true)) return;
     ticket->tag = tag;
     if (ticket->is_done) ticket->desk->push(*ticket);
 }
+
+}  // namespace
+
+void ql_enqueue(ql_ticket* ticket, void* tag) {
+    ticket->desk->hurry();
+    enqueue(ticket, tag);
+}
+
+int quorumlock_enqueue_here(ql_ticket* ticket, void* tag) {
+    enqueue(ticket, tag);
+    const auto runner = ticket->desk->runner.lock();
+    return runner && !runner->forked() ? runner->expect_turns() : -1;
+}
+
+void quorumlock_trust_signal_handlers() { env::CallerGuard::trust_handlers(); }
 
 void* ql_tag(const ql_ticket* ticket) { return ticket->tag; }
 

@@ -3,6 +3,8 @@
 
 #include <signal.h>
 
+#include <optional>
+
 namespace quorumlock::env {
 
 /// Blocks the host's signals in this thread, except those that a fault in the thread itself raises:
@@ -18,6 +20,15 @@ class SignalsBlocked {
     sigset_t before_{};
 };
 
+/// Counts this thread as one of ours, which gets none of the host's signals.
+class OwnThreadMark {
+  public:
+    OwnThreadMark() noexcept;
+    OwnThreadMark(const OwnThreadMark&) = delete;
+    OwnThreadMark& operator=(const OwnThreadMark&) = delete;
+    ~OwnThreadMark();
+};
+
 /// While this exists, no code of the program runs on this thread, and nothing cancels it. A signal
 /// handler could block, jump away or call exit(), and the loop would stay in the middle of a turn.
 class CallerGuard {
@@ -29,9 +40,14 @@ class CallerGuard {
 
     /// False on a stack that may be too small for libuv and OpenSSL, such as that of a fiber.
     static bool has_room() noexcept;
+    /// True if a guard would make the kernel run a handler on another thread of the program.
+    static bool diverts_signals() noexcept;
+    /// For an interpreter, whose handlers only note a signal and return. From now on, a guard
+    /// leaves the signals of the main thread alone.
+    static void trust_handlers() noexcept;
 
   private:
-    SignalsBlocked signals_;
+    std::optional<SignalsBlocked> signals_;
     int cancel_state_ = 0;
 };
 

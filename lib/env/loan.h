@@ -14,7 +14,7 @@ enum class Loan : std::uint8_t {
 };
 
 enum class LoanEvent : std::uint8_t {
-    offer,   ///< Our thread has nothing to do on the loop.
+    offer,   ///< No operation is open, so our thread waits beside the loop.
     borrow,  ///< A caller wants to turn the loop.
     leave,   ///< The borrower is done.
     recall,  ///< Somebody needs our thread on the loop.
@@ -44,6 +44,18 @@ constexpr LoanStep step_loan(Loan loan, LoanEvent event) noexcept {
             break;
     }
     return {.next = loan};
+}
+
+/// What our thread waits for while the loop is on offer.
+struct LoanWatch {
+    bool muted = false;    ///< The loop's events are left to the caller.
+    bool limited = false;  ///< It takes the loop back when the call's limit has passed.
+};
+
+/// `expected_back`: the caller's call is open, or its next one is about to begin. It may never
+/// come, so whatever is left to it has a limit.
+constexpr LoanWatch watch_after_leave(bool expected_back, bool has_callbacks) noexcept {
+    return {.muted = expected_back, .limited = expected_back || has_callbacks};
 }
 
 constexpr bool is_lent(Loan loan) noexcept {

@@ -35,11 +35,13 @@ class LoopRunner : public Runner, private UvEnv::TurnEvents {
     /// Lets uv_run() of a caller's loop return while nothing is queued and idle() is true. Call it
     /// before start().
     virtual void let_loop_end_when(std::function<bool()> /*idle*/) {}
-    /// Lets a caller that blocks turn the own loop. It is lent while idle() is true, which means
-    /// that no operation is open. It is taken back when no call has ended for `period`. Call it
-    /// before start().
-    virtual void lend_loop_when(std::function<bool()> /*idle*/,
-                                Nanos /*period*/ = std::chrono::milliseconds(1)) {}
+    /// Lets a caller turn the own loop for a call that begins while idle() is true, which means
+    /// that no operation is open. A call keeps the loop for at most `limit`. Call it before
+    /// start(). Returns false if this runner or system cannot lend its loop.
+    virtual bool lend_loop_when(std::function<bool()> /*idle*/,
+                                Nanos /*limit*/ = std::chrono::milliseconds(2)) {
+        return false;
+    }
     /// Ends the loop and then both threads, after the callbacks that are queued. If called in a
     /// callback, the thread of that callback ends by itself later. Tasks that are handed in
     /// afterwards run at once in the calling thread. `owner` is kept alive while something runs,

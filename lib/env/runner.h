@@ -33,11 +33,16 @@ class Runner {
     /// Runs the task on this thread when the current turn is over. On the loop.
     virtual void after_turn(Task& task) { task.run(); }
 
-    // A runner may lend its loop to callers that block. It needs to know who waits, and how.
+    // A runner may lend its loop to a caller. It needs to know who waits, and how.
     /// This thread is about to block until done(), which the loop makes true. It may turn the loop
     /// for a moment instead. Wait as usual afterwards.
     virtual void take_turns(const std::function<bool()>& /*done*/) {}
-    /// Somebody needs a result and does not call take_turns(). Any thread.
+    /// For a caller with an event loop, which has just started a call. Returns a descriptor, always
+    /// the same one: call take_one_turn() while it is readable. -1: our thread does the work.
+    virtual int expect_turns() { return -1; }
+    /// Never blocks. Returns false if the loop is not lent to this thread: stop watching.
+    virtual bool take_one_turn() { return false; }
+    /// Somebody needs a result and takes no turns. Any thread.
     virtual void take_back() {}
     /// The same for a result that goes to a callback.
     virtual void expect_callback() {}

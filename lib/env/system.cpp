@@ -100,7 +100,10 @@ void warn_on_stderr(std::string_view text) {
 
 std::thread start_thread(const char* name, std::function<void()> run) {
     const SignalsBlocked blocked;  // A new thread inherits the mask.
-    std::thread thread(std::move(run));
+    std::thread thread([work = std::move(run)] {
+        const OwnThreadMark mark;
+        work();
+    });
     os::name_thread(thread.native_handle(), name);
     return thread;
 }

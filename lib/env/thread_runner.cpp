@@ -78,12 +78,12 @@ bool ThreadRunner::on_callback_thread() const noexcept {
 
 void ThreadRunner::run_in_loop(Task& task) {
     // The caller probably waits next, so don't wake a thread of ours to send the commands.
-    bool queued = false;
-    borrow([&](Lock&) {
+    const auto send = [&](Lock&) {
+        caller_ = std::this_thread::get_id();
         inbox_.push(task);
-        queued = true;
-    });
-    if (!queued) LoopRunner::run_in_loop(task);
+    };
+    if (loan_ == Loan::offered && !CallerGuard::diverts_signals() && borrow(send)) return;
+    LoopRunner::run_in_loop(task);
 }
 
 void ThreadRunner::on_queued(Lock& lock) {
@@ -92,6 +92,13 @@ void ThreadRunner::on_queued(Lock& lock) {
 }
 
 // ---- lending the loop ----
+
+bool ThreadRunner::lend_loop_when(std::function<bool()> idle, Nanos limit) {
+    if (!sentry_.open(env_->descriptor(), limit)) return false;
+    lends_when_ = std::move(idle);
+    short_pause_ = limit / 10;
+    return true;
+}
 
 LoanStep ThreadRunner::step(LoanEvent event) noexcept {
     const Loan before = loan_;
@@ -102,67 +109,109 @@ LoanStep ThreadRunner::step(LoanEvent event) noexcept {
 
 /// Makes sure that a thread of ours takes a turn soon. Unlocks `lock`.
 void ThreadRunner::end_loan(Lock& lock) {
-    const bool returned = step(LoanEvent::recall).returned;
+    if (step(LoanEvent::recall).returned) return wake_our_thread(lock);
     const bool wake = std::exchange(polling_, false);
     lock.unlock();
-    if (returned) returned_.notify_all();
     if (wake) env_->wake();
 }
 
-/// Calls use(lock) with this thread on the loop, if the loop is lent and nobody else has it.
+/// The loop has just become ours again. Unlocks `lock`.
+void ThreadRunner::wake_our_thread(Lock& lock) {
+    sentry_.set_muted(false);
+    sentry_.set_limited(false);
+    const bool wake = watching_;
+    returned_.notify_all();
+    lock.unlock();
+    if (wake) env_->wake();
+}
+
+/// Calls use(lock) with this thread on the loop. Returns false if the loop is not on offer.
 template <class F>
-void ThreadRunner::borrow(F use) {
-    if (!is_lent(loan_) || on_callback_thread() || !CallerGuard::has_room()) return;
+bool ThreadRunner::borrow(F use) {
+    if (on_callback_thread() || !CallerGuard::has_room()) return false;
     const CallerGuard guard;
     Lock lock(mutex_);
-    if (!step(LoanEvent::borrow).granted) return;
+    if (!step(LoanEvent::borrow).granted) return false;
     on_loop_.store(std::this_thread::get_id(), std::memory_order_relaxed);
     use(lock);
+    leave(lock);
+    return true;
+}
+
+void ThreadRunner::leave(Lock& lock) {
     // An undo must not wait for the next call, because it keeps others from the lock.
     if (catch_up(lock)) step(LoanEvent::recall);
     finish_turn(lock);
     if (has_work()) step(LoanEvent::recall);
     on_loop_.store({}, std::memory_order_relaxed);
-    if (!step(LoanEvent::leave).returned) return;
-    lock.unlock();
-    returned_.notify_all();
+    if (step(LoanEvent::leave).returned) return wake_our_thread(lock);
+    const bool open = !lends_when_();
+    if (open && std::exchange(served_, false)) sentry_.restart_limit();
+    // In a tight loop, the next call reads the minority's late replies. Waking our thread for them
+    // would cost a sixth of the rate.
+    const bool expected_back = open || (hurried_ && sentry_.muted());
+    const LoanWatch watch = watch_after_leave(expected_back, !callbacks_.empty());
+    sentry_.set_limited(watch.limited);
+    sentry_.set_muted(watch.muted);
+}
+
+void ThreadRunner::turn_as_caller(Lock& lock, bool wait) {
+    turn(lock, wait);
+    finish_turn(lock);
+    if (callers_call_back_) run_callbacks(lock);
+    if (!is_idle()) return;
+    served_at_ = env_->now();
+    served_ = callbacks_.empty();
 }
 
 void ThreadRunner::take_turns(const std::function<bool()>& done) {
-    borrow([&](Lock& lock) {
-        bool turned = false;
-        for (;;) {
-            if (callers_call_back_) run_callbacks(lock);
-            if (done() || !is_lent(loan_) || (!has_work() && lends_when_())) break;
-            turn(lock);
-            finish_turn(lock);
-            turned = true;
-        }
-        if (turned && done()) ++served_;  // Only a turn fires the timers.
-    });
-    if (done()) return;
-    sleepers_.fetch_add(1, std::memory_order_relaxed);
+    const auto until_done = [&](Lock& lock) {
+        // The result may be there already, and only wait for its callback.
+        if (callers_call_back_) run_callbacks(lock);
+        while (!done() && is_lent(loan_) && !is_idle()) turn_as_caller(lock, true);
+    };
+    if (is_lent_here()) borrow(until_done);
+    if (!done()) take_back();
+}
+
+int ThreadRunner::expect_turns() {
+    if (is_lent_here()) {
+        const Lock lock(mutex_);
+        const bool left_to_us = loan_ == Loan::offered && sentry_.muted();
+        if (left_to_us && (callbacks_.empty() || !is_idle())) return env_->descriptor();
+    }
     take_back();
+    return -1;
+}
+
+bool ThreadRunner::take_one_turn() {
+    if (expect_turns() < 0) return false;
+    const bool turned = borrow([this](Lock& lock) { turn_as_caller(lock, false); });
+    (void)expect_turns();  // No event may follow for a callback that is left.
+    return turned;
 }
 
 void ThreadRunner::take_back() {
     if (!is_lent(loan_)) return;
     Lock lock(mutex_);
-    end_loan(lock);
+    if (has_borrower(loan_) || sentry_.muted() || !callbacks_.empty()) end_loan(lock);
 }
 
 void ThreadRunner::expect_callback() {
     if (!callers_call_back_) take_back();
 }
 
-/// Takes the loop back unless a call ends within the period. The caller may be doing something
-/// else, or it waits for long and its signals must not stay blocked.
+/// Takes the loop back for an event that no caller waits for, and after a call's limit. That caller
+/// is doing something else, or it waits for long and its signals must not stay blocked.
 void ThreadRunner::watch_loan(Lock& lock) {
-    const std::uint64_t before = served_;
-    if (returned_.wait_for(lock, loan_period_, [this] { return loan_ == Loan::ours; })) return;
-    if (served_ != before) return;
+    watching_ = true;
+    lock.unlock();
+    sentry_.wait();
+    lock.lock();
+    watching_ = false;
     end_loan(lock);
     lock.lock();
+    returned_.wait(lock, [this] { return loan_ == Loan::ours; });
 }
 
 // ---- waiting and callbacks ----
@@ -186,10 +235,10 @@ void ThreadRunner::after_turn(Task& task) {
     after_turn_.push(task);
 }
 
-void ThreadRunner::turn(Lock& lock) {
+void ThreadRunner::turn(Lock& lock, bool wait) {
     lock.unlock();
     in_turn_ = true;
-    env_->turn(true);
+    env_->turn(wait);
     in_turn_ = false;
     lock.lock();
 }
@@ -199,7 +248,7 @@ bool ThreadRunner::catch_up(Lock& lock) {
     bool more = true;
     lock.unlock();
     in_turn_ = true;
-    env_->guarded([&] { more = env_->catch_up(); });
+    env_->guarded([&] { more = env_->catch_up() || env_->needs_turn(); });
     in_turn_ = false;
     lock.lock();
     return more;
@@ -216,7 +265,15 @@ void ThreadRunner::finish_turn(Lock& lock) {
 
 void ThreadRunner::before_wait() {
     Lock lock(mutex_);
+    const bool has_calls = lends_when_ && !inbox_.empty();
+    const bool overlap = has_calls && !lends_when_();
     run_tasks(lock);
+    if (!has_calls || lends_when_()) return;
+    crowded_ = overlap;
+    if (loan_ != Loan::borrowed) return;
+    hurried_ = served_at_ != Instant{} && env_->now() - served_at_ < short_pause_;
+    sentry_.set_muted(
+        true);  // Before the request leaves, or its first reply would wake our thread.
 }
 
 bool ThreadRunner::about_to_wait() {
@@ -224,6 +281,7 @@ bool ThreadRunner::about_to_wait() {
     if (has_work() || stops_ || !after_turn_.empty() || loan_ == Loan::recalled) return true;
     if (!callbacks_.empty() && !calling() && (!has_borrower(loan_) || callers_call_back_))
         return true;
+    if (has_borrower(loan_) ? is_idle() : may_lend()) return true;  // Nobody waits on an idle loop.
     polling_ = true;
     return false;
 }
@@ -231,8 +289,10 @@ bool ThreadRunner::about_to_wait() {
 /// Does nothing while another thread runs callbacks: that thread goes on until none is left.
 void ThreadRunner::run_callbacks(Lock& lock) {
     if (callbacks_.empty() || calling()) return;
-    called_at_ = std::chrono::steady_clock::now();
-    if (!is_borrower() && std::exchange(resting_, false)) changed_.notify_all();
+    if (!is_borrower()) {
+        called_at_ = std::chrono::steady_clock::now();
+        if (std::exchange(resting_, false)) changed_.notify_all();
+    }
     while (!callbacks_.empty()) run_callback_batch(lock);
 }
 
@@ -244,8 +304,6 @@ void ThreadRunner::work(std::size_t self) {
             stand_by(self, lock);
         } else if (loan_ != Loan::ours) {
             watch_loan(lock);
-            if (turner_ == self && !(has_borrower(loan_) && callers_call_back_))
-                run_callbacks(lock);
         } else {
             on_loop_.store(std::this_thread::get_id(), std::memory_order_relaxed);
             turn(lock);
@@ -272,11 +330,8 @@ void ThreadRunner::work(std::size_t self) {
     // Destroying `last` may destroy this runner, so use no member from here on.
 }
 
-/// Lends the loop if exactly one caller has waited. Several share their writes through our thread.
 void ThreadRunner::consider_lending(Lock& lock) {
-    const auto idle = [this] { return !stops_ && !has_work() && lends_when_(); };
-    if (!lends_when_ || !idle() || sleepers_.exchange(0, std::memory_order_relaxed) != 1) return;
-    if (!catch_up(lock) && idle()) step(LoanEvent::offer);
+    if (may_lend() && !catch_up(lock) && may_lend()) step(LoanEvent::offer);
 }
 
 /// Takes over the loop if callbacks keep it waiting for too long.
@@ -284,7 +339,7 @@ void ThreadRunner::stand_by(std::size_t self, Lock& lock) {
     const auto before = called_at_;
     changed_.wait_until(lock, before + kLongCallback);
     if (stops_ || called_at_ != before) return;
-    if (calling()) {
+    if (in_callbacks_ == threads_[turner_].get_id()) {
         turner_ = self;
         return;
     }

@@ -1,7 +1,7 @@
 // The Runner with two threads of its own. One runs the loop, and after each turn the callbacks
 // that came up in it. If these take long, the other thread takes over the loop. So a callback needs
-// no thread switch, and user code cannot stop the loop. A blocking call needs none either: the loop
-// is lent to a caller that is alone, and taken back when its calls stop.
+// no thread switch, and user code cannot stop the loop. A call that is alone needs none either:
+// while no operation is open, our thread waits beside the loop, and a caller may borrow it.
 #pragma once
 
 #include <array>
@@ -17,6 +17,7 @@
 
 #include "lib/env/loan.h"
 #include "lib/env/loop_runner.h"
+#include "lib/env/os/sentry.h"
 #include "lib/env/urgent_callbacks.h"
 
 namespace quorumlock::env {
@@ -27,10 +28,7 @@ class ThreadRunner final : public LoopRunner {
 
     bool in_callers_loop() const noexcept override { return false; }
     void start(std::function<void()> out_of_memory) override;
-    void lend_loop_when(std::function<bool()> idle, Nanos period) override {
-        lends_when_ = std::move(idle);
-        loan_period_ = period;
-    }
+    bool lend_loop_when(std::function<bool()> idle, Nanos limit) override;
     void stop(std::shared_ptr<void> owner) override;
 
     void run_in_loop(Task& task) override;
@@ -38,6 +36,8 @@ class ThreadRunner final : public LoopRunner {
     void call_back_urgently(Task& task) override;
     void after_turn(Task& task) override;
     void take_turns(const std::function<bool()>& done) override;
+    int expect_turns() override;
+    bool take_one_turn() override;
     void take_back() override;
     void expect_callback() override;
     void let_callers_call_back() override { callers_call_back_ = true; }
@@ -51,40 +51,52 @@ class ThreadRunner final : public LoopRunner {
     std::optional<Error> make_threads() override;
 
     void work(std::size_t self);
-    void turn(Lock& lock);
+    void turn(Lock& lock, bool wait = true);
     bool catch_up(Lock& lock);
     void finish_turn(Lock& lock);
     void stand_by(std::size_t self, Lock& lock);
     void consider_lending(Lock& lock);
     void watch_loan(Lock& lock);
     template <class F>
-    void borrow(F use);
+    bool borrow(F use);
+    void turn_as_caller(Lock& lock, bool wait);
+    void leave(Lock& lock);
+    void wake_our_thread(Lock& lock);
     LoanStep step(LoanEvent event) noexcept;
     void end_loan(Lock& lock);
+    bool may_lend() const { return !crowded_ && is_idle(); }
+    bool is_idle() const { return lends_when_ && !stops_ && !has_work() && lends_when_(); }
+    bool is_lent_here() const noexcept {
+        return is_lent(loan_) && caller_ == std::this_thread::get_id();
+    }
     bool is_borrower() const noexcept {
         return has_borrower(loan_) && on_loop_ == std::this_thread::get_id();
     }
 
     std::function<bool()> lends_when_;
-    Nanos loan_period_{0};
+    Nanos short_pause_{0};  ///< Between two calls of a tight loop.
     std::atomic<bool> callers_call_back_{false};
-    /// Callers that have gone to sleep since no operation was open.
-    std::atomic<unsigned> sleepers_{0};
-    std::atomic<Loan> loan_{Loan::ours};  ///< Changed under the mutex.
+    std::atomic<std::thread::id> caller_{};  ///< The last thread that has sent its own request.
+    std::atomic<Loan> loan_{Loan::ours};     ///< Changed under the mutex.
     std::array<std::thread, 2> threads_;
     const std::shared_ptr<UrgentCallbacks> urgent_ = std::make_shared<UrgentCallbacks>();
 
     // Used only on the loop.
     TaskQueue after_turn_;
     bool in_turn_ = false;
+    Instant served_at_{};   // when a caller's turn last ended its call
+    bool served_ = false;   // that was since the limit started, and left nothing undone
+    bool hurried_ = false;  // the last call came right after the one before
+    bool crowded_ = false;  // the last call has met another one
 
     // Guarded by the mutex.
     std::condition_variable changed_;
     std::condition_variable returned_;                 // the loop is neither lent nor borrowed
     std::chrono::steady_clock::time_point called_at_;  // when callbacks last started
-    std::size_t turner_ = 0;    // the thread that runs the loop, as an index of threads_
-    std::uint64_t served_ = 0;  // how often take_turns() has got its result
-    int working_ = 0;           // threads that have not ended
+    std::size_t turner_ = 0;  // the thread that runs the loop, as an index of threads_
+    int working_ = 0;         // threads that have not ended
+    os::Sentry sentry_;
+    bool watching_ = false;  // our thread waits in sentry_
     bool started_ = false;
     bool resting_ = false;        // the other thread sleeps until callbacks start
     bool stops_ = false;          // stop() was called

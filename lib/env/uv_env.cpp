@@ -164,6 +164,7 @@ void UvEnv::before_wait() {
     if (closing_) return;
     if (events_.about_to_wait()) stay_awake = true;
     waiting_ = true;
+    watches_changed_ = false;
     if (stay_awake) uv_idle_start(&idle_, [](uv_idle_t*) {});
 }
 

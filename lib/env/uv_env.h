@@ -75,6 +75,10 @@ class UvEnv final : public Env {
     /// Does what a turn does before it waits: runs the tasks, sends their bytes and sets the alarm.
     /// Returns true if there is more to do at once.
     bool catch_up();
+    /// Readable while the own loop has events, provided that catch_up() has returned false and that
+    /// needs_turn() is false.
+    int descriptor() const noexcept { return uv_backend_fd(loop_); }
+    bool needs_turn() const noexcept { return watches_changed_ || wakes_at_ <= now(); }
     /// Ends the wait of the current turn, or makes a caller's loop take a turn. Any thread, any
     /// time before close_handles().
     void wake() noexcept { uv_async_send(&async_); }
@@ -124,6 +128,8 @@ class UvEnv final : public Env {
     /// close.
     void opened(uv_handle_t* handle) noexcept;
     void gone();
+    /// Call it after uv_poll_start(): libuv passes that on to the kernel only in the next turn.
+    void watch_changed() noexcept { watches_changed_ = true; }
 
     /// Starts a query, or joins the one that is in progress for the same name.
     std::shared_ptr<NameQuestion> ask(const std::string& host);
@@ -175,6 +181,7 @@ class UvEnv final : public Env {
     bool in_turn_ = false;
     bool waiting_ = false;
     bool timers_due_ = false;
+    bool watches_changed_ = false;
     bool closing_ = false;
     bool out_of_memory_ = false;
 };

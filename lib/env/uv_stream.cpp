@@ -55,6 +55,7 @@ void UvStream::watch() {
                        : full_                     ? UV_READABLE | UV_WRITABLE
                                                    : UV_READABLE;
     QL_CHECK(uv_poll_start(&watch_->poll, events, on_poll) == 0);
+    env_->watch_changed();
 }
 
 void UvStream::on_poll(uv_poll_t* poll, int status, int events) {

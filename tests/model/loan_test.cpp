@@ -1,6 +1,7 @@
 // The loan of the loop in every order of steps: our thread, three callers, and others that queue
 // tasks. The transitions are the library's. Each move around them stands for one stretch in which
-// ThreadRunner holds its mutex. Callbacks and stop() are not modelled.
+// ThreadRunner holds its mutex. An event is a reply or a timer, such as that of a renewal.
+// Running callbacks, and stop(), are not modelled.
 #include "lib/env/loan.h"
 
 #include <array>
@@ -27,7 +28,10 @@ class LoanWorld {
   public:
     using Machine = LoanStep (*)(Loan, LoanEvent);
 
-    explicit LoanWorld(Machine machine) : machine_(machine) {}
+    using Leave = env::LoanWatch (*)(bool, bool);
+
+    explicit LoanWorld(Machine machine, Leave leave = env::watch_after_leave)
+        : machine_(machine), leave_(leave) {}
 
     std::span<std::byte> state() { return std::as_writable_bytes(std::span(&now_, 1)); }
 
@@ -45,7 +49,6 @@ class LoanWorld {
         At& at = now_.at[move.actor];
         switch (move.choice) {
             case kLook:
-                now_.notified = false;
                 at = now_.loan == Loan::ours ? At::loop : At::watch;
                 break;
             case kBorrow:
@@ -53,31 +56,34 @@ class LoanWorld {
                 break;
             case kRunTasks:
                 now_.work = false;
+                if (now_.loan == Loan::borrowed) now_.muted = true;
                 break;
             case kPoll:
                 now_.polling = true;
                 at = At::poll;
                 break;
             case kWake:
-            case kReply:
-                now_.polling = now_.woken = false;
+                now_.polling = now_.woken = now_.event = false;
                 at = At::loop;
+                break;
+            case kEvent:
+                now_.event = true;
                 break;
             case kOffer:
                 step(LoanEvent::offer);
                 at = At::away;
                 break;
             case kLeave:
-                if (now_.work) step(LoanEvent::recall);
-                step(LoanEvent::leave);
+            case kStepOut:
+                leave(move.choice == kStepOut);
                 at = At::away;
                 break;
             case kQueue:
                 now_.work = true;
                 if (at == At::away) end_loan();
                 break;
-            case kTimeOut:
-                at = At::away;
+            case kStopWatching:
+                at = At::recall;
                 end_loan();
                 break;
             case kTakeBack:
@@ -97,22 +103,32 @@ class LoanWorld {
         }
         if (on_loop > 1) return "two are on the loop";
         if (now_.loan == Loan::offered && now_.work) return "a task is left behind";
-        if (now_.loan == Loan::ours && now_.at[0] == At::watch && !now_.notified)
+        if (now_.loan == Loan::ours && now_.at[0] == At::watch && !sentry_rings())
             return "our thread sleeps on";
+        if (now_.loan == Loan::offered && now_.event && !sentry_rings() && !now_.limited)
+            return "an event is left behind";
         return {};
     }
 
-    /// Our thread gets the loop back, also if no further call or reply comes.
-    bool finished() const { return now_.quiet && now_.at[0] == At::poll && !now_.work; }
+    /// Nothing is left to a caller in the end, also if no further call or reply comes.
+    bool finished() const {
+        return now_.quiet && !now_.work && !now_.event && !now_.muted && !has_borrower(now_.loan);
+    }
 
     static std::string describe(Move move) {
-        constexpr std::array<const char*, kActs> kWords{
-            "looks at the loan", "tries to borrow",
-            "runs the tasks",    "polls",
-            "is woken",          "gets a reply",
-            "offers the loop",   "leaves the loop",
-            "queues a task",     "times out",
-            "recalls the loop",  "gets no more calls or replies"};
+        constexpr std::array<const char*, kActs> kWords{"looks at the loan",
+                                                        "tries to borrow",
+                                                        "runs the tasks",
+                                                        "polls",
+                                                        "is woken",
+                                                        "has an event",
+                                                        "offers the loop",
+                                                        "leaves the loop",
+                                                        "leaves and is expected back",
+                                                        "queues a task",
+                                                        "stops watching",
+                                                        "recalls the loop",
+                                                        "gets no more calls or replies"};
         const std::string who =
             move.actor == 0 ? "our thread" : "caller " + std::to_string(move.actor);
         return who + " " + kWords[move.choice];
@@ -120,18 +136,19 @@ class LoanWorld {
 
   private:
     static constexpr std::uint8_t kThreads = 4;  // The first is ours.
-    enum class At : std::uint8_t { away, watch, loop, poll };
+    enum class At : std::uint8_t { away, watch, recall, loop, poll };
     enum Act : std::uint8_t {
         kLook,
         kBorrow,
         kRunTasks,
         kPoll,
         kWake,
-        kReply,
+        kEvent,
         kOffer,
         kLeave,
+        kStepOut,
         kQueue,
-        kTimeOut,
+        kStopWatching,
         kTakeBack,
         kGoQuiet,
         kActs
@@ -143,26 +160,27 @@ class LoanWorld {
         const bool calls = !ours && !now_.quiet;
         switch (act) {
             case kLook:
-                return ours && (at == At::away || (at == At::watch && now_.notified));
+                return ours && (at == At::away || (at == At::recall && now_.loan == Loan::ours));
             case kBorrow:
                 return calls && at == At::away;
             case kRunTasks:
                 return at == At::loop && now_.work;
             case kPoll:
-                return at == At::loop && !must_not_wait();
+                // A caller waits only for a call that it has sent before.
+                return at == At::loop && !must_not_wait() && (ours || now_.limited);
             case kWake:
-                return at == At::poll && now_.woken;
-            case kReply:
-                return at == At::poll && !now_.quiet;
+                return at == At::poll && (now_.woken || now_.event);
+            case kEvent:
+                return ours && !now_.quiet && !now_.event;
             case kOffer:
                 return ours && at == At::loop && !now_.work;
-            // Without a reply, a borrower stays until it is recalled.
             case kLeave:
-                return !ours && at == At::loop && (calls || !is_lent(now_.loan));
+            case kStepOut:
+                return !ours && at == At::loop;
             case kQueue:
                 return calls && at != At::poll;
-            case kTimeOut:
-                return at == At::watch && now_.loan != Loan::ours;
+            case kStopWatching:
+                return at == At::watch && (sentry_rings() || now_.limited);
             case kTakeBack:
                 return calls && at != At::poll && is_lent(now_.loan);
             case kGoQuiet:
@@ -178,8 +196,19 @@ class LoanWorld {
     LoanStep step(LoanEvent event) {
         const LoanStep result = machine_(now_.loan, event);
         now_.loan = result.next;
-        if (result.returned && now_.at[0] == At::watch) now_.notified = true;
+        if (result.returned) now_.muted = now_.limited = false;
+        if (result.returned && now_.at[0] == At::watch) now_.woken = true;
         return result;
+    }
+
+    bool sentry_rings() const { return !now_.muted && (now_.event || now_.woken); }
+
+    void leave(bool expected_back) {
+        if (now_.work) step(LoanEvent::recall);
+        if (step(LoanEvent::leave).returned) return;
+        const env::LoanWatch watch = leave_(expected_back, false);
+        now_.muted = watch.muted;
+        now_.limited = watch.limited;
     }
 
     void end_loan() {
@@ -188,13 +217,16 @@ class LoanWorld {
     }
 
     Machine machine_;
+    Leave leave_;
     struct {
         Loan loan = Loan::ours;
         std::array<At, kThreads> at{};
         bool work = false;
         bool polling = false;
-        bool woken = false;     // the loop has a wake-up pending
-        bool notified = false;  // so has our thread, which watches the loan
+        bool woken = false;  // the loop has a wake-up pending
+        bool event = false;
+        bool muted = false;
+        bool limited = false;
         bool quiet = false;
     } now_;
 };
@@ -213,7 +245,14 @@ TEST(LoopLoan, holds_in_every_order) {
     LoanWorld world(env::step_loan);
     const Verdict verdict = exhaust(world);
     EXPECT_EQ(verdict.failure, "");
-    EXPECT_EQ(verdict.states, 104U);
+    EXPECT_EQ(verdict.states, 880U);
+}
+
+TEST(LoopLoan, a_loan_without_a_limit_is_found) {
+    LoanWorld world(env::step_loan, [](bool expected_back, bool) {
+        return env::LoanWatch{.muted = expected_back};
+    });
+    EXPECT_THAT(exhaust(world).failure, ::testing::StartsWith("an event is left behind"));
 }
 
 TEST(LoopLoan, two_on_the_loop_are_found) {
@@ -232,7 +271,7 @@ TEST(LoopLoan, a_loop_that_is_not_taken_back_is_found) {
     EXPECT_THAT((loan_failure<Loan::recalled, LoanEvent::leave, Loan::offered>()),
                 ::testing::StartsWith("a task is left behind"));
     EXPECT_THAT((loan_failure<Loan::recalled, LoanEvent::leave, Loan::recalled>()),
-                ::testing::StartsWith("from here it never ends"));
+                ::testing::StartsWith("all wait for each other"));
 }
 
 }  // namespace

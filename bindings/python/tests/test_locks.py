@@ -363,6 +363,16 @@ def test_an_interrupted_wait_ends_although_its_exception_is_kept(interrupt, lock
     assert kept.traceback
 
 
+def test_the_main_thread_never_blocks_a_signal(locks, name):
+    """Another thread would get it, and the main thread's next sleep would not be interrupted."""
+    locks.acquire(name).get().release()  # Starting a thread blocks signals for a moment.
+    look = f"for i in $(seq 300); do grep SigBlk /proc/{os.getpid()}/status; done"
+    with subprocess.Popen(["sh", "-c", f"sleep 0.2; {look}"], stdout=subprocess.PIPE) as watcher:
+        while watcher.poll() is None:
+            locks.acquire(name).get().release()
+        assert len(set(watcher.stdout)) == 1
+
+
 def test_ctrl_c_ends_a_wait(locks, name):
     with locks.acquire(name):
         waiting = start_python(

@@ -1,11 +1,13 @@
-// os.h and alarm.h with Linux's own calls.
+// os.h, alarm.h and sentry.h with Linux's own calls.
 #include <linux/futex.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -13,10 +15,12 @@
 #include <cerrno>
 #include <chrono>
 #include <climits>
+#include <utility>
 
 #include "lib/base/check.h"
 #include "lib/env/os/alarm.h"
 #include "lib/env/os/os.h"
+#include "lib/env/os/sentry.h"
 
 quorumlock::Instant quorumlock::BootClock::now() noexcept {
     timespec now{};
@@ -86,6 +90,43 @@ void Alarm::close(uv_close_cb closed) noexcept {
     const int fd = descriptor_of(handle());
     uv_close(handle(), closed);
     ::close(fd);
+}
+
+bool Sentry::open(int loop_fd, Nanos limit) noexcept {
+    loop_fd_ = loop_fd;
+    limit_ = limit;
+    fd_ = epoll_create1(EPOLL_CLOEXEC);
+    timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+    epoll_event readable{.events = EPOLLIN, .data = {}};
+    return epoll_ctl(fd_, EPOLL_CTL_ADD, timer_fd_, &readable) == 0 &&
+           epoll_ctl(fd_, EPOLL_CTL_ADD, loop_fd_, &readable) == 0;
+}
+
+void Sentry::wait() const noexcept {
+    epoll_event event{};
+    (void)epoll_wait(fd_, &event, 1, -1);
+}
+
+void Sentry::set_muted(bool muted) noexcept {
+    if (std::exchange(muted_, muted) == muted) return;
+    epoll_event event{.events = muted ? 0U : unsigned{EPOLLIN}, .data = {}};
+    QL_CHECK(epoll_ctl(fd_, EPOLL_CTL_MOD, loop_fd_, &event) == 0);
+}
+
+void Sentry::set_limited(bool limited) noexcept {
+    if (std::exchange(limited_, limited) == limited) return;
+    const auto ns = limited ? limit_.count() : 0;
+    const itimerspec after{{}, {ns / 1'000'000'000, ns % 1'000'000'000}};
+    QL_CHECK(timerfd_settime(timer_fd_, 0, &after, nullptr) == 0);
+}
+
+bool on_main_thread() noexcept { return syscall(SYS_gettid) == getpid(); }
+
+/// A directory has two links, and one for each subdirectory.
+long count_threads() noexcept {
+    struct stat tasks {};
+    if (stat("/proc/self/task", &tasks) != 0 || tasks.st_nlink < 2) return 0;
+    return static_cast<long>(tasks.st_nlink - 2);
 }
 
 /// libuv closes its descriptors with a raw system call. The sanitizer would miss that, and report a

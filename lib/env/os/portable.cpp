@@ -20,6 +20,7 @@
 #include "lib/base/check.h"
 #include "lib/env/os/alarm.h"
 #include "lib/env/os/os.h"
+#include "lib/env/os/sentry.h"
 
 quorumlock::Instant quorumlock::BootClock::now() noexcept {
     timespec now{};
@@ -135,6 +136,19 @@ void Alarm::set(Instant when) noexcept {
 }
 
 void Alarm::close(uv_close_cb closed) noexcept { uv_close(handle(), closed); }
+
+bool Sentry::open(int loop_fd, Nanos limit) noexcept {
+    loop_fd_ = loop_fd;
+    limit_ = limit;
+    return false;
+}
+
+void Sentry::wait() const noexcept { QL_CHECK(fd_ >= 0); }
+void Sentry::set_muted(bool muted) noexcept { muted_ = muted; }
+void Sentry::set_limited(bool limited) noexcept { limited_ = limited; }
+
+bool on_main_thread() noexcept { return true; }
+long count_threads() noexcept { return 0; }
 
 ssize_t read_random(void* to, std::size_t size) noexcept {
     size = std::min(size, kMaxEntropyBytes);

@@ -1,4 +1,5 @@
-// A caller that blocks turns the loop itself. With real threads; also run with TSan.
+// A caller that is alone turns the loop itself. With real threads; also run with TSan.
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 
@@ -24,7 +25,7 @@ using namespace std::chrono_literals;
 class LentLoop : public ::testing::Test {
   protected:
     static constexpr auto kPatience = 20s;
-    /// With this period, only a request takes the loop back.
+    /// With this limit, only a request or an unexpected event takes the loop back.
     static constexpr Nanos kNever = 1h;
 
     /// Like an operation: begins on the loop, and ends there in a later turn.
@@ -51,8 +52,12 @@ class LentLoop : public ::testing::Test {
 
     ~LentLoop() override { runner->stop(nullptr); }
 
-    void start(Nanos period) {
-        runner->lend_loop_when([this] { return open == 0; }, period);
+    void SetUp() override {
+        if (!LoopRunner::create(nullptr).value()->lend_loop_when([] { return true; }))
+            GTEST_SKIP() << "this system lends no loop";
+    }
+    void start(Nanos limit) {
+        runner->lend_loop_when([this] { return open == 0; }, limit);
         runner->start();
     }
     void arm(Timer& timer, Nanos delay) { runner->env().arm(timer, runner->env().now() + delay); }
@@ -82,6 +87,19 @@ class LentLoop : public ::testing::Test {
         return false;
     }
 
+    /// Starts a request as an event loop would, until the loop is lent for one. Returns the
+    /// descriptor.
+    int send_here(Request& request) {
+        const auto end = std::chrono::steady_clock::now() + kPatience;
+        while (std::chrono::steady_clock::now() < end) {
+            request.signal.reset();
+            runner->run_in_loop(request.begin);
+            if (const int fd = runner->expect_turns(); fd >= 0) return fd;
+            request.signal.wait();
+        }
+        return -1;
+    }
+
     /// The thread that runs `noted`, or none if that does not happen.
     std::thread::id thread_of_noted() {
         auto thread = noted_on.get_future();
@@ -96,6 +114,71 @@ class LentLoop : public ::testing::Test {
     Call noted{[this] { noted_on.set_value(std::this_thread::get_id()); }};
 };
 
+TEST_F(LentLoop, a_caller_turns_it_after_a_pause_of_many_limits) {
+    start(20ms);
+    bool here = false;
+    for (int i = 0; i < 100 && !here; ++i) {
+        std::this_thread::sleep_for(100ms);
+        here = call();
+    }
+    EXPECT_TRUE(here);
+}
+
+TEST_F(LentLoop, our_thread_sees_events_as_soon_as_a_single_call_has_ended) {
+    start(kNever);
+    ASSERT_TRUE(call_here([&] { arm(noted, 100ms); }));
+    EXPECT_NE(thread_of_noted(), std::this_thread::get_id());
+}
+
+TEST_F(LentLoop, an_event_loop_turns_it) {
+    start(kNever);
+    Request request(*this);
+    pollfd replies{.fd = send_here(request), .events = POLLIN, .revents = 0};
+    while (!request.signal.is_set() && poll(&replies, 1, 20'000) == 1 && runner->take_one_turn()) {
+    }
+    EXPECT_TRUE(request.signal.wait_for(kPatience));
+    EXPECT_EQ(request.ended_on, std::this_thread::get_id());
+}
+
+TEST_F(LentLoop, it_is_taken_back_from_a_caller_that_sends_and_never_reads) {
+    start(20ms);
+    Request request(*this);
+    EXPECT_GE(send_here(request), 0);
+    EXPECT_TRUE(request.signal.wait_for(kPatience));
+    EXPECT_FALSE(runner->take_one_turn());
+    runner->stop(nullptr);
+}
+
+TEST_F(LentLoop, a_tight_loop_does_not_hold_up_callbacks) {
+    start(500ms);
+    const auto ran = noted_on.get_future();
+    ASSERT_TRUE(call_here([&] { runner->call_back(noted); }));
+    const auto end = std::chrono::steady_clock::now() + kPatience;
+    while (ran.wait_for(0s) != std::future_status::ready && std::chrono::steady_clock::now() < end)
+        call();
+    EXPECT_EQ(ran.wait_for(0s), std::future_status::ready);
+}
+
+TEST_F(LentLoop, the_main_thread_keeps_its_signals_beside_another_thread) {
+    struct sigaction action {};
+    struct sigaction before {};
+    action.sa_handler = [](int) {};
+    sigaction(SIGUSR1, &action, &before);
+    start(kNever);
+    Signal served, over;
+    std::thread other([&] {
+        EXPECT_TRUE(call_here());
+        served.set();
+        over.wait();
+    });
+    served.wait();
+    // On the loop it would block them, and the other thread would get them.
+    for (int i = 0; i < 50; ++i) EXPECT_FALSE(call());
+    over.set();
+    other.join();
+    sigaction(SIGUSR1, &before, nullptr);
+}
+
 TEST_F(LentLoop, a_caller_that_is_alone_turns_it) {
     start(kNever);
     EXPECT_TRUE(call_here());
@@ -104,6 +187,7 @@ TEST_F(LentLoop, a_caller_that_is_alone_turns_it) {
 
 TEST_F(LentLoop, timers_fire_after_the_caller_has_gone) {
     start(20ms);
+    ASSERT_TRUE(call_here());
     ASSERT_TRUE(call_here([&] { arm(noted, 100ms); }));
     EXPECT_NE(thread_of_noted(), std::this_thread::get_id());
 }
@@ -161,15 +245,18 @@ TEST_F(LentLoop, a_signal_handler_runs_during_a_long_call_but_not_on_the_loop) {
     action.sa_handler = [](int) { on_the_loop = its_runner.load()->on_callback_thread() ? 1 : 0; };
     sigaction(SIGUSR1, &action, &before);
     start(20ms);
-    const pthread_t self = pthread_self();
     const auto end = std::chrono::steady_clock::now() + kPatience;
     const auto late = [&] { return std::chrono::steady_clock::now() > end; };
-    for (bool raised = false; !raised && !late();) {
-        call([&] {
-            if (pthread_self() == self && !std::exchange(raised, true)) pthread_kill(self, SIGUSR1);
-            return !raised || on_the_loop >= 0 || late();
-        });
-    }
+    std::thread([&] {
+        const pthread_t self = pthread_self();
+        for (bool raised = false; !raised && !late();) {
+            call([&] {
+                if (pthread_self() == self && !std::exchange(raised, true))
+                    pthread_kill(self, SIGUSR1);
+                return !raised || on_the_loop >= 0 || late();
+            });
+        }
+    }).join();
     EXPECT_FALSE(late());
     EXPECT_EQ(on_the_loop, 0);
     sigaction(SIGUSR1, &before, nullptr);

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ctypes
 import os
+import sys
 from ctypes import (
     POINTER,
     Structure,
@@ -179,6 +180,10 @@ class History(Structure):
         ("failing", c_int),
     ]
 
+
+# Python runs a signal's handler only after our call has returned. uWSGI's handlers run at once.
+if "uwsgi" not in sys.modules:
+    _function("quorumlock_trust_signal_handlers", None)()
 
 version = _function("ql_version", c_char_p)
 

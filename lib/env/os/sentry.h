@@ -1,0 +1,49 @@
+// The calls that lending a loop needs. The portable form has none of them, so it lends no loop.
+#pragma once
+
+#include <unistd.h>
+
+#include <quorumlock/time.h>
+
+namespace quorumlock::env::os {
+
+/// Lets a thread wait for a loop's events without being on that loop. Other threads can change what
+/// it waits for, and don't wake it by that. One thread at a time may make changes.
+class Sentry {
+  public:
+    Sentry() = default;
+    Sentry(const Sentry&) = delete;
+    Sentry& operator=(const Sentry&) = delete;
+    ~Sentry() {
+        if (fd_ >= 0) ::close(fd_);
+        if (timer_fd_ >= 0) ::close(timer_fd_);
+    }
+
+    /// `loop_fd` is readable while the loop has events. Returns false if the system cannot do this.
+    bool open(int loop_fd, Nanos limit) noexcept;
+    /// Returns when the loop has events, unless they are muted, or when the limit has passed.
+    void wait() const noexcept;
+    void set_muted(bool muted) noexcept;
+    bool muted() const noexcept { return muted_; }
+    /// Starts or stops the limit. One that runs already is not started again.
+    void set_limited(bool limited) noexcept;
+    void restart_limit() noexcept {
+        limited_ = false;
+        set_limited(true);
+    }
+
+  private:
+    int fd_ = -1;
+    int timer_fd_ = -1;
+    int loop_fd_ = -1;
+    Nanos limit_{0};
+    bool muted_ = false;
+    bool limited_ = false;
+};
+
+/// True on the thread to which the kernel prefers to deliver the signals of the process.
+bool on_main_thread() noexcept;
+/// How many threads this process has. 0: not known.
+long count_threads() noexcept;
+
+}  // namespace quorumlock::env::os
