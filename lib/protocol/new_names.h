@@ -3,8 +3,10 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
+#include <string_view>
 
 #include <quorumlock/time.h>
 
@@ -28,8 +30,26 @@ class NameGuess {
     }
     bool expects_new() const noexcept { return score_ >= kNeeded; }
 
+    /// A name that was guessed wrongly is likely to come again. Another one may replace it.
+    void note_known(std::string_view name) noexcept {
+        const std::uint32_t hash = hash_of(name);
+        known_[hash % known_.size()] = hash;
+    }
+    bool expects_new(std::string_view name) const noexcept {
+        if (!expects_new()) return false;
+        const std::uint32_t hash = hash_of(name);
+        return known_[hash % known_.size()] != hash;
+    }
+
   private:
+    static std::uint32_t hash_of(std::string_view name) noexcept {
+        std::uint32_t hash = 1;
+        for (const char byte : name) hash = hash * 131 + static_cast<unsigned char>(byte);
+        return hash;
+    }
+
     int score_ = 0;
+    std::array<std::uint32_t, 251> known_{};
 };
 
 struct PlainStart {

@@ -62,9 +62,9 @@ Proposal RedisCommands::propose(const Ask& ask, const ServerClock& clock, Instan
     return {number, std::max(expected, Nanos{0}) + clock.lead()};
 }
 
-std::int64_t RedisCommands::plain_start(const protocol::NameGuess& names, const Proposal& proposal,
+std::int64_t RedisCommands::plain_start(bool expects_new, const Proposal& proposal,
                                         const ServerClock& clock, Instant now) const {
-    if (!protocol::may_start_unchecked(retention_) || !(all_new_ || names.expects_new())) return 0;
+    if (!protocol::may_start_unchecked(retention_) || !(all_new_ || expects_new)) return 0;
     if (proposes_) return proposal.number;
     // The only server has no quarantine. Its clock must pass the number within the head start.
     const bool near = clock.is_reliable() && clock.lead() < protocol::kShortHeadStart / 2;

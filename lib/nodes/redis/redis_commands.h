@@ -85,8 +85,8 @@ class RedisCommands {
     Proposal propose(const Ask& ask, const ServerClock& clock, Instant now);
     /// Rule F9: returns where an acquire without a script starts the counter, or 0 if the script is
     /// needed or likely to be.
-    std::int64_t plain_start(const protocol::NameGuess& names, const Proposal& proposal,
-                             const ServerClock& clock, Instant now) const;
+    std::int64_t plain_start(bool expects_new, const Proposal& proposal, const ServerClock& clock,
+                             Instant now) const;
 
   private:
     const std::string prefix_;

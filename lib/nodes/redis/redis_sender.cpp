@@ -81,7 +81,8 @@ requests::Any RedisSender::choose_acquire(const Ask& ask) {
     // Rule F9. ASKING holds for one command only, and Redis 6.0 has no SET PXAT.
     if (ask.fence && !shared && !asked_for_import_ && connector_.ready() &&
         !connector_.server().before_6_2) {
-        const std::int64_t start = commands_.plain_start(names_, proposal, clock_, now);
+        const std::int64_t start =
+            commands_.plain_start(names_.expects_new(ask.resource), proposal, clock_, now);
         if (start > 0) return requests::PlainAcquire{.proposal = start, .asked = now};
     }
     using Count = requests::ScriptAcquire::Count;
@@ -117,6 +118,8 @@ bool RedisSender::fall_back() {
     };
     const std::optional<requests::Any> fallback = std::visit(fallback_of, front.request);
     if (!fallback) return false;
+    if (std::holds_alternative<requests::PlainAcquire>(front.request))
+        names_.note_known(front.resource.view());
     if (!front.must_be_done()) {
         if (front.to == nullptr) return false;
         for (std::size_t i = 1; i < pipeline_.size(); ++i) {

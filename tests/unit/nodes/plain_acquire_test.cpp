@@ -31,10 +31,10 @@ class PlainAcquireTest : public RedisNodeTest {
     }
     virtual Nanos retention() const { return 60s; }
 
-    std::vector<std::string> acquire_fenced() {
+    std::vector<std::string> acquire_fenced(std::string_view name = "r") {
         proposal = proposal == 0 ? in_us(env.wall_now() + 2ms) : proposal + 1;
         const Token mine = token('a');
-        node->ask({.resource = "r", .token = &mine, .ttl = 10s, .fence = true}, *this, 1);
+        node->ask({.resource = name, .token = &mine, .ttl = 10s, .fence = true}, *this, 1);
         env.run();
         return redis.take();
     }
@@ -68,7 +68,21 @@ TEST_F(PlainAcquireTest, a_known_name_is_counted_by_the_script_and_lowers_the_gu
     redis.reply(":41\r\n");
     EXPECT_THAT(take_outcomes(),
                 ElementsAre(Heard{1, NodeVote::granted, 0, CauseClass::none, "", 41}));
-    EXPECT_THAT(acquire_fenced(), ElementsAre(StartsWith("1: ACQUIRE r")));
+    EXPECT_THAT(acquire_fenced("s"), ElementsAre(StartsWith("1: ACQUIRE s")));
+}
+
+TEST_F(PlainAcquireTest, a_known_name_among_new_ones_is_guessed_wrongly_only_once) {
+    for (int i = 0; i < 10; ++i) {
+        acquire_fenced();
+        reply(both_set);
+    }
+    acquire_fenced("known");
+    reply(only_locked);
+    redis.take();
+    redis.reply(":41\r\n");
+    EXPECT_THAT(acquire_fenced("known"), ElementsAre(StartsWith("1: ACQUIRE known")));
+    redis.reply(":42\r\n");
+    EXPECT_THAT(acquire_fenced("new"), ::testing::Contains("1: TIME"));
 }
 
 TEST(NameGuess, holds_with_one_known_name_in_ten_and_ends_with_reused_names) {
