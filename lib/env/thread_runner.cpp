@@ -266,7 +266,13 @@ void ThreadRunner::finish_turn(Lock& lock) {
 void ThreadRunner::before_wait() {
     Lock lock(mutex_);
     const bool has_calls = lends_when_ && !inbox_.empty();
-    const bool overlap = has_calls && !lends_when_();
+    while (has_calls && !inbox_.empty() && lends_when_() && !env_->out_of_memory()) {
+        Task* const task = inbox_.pop();
+        lock.unlock();
+        env_->guarded([task] { task->run(); });
+        lock.lock();
+    }
+    const bool overlap = !inbox_.empty();  // These tasks find a call open.
     run_tasks(lock);
     if (!has_calls || lends_when_()) return;
     crowded_ = overlap;

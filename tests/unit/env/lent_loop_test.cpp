@@ -130,6 +130,21 @@ TEST_F(LentLoop, our_thread_sees_events_as_soon_as_a_single_call_has_ended) {
     EXPECT_NE(thread_of_noted(), std::this_thread::get_id());
 }
 
+TEST_F(LentLoop, after_calls_that_came_together_it_is_ours_until_one_is_alone) {
+    start(kNever);
+    Request one(*this), other(*this);
+    Call both{[&] {
+        runner->run_in_loop(one.begin);
+        runner->run_in_loop(other.begin);
+    }};
+    runner->run_in_loop(both);
+    runner->take_back();
+    one.signal.wait();
+    other.signal.wait();
+    EXPECT_FALSE(call());
+    EXPECT_TRUE(call_here());
+}
+
 TEST_F(LentLoop, an_event_loop_turns_it) {
     start(kNever);
     Request request(*this);
