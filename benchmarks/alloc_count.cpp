@@ -102,6 +102,9 @@ bool measure_service(const std::string& kind, const std::vector<std::string>& no
         std::fprintf(stderr, "quorumlock_alloc_count: %s\n", service.error().message().c_str());
         return false;
     }
+    // The pools grow to the most calls at a time, which depends on how the threads interleave.
+    Chains crowd(*service, 128);
+    crowd.run(1000);
     bool clean = true;
     for (const int in_flight : {1, 32}) {
         Chains chains(*service, in_flight);

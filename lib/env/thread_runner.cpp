@@ -82,7 +82,9 @@ void ThreadRunner::run_in_loop(Task& task) {
         caller_ = std::this_thread::get_id();
         inbox_.push(task);
     };
-    if (loan_ == Loan::offered && !CallerGuard::diverts_signals() && borrow(send)) return;
+    // has_room() allocates once for each thread, so its first call asks, whoever has the loop.
+    const bool can = !on_callback_thread() && CallerGuard::has_room() && loan_ == Loan::offered;
+    if (can && !CallerGuard::diverts_signals() && borrow(send)) return;
     LoopRunner::run_in_loop(task);
 }
 
