@@ -82,6 +82,8 @@ enum class NodeStep : std::uint8_t {
     write_mark,  ///< Record that it has.
     announce,    ///< Refuse new readers, because a writer waits.
     swap,        ///< Replace the token of a held lock.
+    line,        ///< Enter, leave or look for the line of clients that wait for a lock.
+    survey,      ///< Report how many clients wait, and which slots of a semaphore are taken.
     heal [[deprecated("use repair")]] = repair,
     // A node that knows this name keeps no run records, so it never gets this step.
     transfer [[deprecated("no node is asked for it")]] = write_mark,

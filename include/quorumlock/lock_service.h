@@ -200,7 +200,8 @@ class LockService {
     ~LockService();
 
     /// Acquires the lock on `resource` (1 .. 4096 bytes). While somebody else holds it, waits for
-    /// up to `options.wait`. If `stop` is stopped, the acquire is cancelled and undone.
+    /// up to `options.wait`, in the order of the calls. If `stop` is stopped, the acquire is
+    /// cancelled and undone.
     ///
     /// Errors: `contended`, `no_quorum`, `timed_out`, `expired`, `rejected_by_server`, `cancelled`,
     /// `closed`, `unsupported`, `invalid_argument`.
@@ -219,11 +220,17 @@ class LockService {
     /// if you lower it, more clients may hold a place until the last one with the old number has
     /// ended.
     ///
-    /// Its steps run on the callback thread, so a callback that blocks delays it. Errors as
-    /// acquire(). To cancel it, use `stop`.
+    /// Errors as acquire(). To cancel it, use `stop`.
     [[nodiscard]] Operation<Lock> acquire_slot(std::string_view name, int slots,
                                                AcquireOptions options = {},
                                                std::stop_token stop = {});
+    /// Acquires `permits` slots (1 .. `slots`) of a semaphore, all or none, sorted by their
+    /// numbers. You hold none of them while you wait, and later callers cannot take the slots that
+    /// you wait for. Each takes one round trip. Errors as acquire().
+    [[nodiscard]] Operation<std::vector<Lock>> acquire_slots(std::string_view name, int slots,
+                                                             int permits,
+                                                             AcquireOptions options = {},
+                                                             std::stop_token stop = {});
     /// Acquires several locks, all or none. They are in the order of `names` (1 .. 100, each one
     /// once). Callers that name them in another order do not block each other for ever. The locks
     /// are always renewed. Each has a fencing token of its own, and can be lost by itself.

@@ -20,6 +20,7 @@
 #include <quorumlock/cause.h>
 #include <quorumlock/detail/warnings.h>
 #include <quorumlock/error.h>
+#include <quorumlock/node_line.h>
 #include <quorumlock/server_identity.h>
 #include <quorumlock/time.h>
 #include <quorumlock/token.h>
@@ -69,6 +70,7 @@ struct Answer {
     bool subscribed = false;
     Instant until{};  ///< read_mark, `refused`: Mark::until.
     [[deprecated("use subscribed")]] bool armed = false;
+    LineAnswer line{};
 
     bool reports_change() const noexcept { return subscribed || armed; }
 };
@@ -95,7 +97,7 @@ struct Ask {
     const Token* token = nullptr;
     /// acquire, extend, repair: the expiry. release: the ttl that the key was set with. announce: a
     /// writer waits, so the node refuses new readers for this time. 0: it no longer waits, and the
-    /// refusals end within 100 ms, unless another writer announces itself.
+    /// refusals end, at the latest after 100 ms, unless another writer announces itself.
     Nanos ttl{0};
     /// acquire: a refusal should report the holder's remaining ms, even if that costs a command.
     bool want_remaining = false;
@@ -122,6 +124,11 @@ struct Ask {
     /// answers without changing anything. A reader's token is replaced only by a reader's.
     /// If a reader's replaces a writer's, `fence` applies as in an acquire.
     Token former{};
+    LineAsk line{};
+    /// survey: the locks whose names are `resource` and a number below this. `note` names their
+    /// line. The answer is `granted`: `text` has a '1' for each lock that is taken and a '0' for
+    /// each other, `value` counts the line's members, and `line.ahead` is the permits of the first.
+    int slots = 0;
     [[deprecated("no step has it")]] static constexpr const Token* from = nullptr;
     [[deprecated("no step has it")]] static constexpr Nanos from_ttl{0};
 };
@@ -162,6 +169,8 @@ struct Abilities {
     [[deprecated("it has no effect")]] bool transfer = false;
     /// It can replace the token of a held lock (Step::swap), which adopt() uses.
     bool swap = false;
+    bool line = false;    ///< It keeps waiting clients in order (Step::line).
+    bool survey = false;  ///< It reports the free slots of a semaphore (Step::survey).
 
     bool repairs() const noexcept { return repair || heal; }
 };

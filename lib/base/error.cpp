@@ -77,7 +77,7 @@ const char* node_vote_name(NodeVote vote) noexcept {
 
 const char* node_step_name(NodeStep step) noexcept {
     return enum_name(step, {"acquire", "raise", "extend", "heal", "release", "inspect", "read_mark",
-                            "write_mark", "announce", "swap"});
+                            "write_mark", "announce", "swap", "line", "survey"});
 }
 
 struct Error::Detail {

@@ -102,19 +102,29 @@ NodeVote MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
             return NodeVote::granted;
         case Step::announce:
             return announce(ask, its);
+        case Step::line:  // It has one client.
+            return NodeVote::failed;
+        case Step::survey:
+            return survey(ask, result.mark);
         case Step::swap:
             return held ? swap_token(ask, its, result.answer) : NodeVote::absent;
     }
     return held ? blocked(its.end) : NodeVote::absent;
 }
 
-/// When a writer gives up, others get time to announce themselves.
+NodeVote MemoryNode::survey(const Ask& ask, std::string& taken) const {
+    std::string name;
+    for (int slot = 0; slot < ask.slots; ++slot) {
+        const auto found = resources_.find(name.assign(ask.resource).append(std::to_string(slot)));
+        taken += found != resources_.end() && found->second.end > env_.event_now() ? '1' : '0';
+    }
+    return NodeVote::granted;
+}
+
 NodeVote MemoryNode::announce(const Ask& ask, Resource& its) {
     const Instant now = env_.event_now();
     const bool by_readers = its.end > now && its.holder == kReaders;
-    if (ask.ttl > Nanos{0} && by_readers) its.writer_end = now + ask.ttl;
-    if (ask.ttl == Nanos{0} && its.writer_end > now)
-        its.writer_end = now + std::chrono::milliseconds(100);
+    if (ask.ttl == Nanos{0} || by_readers) its.writer_end = now + ask.ttl;
     return NodeVote::granted;
 }
 
@@ -184,8 +194,7 @@ void MemoryNode::deliver() {
     const auto count = pending_.size();
     for (std::size_t i = 0; i < count; ++i) {
         auto [to, tag, answer, holder, mark] = std::move(pending_[i]);
-        if (answer.vote == NodeVote::refused)
-            answer.text = holder == Token{} ? mark : holder.view();
+        answer.text = holder == Token{} ? mark : holder.view();
         if (answer.vote == NodeVote::failed) answer.cause = &cause_;
         if (to != nullptr) to->on_answer(tag, answer);
     }

@@ -24,7 +24,12 @@ class MemoryNode : public Node {
     bool ready() const noexcept override { return state_ == State::open; }
     bool settled() const noexcept override { return settled_; }
     Abilities abilities() const noexcept override {
-        return {.fence = true, .repair = true, .marks = true, .shared = true, .swap = true};
+        return {.fence = true,
+                .repair = true,
+                .marks = true,
+                .shared = true,
+                .swap = true,
+                .survey = true};
     }
     Ticket ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) override;
     void give_up(Ticket ticket, bool unresponsive) override;
@@ -62,6 +67,7 @@ class MemoryNode : public Node {
     NodeVote set_lease(const Ask& ask, Resource& its);
     NodeVote swap_token(const Ask& ask, Resource& its, Answer& answer);
     NodeVote announce(const Ask& ask, Resource& its);
+    NodeVote survey(const Ask& ask, std::string& taken) const;
     void sweep(Resources::iterator at);
     void deliver();
 

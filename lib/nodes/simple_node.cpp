@@ -37,6 +37,8 @@ bool simple_node_can(Step step, const Abilities& its) {
         case Step::read_mark:
         case Step::write_mark:
         case Step::announce:
+        case Step::line:
+        case Step::survey:
             break;
     }
     return false;

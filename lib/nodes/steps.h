@@ -24,9 +24,11 @@ constexpr StepTraits traits_of(Step step) noexcept {
             return {.votes = true};
         case Step::inspect:
         case Step::read_mark:
+        case Step::survey:
             return {.reads = true};
         case Step::write_mark:
         case Step::announce:
+        case Step::line:
             break;
     }
     return {};

@@ -39,16 +39,6 @@ constexpr Nanos kBlind = seconds(10);
 /// be left over from a client that is gone (rule W4).
 constexpr Nanos kDoubt = milliseconds(100);
 
-/// The pause after a notification is at most round time * kScale / (kScale + in_vain_): rule W2.
-constexpr int kScale = 48;
-/// The most grants in a row for one process, and how long it may go on after them while no other
-/// process wants the lock. Rule W5.
-constexpr std::size_t kLongestTurn = 16;
-constexpr Nanos kFirstAlone = milliseconds(1);
-constexpr Nanos kLongestAlone = milliseconds(50);
-/// in_vain_ after a turn. It is negative, so that the process pauses up to six times as long.
-constexpr int kAfterTurn = -40;
-
 /// Between half of `most` and `most`.
 Nanos random_pause(Nanos most, std::uint64_t random) {
     const auto half = static_cast<std::uint64_t>(most.count()) / 2;
@@ -81,8 +71,7 @@ void Waiting::on_failed(const Outcome& outcome, Instant now, std::uint64_t rando
         when_ = now;
         return;
     }
-    if (std::exchange(woken_, false)) ++in_vain_;
-    if (outcome.refused) fence_ = 0;
+    woken_ = false;
     // Undos cause notifications too. After a round without a quorum, these must not wake everybody.
     backs_off_ = !outcome.refused;
     if (outcome.no_quorum) retry_.no_quorum();
@@ -124,29 +113,19 @@ void Waiting::follow(Instant now, std::uint64_t random) {
         return;
     }
     woken_ = true;
-    when_ = std::min(when_, now + random_pause(round_time_ * kScale / (kScale + in_vain_), random));
+    when_ = std::min(when_, now);
 }
 
-void Waiting::on_held_here(std::int64_t fence) {
-    fence_ = fence;
+void Waiting::on_held_here() {
     asking_ = false;
     held_here_ = true;
     woken_ = false;
     notified_.clear();
-    in_vain_ = kAfterTurn;
     when_ = Instant::max();
 }
 
-int Waiting::begin_turn(std::size_t waiters, std::int64_t fence, Instant now) {
-    const bool alone = fence_ > 0 && fence == fence_ + 1;
-    alone_for_ = alone ? std::clamp(alone_for_ * 2, kFirstAlone, kLongestAlone) : Nanos{0};
-    turn_until_ = now + alone_for_;
-    return static_cast<int>(std::clamp<std::size_t>(waiters, 2, kLongestTurn));
-}
-
-void Waiting::on_free(NodeSet busy, Instant now, std::uint64_t random) {
+void Waiting::on_free(NodeSet busy, Instant at, std::uint64_t random) {
     held_here_ = false;
-    in_vain_ = kAfterTurn;  // Not set yet if this queue has formed since the acquire.
     backs_off_ = false;
     if (asking_) {
         notified_ = NodeSet::first(nodes_);
@@ -154,11 +133,11 @@ void Waiting::on_free(NodeSet busy, Instant now, std::uint64_t random) {
     }
     busy_ = busy;
     first_ = -1;
-    follow(now, random);
+    follow(at, random);
 }
 
-void Waiting::on_abandoned(Instant now) {
-    asking_ = false;
+void Waiting::start_over(Instant now) {
+    asking_ = held_here_ = woken_ = false;
     when_ = now;
 }
 

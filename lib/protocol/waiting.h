@@ -1,7 +1,8 @@
-// Decides when the first waiter of a queue asks the nodes, and which. Rules A9, W1, W2, W4.
+// Decides when the first waiter of a queue asks the nodes, and which. Rules A9, W1 and W4 to W6.
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -51,6 +52,25 @@ class AskWindow {
     std::size_t asking_ = 0;
 };
 
+/// Bounds the time for which a process passes a lock among its own waiters without a gap. Clients
+/// outside the line get it only in a gap. Rule W5.
+class HandOffs {
+  public:
+    static constexpr Nanos kLongest = std::chrono::milliseconds(100);
+    static constexpr int kRoundsOfGap = 4;
+
+    /// Returns false if it is time for a gap.
+    bool next(Instant now) noexcept {
+        if (until_ == Instant::max()) until_ = now + kLongest;
+        if (now < until_) return true;
+        until_ = Instant::max();
+        return false;
+    }
+
+  private:
+    Instant until_ = Instant::max();
+};
+
 class Waiting {
   public:
     /// Why an attempt failed. If it ended at the first node, this is that node's answer.
@@ -66,28 +86,19 @@ class Waiting {
     /// Nobody has asked yet: the first attempt starts at once and asks all nodes.
     void begin(int nodes, Nanos retry_delay, Nanos retry_delay_max);
 
-    /// How long an attempt has recently taken until it was decided.
-    void set_round_time(Nanos takes) { round_time_ = takes; }
-
     /// `first`: the node that is asked before the others; less than 0: all are asked at once.
     void on_asked(int first);
     /// The attempt failed. `random`: 64 uniform bits, here and below.
     void on_failed(const Outcome& outcome, Instant now, std::uint64_t random);
     /// These nodes sent a notification: the key has changed there.
     void on_notified(NodeSet nodes, Instant now, std::uint64_t random);
-    /// This process now holds the lock. `fence`: its fencing number, or 0 if it has none.
-    void on_held_here(std::int64_t fence);
-    /// Begins a turn of this process. Call it before on_held_here(). Returns how many grants in a
-    /// row the process may have: as many as it has `waiters`, at least 2 and at most 16. While no
-    /// other process takes the lock between two turns, each turn may last twice as long as the one
-    /// before.
-    int begin_turn(std::size_t waiters, std::int64_t fence, Instant now);
-    bool turn_lasts(Instant now) const noexcept { return now < turn_until_; }
-    /// This process no longer has the lock, and its turn is over. `busy`: the nodes that did not
+    /// This process now holds the lock.
+    void on_held_here();
+    /// This process no longer has the lock, and asks at this time. `busy`: the nodes that did not
     /// grant it the lock.
-    void on_free(NodeSet busy, Instant now, std::uint64_t random);
-    /// The first waiter left while it was asking: the next one asks at once.
-    void on_abandoned(Instant now);
+    void on_free(NodeSet busy, Instant at, std::uint64_t random);
+    /// What is known is outdated, and no attempt is open: all nodes are asked at once.
+    void start_over(Instant now);
 
     /// When to ask again. max(): not before the next event. Always max() during an attempt.
     Instant when() const noexcept { return asking_ ? Instant::max() : when_; }
@@ -104,7 +115,6 @@ class Waiting {
     void follow(Instant now, std::uint64_t random);
 
     int nodes_ = 0;
-    Nanos round_time_{0};
     Retry retry_;
     Instant when_ = Instant::max();
     NodeSet busy_;      ///< Nodes that did not grant the lock and have sent no notification since.
@@ -114,11 +124,7 @@ class Waiting {
     bool held_here_ = false;
     /// The last attempt was not decided, so notifications are ignored (rule W1).
     bool backs_off_ = false;
-    bool woken_ = false;      ///< The current or the next attempt follows a notification.
-    std::int64_t fence_ = 0;  ///< Of our last grant. 0: another process has had the lock since.
-    Nanos alone_for_{0};      ///< How long a turn lasts at least.
-    Instant turn_until_{};
-    int in_vain_ = 0;  ///< Notifications after which another process was faster, since our turn.
+    bool woken_ = false;  ///< The current or the next attempt follows a notification.
 };
 
 }  // namespace quorumlock::protocol

@@ -33,7 +33,7 @@ class Campaign : public std::enable_shared_from_this<Campaign> {
     void ask(Nanos wait) {
         options_.wait = wait;
         asked_ = service_.now();
-        service_.acquire(name_, options_, cancellation_.token(), Purpose::election)
+        service_.acquire(name_, options_, cancellation_.token(), {Purpose::election})
             .then([self = shared_from_this()](Result<Lock> lock) {
                 if (!lock && !self->is_final(lock.error())) return self->ask(limits::kMaxWait);
                 self->answer_.complete(std::move(lock));

@@ -25,14 +25,14 @@ Unawaited acquire_for_parallel_run(const Invocation& call, Nanos wait, std::stop
     auto acquiring =
         service.acquire(key_lock_name(call.job, key_hash(call.options.key)),
                         {.ttl = ttl, .wait = wait, .renew = Renewal(renew.every), .fence = false},
-                        stop, Purpose::job);
+                        stop, {Purpose::job});
     Result<Lock> key = co_await acquiring;
     if (!key) co_return answer.complete(std::move(key).error());
     (void)key->lost();  // Silences the warning of an unwatched loss: the caller starts again.
 
     acquiring = service.acquire(call.job,
                                 call.acquire_options(std::max(deadline - service.now(), Nanos{0})),
-                                stop, Purpose::job);
+                                stop, {Purpose::job});
     Result<Lock> share = co_await acquiring;
     if (!share) co_return answer.complete(std::move(share).error());
     JobLocks locks{*std::move(share), std::make_shared<Lock>(*std::move(key))};
@@ -42,7 +42,7 @@ Unawaited acquire_for_parallel_run(const Invocation& call, Nanos wait, std::stop
                                 {.ttl = std::min(ttl, 2 * kLongestNumbering),
                                  .wait = std::min(ttl / 4, kLongestNumbering),
                                  .fence = false},
-                                stop, Purpose::job);
+                                stop, {Purpose::job});
     Result<Lock> numbering = co_await acquiring;
     if (numbering) locks.numbering = *std::move(numbering);
     (void)locks.numbering.lost();  // Likewise: its loss does no harm.
@@ -55,7 +55,7 @@ Operation<JobLocks> acquire_job_locks(const Invocation& call, Nanos wait,
                                       const std::stop_token& stop) {
     if (!call.options.parallel) {
         return and_then<JobLocks>(
-            call.service.acquire(call.job, call.acquire_options(wait), stop, Purpose::job),
+            call.service.acquire(call.job, call.acquire_options(wait), stop, {Purpose::job}),
             [](Result<Lock> lock) -> Result<JobLocks> {
                 if (!lock) return std::move(lock).error();
                 return JobLocks{*std::move(lock)};

@@ -6,11 +6,19 @@
 
 namespace quorumlock::detail {
 
-/// "{orders}:3". With a hash tag, so that a cluster keeps all of them on one server.
-inline std::string slot_name(std::string_view name, int slot) {
+inline constexpr int kMaxSlots = 1000;
+
+/// "{orders}:". With a hash tag, so that a cluster keeps all slots on one server.
+inline void append_slot_stem(std::string& to, std::string_view name) {
     const bool tagged = name.find('{') != name.npos;
-    return (tagged ? std::string(name) : "{" + std::string(name) + "}") + ":" +
-           std::to_string(slot);
+    to.append(tagged ? "" : "{").append(name).append(tagged ? ":" : "}:");
+}
+
+/// "{orders}:3"
+inline std::string slot_name(std::string_view name, int slot) {
+    std::string text;
+    append_slot_stem(text, name);
+    return text += std::to_string(slot);
 }
 
 }  // namespace quorumlock::detail

@@ -233,6 +233,9 @@ Answer ScriptedNode::apply(const Asked& asked) {
             return {.vote = NodeVote::granted};
         case Step::swap:
             return swap_token(asked);
+        case Step::line:
+        case Step::survey:
+            return {.vote = NodeVote::failed};
         case Step::announce:
             return {.vote = NodeVote::granted};
         case Step::inspect:

@@ -47,7 +47,13 @@ class ClusterNode final : public Node,
     bool ready() const noexcept override;
     bool settled() const noexcept override;
     Abilities abilities() const noexcept override {
-        return {.fence = true, .repair = true, .marks = true, .shared = true, .swap = true};
+        return {.fence = true,
+                .repair = true,
+                .marks = true,
+                .shared = true,
+                .swap = true,
+                .line = true,
+                .survey = true};
     }
     void prepare_wake() override;
     bool can_wake() const noexcept override;

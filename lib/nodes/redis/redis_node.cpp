@@ -317,6 +317,8 @@ std::optional<Unasked> RedisNode::why_not(const Ask& ask) const noexcept {
     // Rule P2: like an undo, it follows the swap that it reverts.
     const bool reverts = ask.step == Step::swap && ask.restores;
     if (silence_.unresponsive() && !reverts) return Unasked::unresponsive;  // Rule N8
+    // Like an undo, it follows a request that had room.
+    if (ask.line.action == LineAsk::Action::leave) return std::nullopt;
     if (pipeline_.size() >= options_.max_backlog) return Unasked::backlog;  // Rule N7
     return std::nullopt;
 }

@@ -47,7 +47,13 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     }
     bool settled() const noexcept override { return settled_; }
     Abilities abilities() const noexcept override {
-        return {.fence = true, .repair = true, .marks = true, .shared = true, .swap = true};
+        return {.fence = true,
+                .repair = true,
+                .marks = true,
+                .shared = true,
+                .swap = true,
+                .line = true,
+                .survey = true};
     }
     std::uint64_t identity() const noexcept override { return connector_.identity(); }
     void prepare_wake() override;
@@ -136,6 +142,8 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void on_reply_to(requests::FindDeletion, const resp::Value& reply);
     void on_reply_to(requests::Caching, const resp::Value& reply) { on_subscription_reply(reply); }
     void on_reply_to(requests::Tracking, const resp::Value& reply) { on_subscription_reply(reply); }
+    /// The script that follows meets the same errors.
+    void on_reply_to(requests::TrackBell, const resp::Value& /*reply*/) { finish({}); }
     void on_reading(const requests::Reading& reading, const resp::Value& reply);
     void on_error_reply(std::string_view text);
     void on_bad_reply();

@@ -24,6 +24,9 @@ extern const std::string_view kSharedScript, kSharedSha;
 extern const std::string_view kDowngradeScript;
 extern const std::string_view kAnnounceScript;
 
+extern const std::string_view kLineScript, kLineSha;
+extern const std::string_view kSurveyScript;
+
 extern const std::string_view kMarkScript;
 extern const std::string_view kReadMarkScript;
 

@@ -26,8 +26,12 @@ Outstanding& RedisSender::ask(const Ask& ask, bool alone) {
     const bool subscribes = ask.wake && wakeups_.tracking();
     // In the same write, so it costs no round trip. A plain acquire leaves that to its fallback.
     if (subscribes && std::holds_alternative<requests::ScriptAcquire>(request)) write_caching();
-    if (subscribes && ask.token->shared()) wakeups_.expect();  // A reader has two more keys.
-    if (!ask.note.empty()) writes_notes_ = true;
+    if (subscribes && ask.step == Step::line) {
+        track_bell(ask);
+    } else if (subscribes && ask.token->shared()) {
+        wakeups_.expect();  // A reader has two more keys.
+    }
+    if (!ask.note.empty() && traits_of(ask.step).sets_key) writes_notes_ = true;
     ++commands_sent_;
     Outstanding& entry = push(ask.step, request);
     entry.resource.assign(ask.resource);
@@ -66,6 +70,12 @@ requests::Any RedisSender::choose(const Ask& ask) {
             return requests::WriteMark{ask.mark};
         case Step::announce:
             return requests::Announce{};
+        case Step::line:
+            if (ask.line.action == LineAsk::Action::peek) return requests::PeekAtLine{};
+            // The handshake does not load this script, so its text is sent once.
+            return requests::MoveInLine{!std::exchange(lines_up_, true), ask.wake, ask.line};
+        case Step::survey:
+            return requests::SurveySlots{ask.slots};
         case Step::inspect:
             break;
     }
@@ -127,9 +137,11 @@ bool RedisSender::fall_back() {
             if (later.has_token() && later.token == front.token) return false;
         }
     }
-    if (front.subscription != 0) write_caching();  // NOSCRIPT has used up the subscription.
+    // NOSCRIPT has used up the subscription.
+    const bool subscribes = front.subscription != 0 && front.step == Step::acquire;
+    if (subscribes) write_caching();
     Outstanding& entry = pipeline_.requeue();
-    if (entry.subscription != 0) entry.subscription = wakeups_.subscription();
+    if (subscribes) entry.subscription = wakeups_.subscription();
     entry.request = *fallback;
     entry.heard = session().heard();
     ++commands_sent_;
@@ -181,6 +193,12 @@ void RedisSender::write_caching() {
     wakeups_.expect();
 }
 
+void RedisSender::track_bell(const Ask& ask) {
+    if (ask.line.action == LineAsk::Action::leave) return;
+    write_caching();
+    keep_house(requests::TrackBell{ask.resource, ask.note});
+}
+
 Outstanding& RedisSender::keep_house(const requests::Any& request) {
     Outstanding& entry = push(std::nullopt, request);
     encode(entry);
@@ -225,7 +243,7 @@ void RedisSender::write(std::string_view bytes) {
 /// Sends the commands that have waited for this connection, except those that nobody waits for any
 /// more. None of them was sent before.
 void RedisSender::on_ready() {
-    shares_ = false;
+    shares_ = lines_up_ = false;
     written_ = session().accepted();
     const std::string bytes = std::exchange(waiting_, {});
     std::size_t from = 0;

@@ -77,6 +77,7 @@ class RedisSender {
     void write(std::string_view bytes);
     bool by_text() const noexcept { return !connector_.server().loads_scripts; }
     void write_caching();
+    void track_bell(const Ask& ask);
     void ask_history();
     RedisSession& session() noexcept { return connector_.session(); }
 
@@ -93,7 +94,8 @@ class RedisSender {
     std::string waiting_;        ///< The commands that wait for the next connection.
     std::uint64_t commands_sent_ = 0;
     Instant asked_at_{};
-    bool shares_ = false;  ///< The text of a reader's ACQUIRE was sent on this connection.
+    bool shares_ = false;    ///< The text of a reader's ACQUIRE was sent on this connection.
+    bool lines_up_ = false;  ///< Likewise for the line's script.
     protocol::NameGuess names_;
     bool writes_notes_ = false;
     bool asked_for_import_ = false;     ///< The last command was ASKING.

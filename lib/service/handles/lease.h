@@ -28,6 +28,7 @@ namespace quorumlock::detail {
 
 class OperationState;
 class Round;
+class Semaphore;
 class ServiceState;
 
 /// The state of a lock. Handles read it without entering the loop. Rule T4.
@@ -100,7 +101,7 @@ class Lease : public ListHook<Lease> {
         operation = nullptr;
         next_extension = nullptr;
         users = 0;
-        turn_left = 0;
+        semaphore = nullptr;
         keeps_others_waiting = false;
         release_queued = false;
         stays = false;
@@ -165,9 +166,8 @@ class Lease : public ListHook<Lease> {
     std::unique_ptr<LossNotice> loss_notice;   ///< guarded by ServiceState::lost_mutex_
     OperationState* operation = nullptr;       ///< waits for the current round; may be null
     OperationState* next_extension = nullptr;  ///< extensions waiting for the current one
+    Semaphore* semaphore = nullptr;            ///< set while it is held as a slot
     int users = 0;  ///< the handle, operations and queued tasks; recycled when it is 0
-    /// Rule W5: how many grants in a row this process still has, including this one.
-    std::int8_t turn_left = 0;
     /// Held, and local waiters are not yet notified of its end.
     bool keeps_others_waiting = false;
     bool may_downgrade = false;   ///< Set at its grant: it is not a slot, a job's or a leader's.

@@ -19,6 +19,7 @@
 #include "lib/service/handles/service_state.h"
 #include "lib/service/loop/servers/servers.h"
 #include "lib/service/new_password.h"
+#include "lib/service/slot_name.h"
 
 namespace quorumlock {
 
@@ -243,14 +244,16 @@ std::shared_ptr<ServiceState> LockService::state() const noexcept {
 
 Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
                                       std::string_view resource, const AcquireOptions& options,
-                                      const std::stop_token& stop, bool advises_wait,
-                                      Purpose purpose) {
+                                      const std::stop_token& stop, const AcquireManner& manner) {
     const auto fill = [&](OperationState& call, const Settings& settings) {
+        if (manner.slots > 0) {  // Only the names of its slots have to be valid.
+            call.refused = check_resource(slot_name(resource, 0), settings);
+            call.resource.assign(settings.options.prefix, resource);
+        }
         call.refuse(check_acquire(options, settings));
         static_cast<AcquireOptions&>(call) = options;
         call.wait = bounded_wait(options.wait);
-        call.advises_wait = advises_wait;
-        call.purpose = purpose;
+        static_cast<AcquireManner&>(call) = manner;
         call.renew = bounded_renewal(options.renew);
         call.fence = options.fence && settings.abilities.fence;
         // Check this before the start. After it, the nodes may have granted the lock already.
@@ -263,7 +266,8 @@ Operation<Lock> detail::start_acquire(std::shared_ptr<ServiceState> service,
 
 Operation<Lock> LockService::acquire(std::string_view resource, AcquireOptions options,
                                      std::stop_token stop) {
-    return detail::start_acquire(state(), resource, options, stop, options.wait == Nanos{0});
+    return detail::start_acquire(state(), resource, options, stop,
+                                 {.advises_wait = options.wait == Nanos{0}});
 }
 
 Operation<Lock> LockService::try_acquire(std::string_view resource, AcquireOptions options,

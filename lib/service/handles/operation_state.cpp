@@ -70,8 +70,7 @@ void OperationState::clear() {
     login.reset();
     renew = Renewal{};
     wait = Nanos{0};
-    advises_wait = false;
-    purpose = Purpose::lock;
+    static_cast<AcquireManner&>(*this) = {};
     lease = nullptr;
     next_extension = nullptr;
     observed = nullptr;

@@ -18,8 +18,8 @@
 #include "lib/env/env.h"
 #include "lib/env/runner.h"
 #include "lib/protocol/split.h"
-#include "lib/service/loop/acquiring/wait_queues.h"
-#include "lib/service/purpose.h"
+#include "lib/service/acquire_manner.h"
+#include "lib/service/handles/waiter.h"
 
 namespace quorumlock::detail {
 
@@ -66,7 +66,9 @@ enum class Verb : std::uint8_t {
     custom,  ///< completed by code above the service, not by the loop
 };
 
-class OperationState final : public ListHook<OperationState>, public AcquireOptions {
+class OperationState final : public ListHook<OperationState>,
+                             public AcquireOptions,
+                             public AcquireManner {
   public:
     /// `service`: null if it belongs to none.
     explicit OperationState(OperationHome* service);
@@ -130,10 +132,8 @@ class OperationState final : public ListHook<OperationState>, public AcquireOpti
     void ask_to_cancel();
 
     // ---- the arguments: written before the start, then used only by the loop ----
-    // The inherited AcquireOptions are among them. Other verbs use their `ttl` and `wait`.
+    // The inherited options and manner are among them. Other verbs use `ttl` and `wait`.
     Verb verb = Verb::acquire;
-    Purpose purpose = Purpose::lock;
-    bool advises_wait = false;  ///< acquire: the user could have set `wait`, and has not.
     SmallBytes resource;
     Token token;
     HandedLock* handed = nullptr;            ///< For Verb::adopt.
@@ -157,6 +157,7 @@ class OperationState final : public ListHook<OperationState>, public AcquireOpti
     /// Has the resource's name, if the operation itself has none.
     const Lease* observed = nullptr;
     Waiter waiter{*this};
+    SlotSearch search;
     std::unique_ptr<protocol::Settlement> settlement;  ///< Set after split votes (rule V2).
     /// A try-acquire waits for new connections until then (rule A10).
     Instant reconnected_by{};

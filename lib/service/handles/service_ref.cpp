@@ -45,8 +45,9 @@ std::optional<Error> ServiceRef::check_marks() const {
 std::optional<Error> ServiceRef::check_detach(const Lock& lock) { return Core::check_detach(lock); }
 
 Operation<Lock> ServiceRef::acquire(std::string_view resource, const AcquireOptions& options,
-                                    const std::stop_token& stop, Purpose purpose) const {
-    return start_acquire(state_, resource, options, stop, false, purpose);
+                                    const std::stop_token& stop,
+                                    const AcquireManner& manner) const {
+    return start_acquire(state_, resource, options, stop, manner);
 }
 
 Operation<Lock> ServiceRef::adopt(HandedLock& handed, Nanos ttl, const Renewal& renew) const {

@@ -15,9 +15,9 @@
 #include <quorumlock/observer.h>
 #include <quorumlock/token.h>
 
+#include "lib/service/acquire_manner.h"
 #include "lib/service/handed_lock.h"
 #include "lib/service/marks.h"
-#include "lib/service/purpose.h"
 
 namespace quorumlock::detail {
 
@@ -61,7 +61,7 @@ class ServiceRef {
     static std::optional<Error> check_detach(const Lock& lock);
 
     Operation<Lock> acquire(std::string_view resource, const AcquireOptions& options,
-                            const std::stop_token& stop, Purpose purpose = Purpose::lock) const;
+                            const std::stop_token& stop, const AcquireManner& manner = {}) const;
     /// Call it for each of `handed.all`, with valid arguments. These must outlive all of the
     /// operations, which succeed or fail together.
     Operation<Lock> adopt(HandedLock& handed, Nanos ttl, const Renewal& renew) const;

@@ -14,6 +14,7 @@
 
 #include "lib/env/env.h"
 #include "lib/env/runner.h"
+#include "lib/service/acquire_manner.h"
 #include "lib/service/handles/node_loop.h"
 #include "lib/service/handles/operation_state.h"
 #include "lib/service/loop/core.h"
@@ -29,7 +30,7 @@ class ServiceState;
 /// Checks the arguments and starts an acquire on the loop, which waits for up to `options.wait`.
 Operation<Lock> start_acquire(std::shared_ptr<ServiceState> service, std::string_view resource,
                               const AcquireOptions& options, const std::stop_token& stop,
-                              bool advises_wait = false, Purpose purpose = Purpose::lock);
+                              const AcquireManner& manner = {});
 Operation<Inspection> start_inspect(std::shared_ptr<ServiceState> service,
                                     std::string_view resource);
 

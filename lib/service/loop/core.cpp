@@ -249,12 +249,16 @@ void Core::cancel(OperationState& operation) {
     acquirer_.cancel(operation, cancelled_error());
 }
 
-void Core::on_granted(OperationState& operation, Lease& lease) {
+Lock Core::hold(const OperationState& operation, Lease& lease) {
     lease.keep = context_.front().share();
     lease.is_term = operation.purpose == Purpose::election;
     lease.may_downgrade = operation.purpose == Purpose::lock;
     held_.begin(lease, operation.renew);
-    operations_.complete(operation, Result<Lock>(Lock(&lease)));
+    return Lock(&lease);
+}
+
+void Core::on_granted(OperationState& operation, Lease& lease) {
+    operations_.complete(operation, Result<Lock>(hold(operation, lease)));
     burst_.look_soon();
 }
 
@@ -276,6 +280,7 @@ void Core::start_close() {
         if (operation.verb != Verb::close) end_for_close(operation);
     });
     held_.close(out_of_memory_);  // Nobody has asked to close if memory ran out.
+    acquirer_.close();
     drain_->on_written(env_.now());
     consider_closed();
 }
@@ -327,7 +332,8 @@ void Core::consider_closed() {
     const bool minority =
         std::ssize(lines) <= context_.node_count() - protocol::quorum(context_.node_count());
     const Instant end = drain_->end(minority ? moment : Nanos::max());
-    if ((!lines.empty() || restarts_.is_sharing()) && env_.event_now() < end) {
+    if ((!lines.empty() || restarts_.is_sharing() || acquirer_.is_leaving()) &&
+        env_.event_now() < end) {
         env_.arm(phase_timer_, std::min(end, env_.event_now() + kDrainStep));
         return;
     }

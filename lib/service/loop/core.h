@@ -95,6 +95,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
 
     void dispatch(OperationState& operation) override;
     void on_granted(OperationState& operation, Lease& lease) override;
+    Lock hold(const OperationState& operation, Lease& lease) override;
     void list_nodes(OperationState& operation);
 
     void start_close();

@@ -127,6 +127,7 @@ void Commands::read_repair(Link& link, std::int64_t written, Attempt& attempt,
 void Commands::read_script(SimServer& server, Link& link, std::int64_t written,
                            const std::vector<std::string_view>& words) {
     if (words.size() < 5 || words[1] == nodes::kRecordScript) return;
+    if (words[3].starts_with(nodes::kWriterPrefix) || words[1] == nodes::kSurveyScript) return;
     const std::size_t token = words[2] == "2" ? 5 : 4;
     if (words[1] == nodes::kAcquireSha || words[1] == nodes::kAcquireScript) {
         // The server does not run a script that it does not know. The text may follow (rule N9).

@@ -6,6 +6,7 @@
 #include "tests/sim/main/crash.h"
 #include "tests/sim/main/story.h"
 #include "tests/sim/plan/schedule_plan.h"
+#include "tests/sim/simulation/crowd.h"
 #include "tests/sim/simulation/drill.h"
 #include "tests/sim/simulation/drill_returns.h"
 #include "tests/sim/simulation/relay.h"
@@ -52,6 +53,7 @@ void Runs::run(std::uint64_t seed) {
     if (SchedulePlan::belongs_to(seed) && !passes(run_schedule, seed, twice_)) ++violations_;
     if (has_return_drill(seed) && !passes(run_return_drill, seed, twice_)) ++violations_;
     if (has_relay(seed) && !passes(run_relay, seed, twice_)) ++violations_;
+    if (has_crowd(seed) && !passes(run_crowd, seed, twice_)) ++violations_;
     // One hash for all traces, in order. If two programs print the same hash, they did the same.
     hash_ = (hash_ ^ outcome.hash) * 0x100000001b3U;
     grants_ += static_cast<std::uint64_t>(outcome.grants);
@@ -97,6 +99,10 @@ int replay(std::uint64_t seed) {
     if (has_relay(seed) && !outcome.violation) {
         std::printf("--- the relay\n");
         outcome.violation = print_lines(run_relay(seed, true)).violation;
+    }
+    if (has_crowd(seed) && !outcome.violation) {
+        std::printf("--- the crowd\n");
+        outcome.violation = print_lines(run_crowd(seed, true)).violation;
     }
     std::printf("trace: %016llx\n", static_cast<Printed>(outcome.hash));
     std::printf("1 seeds, %d violations, %d grants, %.3f simulated hours, %d faults\n",

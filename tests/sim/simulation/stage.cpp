@@ -37,6 +37,16 @@ void Stage::run_until(Time end, const Verdict* verdict) {
     }
 }
 
+void Stage::on_command(SimServer& server, Link* link, std::int64_t /*written*/,
+                       const std::vector<std::string_view>& words) {
+    if (link == nullptr) return;
+    trace.note(world.now(), Mark::sent, static_cast<std::uint64_t>(server.index()), words[0], [&] {
+        std::string text = server.name() + " reads from " + link->process().name();
+        for (const auto word : words) text += " " + in_words(word);
+        return text;
+    });
+}
+
 void Stage::close() {
     for (Action& action : actions_) world.disarm(action);
     for (const auto& service : services) {

@@ -43,8 +43,8 @@ class Stage final : private ServerEvents {
         std::function<void()> action;
     };
 
-    void on_command(SimServer&, Link*, std::int64_t,
-                    const std::vector<std::string_view>&) override {}
+    void on_command(SimServer& server, Link* link, std::int64_t written,
+                    const std::vector<std::string_view>& words) override;
     void on_key_set(SimServer&, Link*, std::string_view, std::string_view, WallMicros) override {}
     void on_key_loaded(SimServer&, std::string_view, std::string_view) override {}
     void on_key_gone(SimServer&, Link*, std::string_view, std::string_view, Gone) override {}

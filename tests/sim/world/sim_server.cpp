@@ -34,6 +34,7 @@ bool is_ask(const std::vector<std::string_view>& words) {
     if (!words[0].starts_with("EVAL"))
         return words[0] == "SET" && words[1].find(nodes::kCounterPrefix) == words[1].npos;
     if (words[1] == nodes::kRecordScript || words[1] == nodes::kFindDeleteScript) return false;
+    if (words.size() > 4 && words[4] == "leave") return false;  // It is like an undo.
     const bool shared = words[1] == nodes::kSharedSha || words[1] == nodes::kSharedScript;
     return words.size() != (shared ? 6 : 5);
 }

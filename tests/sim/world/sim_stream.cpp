@@ -34,6 +34,7 @@ bool is_ask(std::string_view bytes) {
     if (!begins_round(bytes)) return false;
     std::string_view script = bytes;
     for (int line = 0; line < 4; ++line) script.remove_prefix(script.find('\n') + 1);
+    if (script.find("\r\nleave\r\n") != script.npos) return false;  // It is like an undo.
     if (script.starts_with(nodes::kRecordScript)) return false;
     if (script.starts_with(nodes::kFindDeleteScript)) return false;
     if (bytes.starts_with("*4\r\n$5\r\nDELEX") || bytes.starts_with("*3\r\n$7\r\nDELIFEQ"))

@@ -148,7 +148,7 @@ TEST(Quarantines, a_server_that_hides_its_age_means_that_this_is_not_a_first_sta
     RestartClient client;
     client.meet(0, "a", 5s), client.meet(1, "b", 5s);
     client.quarantines.on_handshake(2, {}, kNow);
-    EXPECT_FALSE(client.quarantines.decide_first_start(kNow)) << "it may be old";
+    EXPECT_FALSE(client.quarantines.decide_first_start(kNow + 1s)) << "it may be old";
     EXPECT_EQ(client.quarantines.quarantined(kNow), 2U);
 }
 

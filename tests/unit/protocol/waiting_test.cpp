@@ -10,9 +10,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr int kAll = -1;
-constexpr Nanos kRound = 1ms;
-/// The pause after a notification is random, between this and twice as much.
-constexpr Nanos kPause = kRound / 2;
 
 NodeSet nodes(std::initializer_list<int> all) {
     NodeSet set;
@@ -23,10 +20,7 @@ NodeSet nodes(std::initializer_list<int> all) {
 /// Three nodes. Times are relative to the start of the test.
 class waiting : public ::testing::Test {
   protected:
-    waiting() {
-        plan.begin(3, 20ms, 80ms);
-        plan.set_round_time(kRound);
-    }
+    waiting() { plan.begin(3, 20ms, 80ms); }
 
     static Instant at(Nanos time) { return Instant(1000s + time); }
     Nanos due() const { return plan.when() - at(0ms); }
@@ -103,10 +97,10 @@ TEST_F(waiting, wakes_when_a_quorum_may_be_free) {
     EXPECT_EQ(due(), 100ms) << "one free node is not enough, so it asks again later";
     EXPECT_TRUE(plan.candidates().empty());
     push({2}, 51ms);
-    EXPECT_EQ(due(), 51ms + kPause);
+    EXPECT_EQ(due(), 51ms);
     EXPECT_EQ(plan.candidates(), nodes({0, 2})) << "node 1 still has a key";
     push({1}, 52ms);
-    EXPECT_EQ(due(), 51ms + kPause) << "the first pause counts";
+    EXPECT_EQ(due(), 51ms);
     EXPECT_EQ(plan.candidates(), nodes({0, 1, 2}));
 }
 
@@ -115,7 +109,7 @@ TEST_F(waiting, a_node_that_granted_the_lock_needs_no_notification) {
     plan.on_failed({.refused = true, .subscribed = nodes({0, 1}), .granted = nodes({2})}, at(0ms),
                    0);
     push({0}, 50ms);
-    EXPECT_EQ(due(), 50ms + kPause);
+    EXPECT_EQ(due(), 50ms);
     EXPECT_EQ(plan.candidates(), nodes({0, 2}));
 }
 
@@ -123,7 +117,7 @@ TEST_F(waiting, a_notification_during_an_attempt_counts_once) {
     plan.on_asked(kAll);
     push({0, 1}, 1ms);
     plan.on_failed({.refused = true, .subscribed = nodes({0, 1, 2})}, at(2ms), 0);
-    EXPECT_EQ(due(), 2ms + kPause);
+    EXPECT_EQ(due(), 2ms);
     refuse(10ms, nodes({0, 1, 2}));
     EXPECT_EQ(due(), 10ms + 10s);
 }
@@ -147,8 +141,7 @@ TEST_F(waiting, after_the_first_node_refused_only_its_notification_wakes) {
     push({0, 2}, 56ms);
     EXPECT_EQ(due(), 105ms);
     push({1}, 57ms);
-    EXPECT_LT(due(), 57ms + kPause) << "less than after the first notification";
-    EXPECT_GT(due(), 57ms + kPause / 2);
+    EXPECT_EQ(due(), 57ms);
     EXPECT_EQ(plan.candidates(), nodes({0, 1, 2}));
 }
 
@@ -176,40 +169,12 @@ TEST_F(waiting, a_first_node_that_cannot_vote_yields_to_the_next_at_once) {
     EXPECT_TRUE(plan.candidates().empty()) << "all are asked";
 }
 
-// ---- rule W2: the pause ----
-
-TEST_F(waiting, the_pause_is_random_and_shrinks_with_each_notification_in_vain) {
-    refuse(0ms, nodes({0, 1, 2}));
-    push({0, 1, 2}, 0ms, static_cast<std::uint64_t>(Nanos(kPause).count()));
-    EXPECT_EQ(due(), kRound);
-    Nanos last = kRound;
-    for (int i = 0; i < 200; ++i) {
-        refuse_first(0, 0ms);
-        push({0}, 0ms);
-        EXPECT_LT(due(), last);
-        last = due();
-    }
-    EXPECT_LT(last, kPause / 5);
-}
-
-TEST_F(waiting, after_its_turn_the_process_pauses_longest_again) {
-    refuse(0ms, nodes({0, 1, 2}));
-    for (int i = 0; i < 10; ++i) {
-        push({0, 1, 2}, 0ms);
-        refuse_first(0, 0ms);
-    }
-    plan.on_held_here(0);
-    plan.on_free(NodeSet::only(1), at(2ms), 0);
-    EXPECT_EQ(due(), 2ms + 6 * kPause);
-    EXPECT_EQ(plan.candidates(), nodes({0, 2})) << "node 1 had not granted it";
-}
-
 // ---- while this process holds the lock ----
 
 TEST_F(waiting, asks_nothing_while_this_process_holds_the_lock) {
     refuse(0ms, nodes({0, 1, 2}));
     plan.on_asked(1);
-    plan.on_held_here(0);
+    plan.on_held_here();
     EXPECT_FALSE(plan.asking());
     push({0, 1, 2}, 2ms);
     EXPECT_EQ(plan.when(), Instant::max());
@@ -220,41 +185,19 @@ TEST_F(waiting, what_becomes_free_during_an_attempt_is_asked_for_again) {
     plan.on_free({}, at(1ms), 0);  // a lock that was acquired without waiting
     EXPECT_TRUE(plan.asking());
     plan.on_failed({.refused = true, .subscribed = nodes({0, 1, 2})}, at(2ms), 0);
-    EXPECT_EQ(due(), 2ms + 6 * kPause) << "the turn of this process is over";
+    EXPECT_EQ(due(), 2ms);
 }
 
-TEST_F(waiting, a_turn_lasts_longer_while_nobody_else_has_the_lock) {
-    std::int64_t fence = 40;
-    const auto turn = [&](Nanos since) {  // returns how long the turn lasts at least
-        plan.begin_turn(5, ++fence, at(since));
-        plan.on_held_here(fence);
-        plan.on_free({}, at(since), 0);
-        Nanos lasts = 0ms;
-        while (plan.turn_lasts(at(since + lasts))) lasts += 1ms;
-        return lasts;
-    };
-    EXPECT_EQ(turn(0ms), 0ms) << "nobody knows yet who else waits";
-    EXPECT_EQ(turn(1000ms), 1ms);
-    EXPECT_EQ(turn(2000ms), 2ms);
-    for (int i = 3; i < 10; ++i) turn(i * 1000ms);
-    EXPECT_EQ(turn(10s), 50ms);
-    ++fence;
-    EXPECT_EQ(turn(11s), 0ms) << "another process had it";
-    EXPECT_EQ(turn(12s), 1ms);
-    refuse(13s, nodes({0, 1, 2}));
-    EXPECT_EQ(turn(14s), 0ms) << "another process has it, which gives no numbers out";
-}
-
-TEST_F(waiting, a_turn_has_as_many_grants_as_waiters_within_bounds) {
-    EXPECT_EQ(plan.begin_turn(1, 0, at(0ms)), 2);
-    EXPECT_EQ(plan.begin_turn(5, 0, at(0ms)), 5);
-    EXPECT_EQ(plan.begin_turn(100, 0, at(0ms)), 16);
-    EXPECT_FALSE(plan.turn_lasts(at(0ms))) << "without fencing numbers nobody knows who else waits";
+TEST_F(waiting, after_its_own_release_it_asks_the_nodes_that_had_its_key_first) {
+    plan.on_held_here();
+    plan.on_free(NodeSet::only(1), at(2ms), 0);
+    EXPECT_EQ(due(), 2ms);
+    EXPECT_EQ(plan.candidates(), nodes({0, 2}));
 }
 
 TEST_F(waiting, when_the_first_waiter_leaves_the_next_one_asks_at_once) {
     plan.on_asked(kAll);
-    plan.on_abandoned(at(5ms));
+    plan.start_over(at(5ms));
     EXPECT_FALSE(plan.asking());
     EXPECT_EQ(due(), 5ms);
 }

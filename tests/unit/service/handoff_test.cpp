@@ -85,41 +85,18 @@ TEST_F(service_handoff, follows_the_order_of_the_queue) {
     }
 }
 
-TEST_F(service_handoff, goes_on_for_as_long_as_the_queue_was_and_for_16_grants_at_most) {
-    for (const auto& [waiters_then, grants] : {std::pair{1, 2}, {3, 3}, {16, 16}, {30, 16}}) {
-        begin(0);
-        EXPECT_TRUE(release());
-        waiters->hold_elsewhere(100ms);
-        waiters->wait_many(waiters_then);
-        waiters->world.env.advance(101ms);
-        take();
-        waiters->wait_many(3);  // they joined the queue later
-        int in_a_row = 1;
-        while (nodes_asked_after_release() == 3) {
-            ++in_a_row;
+TEST_F(service_handoff, leaves_a_gap_after_100_ms) {
+    begin(20);
+    for (int turn = 0; turn < 2; ++turn) {
+        int in_a_row = 0;
+        for (; in_a_row < 9 && nodes_asked_after_release() == 3; ++in_a_row) {
             take();
+            waiters->world.env.advance(19ms);
         }
-        EXPECT_EQ(in_a_row, grants) << "then one node is asked first, as by everybody";
-        lock.reset();
+        ASSERT_EQ(in_a_row, 5);
+        waiters->world.env.advance(15ms);
+        for (auto* one : waiters->world.nodes) one->wake();
         waiters->world.env.run();
-    }
-}
-
-TEST_F(service_handoff, without_a_queue_others_come_first_after_8_grants_in_a_row) {
-    begin(0);
-    for (int grant = 1; grant <= 9; ++grant) {
-        EXPECT_TRUE(release());
-        EXPECT_TRUE(waiters->world.try_acquire("another lock"));
-        for (auto* one : waiters->world.nodes) one->next = {Mode::hang};
-        waiters->forget_log();
-        waiters->wait();
-        waiters->world.env.run();
-        EXPECT_EQ(waiters->asked(), grant == 8 ? 1U : 3U) << grant;
-        for (int i = 0; i < 2; ++i) {
-            for (auto* one : waiters->world.nodes) one->wake();
-            for (auto* one : waiters->world.nodes) one->next.clear();
-            waiters->world.env.run();
-        }
         take();
     }
 }

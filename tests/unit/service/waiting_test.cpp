@@ -382,9 +382,9 @@ TEST(service_waiting, an_unresponsive_first_node_yields_sooner_where_rounds_are_
     waiters.world.scripted.forget("r");
     waiters.world.nodes[first]->mode = Mode::hang;
     waiters.notify_any();
-    waiters.world.env.advance(120ms);
-    EXPECT_EQ(waiters.done(), "") << "20 rounds, after the pause of a woken waiter";
-    waiters.world.env.advance(6ms);
+    waiters.world.env.advance(119ms);
+    EXPECT_EQ(waiters.done(), "") << "20 rounds";
+    waiters.world.env.advance(1ms);
     EXPECT_EQ(waiters.done(), "0");
 }
 

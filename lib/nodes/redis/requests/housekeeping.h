@@ -45,7 +45,13 @@ struct FindDeletion {
     void encode(Wire& wire) const { wire.command("EVAL", kFindDeleteScript, "0", resource); }
 };
 
-/// Subscribes the next acquire. Rule W1.
+/// Reads the absent key by which a line rings its member. Rule U3.
+struct TrackBell {
+    std::string_view line, member;  ///< Valid until it is encoded.
+    void encode(Wire& wire) const { wire.command("GET", wire.bell_of(line, member)); }
+};
+
+/// Subscribes to what the next command reads. Rule W1.
 struct Caching {
     static void encode(Wire& wire) { wire.command("CLIENT", "CACHING", "YES"); }
 };

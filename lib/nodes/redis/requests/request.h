@@ -11,6 +11,7 @@
 #include "lib/nodes/redis/requests/acquires.h"
 #include "lib/nodes/redis/requests/holds.h"
 #include "lib/nodes/redis/requests/housekeeping.h"
+#include "lib/nodes/redis/requests/lines.h"
 #include "lib/nodes/redis/requests/records.h"
 
 namespace quorumlock::nodes::requests {
@@ -20,9 +21,9 @@ concept ForStep = requires {
     T::kStep;
 };
 
-using Any =
-    std::variant<Ping, LogIn, Asking, History, UpdateRecord, FindDeletion, Caching, Tracking,
-                 SetAcquire, ScriptAcquire, PlainAcquire, Raise, RestoreCounter, Extend, Repair,
-                 Swap, Downgrade, Release, DeleteIfEqual, Inspect, ReadMark, WriteMark, Announce>;
+using Any = std::variant<Ping, LogIn, Asking, History, UpdateRecord, FindDeletion, Caching,
+                         Tracking, SetAcquire, ScriptAcquire, PlainAcquire, Raise, RestoreCounter,
+                         Extend, Repair, Swap, Downgrade, Release, DeleteIfEqual, Inspect, ReadMark,
+                         WriteMark, Announce, TrackBell, PeekAtLine, MoveInLine, SurveySlots>;
 
 }  // namespace quorumlock::nodes::requests

@@ -53,7 +53,7 @@ class Wire {
         command(by_text ? "EVAL" : "EVALSHA", by_text ? text : sha, words...);
     }
 
-    /// The result of these two is valid until the same method is called again.
+    /// The result of these three is valid until the same method is called again.
     std::string_view value_of(const Subject& subject) {
         value_ = subject.token.view();
         if (subject.token.shared()) value_ += " readers";
@@ -65,6 +65,9 @@ class Wire {
         append_counter_key(counter_, subject.resource.view());
         return counter_;
     }
+    std::string_view bell_of(std::string_view line, std::string_view member) {
+        return bell_.assign(line).append(":").append(member);
+    }
     std::string readers_of(const Subject& subject) const {
         return commands.prefix() + readers_key(subject.resource.view());
     }
@@ -73,7 +76,7 @@ class Wire {
     const ServerClock& clock;
 
   private:
-    std::string bytes_, room_, value_, counter_;
+    std::string bytes_, room_, value_, counter_, bell_;
     std::size_t first_size_ = 0;
 };
 

@@ -6,14 +6,13 @@
 --#include replies
 
 local lock, announcement, wait_ms = KEYS[1], KEYS[2], ARGV[1]
-local GRACE_MS = 100
 
 local value = redis.pcall('GET', lock)
 if failed(value) then return value end
 if wait_ms == '0' then
-    -- Other writers may still wait. So the announcement stays for a moment, and rewriting the
-    -- lock's key notifies them. They then announce themselves again.
-    if redis.call('PEXPIRE', announcement, GRACE_MS) == 1 and is_shared(value) then
+    -- Rewriting the lock's key notifies the readers, and other writers, which announce themselves
+    -- again.
+    if redis.call('DEL', announcement) == 1 and is_shared(value) then
         redis.call('SET', lock, value, 'KEEPTTL')
     end
 elseif is_shared(value) then

@@ -36,17 +36,37 @@ Acquirer::Acquirer(Context& context, Operations& operations, Leases& leases, Rou
       leases_(leases),
       rounds_(rounds),
       events_(events),
-      queues_(context, *this) {}
+      lines_(context, rounds),
+      queues_(context, lines_, *this),
+      semaphores_(lines_, rounds, *this) {}
 
 void Acquirer::start(OperationState& operation) {
-    if (operation.wait > Nanos{0}) {
+    if (operation.slots > 0) {
+        semaphores_.find_or_make(operation.resource.view(), operation.slots).join(operation);
+    } else if (operation.wait > Nanos{0}) {
         queues_.join(operation);
     } else {
-        begin_attempt(operation, -1, 0);
+        begin_attempt(operation, -1, false);
     }
 }
 
-void Acquirer::begin_attempt(OperationState& operation, int first, int turn_left) {
+void Acquirer::leave(OperationState& operation) {
+    if (Semaphore* const semaphore = operation.search.semaphore) semaphore->leave(operation);
+    queues_.leave(operation);
+}
+
+void Acquirer::on_change(int node, std::string_view resource) {
+    lines_.on_change(node, resource);
+    queues_.on_change(node, resource);
+}
+
+void Acquirer::on_free(Lease& lease, NodeSet refused, bool released) {
+    if (Semaphore* const semaphore = std::exchange(lease.semaphore, nullptr))
+        semaphore->on_free(lease, released);
+    queues_.on_free(lease, refused, released);
+}
+
+void Acquirer::begin_attempt(OperationState& operation, int first, bool by_handoff) {
     auto token = fresh_token(env_);  // rule A2: a fresh one for every attempt
     if (!token) {
         fail(operation, Error(Errc::no_quorum,
@@ -55,7 +75,7 @@ void Acquirer::begin_attempt(OperationState& operation, int first, int turn_left
     }
     if (operation.shared) token = token->for_reader();  // rule C1
     Lease& lease = leases_.take(operation, *token, operation.ttl);
-    lease.turn_left = static_cast<std::int8_t>(turn_left);
+    operation.by_handoff = by_handoff;
     operation.last_try = env_.event_now();
     // The first try costs one command per node. Later tries also ask for the remaining time of the
     // holder's lease.
@@ -68,22 +88,39 @@ void Acquirer::begin_attempt(OperationState& operation, int first, int turn_left
                 .want_remaining = again,
                 .fence = operation.fence,
                 // Not after our own release: nobody comes between it and this acquire.
-                .wake = operation.wait > Nanos{0} && turn_left == 0,
+                .wake = operation.wait > Nanos{0} && !by_handoff && operation.slots == 0,
                 .first = first,
                 // Later attempts of a waiter must not keep their votes from the others.
                 .seeks_holder = operation.wait == Nanos{0} || !again});
     leases_.publish_stats();
 }
 
+/// Rule U5: the attempt has won, but others have waited longer.
+bool Acquirer::yields(Lease& lease) {
+    OperationState& operation = *lease.operation;
+    Semaphore* const semaphore = operation.search.semaphore;
+    if (semaphore != nullptr ? semaphore->may_keep(operation) : queues_.may_keep(operation))
+        return false;
+    lease.end_hold(Hold::let_go);
+    abandon(lease, operation);
+    if (semaphore != nullptr) {
+        semaphore->on_yielded(operation);
+    } else {
+        queues_.on_yielded(operation);
+    }
+    return true;
+}
+
 void Acquirer::on_acquired(Lease& lease) {
+    if (yields(lease)) return;
     OperationState& operation = *lease.operation;
     detach_lease(lease, operation);
     ++lease.users;  // for the handle
     lease.keeps_others_waiting = !operation.shared;
-    operation.by_handoff = lease.turn_left > 0;
-    if (lease.turn_left == 0 && !operation.shared)
-        lease.turn_left = static_cast<std::int8_t>(queues_.begin_turn(lease));
     if (operation.waiter.queue != nullptr) queues_.on_acquired(operation, lease);
+    Semaphore* const semaphore = operation.search.semaphore;
+    if (semaphore != nullptr && !semaphore->on_acquired(operation, lease))
+        return operation.more_slots->push_back(events_.hold(operation, lease));
     events_.on_granted(operation, lease);
 }
 
@@ -136,11 +173,26 @@ void Acquirer::on_not_acquired(Attempt& attempt) {
     if (attempt.decision() == protocol::AcquireDecision::contended) {
         queues_.note_round(attempt.lease());
     }
-    if (attempt.lease().operation->wait > Nanos{0}) {
-        on_wait_failed(attempt);
-    } else {
-        on_try_failed(attempt);
-    }
+    const OperationState& operation = *attempt.lease().operation;
+    if (operation.wait == Nanos{0}) return on_try_failed(attempt);
+    if (operation.slots > 0) return on_slot_failed(attempt);
+    on_wait_failed(attempt);
+}
+
+// ---- a slot of a semaphore ----
+
+void Acquirer::ask_for_slot(OperationState& operation) {
+    operation.settlement.reset();
+    begin_attempt(operation, -1, false);
+}
+
+void Acquirer::on_slot_failed(Attempt& attempt) {
+    OperationState& operation = *attempt.lease().operation;
+    Error error = error_of(attempt, operation.wait > Nanos{0});
+    const bool taken = attempt.decision() == protocol::AcquireDecision::contended &&
+                       can_form_quorum(attempt.tally());
+    abandon(attempt.lease(), operation);
+    operation.search.semaphore->on_failed(operation, std::move(error), taken);
 }
 
 // ---- an acquire that does not wait ----
@@ -159,10 +211,11 @@ void Acquirer::on_try_failed(Attempt& attempt) {
         pause = std::clamp(rounds_.round_trip(), kLookForConnections,
                            std::max(kLookForConnections, settings_.options.connect_timeout));
     }
+    if (!pause && operation.slots > 0) return on_slot_failed(attempt);
     if (!pause) return cancel(operation, error_of(attempt, false));
     abandon(lease, operation);
     if (*pause > Nanos{0}) return env_.arm(operation.timer(), env_.event_now() + *pause);
-    begin_attempt(operation, -1, 0);  // In the same write as the undo, so it keeps its votes.
+    begin_attempt(operation, -1, false);  // In the same write as the undo, so it keeps its votes.
 }
 
 /// Rules V2 and V3. Returns the pause before the next attempt, or nullopt if there is none.
@@ -216,13 +269,15 @@ void Acquirer::await_connections(OperationState& operation) {
     }
     const std::unique_ptr<Error> error = std::move(operation.first_error);
     if (ready < needed) return fail(operation, *error);
-    begin_attempt(operation, -1, 0);
+    begin_attempt(operation, -1, false);
 }
 
 void Acquirer::on_timer(OperationState& operation) {
+    if (operation.wait > Nanos{0} && operation.slots > 0)
+        return operation.search.semaphore->on_wait_ends(operation);
     if (operation.wait > Nanos{0}) return queues_.on_wait_ends(operation);
     if (operation.first_error) return await_connections(operation);
-    begin_attempt(operation, -1, 0);
+    begin_attempt(operation, -1, false);
 }
 
 // ---- an acquire that waits ----
@@ -245,7 +300,7 @@ void Acquirer::on_wait_failed(Attempt& attempt) {
     // too, although their answers are ignored.
     NodeSet subscribed;
     report.votes.open.each([&](int i) {
-        if (lease.turn_left == 0 && context_.node(i).can_wake()) subscribed.add(i);
+        if (!operation.by_handoff && context_.node(i).can_wake()) subscribed.add(i);
     });
     bool readers_hold_it = false;
     context_.all_nodes().each([&](int i) {
@@ -298,7 +353,7 @@ void Acquirer::cancel(OperationState& operation, Error error) {
 }
 
 void Acquirer::fail(OperationState& operation, Error error) {
-    queues_.leave(operation);
+    leave(operation);
     operations_.fail(operation, std::move(error));
 }
 

@@ -4,6 +4,8 @@
 
 #include <optional>
 
+#include "lib/service/loop/acquiring/lines.h"
+#include "lib/service/loop/acquiring/semaphores.h"
 #include "lib/service/loop/acquiring/wait_queues.h"
 #include "lib/service/loop/context.h"
 #include "lib/service/loop/operations.h"
@@ -12,12 +14,16 @@
 
 namespace quorumlock::detail {
 
-class Acquirer final : private Attempt::Events, private WaitQueues::Events {
+class Acquirer final : private Attempt::Events,
+                       private WaitQueues::Events,
+                       private Semaphore::Events {
   public:
     class Events {
       public:
         /// The lock is granted. The listener completes the operation.
         virtual void on_granted(OperationState& operation, Lease& lease) = 0;
+        /// Likewise for a slot that is not its last. Returns the handle.
+        virtual Lock hold(const OperationState& operation, Lease& lease) = 0;
 
       protected:
         ~Events() = default;
@@ -32,17 +38,22 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     /// Ends the acquire with this error, and undoes its attempt.
     void cancel(OperationState& operation, Error error);
     /// Takes the acquire out of its queue, if it is in one.
-    void leave(OperationState& operation) { queues_.leave(operation); }
+    void leave(OperationState& operation);
     /// The operation's timer has fired.
     void on_timer(OperationState& operation);
     /// See WaitQueues.
-    void on_change(int node, std::string_view resource) { queues_.on_change(node, resource); }
-    void on_free(Lease& lease, NodeSet refused, bool released) {
-        queues_.on_free(lease, refused, released);
-    }
+    void on_change(int node, std::string_view resource);
+    void on_free(Lease& lease, NodeSet refused, bool released);
+    /// Leaves all lines. Call it after all acquires have ended.
+    void close() { queues_.close(); }
+    bool is_leaving() const noexcept { return lines_.is_leaving(); }
 
   private:
-    void begin_attempt(OperationState& operation, int first, int turn_left) override;
+    void begin_attempt(OperationState& operation, int first, bool by_handoff) override;
+    void ask_for_slot(OperationState& operation) override;
+    void on_idle(Semaphore& semaphore) override { semaphores_.drop(semaphore); }
+    void on_slot_failed(Attempt& attempt);
+    bool yields(Lease& lease);
     void fail(OperationState& operation, Error error) override;
     void on_acquired(Lease& lease) override;
     void on_not_acquired(Attempt& attempt) override;
@@ -63,7 +74,9 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     Leases& leases_;
     Rounds& rounds_;
     Events& events_;
+    Lines lines_;
     WaitQueues queues_;
+    Semaphores semaphores_;
     bool warned_of_foreign_key_ = false;
 };
 

@@ -14,13 +14,9 @@ namespace quorumlock::detail {
 
 namespace {
 
-/// The last try of a waiting acquire starts this long before its deadline, so that its answers
-/// can still be in time.
-constexpr Nanos kLastTry = std::chrono::milliseconds(10);
-/// The most grants in a row for a process that has no queue, but acquires the lock again at once:
-/// within this many round times (rule W5).
-constexpr int kLongestTurnAlone = 8;
-constexpr int kRoundsOfAMoment = 4;
+/// A holder keeps its place for this long, so that its successor wakes only once after a short
+/// hold. After that the successor watches the lock, which may also expire or be broken (rule U3).
+constexpr Nanos kHolderInLine = std::chrono::milliseconds(100);
 /// How long the first node may take before the others are asked: this time, or this many round
 /// times if that is longer (rule W4).
 constexpr Nanos kFirstTakes = std::chrono::milliseconds(100);
@@ -41,31 +37,29 @@ void explain_starving(Error& error) {
                   error.holder_remaining(), error.held_here());
 }
 
+LinePlace::Claim claim_of(const OperationState& operation) {
+    return {operation.started, operation.shared ? 0 : 1};
+}
+
+bool has_holder(const WaitQueue& queue) { return queue.holder_leaves != Instant::max(); }
+
+Instant asks_at(const WaitQueue& queue) {
+    return queue.waiters.empty() || queue.place.waits() ? Instant::max() : queue.plan.when();
+}
+
 }  // namespace
 
-WaitQueues::WaitQueues(Context& context, Events& events)
-    : context_(context), events_(events), env_(context.env()) {}
+WaitQueues::WaitQueues(Context& context, Lines& lines, Events& events)
+    : context_(context), lines_(lines), events_(events), env_(context.env()) {}
 
 void WaitQueues::join(OperationState& operation) {
-    WaitQueue* queue = find(operation.resource.view(), operation.shared);
-    if (queue == nullptr) {
-        queue = &make(operation.resource.view(), operation.shared);
-        queue->plan.begin(context_.node_count(), context_.settings().options.retry_delay,
-                          context_.settings().options.retry_delay_max);
-    }
-    has_waited_ = true;
+    WaitQueue* queue = find(operation.resource.view());
+    if (queue == nullptr) queue = &make(operation.resource.view());
     operation.waiter.queue = queue;
     queue->waiters.push_back(operation.waiter);
     if (queue->waiters.first() == &operation.waiter) {
         arm_last_try(operation);
-        if (!operation.shared && had_its_turn(operation.resource.view())) {
-            queue->plan.on_held_here(0);
-            queue->plan.set_round_time(round_takes_);
-            queue->plan.on_free({}, env_.event_now(), context_.random());
-            schedule(*queue);
-        } else {
-            ask_in_turn(*queue);
-        }
+        ask_when_due(*queue);
     } else {
         env_.arm(operation.timer(), operation.deadline);
     }
@@ -80,21 +74,55 @@ void WaitQueues::leave(OperationState& operation) {
     if (queue == nullptr) return;
     const bool was_head = queue->waiters.first() == &operation.waiter;
     queue->waiters.remove(operation.waiter);
-    if (queue->waiters.empty()) {
-        announce(*queue, Nanos{0});
-        free_slot(*queue);
-        env_.disarm(queue->timer());
-        drop(*queue);
-        return;
-    }
     if (!was_head) return;
-    arm_last_try(queue->head());
-    if (queue->plan.asking()) queue->plan.on_abandoned(env_.event_now());
-    schedule(*queue);
+    if (queue->plan.asking()) {
+        queue->plan.start_over(env_.event_now());
+        free_slot(*queue);
+    }
+    if (!queue->waiters.empty()) {
+        arm_last_try(queue->head());
+        // A reader may get what the writer was waiting for, and a writer must announce itself.
+        if (queue->head().shared != operation.shared && queue->plan.when() != Instant::max())
+            queue->plan.start_over(env_.event_now());
+    }
+    follow_head(*queue);
+}
+
+/// Gives the place in the line to the first waiter, unless a holder has it. May drop the queue.
+void WaitQueues::follow_head(WaitQueue& queue) {
+    if (has_holder(queue)) return schedule(queue);
+    if (queue.waiters.empty()) return drop(queue);
+    const bool waited = queue.place.waits();
+    if (!queue.head().in_order() || !context_.running()) {
+        queue.place.leave();
+        if (waited && !queue.plan.asking()) queue.plan.start_over(env_.event_now());
+    } else if (waited) {
+        (void)queue.place.admit(claim_of(queue.head()));
+    } else if (queue.place.entered() && !queue.place.covers(claim_of(queue.head()))) {
+        queue.place.enter(claim_of(queue.head()));
+    }
+    schedule(queue);
+}
+
+void WaitQueues::on_turn_changed(WaitQueue& queue) {
+    if (queue.place.waits()) return follow_head(queue);
+    queue.hand_offs = {};
+    if (!queue.plan.asking() && !has_holder(queue)) queue.plan.start_over(env_.event_now());
+    ask_when_due(queue);
+}
+
+void WaitQueues::on_due(WaitQueue& queue) {
+    if (env_.event_now() < queue.holder_leaves) return ask_when_due(queue);
+    queue.holder_leaves = Instant::max();
+    if (!queue.plan.asking()) queue.plan.start_over(env_.event_now());
+    follow_head(queue);
 }
 
 void WaitQueues::schedule(WaitQueue& queue) {
-    const Instant when = queue.plan.when();
+    const bool pauses = queue.waiters.empty() || queue.place.waits();
+    if (pauses || queue.head().shared) announce(queue, Nanos{0});
+    if (pauses && !queue.plan.asking()) free_slot(queue);
+    const Instant when = std::min(asks_at(queue), queue.holder_leaves);
     if (when == Instant::max()) {
         env_.disarm(queue.timer());
     } else {
@@ -103,7 +131,7 @@ void WaitQueues::schedule(WaitQueue& queue) {
 }
 
 void WaitQueues::ask_when_due(WaitQueue& queue) {
-    if (queue.plan.when() <= env_.event_now()) {
+    if (asks_at(queue) <= env_.event_now()) {
         ask_in_turn(queue);
     } else {
         schedule(queue);
@@ -114,7 +142,7 @@ void WaitQueues::ask_when_due(WaitQueue& queue) {
 void WaitQueues::ask_in_turn(WaitQueue& queue) {
     if (slot_queue_.has(queue.slot)) return;
     if (slot_queue_.empty() && (queue.has_slot || !window_.full())) {
-        return ask(queue, first_node(queue), 0);
+        return ask(queue, first_node(queue));
     }
     free_slot(queue);
     env_.disarm(queue.timer());
@@ -138,20 +166,24 @@ void WaitQueues::give_slots() {
     while (!slot_queue_.empty() && !window_.full()) {
         WaitQueue& queue = slot_queue_.first()->queue;
         slot_queue_.remove(queue.slot);
-        if (queue.plan.when() <= env_.event_now()) {
-            ask(queue, first_node(queue), 0);
+        if (asks_at(queue) <= env_.event_now()) {
+            ask(queue, first_node(queue));
         } else {
             schedule(queue);
         }
     }
 }
 
-void WaitQueues::ask(WaitQueue& queue, int first, int turn_left) {
+/// The last try ignores the line, as a try does.
+void WaitQueues::ask(WaitQueue& queue, int first, bool by_handoff) {
+    OperationState& head = queue.head();
+    if (head.in_order() && has_time(head) && !queue.place.admit(claim_of(head)))
+        return schedule(queue);
     slot_queue_.remove(queue.slot);
     if (!std::exchange(queue.has_slot, true)) window_.enter();
     queue.plan.on_asked(first);
-    env_.disarm(queue.timer());
-    events_.begin_attempt(queue.head(), first, turn_left);
+    schedule(queue);
+    events_.begin_attempt(head, first, by_handoff);
 }
 
 /// Returns the node to ask first, or less than 0 to ask all at once. Rule W4.
@@ -200,12 +232,14 @@ bool WaitQueues::has_time(const OperationState& operation) const {
 /// Rule C3. A reader has the lock, so the others need not ask one after the other.
 void WaitQueues::let_readers_follow(std::string_view resource) {
     for (int left = kReadersAtOnce; left > 0; --left) {
-        WaitQueue* const queue = find(resource, true);
-        if (queue == nullptr) return;
+        WaitQueue* const queue = find(resource);
+        if (queue == nullptr || queue->waiters.empty()) return;
         OperationState& next = queue->head();
+        const bool its_turn = queue->place.confirmed() && queue->place.covers(claim_of(next));
+        if (!next.shared || (next.in_order() && !its_turn)) return;
         env_.disarm(next.timer());
         leave(next);
-        events_.begin_attempt(next, -1, 0);
+        events_.begin_attempt(next, -1, false);
     }
 }
 
@@ -213,22 +247,25 @@ void WaitQueues::on_failed(OperationState& operation, protocol::Waiting::Outcome
                            bool readers_hold_it) {
     WaitQueue& queue = *operation.waiter.queue;
     const Instant now = env_.event_now();
-    if (readers_hold_it && !queue.shared) {
-        announce(queue, kAnnounced);
+    if (readers_hold_it && !operation.shared) {
+        if (has_time(operation) && !queue.place.waits()) announce(queue, kAnnounced);
         if (announcements_.refused() && queue.last_error) explain_starving(*queue.last_error);
         outcome.remaining = std::min(outcome.remaining.value_or(kAnnounced), kAnnounced / 2);
     }
-    if (!std::exchange(wakes_prepared_, true)) {  // Rule W1: only once somebody waits
-        context_.all_nodes().each([&](int i) { context_.node(i).prepare_wake(); });
-    }
-    queue.plan.set_round_time(round_takes_);
+    lines_.prepare_wake();
     queue.plan.on_failed(outcome, now, context_.random());
     end_asking(queue, outcome.refused);
     if (refusal_ends_wait(operation)) return give_up(operation);
-    if (operation.deadline - now > kLastTry) {
+    if (has_time(operation)) {
+        if (outcome.refused && operation.in_order()) {
+            queue.place.enter(claim_of(operation));
+        } else if (!queue.plan.asked_first()) {
+            announce(queue, Nanos{0});
+            queue.place.step_aside();  // Rule U7
+        }
         schedule(queue);
     } else if (queue.plan.asked_first() && now < operation.deadline) {
-        ask(queue, -1, 0);  // The error must say what all nodes answered.
+        ask(queue, -1);  // The error must say what all nodes answered.
     } else {
         give_up(operation);
     }
@@ -254,11 +291,13 @@ bool WaitQueues::refusal_ends_wait(const OperationState& operation) {
 /// Rule A9: the caller gets the error of the last round that asked all nodes.
 void WaitQueues::give_up(OperationState& operation) {
     const WaitQueue& queue = *operation.waiter.queue;
-    Error error = queue.last_error ? *queue.last_error
-                                   : Error(Errc::timed_out,
-                                           "the wait ended before its turn came: other acquires of "
-                                           "this service were first in the queue");
-    events_.fail(operation, std::move(error));
+    if (queue.last_error) return events_.fail(operation, *queue.last_error);
+    events_.fail(operation, queue.place.entered()
+                                ? Error(Errc::contended,
+                                        "the wait ended before its turn came: others were first")
+                                : Error(Errc::timed_out,
+                                        "the wait ended before its turn came: other acquires of "
+                                        "this service were first in the queue"));
 }
 
 void WaitQueues::on_wait_ends(OperationState& operation) {
@@ -268,14 +307,13 @@ void WaitQueues::on_wait_ends(OperationState& operation) {
     if (&queue.head() != &operation || env_.event_now() >= operation.deadline) {
         give_up(operation);
     } else {
-        ask(queue, -1, 0);
+        ask(queue, -1);
     }
 }
 
 void WaitQueues::on_change(int node, std::string_view resource) {
     const Instant now = env_.event_now();
     const auto push = [&](WaitQueue& queue, NodeSet changed, Instant at) {
-        queue.plan.set_round_time(round_takes_);
         queue.plan.on_notified(changed, at, context_.random());
         queue.announce_again = {};  // Another writer may have withdrawn the announcement of both.
         ask_when_due(queue);
@@ -291,100 +329,90 @@ void WaitQueues::on_change(int node, std::string_view resource) {
             const auto waves = static_cast<Nanos::rep>(number++ / wave);
             push(*queue, context_.all_nodes(), now + waves * kBetweenWaves);
         }
-    } else {
-        for (const bool shared : {false, true}) {
-            if (WaitQueue* queue = find(resource, shared)) push(*queue, NodeSet::only(node), now);
-        }
+    } else if (WaitQueue* const queue = find(resource)) {
+        push(*queue, NodeSet::only(node), now);
     }
 }
 
 // ---- locks that this service holds ----
 
-/// The time rises slowly. Otherwise, after one slow round, this process would come after all others
-/// for a while.
+/// The time rises slowly, so that one slow round changes little.
 void WaitQueues::note_round(const Lease& lease) {
     const Nanos took = env_.event_now() - lease.round->started();
     const bool faster = round_takes_ == Nanos{0} || took < round_takes_;
     round_takes_ = faster ? took : round_takes_ + (took - round_takes_) / 8;
 }
 
+bool WaitQueues::may_keep(const OperationState& operation) const {
+    const WaitQueue* const queue = operation.waiter.queue;
+    return queue == nullptr || !queue->place.passes_others() || !has_time(operation);
+}
+
+void WaitQueues::on_yielded(OperationState& operation) {
+    WaitQueue& queue = *operation.waiter.queue;
+    queue.plan.start_over(env_.event_now());
+    end_asking(queue, true);
+    follow_head(queue);
+}
+
 void WaitQueues::on_acquired(OperationState& operation, Lease& lease) {
     WaitQueue& queue = *operation.waiter.queue;
     note_round(lease);
     refusals_.on_accepted();
-    const bool shared = queue.shared;
-    if (shared) {
-        queue.plan.on_abandoned(env_.event_now());  // The next reader asks at once.
+    if (operation.shared) {
+        queue.plan.start_over(env_.event_now());  // The next waiter asks at once.
     } else {
-        queue.plan.on_held_here(lease.fence());
+        queue.plan.on_held_here();
         announce(queue, Nanos{0});
+        // Other processes must see the waiters that stay.
+        if (operation.in_order() && queue.waiters.size() > 1 && !queue.place.entered())
+            queue.place.enter(claim_of(operation));
+        if (queue.place.entered()) queue.holder_leaves = env_.event_now() + kHolderInLine;
     }
     end_asking(queue, true);
     leave(operation);
-    if (shared) let_readers_follow(lease.resource());
+    if (operation.shared) let_readers_follow(lease.resource());
 }
 
-/// Rule W5.
-int WaitQueues::begin_turn(const Lease& lease) {
-    WaitQueue* const queue = find(lease.resource());
-    if (queue == nullptr) return 2;
-    return queue->plan.begin_turn(queue->waiters.size(), lease.fence(), env_.event_now());
-}
-
-/// Rule W5. Without a queue, the process would ask at once, before any other process gets its
-/// notification.
-bool WaitQueues::had_its_turn(std::string_view resource) {
-    const std::uint64_t hash = stable_hash(resource);
-    Released& last = released(hash);
-    if (last.resource != hash) return false;
-    if (env_.event_now() > last.until) last.in_a_row = 0;
-    if (last.in_a_row < kLongestTurnAlone) return false;
-    last.in_a_row = 0;
-    return true;
-}
-
-void WaitQueues::note_release(std::string_view resource) {
-    const std::uint64_t hash = stable_hash(resource);
-    Released& last = released(hash);
-    if (last.resource != hash) last = {.resource = hash};
-    ++last.in_a_row;
-    last.until = env_.event_now() + kRoundsOfAMoment * round_takes_;
-}
-
-/// After a release, while the turn lasts, the next waiter asks in the same write (rule W5).
+/// Rule W5: after a release, the next waiter asks in the same write if it is its turn.
 void WaitQueues::on_free(Lease& lease, NodeSet refused, bool released) {
     if (!std::exchange(lease.keeps_others_waiting, false)) return;
     WaitQueue* const queue = find(lease.resource());
-    if (queue == nullptr) {
-        if (released && has_waited_) note_release(lease.resource());
-        return;
-    }
-    const bool goes_on = lease.turn_left > 1 || queue->plan.turn_lasts(env_.event_now());
-    if (released && goes_on && !queue->plan.asking() && context_.running()) {
-        ask(*queue, -1, std::max(lease.turn_left - 1, 1));
-        return;
-    }
-    queue->plan.set_round_time(round_takes_);
-    queue->plan.on_free(refused, env_.event_now(), context_.random());
-    schedule(*queue);
+    if (queue == nullptr || !context_.running()) return;
+    queue->holder_leaves = Instant::max();
+    const Instant now = env_.event_now();
+    const bool hands_off = released && !queue->waiters.empty() && !queue->plan.asking() &&
+                           !queue->place.waits() && queue->hand_offs.next(now);
+    if (hands_off) return ask(*queue, -1, true);
+    queue->plan.on_free(refused, now + protocol::HandOffs::kRoundsOfGap * round_takes_,
+                        context_.random());
+    follow_head(*queue);
+}
+
+void WaitQueues::close() {
+    while (!queues_.empty()) drop(*queues_.first());
 }
 
 // ---- the table ----
 
-WaitQueue* WaitQueues::find(std::string_view resource, bool shared) noexcept {
+WaitQueue* WaitQueues::find(std::string_view resource) noexcept {
     if (queues_.empty()) return nullptr;
-    const auto found = table_.find({resource, shared});
+    const auto found = table_.find(resource);
     return found == table_.end() ? nullptr : found->second;
 }
 
-WaitQueue& WaitQueues::make(std::string_view resource, bool shared) {
+WaitQueue& WaitQueues::make(std::string_view resource) {
     WaitQueue::Events& self = *this;
-    WaitQueue& queue = pool_.take(self);
+    WaitQueue& queue = pool_.take(lines_, self);
     queue.resource.assign(resource);
     queue.last_error.reset();
-    queue.shared = shared;
     queue.announced_until = queue.announce_again = Instant{};
-    const std::pair key(queue.resource.view(), shared);
+    queue.holder_leaves = Instant::max();
+    queue.hand_offs = {};
+    queue.place.begin(resource);
+    const ServiceOptions& options = context_.settings().options;
+    queue.plan.begin(context_.node_count(), options.retry_delay, options.retry_delay_max);
+    const std::string_view key = queue.resource.view();
     if (queue.entry_) {
         queue.entry_.key() = key;
         table_.insert(std::move(queue.entry_));
@@ -395,9 +423,13 @@ WaitQueue& WaitQueues::make(std::string_view resource, bool shared) {
     return queue;
 }
 
-void WaitQueues::drop(WaitQueue& queue) noexcept {
+void WaitQueues::drop(WaitQueue& queue) {
     QL_CHECK(queue.waiters.empty());
-    queue.entry_ = table_.extract({queue.resource.view(), queue.shared});
+    announce(queue, Nanos{0});
+    queue.place.leave();
+    free_slot(queue);
+    env_.disarm(queue.timer());
+    queue.entry_ = table_.extract(queue.resource.view());
     queues_.remove(queue);
     pool_.give_back(queue);
 }

@@ -244,6 +244,7 @@ class Rounds {
         return voters_.trips.time_limit(ttl, left);
     }
     Nanos round_trip() const noexcept { return voters_.trips.longest(); }
+    Nanos quorum_trip() const noexcept { return voters_.trips.median(); }
     /// When a node last voted, or became ready.
     Instant last_heard() const noexcept { return voters_.last_heard; }
     void on_node_changed(int index) { voters_.on_node_changed(index); }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <vector>
 
@@ -26,6 +27,13 @@ class RoundTrips {
     }
     /// That of the slowest node, because any node may be needed for a quorum.
     Nanos longest() const noexcept { return *std::max_element(trips_.begin(), trips_.end()); }
+    /// A slow minority does not change it.
+    Nanos median() const noexcept {
+        std::array<Nanos, limits::kMaxNodes> sorted{};
+        const auto middle = sorted.begin() + trips_.size() / 2;
+        std::nth_element(sorted.begin(), middle, std::ranges::copy(trips_, sorted.begin()).out);
+        return *middle;
+    }
 
     /// The time limit of a question about a lock with this TTL. At most `left`.
     Nanos time_limit(Nanos ttl, Nanos left = Nanos::max()) const {

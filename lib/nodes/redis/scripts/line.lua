@@ -1,0 +1,127 @@
+-- Changes a client's place in a line. See include/quorumlock/node_line.h, and rules U1 to U4.
+--
+-- KEYS[1]  the line
+-- ARGV[1]  'enter', 'pass' or 'leave'
+-- ARGV[2]  the member
+-- ARGV[3]  the lease in ms
+-- ARGV[4]  its ticket. With 'leave': how many of the first members are rung in any case
+-- ARGV[5]  optional, with 'leave'. The server still tracks the member's bell
+--
+-- 'leave' replies 1 if others wait, or else 0. The others reply with the fields of LineAnswer, or
+-- with 0 if the line is full.
+--#include errors
+--#include members
+
+local line, action, me, life_ms = KEYS[1], ARGV[1], ARGV[2], ARGV[3] + KEPT_MS
+local MAX_MEMBERS = 10000
+-- Nobody needs to know its exact place further back.
+local FRONT = 64
+local reads = permits_of(me) == 0
+
+-- The member tracks this absent key. The documented ACL has no PUBLISH.
+local function ring(member)
+    local bell = line .. ':' .. member
+    redis.pcall('SET', bell, 1, 'PX', 1000)
+    redis.pcall('DEL', bell)
+end
+
+local function range(last)
+    return redis.call('ZRANGE', line, 0, last)
+end
+
+local function ring_readers()
+    for _, member in ipairs(range(-1)) do
+        if permits_of(member) > 0 then return end
+        ring(member)
+    end
+end
+
+-- This member has left or moved.
+local function ring_called(first, former)
+    if not reads and permits_of(first) == 0 then
+        ring_readers()
+    elseif first ~= former then
+        ring(first)
+    end
+end
+
+local function leave(former)
+    local calls = tonumber(ARGV[4])
+    if ARGV[5] then ring(me) end
+    if not former then return 0 end
+    local removed = redis.call('ZREM', line, me) == 1
+    local front = range(math.max(calls - 1, 0))
+    if not front[1] then return 0 end
+    if former == me then redis.call('PEXPIRE', line, life_ms) end
+    if calls > 0 then
+        for _, member in ipairs(front) do ring(member) end
+    elseif removed then
+        ring_called(front[1], former)
+    end
+    return 1
+end
+
+-- Returns the permits ahead, whether this member is among these, and the index of its rival.
+local function find_me(members)
+    local ahead, found = 0, false
+    for i, member in ipairs(members) do
+        local permits = math.max(permits_of(member), reads and 0 or 1)
+        if member == me then
+            found = true
+        elseif not found then
+            ahead = ahead + permits
+        elseif permits > 0 then
+            return ahead, true, i - 1
+        end
+    end
+    return ahead, found
+end
+
+local function call_the_roll()
+    for _, member in ipairs(range(-1)) do
+        if member ~= me then ring(member) end
+    end
+    redis.call('DEL', line)
+    redis.call('ZADD', line, ARGV[4], me)
+end
+
+local before = redis.pcall('ZRANGE', line, 0, 0)
+if failed(before) then return before end
+local former = before[1]
+if action == 'leave' then return leave(former) end
+
+local added = redis.pcall('ZADD', line, ARGV[4], me)
+if failed(added) then return added end
+local front = range(FRONT - 1)
+local ahead, found, rival = find_me(front)
+if ahead == 0 and not rival and #front == FRONT then ahead, found, rival = find_me(range(-1)) end
+if not found then
+    ahead = MAX_MEMBERS
+    if added == 1 and redis.call('ZRANGE', line, MAX_MEMBERS, MAX_MEMBERS)[1] then
+        redis.call('ZREM', line, me)
+        return 0
+    end
+end
+local rivals_ticket = ahead == 0 and rival and
+    tonumber(redis.call('ZRANGE', line, rival, rival, 'WITHSCORES')[2])
+
+local lapsed = ahead > 0 and front[1] == former and redis.call('PTTL', line) < KEPT_MS
+if lapsed then
+    call_the_roll()
+    ahead = 0
+end
+if ahead == 0 and added == 1 and action == 'pass' and not lapsed then
+    redis.call('ZREM', line, me)
+elseif ahead == 0 or front[1] ~= former then
+    local renewed = redis.pcall('PEXPIRE', line, life_ms)
+    if failed(renewed) then
+        redis.call('DEL', line)
+        return renewed
+    end
+    if front[1] ~= former and former then
+        if front[1] == me then ring(former) else ring_called(front[1], former) end
+    end
+end
+local time = redis.pcall('TIME')
+local clock = failed(time) and 0 or time[1] * 1e6 + time[2]
+return {ahead, added, lapsed and 1 or 0, rivals_ticket or 0, clock}

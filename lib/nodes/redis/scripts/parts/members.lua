@@ -1,0 +1,7 @@
+-- A line is a sorted set of members, scored by their tickets. It outlives its lease by this long, so
+-- that a roll call can still ring them. requests/lines.cpp has the same number.
+local KEPT_MS = 10000
+
+local function permits_of(member)
+    return tonumber(string.match(member, '^%d+')) or 1
+end

@@ -1,0 +1,136 @@
+#include "lib/protocol/line.h"
+
+#include <algorithm>
+
+#include "lib/protocol/quorum.h"
+
+namespace quorumlock::protocol {
+
+namespace {
+
+constexpr Nanos kRenewLine = std::chrono::milliseconds(200);
+/// Half of the time for which the nodes keep a line that has lapsed.
+constexpr Nanos kStayInLine = std::chrono::seconds(5);
+/// The living have this long to enter again.
+constexpr Nanos kRollCall = std::chrono::milliseconds(50);
+constexpr Nanos kOtherBells = std::chrono::milliseconds(10);
+/// Those near the front notice a lapse soonest. The longest pause and the lease add up to 2 s.
+constexpr Nanos kPeekPerPermit = std::chrono::milliseconds(25);
+constexpr Nanos kMinPeekPause = std::chrono::milliseconds(500);
+constexpr Nanos kMaxPeekPause = std::chrono::milliseconds(1300);
+/// For a waiter without bells.
+constexpr Nanos kPollPerPermit = std::chrono::milliseconds(3);
+
+}  // namespace
+
+bool Line::works() const noexcept { return nodes_ - failed_.size() >= quorum(nodes_); }
+bool Line::hears() const noexcept { return (subscribed_ | rung_).size() >= quorum(nodes_); }
+bool Line::was_rung() const noexcept { return rung_.size() >= quorum(nodes_); }
+
+bool Line::confirmed() const noexcept { return !works() || called_.size() >= quorum(nodes_); }
+
+bool Line::refuted() const noexcept {
+    return works() && nodes_ - (behind_ | failed_).size() < quorum(nodes_);
+}
+
+/// Without bells, the others notice a roll call only when they poll.
+Instant Line::settled_at() const noexcept {
+    return roll_called_at_ + kRollCall + 2 * trip_ + (has_bells_ ? Nanos{0} : kRenewLine);
+}
+
+void Line::assume_behind() noexcept {
+    waits_ = true;
+    known_at_ = Instant::min();
+    rival_ = Instant::max();
+}
+
+void Line::on_moved(Instant now) noexcept {
+    called_ = behind_ = {};
+    moved_at_ = now;
+}
+
+void Line::on_entering(NodeSet nodes, NodeSet subscribing, Instant now) noexcept {
+    rung_ = rung_.minus(nodes);
+    subscribed_ = subscribed_ | subscribing;
+    has_bells_ = has_bells_ || hears();
+    entered_at_ = asked_at_ = now;
+    doubt_at_ = Instant::max();
+}
+
+void Line::on_reply(int node, const Reply& reply, Instant now) noexcept {
+    if (reply.asked >= settled_at()) unsettled_.clear();
+    // Rule U4: those that were ahead may not be back yet.
+    if (reply.roll_call || (reply.added && present_.has(node) && !called_.has(node))) {
+        unsettled_.add(node);
+        roll_called_at_ = now;
+    }
+    if (!reply.passed) present_.add(node);
+    failed_.remove(node);
+    met_others_ = met_others_ || reply.ahead > 0 || reply.rival != Instant::max();
+    if (reply.wrong_ticket) doubt(now + kPollPerPermit + trip_);
+    if (reply.ahead == 0 && unsettled_.has(node)) doubt(settled_at());
+
+    if (reply.ahead == 0 && !reply.wrong_ticket && !unsettled_.has(node)) {
+        called_.add(node);
+        behind_.remove(node);
+        rival_ = reply.asked > known_at_ ? reply.rival : std::min(rival_, reply.rival);
+        known_at_ = std::max(known_at_, reply.asked);
+    } else {
+        if (reply.ahead < ahead_) moved_at_ = now;
+        ahead_ = std::max(reply.ahead, 1);
+        behind_.add(node);
+        called_.remove(node);
+    }
+    decide(now);
+}
+
+void Line::on_failed(int node, Instant now) noexcept {
+    failed_.add(node);
+    for (NodeSet* const set : {&called_, &behind_, &rung_, &subscribed_}) set->remove(node);
+    decide(now);
+}
+
+void Line::on_bell(int node, Instant now) noexcept {
+    rung_.add(node);
+    on_unsubscribed(node, now);
+    decide(now);
+}
+
+void Line::on_unsubscribed(int node, Instant now) noexcept {
+    subscribed_.remove(node);
+    doubt(now + kOtherBells + trip_);
+}
+
+void Line::doubt(Instant by) noexcept { doubt_at_ = std::min(doubt_at_, by); }
+
+/// Rule U2. A bell may overtake the reply that it outdates, so it counts until the next request.
+void Line::decide(Instant now) noexcept {
+    const NodeSet rung = rung_.minus(unsettled_);
+    if (!works()) {
+        waits_ = false;
+        rival_ = Instant::max();
+        known_at_ = now;
+    } else if ((called_ | rung).size() >= quorum(nodes_)) {
+        waits_ = false;
+    } else if (!waits_ && nodes_ - (behind_ | failed_).minus(rung).size() < quorum(nodes_)) {
+        assume_behind();
+    }
+}
+
+Instant Line::enters_at() const noexcept {
+    Nanos pause = kStayInLine;
+    if (waits_ && !hears()) {
+        const Nanos idle = entered_at_ - moved_at_;
+        pause = std::min(std::max({ahead_ * kPollPerPermit, idle / 8, trip_}), kRenewLine);
+    } else if (!waits_ && works() && (renews_alone_ || !hears() || rival_ != Instant::max())) {
+        pause = kRenewLine;
+    }
+    return std::min(doubt_at_, entered_at_ + pause);
+}
+
+Instant Line::peeks_at() const noexcept {
+    if (!waits_) return Instant::max();
+    return asked_at_ + std::clamp(ahead_ * kPeekPerPermit, kMinPeekPause, kMaxPeekPause);
+}
+
+}  // namespace quorumlock::protocol

@@ -1,0 +1,96 @@
+// Decides from the nodes' replies and bells whether it is a waiter's turn, and when it asks them
+// about its place again. Pure. Rules U2 to U4.
+#pragma once
+
+#include <chrono>
+
+#include <quorumlock/time.h>
+
+#include "lib/base/node_set.h"
+
+namespace quorumlock::protocol {
+
+/// A line lapses if nobody that is called has renewed it for this long.
+constexpr Nanos line_lease(Nanos round_trip) noexcept {
+    return std::chrono::milliseconds(600) + 4 * round_trip;
+}
+
+class Line {
+  public:
+    struct Reply {
+        int ahead = 0;
+        bool added = false;
+        bool passed = false;  ///< It was called without staying in the line.
+        bool roll_call = false;
+        bool wrong_ticket = false;       ///< The servers' clocks have shown that it is too far off.
+        Instant rival = Instant::max();  ///< When the next waiter called.
+        Instant asked{};
+    };
+
+    Line() = default;
+    /// `renews_alone`: it keeps the lease even if nobody waits behind it.
+    Line(int nodes, bool renews_alone) : nodes_(nodes), renews_alone_(renews_alone) {}
+    void set_round_trip(Nanos trip) noexcept { trip_ = trip; }
+
+    /// Others come first. Until that is shown, and if too few nodes keep the line, they don't.
+    bool waits() const noexcept { return waits_; }
+    /// Replies, and not only bells, show that it is its turn. Also true if there is no line.
+    bool confirmed() const noexcept;
+    /// Replies show that it is not, whatever the bells say.
+    bool refuted() const noexcept;
+    bool met_others() const noexcept { return met_others_; }
+    /// The permits ahead, while it waits.
+    int ahead() const noexcept { return ahead_; }
+    /// When the first of those behind it called. max(): none is known.
+    Instant rival() const noexcept { return rival_; }
+    /// No other waiter that called before this is unknown. min() until a reply has shown that.
+    Instant known_at() const noexcept { return known_at_; }
+    /// A quorum of the nodes rings its bell.
+    bool hears() const noexcept;
+    /// A quorum has rung since it last entered.
+    bool was_rung() const noexcept;
+    NodeSet rung() const noexcept { return rung_; }
+    NodeSet subscribed() const noexcept { return subscribed_; }
+
+    void assume_first(Instant now) noexcept { known_at_ = now; }
+    void assume_behind() noexcept;
+    /// It has a new ticket, so earlier replies say nothing about its place.
+    void on_moved(Instant now) noexcept;
+    /// It has entered, or entered again, on these nodes. `subscribing`: they will ring its bell.
+    void on_entering(NodeSet nodes, NodeSet subscribing, Instant now) noexcept;
+    void on_peeking(Instant now) noexcept { asked_at_ = now; }
+    void on_reply(int node, const Reply& reply, Instant now) noexcept;
+    void on_failed(int node, Instant now) noexcept;
+    void on_bell(int node, Instant now) noexcept;
+    /// The node will not ring, and may have forgotten the line.
+    void on_unsubscribed(int node, Instant now) noexcept;
+    /// It must enter again by then.
+    void doubt(Instant by) noexcept;
+
+    Instant enters_at() const noexcept;
+    /// When it looks whether the line has lapsed, unless it enters before.
+    Instant peeks_at() const noexcept;
+
+  private:
+    bool works() const noexcept;
+    Instant settled_at() const noexcept;
+    void decide(Instant now) noexcept;
+
+    int nodes_ = 0;
+    bool renews_alone_ = false;
+    bool waits_ = false;
+    bool met_others_ = false;
+    bool has_bells_ = false;
+    int ahead_ = 1;
+    Nanos trip_{0};
+    NodeSet called_, behind_, failed_;  ///< By their last replies.
+    NodeSet rung_, subscribed_;
+    NodeSet present_;    ///< They had it in the line.
+    NodeSet unsettled_;  ///< They had a roll call, which lasts until settled_at().
+    Instant roll_called_at_{}, entered_at_{}, asked_at_{}, moved_at_{};
+    Instant doubt_at_ = Instant::max();
+    Instant rival_ = Instant::max();
+    Instant known_at_ = Instant::min();
+};
+
+}  // namespace quorumlock::protocol

@@ -1,0 +1,74 @@
+// Checks the arguments for the slots of a semaphore. The loop finds them. Rule S1.
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <quorumlock/detail/late_use.h>
+#include <quorumlock/lock_service.h>
+
+#include "lib/service/errors.h"
+#include "lib/service/handles/service_ref.h"
+#include "lib/service/slot_name.h"
+
+namespace quorumlock {
+
+namespace {
+
+/// Returns the mistake, or an empty text.
+std::string check_slots(std::string_view name, int slots, int permits, bool shared) {
+    if (slots < 1 || slots > detail::kMaxSlots)
+        return "slots is " + std::to_string(slots) + "; 1 .. 1000 are possible";
+    if (permits < 1 || permits > slots) {
+        return "permits is " + std::to_string(permits) +
+               "; it must be from 1 to the number of slots, which is " + std::to_string(slots);
+    }
+    if (shared) return "shared is on: a slot is for one client at a time";
+    const std::size_t size = detail::slot_name(name, slots - 1).size();
+    if (size <= limits::kMaxResourceBytes) return {};
+    return "the name is " + std::to_string(size - limits::kMaxResourceBytes) +
+           " bytes too long for one with slots";
+}
+
+Operation<Lock> start_slots(const detail::ServiceRef& service, std::string_view name, int slots,
+                            int permits, const AcquireOptions& options, const std::stop_token& stop,
+                            std::shared_ptr<std::vector<Lock>> more) {
+    if (std::string why = check_slots(name, slots, permits, options.shared); !why.empty())
+        return Operation<Lock>::ready(Error(Errc::invalid_argument, std::move(why)));
+    if (!service) return Operation<Lock>::ready(detail::moved_from_error());
+    return service.acquire(name, options, stop,
+                           {.advises_wait = options.wait == Nanos{0},
+                            .slots = static_cast<std::int16_t>(slots),
+                            .permits = static_cast<std::int16_t>(permits),
+                            .more_slots = std::move(more)});
+}
+
+}  // namespace
+
+Operation<Lock> LockService::acquire_slot(std::string_view name, int slots, AcquireOptions options,
+                                          std::stop_token stop) {
+    return start_slots(detail::ServiceRef(*this), name, slots, 1, options, stop, nullptr);
+}
+
+Operation<std::vector<Lock>> LockService::acquire_slots(std::string_view name, int slots,
+                                                        int permits, AcquireOptions options,
+                                                        std::stop_token stop) {
+    using Locks = std::vector<Lock>;
+    auto more = std::make_shared<Locks>();
+    auto asked = start_slots(detail::ServiceRef(*this), name, slots, permits, options, stop, more);
+    return detail::and_then<Locks>(std::move(asked), [more](Result<Lock> last) -> Result<Locks> {
+        if (!last) return std::move(last).error();
+        Locks all = std::move(*more);
+        all.push_back(*std::move(last));
+        const auto ended = std::ranges::find_if_not(all, std::mem_fn(&Lock::held));
+        if (ended != all.end()) return detail::ended_early_error(*ended);  // Rule T4
+        std::ranges::sort(all, {}, &Lock::slot);
+        return all;
+    });
+}
+
+}  // namespace quorumlock

@@ -1,0 +1,75 @@
+// What the places of a service in the servers' lines have in common. On the loop.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <quorumlock/node.h>
+
+#include "lib/protocol/line_clock.h"
+#include "lib/service/loop/context.h"
+
+namespace quorumlock::detail {
+
+class Rounds;
+
+class Lines final : private nodes::AnswerEvents {
+  public:
+    class Member {
+      public:
+        virtual void on_bell(int node, std::string_view bell) = 0;
+        virtual void on_unsubscribed(int node) = 0;
+
+      protected:
+        ~Member() = default;
+    };
+
+    Lines(Context& its_context, const Rounds& rounds);
+
+    /// The member must live as long as this object. Returns its number.
+    std::size_t add(Member& member);
+    /// Sets `name` to a new one, so that no late bell of the member's last place reaches it.
+    void name_member(std::string& name, std::size_t number, int permits);
+    /// See NodeEvents::on_wake().
+    void on_change(int node, std::string_view key);
+    /// Rule W1: only a service that has to wait needs notifications.
+    void prepare_wake();
+
+    /// The nodes that keep lines. Empty if they are no majority.
+    NodeSet keepers() const noexcept { return keepers_; }
+    /// The backlogs have room only for the requests that locks depend on.
+    bool congested() const noexcept;
+    Nanos round_trip() const noexcept;
+
+    /// Sends a request to leave to the keepers. `tracked`: those that track the member's bell.
+    void leave(nodes::Ask ask, NodeSet tracked);
+    bool is_leaving() const noexcept { return open_leaves_ > 0; }
+    /// Others were in this line a moment ago, so an attempt would only disturb them.
+    bool is_crowded(std::string_view key) const noexcept;
+    void note_crowded(std::string_view key) noexcept;
+
+    Context& context;
+    protocol::LineClock clock;
+
+  private:
+    struct Crowd {
+        std::uint32_t hash = 0;
+        Instant until{};
+    };
+
+    void on_answer(std::uint32_t hash, const nodes::Answer& answer) override;
+    void note(std::uint32_t hash, bool crowded) noexcept;
+
+    const Rounds& rounds_;
+    NodeSet keepers_;
+    std::vector<Member*> members_;
+    std::size_t open_leaves_ = 0;
+    bool wakes_prepared_ = false;
+    std::array<Crowd, 64> crowds_{};  ///< The last ones, by hash.
+};
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,288 @@
+#include "tests/sim/simulation/crowd.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <deque>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "lib/service/line_key.h"
+#include "tests/sim/simulation/drill.h"
+
+namespace quorumlock::sim {
+
+namespace {
+
+class Crowd {
+  public:
+    Crowd(std::uint64_t seed, bool telling) : plan_(draw_plan(seed)), drill_(plan_, telling) {}
+
+    Outcome run() {
+        note("slots " + std::to_string(slots_) + ", servers " + std::to_string(plan_.nodes.size()) +
+             (polls_ ? " without notifications" : ""));
+        for (const auto& service : stage_.services) {
+            service->process().wall_shift = luck_.between(-4 * kSecond, 4 * kSecond);
+            service->open();
+            for (int n = luck_.number(1, 2); n > 0; --n)
+                workers_.emplace_back().service = &*service;
+        }
+        pass(kSecond);
+        for (Worker& worker : workers_) rest(worker);
+        pass(kSecond);
+        for (int n = 0; n < 2 && !drill_.verdict.broken(); ++n) {
+            disturb();
+            pass(1'500 * kMilli);
+        }
+        check_end();
+        return drill_.finish();
+    }
+
+  private:
+    using Locks = std::vector<Lock>;
+    struct Worker {
+        SimService* service = nullptr;
+        Time called = kNever;  ///< kNever: it does not wait.
+        int permits = 1;       ///< 0: a reader.
+        int passed = 0;
+        Time granted = 0;
+        Time away_until = 0;
+        Locks locks{};
+        std::stop_source stop{};
+    };
+    /// The promised 10 ms, and a few of this network's round trips.
+    static constexpr Time kMuchEarlier = 25 * kMilli;
+    /// Enough for a roll call, or for a first node that has frozen.
+    static constexpr Time kIdle = 170 * kMilli;
+    static constexpr Time kPolled = 400 * kMilli;
+    /// Split votes wait this long for a server that is not yet known to be frozen.
+    static constexpr Time kTimeLimit = 500 * kMilli;
+    static constexpr Time kIdleAfterDeaths = 2 * kSecond;
+
+    static Plan draw_plan(std::uint64_t seed) {
+        Random random(seed, Luck::drill, 9);
+        const int servers = random.pick(std::array{1, 3, 3, 4, 5});
+        Plan plan = Drill::draw_plan(seed, servers, random.number(2, 8));
+        const bool polls = random.chance(1, 6);
+        const WallMicros skew = random.chance(1, 2) ? 4'000'000 : 1'000;
+        for (NodePlan& node : plan.nodes) {
+            node.server.wall = kWallStart + random.between(-skew, skew);
+            node.base = random.scaled(50 * kMicro, 500 * kMicro);
+            node.jitter = node.base / 2;
+            node.no_tracking = polls;
+        }
+        for (ProcessPlan& process : plan.processes) process.longest_lag = 0;
+        // All its grants come too late for this process. It must not hold the others up.
+        if (random.chance(1, 6)) plan.processes[0].options.min_validity = Nanos(kMinute);
+        return plan;
+    }
+
+    Time now() const { return drill_.now(); }
+    std::string name_of(const Worker& worker) const { return worker.service->process().name(); }
+    bool waits(const Worker& worker) const {
+        return worker.called != kNever && now() >= worker.away_until &&
+               worker.service->options().min_validity == Nanos{0};
+    }
+    void note(const std::string& what) {
+        stage_.trace.note(now(), Mark::call, 0, std::string_view(what),
+                          [&] { return "CROWD " + what; });
+    }
+
+    // ---- the workers ----
+
+    void rest(Worker& worker) {
+        const Time pause = luck_.chance(1, 3) ? 0 : luck_.scaled(kMilli, 1'500 * kMilli);
+        stage_.at(now() + pause, [this, &worker] { call(worker); });
+    }
+
+    void call(Worker& worker) {
+        if (over_ || worker.away_until == kNever) return;
+        if (now() < worker.away_until) return rest(worker);
+        worker.called = now();
+        worker.passed = 0;
+        worker.stop = {};
+        worker.permits = has_readers_ ? luck_.number(0, 1) : 1;
+        if (slots_ > 0 && luck_.chance(1, 4)) worker.permits = luck_.number(1, slots_);
+        note(name_of(worker) + " calls for " + std::to_string(worker.permits));
+        const AcquireOptions options{.wait = Nanos(kMinute), .shared = worker.permits == 0};
+        LockService& locks = worker.service->locks();
+        const std::stop_token stop = worker.stop.get_token();
+        auto asked = slots_ > 0 ? locks.acquire_slots("r", slots_, worker.permits, options, stop)
+                                : locks.acquire_all({"r"}, options, stop);
+        asked.then([this, &worker](Result<Locks> result) {
+            const bool granted = result.has_value();
+            if (over_ || worker.away_until == kNever) return;
+            if (granted) return hold(worker, *std::move(result));
+            if (result.error().code() != Errc::cancelled)
+                drill_.verdict.report("progress", result.error().to_string());
+            rest(worker);
+        });
+    }
+
+    void hold(Worker& worker, Locks locks) {
+        note(name_of(worker) + " holds " + std::string(locks[0].resource()));
+        if (worker.called != kNever) check_order(worker);
+        worker.called = kNever;
+        worker.locks = std::move(locks);
+        used_at_ = worker.granted = now();
+        check_holders();
+        const Time work = luck_.scaled(2 * kMilli, 250 * kMilli);
+        stage_.at(now() + work, [this, &worker] { release(worker); });
+    }
+
+    void release(Worker& worker) {
+        if (now() < stalled_until_)
+            return stage_.at(stalled_until_, [this, &worker] { release(worker); });
+        note(name_of(worker) + " releases");
+        worker.locks.clear();
+        used_at_ = now();
+        rest(worker);
+    }
+
+    // ---- the checks ----
+
+    /// A process stands in the line with its first waiter, so readers don't see a writer behind
+    /// that.
+    bool stands_as_reader(const Worker& worker) const {
+        return std::ranges::any_of(workers_, [&](const Worker& each) {
+            return each.service == worker.service && each.permits == 0 &&
+                   (each.called <= worker.called || now() < each.granted + kMuchEarlier);
+        });
+    }
+
+    void check_order(const Worker& winner) {
+        for (Worker& other : workers_) {
+            if (!waits(other) || other.called + much_earlier_ > winner.called) continue;
+            if (winner.permits == 0 && stands_as_reader(other)) continue;
+            if (++other.passed <= 2 * (slots_ - 1)) continue;
+            drill_.verdict.report("order", name_of(winner) + " passes " + name_of(other) +
+                                               ", which called at " + text_of(other.called));
+        }
+    }
+
+    void check_holders() {
+        int permits = 0, readers = 0;
+        for (const Worker& worker : workers_) {
+            if (worker.locks.empty()) continue;
+            if (std::ssize(worker.locks) != std::max(worker.permits, 1))
+                drill_.verdict.report("places", name_of(worker) + " lacks a permit");
+            permits += worker.permits;
+            if (worker.permits == 0) readers = 1;
+        }
+        if (permits + readers > std::max(slots_, 1))
+            drill_.verdict.report("exclusion", "too many hold the lock");
+    }
+
+    void pass(Time time) {
+        for (const Time end = now() + time; now() < end && !drill_.verdict.broken();) {
+            stage_.at(now() + 5 * kMilli, [] {});
+            stage_.run_until(now() + 5 * kMilli, &drill_.verdict);
+            const auto holds = [](const Worker& each) { return !each.locks.empty(); };
+            const auto wants = [this](const Worker& each) { return waits(each); };
+            if (std::ranges::any_of(workers_, holds) || std::ranges::none_of(workers_, wants))
+                used_at_ = now();
+            const Time most = (has_dead_ ? kIdleAfterDeaths : kIdle) + (polls_ ? kPolled : 0) +
+                              (used_at_ < unnoticed_until_ ? kTimeLimit : 0);
+            if (now() - used_at_ > most)
+                drill_.verdict.report("idle", "the lock is free since " + text_of(used_at_));
+        }
+    }
+
+    void check_end() {
+        over_ = true;
+        for (Worker& worker : workers_) {
+            give_up(worker);
+            worker.locks.clear();
+        }
+        pass(may_linger_ ? 12 * kSecond : 200 * kMilli);
+        std::string line, slots;
+        detail::make_line_key(line, "", "r");
+        detail::make_slots_line_key(slots, "", "{r}:");
+        for (const auto& server : stage_.servers) {
+            if (!server->is_down() && server->execute({"EXISTS", line, slots}) != ":0\r\n")
+                drill_.verdict.report("line", server->name() + " still has the line");
+        }
+    }
+
+    // ---- the faults ----
+
+    static void give_up(Worker& worker) {
+        worker.called = kNever;
+        worker.stop.request_stop();
+    }
+
+    void disturb() {
+        const int kind = luck_.number(0, 5);
+        if (kind < 4) return remove_waiters(static_cast<Removal>(kind));
+        if (stage_.servers.size() < 3 || std::exchange(hit_server_, true)) return;
+        may_linger_ = true;
+        // Rule U1: the median of the clocks changes, and not for all processes at once.
+        const auto [first, last] = std::ranges::minmax_element(
+            plan_.nodes, {}, [](const NodePlan& node) { return node.server.wall; });
+        much_earlier_ += (last->server.wall - first->server.wall) * kMicro;
+        SimServer& server = *stage_.servers[luck_.below(stage_.servers.size())];
+        const bool freezes = kind == 4;
+        note(server.name() + (freezes ? " freezes" : " restarts"));
+        freezes ? server.freeze() : server.crash(false);
+        if (freezes) unnoticed_until_ = now() + 2'500 * kMilli;
+        pass(2'500 * kMilli);
+        freezes ? server.thaw() : server.start_again(luck_.chance(1, 2));
+    }
+
+    enum class Removal : std::uint8_t { kill, pause, close, cancel };
+
+    /// During a long hold, so that no attempt leaves its keys behind.
+    void remove_waiters(Removal how) {
+        stalled_until_ = now() + 2'200 * kMilli;
+        pass(2'100 * kMilli);
+        const Time back = how == Removal::pause ? now() + 3 * kSecond : kNever;
+        for (const auto& service : stage_.services) {
+            const auto is_busy = [&](const Worker& each) {
+                return each.service == &*service && !waits(each);
+            };
+            if (std::ranges::any_of(workers_, is_busy) || luck_.chance(1, 3)) continue;
+            note(service->process().name() +
+                 std::array{" dies", " pauses", " closes", " gives up"}[static_cast<int>(how)]);
+            for (Worker& worker : workers_) {
+                if (worker.service != &*service) continue;
+                if (how == Removal::cancel) give_up(worker);
+                // A process that resumes needs a moment to take its place again.
+                if (how != Removal::cancel)
+                    worker.away_until = back == kNever ? back : back + kIdle;
+            }
+            if (how == Removal::kill) service->process().die();
+            if (how == Removal::pause) service->process().pause(back);
+            if (how == Removal::close) {
+                service->close().then([&its = *service](const Result<void>&) { its.abandon(); });
+            }
+        }
+        if (how == Removal::kill) has_dead_ = may_linger_ = true;
+        if (how != Removal::pause) return;
+        const bool had_dead = std::exchange(has_dead_, true);
+        pass(3'200 * kMilli);
+        has_dead_ = had_dead;
+    }
+
+    const Plan plan_;
+    Drill drill_;
+    Stage& stage_ = drill_.stage;
+    Random& luck_ = drill_.luck;
+    const bool polls_ = plan_.nodes[0].no_tracking;
+    const int slots_ = luck_.chance(2, 5) ? luck_.number(1, 5) : 0;
+    const bool has_readers_ = slots_ == 0 && luck_.chance(1, 2);
+    std::deque<Worker> workers_;
+    Time used_at_ = 0;
+    Time unnoticed_until_ = 0;
+    Time stalled_until_ = 0;
+    Time much_earlier_ = kMuchEarlier;
+    bool has_dead_ = false, may_linger_ = false, hit_server_ = false, over_ = false;
+};
+
+}  // namespace
+
+Outcome run_crowd(std::uint64_t seed, bool telling) { return Crowd(seed, telling).run(); }
+
+}  // namespace quorumlock::sim

@@ -1,0 +1,106 @@
+// When it is a waiter's turn in the line, and its ticket. Rules U1 to U4.
+#include "lib/protocol/line.h"
+
+#include <gtest/gtest.h>
+
+#include "lib/protocol/line_clock.h"
+
+namespace quorumlock::protocol {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Three nodes, which all ring its bell.
+class InLine : public ::testing::Test {
+  protected:
+    void enter() { line.on_entering(NodeSet::first(3), NodeSet::first(3), now); }
+    void reply(Line::Reply same) {
+        same.asked = now;
+        for (int node = 0; node < 3; ++node) line.on_reply(node, same, now);
+    }
+    void stand_behind(int others) {
+        enter();
+        reply({.ahead = others, .added = true});
+    }
+
+    Instant now{1000s};
+    Line line{3, false};
+};
+
+TEST_F(InLine, a_minority_neither_stops_nor_calls_a_waiter) {
+    enter();
+    line.on_reply(0, {.ahead = 1}, now);
+    EXPECT_FALSE(line.waits());
+    line.on_reply(1, {.ahead = 1}, now);
+    EXPECT_TRUE(line.waits());
+    line.on_bell(0, now);
+    EXPECT_TRUE(line.waits());
+    EXPECT_EQ(line.enters_at(), now + 10ms) << "the other bells may be lost";
+    line.on_bell(1, now);
+    EXPECT_FALSE(line.waits());
+    EXPECT_FALSE(line.confirmed());
+}
+
+TEST_F(InLine, a_bell_that_overtakes_the_reply_counts) {
+    line.assume_behind();
+    enter();
+    line.on_bell(0, now);
+    reply({.ahead = 1});
+    line.on_bell(1, now);
+    EXPECT_FALSE(line.waits());
+}
+
+TEST_F(InLine, without_a_quorum_of_lines_a_waiter_asks_for_the_lock) {
+    stand_behind(5);
+    line.on_failed(0, now);
+    EXPECT_TRUE(line.waits());
+    line.on_failed(1, now);
+    EXPECT_FALSE(line.waits());
+}
+
+TEST_F(InLine, after_a_roll_call_the_first_place_counts_only_later) {
+    stand_behind(5);
+    enter();
+    reply({.added = true});
+    EXPECT_TRUE(line.waits());
+    ASSERT_EQ(line.enters_at(), now + 50ms);
+    now += 50ms;
+    enter();
+    reply({});
+    EXPECT_FALSE(line.waits());
+}
+
+TEST_F(InLine, the_first_renews_the_lease_only_if_somebody_follows) {
+    stand_behind(0);
+    EXPECT_EQ(line.enters_at(), now + 5s);
+    reply({.rival = now});
+    EXPECT_LE(2 * (line.enters_at() - now), line_lease(0ms));
+}
+
+TEST_F(InLine, any_follower_notices_a_dead_head_within_two_seconds) {
+    stand_behind(10'000);
+    EXPECT_LT(line_lease(1ms) + (line.peeks_at() - now), 1950ms);
+}
+
+TEST(LineTicket, is_the_median_of_the_servers_whatever_the_own_clock_shows) {
+    const Instant now(7s);
+    for (const Nanos own : {Nanos(1s), Nanos(1h)}) {
+        LineClock clock;
+        clock.set_own(own, now);
+        clock.correct(0, 900'000'000, now, now);
+        clock.correct(1, 10'000'000, now, now);
+        clock.correct(2, 50'000'000, now, now);
+        EXPECT_EQ(clock.ticket(now - 1s), 49'000'000);
+    }
+}
+
+TEST(LineTicket, a_slow_reply_does_not_spoil_a_correct_clock) {
+    const Instant now(7s);
+    LineClock clock;
+    clock.set_own(100s, now);
+    clock.correct(0, 100'001'000, now, now + 300ms);
+    EXPECT_EQ(clock.ticket(now), 100'000'000);
+}
+
+}  // namespace
+}  // namespace quorumlock::protocol
