@@ -100,9 +100,9 @@ TEST_F(WaitManyTest, two_thousand_waiters_are_quiet) {
         const auto n = static_cast<std::size_t>(i);
         std::printf("server %d: %.3f commands a waiter\n", i,
                     static_cast<double>(after[n] - before[n]) / (2 * kWaiters));
-        // During this time each queue may ask once, with two commands. If it asked every
-        // retry_delay_max, it would ask 15 times.
-        EXPECT_LT(after[n] - before[n], 4 * kWaiters) << "server " << i;
+        // During this time each queue may renew its place once, with six commands, and ask once. If
+        // it asked every retry_delay_max, it would ask 15 times, with five commands each.
+        EXPECT_LT(after[n] - before[n], 12 * kWaiters) << "server " << i;
     }
     std::printf("cpu: %.2f %% of one core\n", 100 * cpu_share);
     EXPECT_LT(cpu_share, 0.2);

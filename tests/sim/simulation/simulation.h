@@ -80,7 +80,7 @@ class Simulation final : public FaultEvents {
     void acquire_last(SimClient& client, int resource);
     /// Rule W1: a waiter must be woken when another client releases its lock (simulation_wake.cpp).
     void wake_last();
-    /// Rule W2: all clients want the same lock, and none starves (simulation_turns.cpp).
+    /// Rule U2: all clients want the same lock, and none starves (simulation_turns.cpp).
     void take_turns();
     /// Rules S1 and S2, and elections (simulation_several.cpp).
     void make_several();

@@ -1,12 +1,10 @@
 // The end of some runs: all clients acquire the same lock again and again, and hold it for a while.
-// Rules W2 and W5.
+// Rules U2 and U6.
 //
 // - There are no faults, and every server sends notifications. Processes that are stopped, or whose
 //   callbacks are late, take no part, because others may overtake them.
-// - While a client waits, clients of other processes get the lock at most kMostPassed times. A
-//   process gets as many grants in a turn as it has waiters, so that is many turns. A fair order
-//   needs one turn for each process, and a random one hardly ever ten. The first kTurnAlone of the
-//   wait does not count, because a process that believed it was alone may go on that long.
+// - While a client waits, clients of other processes get the lock at most kMostPassed times.
+//   Its first kTurnAlone does not count, because it needs a moment to enter the line.
 // - If one server is down all the time, no service has more than kPendingUndos undos pending for
 //   it. They belong to the acquires that were under way when it went down. It never got any of the
 //   later ones.
@@ -22,7 +20,7 @@ constexpr int kGrants = 150;
 constexpr int kMostPassed = 100;
 constexpr Time kTurnAlone = 50 * kMilli;
 constexpr std::size_t kPendingUndos = 8;
-constexpr std::size_t kMostClients = 6;  // of one process: the longest turn
+constexpr std::size_t kMostClients = 6;
 
 }  // namespace
 

@@ -96,6 +96,7 @@ void Semaphore::rest_if_idle() {
     place_.leave();
     survey_.stop();
     env_.disarm(timer_);
+    env_.unpost(task_);
     survey_at_ = Instant::max();
     free_.reset();
     backs_off_ = false;
@@ -117,7 +118,7 @@ void Semaphore::on_wait_ends(OperationState& operation) {
 
 // ---- who asks for which slot ----
 
-void Semaphore::advance_soon() { env_.arm(timer_, env_.event_now()); }
+void Semaphore::advance_soon() { env_.post(task_); }
 
 void Semaphore::advance() {
     if (advancing_) return advance_soon();
@@ -129,7 +130,7 @@ void Semaphore::advance() {
     if (tries_.empty() && waiters_.empty()) return rest_if_idle();
     if (survey_.open() || survey_at_ == Instant::max()) return;
     if (survey_at_ <= env_.event_now()) return start_survey();
-    if (!timer_.armed()) env_.arm(timer_, survey_at_);
+    env_.arm(timer_, survey_at_);
 }
 
 bool Semaphore::has_room() const noexcept {

@@ -103,6 +103,7 @@ class Semaphore : private LinePlace::Events, private SlotSurvey::Events {
     protocol::HandOffs hand_offs_;
     std::optional<Error> last_error_;
     env::TimerOf<&Semaphore::advance> timer_{*this};
+    env::TaskOf<&Semaphore::advance> task_{*this};
 };
 
 }  // namespace quorumlock::detail

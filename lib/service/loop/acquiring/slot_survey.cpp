@@ -20,11 +20,13 @@ void SlotSurvey::start(std::string_view stem, std::string_view line, int slots, 
             ++failed_;
         }
     }
-    context_.env().arm(timer_, context_.env().event_now() + (hopeless() ? Nanos{0} : time_limit));
+    context_.env().arm(timer_, context_.env().event_now() + time_limit);
+    if (hopeless()) context_.env().post(task_);
 }
 
 void SlotSurvey::stop() {
     context_.env().disarm(timer_);
+    context_.env().unpost(task_);
     for (std::size_t i = 0; i < tickets_.size(); ++i) {
         if (tickets_[i] != 0) context_.nodes()[i]->give_up(std::exchange(tickets_[i], 0), false);
     }

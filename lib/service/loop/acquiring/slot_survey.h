@@ -54,6 +54,7 @@ class SlotSurvey final : private nodes::AnswerEvents {
     std::vector<std::uint8_t> taken_;  ///< By slot: on how many nodes.
     int answered_ = 0, failed_ = 0, reserved_ = 0;
     env::TimerOf<&SlotSurvey::finish> timer_{*this};
+    env::TaskOf<&SlotSurvey::finish> task_{*this};
 };
 
 }  // namespace quorumlock::detail
