@@ -310,6 +310,8 @@ static napi_value result_of(napi_env env, Call call, ql_ticket *ticket) {
         set_number(env, result, "heldFor", seen->held_for);
         set_number(env, result, "remaining", seen->remaining);
         set_number(env, result, "votes", seen->votes);
+        set_number(env, result, "waiting", seen->waiting);
+        set_number(env, result, "slotsInUse", seen->slots_in_use);
         return result;
     }
     if (call == JOB_HISTORY) return history_of(env, ticket);
@@ -602,6 +604,7 @@ static ql_ticket *acquire(napi_env env, Call call, ql_service *locks, const char
         return ticket;
     }
     options.slots = (int)integer(env, get(env, given, "slots"));
+    options.permits = integer(env, get(env, given, "permits"));
     options.shared = (int)integer(env, get(env, given, "shared"));
     if (call == ACQUIRE) return ql_acquire(locks, name, &options);
     return acquire_all(env, args[1], locks, &options);
@@ -655,7 +658,8 @@ static ql_ticket *begin(napi_env env, Call call, Service *service, const napi_va
         case JOB_HISTORY:
             return ql_job_history(service->locks, name);
         case INSPECT:
-            return ql_inspect(service->locks, name);
+            if (integer(env, args[2]) == 0) return ql_inspect(service->locks, name);
+            return ql_inspect_slots(service->locks, name, (int)integer(env, args[2]));
         case OBSERVE_LEADER: {
             char known[512];
             const bool knows =
@@ -726,7 +730,7 @@ static napi_value about(napi_env env, napi_callback_info info) {
             napi_create_int64(env, (int64_t)ql_fence_at(lock, index), &result);
             break;
         case SLOT:
-            napi_create_int32(env, ql_slot(lock), &result);
+            napi_create_int32(env, ql_slot_at(lock, index), &result);
             break;
         case VOTES:
             napi_create_int32(env, ql_votes(lock), &result);

@@ -60,6 +60,8 @@ export interface AcquireOptions {
   fence?: boolean
   /** A semaphore: let this many clients, 1 .. 1000, hold it at a time. See Lock.slot. */
   slots?: number
+  /** [1] Take this many of the slots, all or none. See Lock.slots. */
+  permits?: number
   /**
    * [false] For a reader: any number of readers can hold the lock at the same time. A client
    * without this option, a writer, holds it alone.
@@ -69,7 +71,7 @@ export interface AcquireOptions {
   signal?: AbortSignal | null
 }
 
-export interface OnceOptions extends Omit<AcquireOptions, 'slots' | 'shared'> {
+export interface OnceOptions extends Omit<AcquireOptions, 'slots' | 'permits' | 'shared'> {
   /**
    * Whether the job gets its lock as an argument. Set it for a job without a required parameter: true
    * for a wrapper with `...args`, false for `report(day = today)`. Otherwise such a job warns.
@@ -129,8 +131,8 @@ export interface Locks extends AsyncDisposable {
    * while nobody leads, and `heldBy` shows the leader's label. Asks the servers twice a second.
    */
   observeLeader(name: string, options?: { signal?: AbortSignal }): AsyncGenerator<Inspection, never>
-  /** Asks every server who holds a lock. Throws `no_quorum` if too few reply. */
-  inspect(name: string): Promise<Inspection>
+  /** Asks every server who holds a lock, or with `slots`, how many are in use. Throws `no_quorum` if too few reply. */
+  inspect(name: string, options?: { slots?: number }): Promise<Inspection>
   /** The state of every server. */
   nodes(): Promise<NodeInfo[]>
   /** Extends or releases a lock by its token, for example one that another process acquired. */
@@ -210,6 +212,8 @@ export interface Lock extends AsyncDisposable {
   readonly fences: readonly number[]
   /** The place in a semaphore, from 0 to `slots` - 1. null: this is an ordinary lock. */
   readonly slot: number | null
+  /** The slot of each permit, in the order of `fences`. Empty for an ordinary lock. */
+  readonly slots: readonly number[]
   /** With the token another process can extend or release the lock. With several names, use `tokens`. */
   readonly token: string
   /** The token of each lock, in the order of `names`. */
@@ -268,6 +272,10 @@ export interface Inspection {
   remaining: number | null
   /** How many servers have the holder's token. */
   votes: number
+  /** How many services wait for it. */
+  waiting: number | null
+  /** Only if inspect() was given `slots`. */
+  slotsInUse: number | null
 }
 
 export interface NodeInfo {

@@ -79,9 +79,16 @@ function time(value, what, least = 1) {
   return value === Infinity ? year : Math.min(Math.ceil(value), Number.MAX_SAFE_INTEGER)
 }
 
+function slotCount(value, what) {
+  if (value !== undefined && !(Number.isInteger(value) && value >= 1 && value <= 1000)) {
+    refuse(`${what} must be a whole number within 1 .. 1000, not ${shown(value)}`, RangeError)
+  }
+  return value
+}
+
 function check(options, known, what = 'the options must be') {
   if (options === null || typeof options !== 'object') {
-    refuse(`${what} an object such as { ${known[0]}: 30_000 }, not ${shown(options)}`)
+    refuse(`${what} an object such as { ${known[0]}: ${known[0] === 'slots' ? 5 : '30_000'} }, not ${shown(options)}`)
   }
   for (const name in options) {
     if (!known.includes(name)) refuse(`there is no option "${name}"; there are ${known.join(', ')}`)
@@ -90,7 +97,7 @@ function check(options, known, what = 'the options must be') {
 }
 
 const forAll = ['ttl', 'wait', 'renew', 'fence', 'signal']
-const forAcquire = [...forAll, 'slots', 'shared']
+const forAcquire = [...forAll, 'slots', 'permits', 'shared']
 const forOnce = [...forAll, 'runKey', 'again', 'parallel', 'passLock']
 const forRenew = ['every', 'maxHold']
 const forConnect = ['maxTtl', 'nodeTimeout', 'connectTimeout', 'minValidity', 'drainTimeout',
@@ -107,8 +114,8 @@ function checkSignal(signal) {
 }
 
 /** The options of an acquire, as the addon reads them. */
-function acquireOptions({ ttl, wait, renew, fence = true, signal, slots, shared = false, runKey, again = false, parallel = false },
-  renewsByDefault = undefined) {
+function acquireOptions({ ttl, wait, renew, fence = true, signal, slots, permits, shared = false, runKey, again = false,
+  parallel = false }, renewsByDefault = undefined) {
   checkSignal(signal)
   const plain = renew === undefined || typeof renew === 'boolean'
   const { every, maxHold } = plain ? {} : check(renew, forRenew, 'renew must be a boolean or')
@@ -119,7 +126,8 @@ function acquireOptions({ ttl, wait, renew, fence = true, signal, slots, shared 
     every: time(every, 'renew.every'),
     maxHold: time(maxHold, 'renew.maxHold'),
     fence: flag(fence, 'fence'),
-    slots,
+    slots: slotCount(slots, 'slots'),
+    permits: slotCount(permits, 'permits'),
     shared: flag(shared, 'shared'),
     runKey,
     again: flag(again, 'again'),
@@ -263,6 +271,12 @@ function watched(promise, name) {
 // Node.js 18.0 doesn't have it.
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')
 
+function namesOf(handle) {
+  const names = []
+  for (let name; (name = native.resource(handle, names.length)) !== undefined;) names.push(name)
+  return names
+}
+
 class Lock {
   #service
   #handle
@@ -283,6 +297,7 @@ class Lock {
   get token() { return native.token(this.#handle) }
   get tokens() { return this.names.map((_, i) => native.token(this.#handle, i)) }
   get votes() { return native.votes(this.#handle) }
+  get slots() { return this.slot === null ? [] : this.names.map((_, i) => native.slot(this.#handle, i)) }
   get slot() {
     const slot = native.slot(this.#handle)
     return slot < 0 ? null : slot
@@ -532,13 +547,10 @@ class Locks extends EventEmitter {
   async #acquire(name, options, renewsByDefault = undefined) {
     const service = this.#service
     const { slots, signal } = check(options, forAcquire)
-    if (slots !== undefined && !(Number.isInteger(slots) && slots >= 1 && slots <= 1000)) {
-      refuse(`slots must be a whole number within 1 .. 1000, not ${shown(slots)}`, RangeError)
-    }
     if (!Array.isArray(name)) {
       const slot = native.acquire(service.handle, text(name, 'the name'), acquireOptions(options, renewsByDefault))
       const handle = value(await done(service, slot, signal), name)
-      return new Lock(service, handle, [slots ? native.resource(handle) : name])
+      return new Lock(service, handle, slots ? namesOf(handle) : [name])
     }
     if (slots) refuse('slots is for a single name, not for several')
     if (name.length > 100) refuse(`there are ${name.length} names; 1 .. 100 are possible`, RangeError)
@@ -558,9 +570,7 @@ class Locks extends EventEmitter {
     if (types.isUint8Array(handover)) handover = new TextDecoder().decode(handover)
     const slot = native.adopt(service.handle, text(handover, 'the handover'), acquireOptions(options))
     const handle = value(await done(service, slot), handover)
-    const names = []
-    for (let name; (name = native.resource(handle, names.length)) !== undefined;) names.push(name)
-    return new Lock(service, handle, names)
+    return new Lock(service, handle, namesOf(handle))
   }
 
   tryAcquire(name, options = {}, work = undefined) {
@@ -656,9 +666,10 @@ class Locks extends EventEmitter {
     }
   }
 
-  async inspect(name) {
+  async inspect(name, options = {}) {
+    const slots = slotCount(check(options, ['slots']).slots, 'slots')
     const service = this.#service
-    return value(await done(service, native.inspect(service.handle, text(name, 'the name'))), name)
+    return value(await done(service, native.inspect(service.handle, text(name, 'the name'), slots)), name)
   }
 
   async nodes() {

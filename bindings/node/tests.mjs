@@ -98,8 +98,8 @@ async function play({ options, steps }) {
     set: (step) => own.send(`SET ${step.key} "${step.value}" PX ${step.ttl}`, step.servers),
     delete: (step) => own.send(`DEL ${step.key}`, step.servers),
     sleep: (step) => sleep(step.ms),
-    async acquire({ name, ttl, wait, renew, slots, shared, as, expect }) {
-      const result = await outcome(service.acquire(name, { ttl, wait, renew, slots, shared }))
+    async acquire({ name, ttl, wait, renew, slots, permits, shared, as, expect }) {
+      const result = await outcome(service.acquire(name, { ttl, wait, renew, slots, permits, shared }))
       if (as) named[as] = result
       assert.equal(typeof result === 'string' ? result : 'ok', expect)
     },
@@ -107,6 +107,11 @@ async function play({ options, steps }) {
       const { fences } = named[lock]
       assert.equal(fences.length, count)
       assert(fences.every((fence) => fence > 0))
+    },
+    slots: (step) => assert.deepEqual(named[step.lock].slots, step.expect),
+    async usage({ name, slots, expect }) {
+      const { slotsInUse, waiting } = await service.inspect(name, { slots })
+      assert.deepEqual([slotsInUse, waiting], expect)
     },
     held: (step) => assert.equal(named[step.lock].held, step.expect),
     extend: async (step) => assert.equal(await outcome(named[step.lock].extend(step.ttl)), step.expect),

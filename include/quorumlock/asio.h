@@ -74,6 +74,16 @@ class AsioLocks {
                 locks->acquire_slot(its, slots, options, reply.stop).then(reply);
             });
     }
+    /// LockService::acquire_slots(). Completes with a Result<std::vector<Lock>>.
+    template <class Token>
+    auto async_acquire_slots(std::string_view name, int slots, int permits, AcquireOptions options,
+                             Token&& token) const {
+        return initiate<std::vector<Lock>, Token>(
+            token, true,
+            [locks = locks_, its = std::string(name), slots, permits, options](const auto& reply) {
+                locks->acquire_slots(its, slots, permits, options, reply.stop).then(reply);
+            });
+    }
     /// LockService::acquire_all(). Completes with a Result<std::vector<Lock>>.
     template <class Token>
     auto async_acquire_all(std::vector<std::string> names, AcquireOptions options,

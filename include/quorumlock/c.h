@@ -195,6 +195,9 @@ typedef struct ql_acquire_options {
     /* [0] 1: runs with different keys may overlap. An int would lie in the padding of older
      * programs. */
     int64_t parallel;
+    /* [1] For ql_acquire() with `slots`: take this many of them, all or none. The result is one
+     * ql_lock, as from ql_acquire_all(). */
+    int64_t permits;
 } ql_acquire_options;
 
 /* Acquires the lock `resource` (1 .. 4096 bytes). `options` may be NULL. The result is a lock: take
@@ -235,6 +238,8 @@ ql_ticket *ql_break_lock(ql_service *service, const char *resource, const char *
 /* Finds out who holds the lock. Get the result with ql_inspection_of(). The operation fails with
  * QL_NO_QUORUM if no majority of the servers replies. */
 ql_ticket *ql_inspect(ql_service *service, const char *resource);
+/* The same for a semaphore: the result has `slots_in_use` and `waiting`, but no holder. */
+ql_ticket *ql_inspect_slots(ql_service *service, const char *name, int slots);
 /* The state of every server. The result: ql_node_at(). */
 ql_ticket *ql_nodes(ql_service *service);
 /* Replaces the password of the server that ql_nodes() calls `node`, or of all if that is NULL.
@@ -317,6 +322,8 @@ typedef struct ql_inspection {
     int64_t held_for;    /* Since when, by the clocks of both machines. -1: not known. */
     int64_t remaining;   /* When the lock ends unless it is extended. -1: not known, or never. */
     int votes;           /* How many servers have the most frequent token. */
+    int waiting;         /* How many services wait for it. -1: not known. */
+    int slots_in_use;    /* Of ql_inspect_slots(). Otherwise -1. */
 } ql_inspection;
 const ql_inspection *ql_inspection_of(const ql_ticket *ticket);
 
@@ -381,6 +388,8 @@ const char *ql_token_at(const ql_lock *lock, size_t index);
 const char *ql_resource_at(const ql_lock *lock, size_t index);
 /* The place in a semaphore: from 0 to slots - 1. -1: this is an ordinary lock. */
 int ql_slot(const ql_lock *lock);
+/* The slot of each permit, in ascending order. -1 after the last one. */
+int ql_slot_at(const ql_lock *lock, size_t index);
 /* How many servers are known to hold the lock. */
 int ql_votes(const ql_lock *lock);
 

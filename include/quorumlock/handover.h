@@ -22,7 +22,7 @@ namespace quorumlock {
 ///
 /// Errors: `not_held`.
 Result<std::string> hand_over(Lock& lock);
-/// The same for 1 .. 100 locks, such as those of acquire_all(). After an error none is detached.
+/// The same for 1 .. 1000 locks, such as those of acquire_all(). After an error none is detached.
 Result<std::string> hand_over(std::span<Lock> locks);
 
 /// The options of adopt(). They mean the same as in AcquireOptions.

@@ -56,6 +56,11 @@ struct Inspection {
     int votes = 0;                  ///< How many nodes hold the most frequent token.
     /// The time after which `holder` has no majority any more unless the lock is extended.
     std::optional<Nanos> remaining;
+    /// How many clients stand in the servers' line. The calls of one LockService count as one.
+    /// Empty if the nodes keep no line, or if you may not read it.
+    std::optional<int> waiting{};
+    /// Only from inspect_slots(): how many slots are taken on a majority of the nodes.
+    std::optional<int> slots_in_use{};
 
     /// Returns `no_quorum` if fewer than a majority of the nodes replied. Then somebody may hold
     /// the lock although `holder` is empty.
@@ -256,6 +261,9 @@ class LockService {
     /// Asks every node for the holder of `resource`. Waits at most ServiceOptions::node_timeout for
     /// each.
     Operation<Inspection> inspect(std::string_view resource);
+    /// The same for a semaphore, in one request for each node: sets `slots_in_use` and `waiting`,
+    /// but no holder. `unsupported` with Dapr.
+    Operation<Inspection> inspect_slots(std::string_view name, int slots);
     /// Returns the state of every node. If some have not been connected yet, waits for them for at
     /// most ServiceOptions::connect_timeout.
     Operation<std::vector<NodeInfo>> nodes();

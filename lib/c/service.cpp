@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstring>
 #include <functional>
+#include <limits>
 #include <optional>
 #include <span>
 #include <string>
@@ -110,6 +111,9 @@ Result<ql_acquire_options> checked_options(const ql_acquire_options* given, Take
         return Error(Errc::invalid_argument,
                      "slots is for a single name, not for several or for a job");
     }
+    if (all && all->permits != 0 && all->slots == 0) {
+        return Error(Errc::invalid_argument, "permits needs slots, the size of the semaphore");
+    }
     if (all && (all->run_key != nullptr || all->again != 0) && takes != Takes::run_key) {
         return Error(Errc::invalid_argument, "run_key and again are for ql_once()");
     }
@@ -151,6 +155,11 @@ AcquireOptions acquire_options(const ql_acquire_options& all, Nanos max_ttl) {
     return options;
 }
 
+int permits_of(const ql_acquire_options& all) {
+    constexpr std::int64_t kMax = std::numeric_limits<int>::max();
+    return all.permits == QL_ZERO ? 0 : static_cast<int>(std::clamp(all.permits, -kMax, kMax));
+}
+
 /// Turns NULL into an empty name or token, which is refused with a message. NULL itself would crash
 /// the program.
 const char* text(const char* given) { return given == nullptr ? "" : given; }
@@ -184,7 +193,7 @@ struct ql_lock {
         : own(std::move(all)),
           job(std::move(its_job)),
           locks(job ? std::span(&job->turn.lock(), 1) : std::span(own.data(), own.size())),
-          slot(ticket.has_slot && locks.size() == 1 ? locks[0].slot() : -1),
+          has_slots(ticket.has_slot && std::ranges::count(locks, -1, &Lock::slot) == 0),
           desk(ticket.desk) {
         for (const Lock& lock : locks) {
             Texts& its = texts.emplace_back(Texts{std::string(lock.resource())});
@@ -217,7 +226,7 @@ struct ql_lock {
         });
     }
 
-    std::vector<Lock> own;              ///< One, or those of ql_acquire_all().
+    std::vector<Lock> own;              ///< One, or one for each name or permit.
     const std::shared_ptr<c::Job> job;  ///< Or else the job that owns the lock.
     const std::span<Lock> locks;
     struct Texts {
@@ -225,7 +234,7 @@ struct ql_lock {
         std::array<char, Token::kLength + 1> token{}, downgraded{};
     };
     std::vector<Texts> texts;  ///< Of each lock, with a null byte.
-    const int slot;
+    const bool has_slots;
     const std::shared_ptr<c::Desk> desk;
     c::LossWatches own_watches;
     std::mutex handover_mutex;
@@ -331,17 +340,18 @@ ql_ticket* ql_next(ql_service* service) {
 
 ql_ticket* ql_acquire(ql_service* service, const char* resource,
                       const ql_acquire_options* options) {
-    return ticket_for(service->desk, text(resource), [&](ql_ticket& ticket) {
+    return c::new_ticket(service->desk, [&](ql_ticket& ticket) {
+        const std::string_view name = ticket.name = text(resource);
         const std::stop_token stop = ticket.begin_acquire();
+        const auto end = [&ticket](auto result) { ticket.end(std::move(result)); };
         const auto all = checked_options(options, Takes::slots);
-        if (!all) return Operation<Lock>::ready(all.error());
+        if (!all) return Operation<Lock>::ready(all.error()).then(end);
+        const AcquireOptions its = acquire_options(*all, service->max_ttl);
+        LockService& locks = service->locks;
         ticket.has_slot = all->slots != 0;
-        if (ticket.has_slot) {
-            return service->locks.acquire_slot(text(resource), all->slots,
-                                               acquire_options(*all, service->max_ttl), stop);
-        }
-        return service->locks.acquire(text(resource), acquire_options(*all, service->max_ttl),
-                                      stop);
+        if (!ticket.has_slot) return locks.acquire(name, its, stop).then(end);
+        if (all->permits == 0) return locks.acquire_slot(name, all->slots, its, stop).then(end);
+        locks.acquire_slots(name, all->slots, permits_of(*all), its, stop).then(end);
     });
 }
 
@@ -418,6 +428,11 @@ ql_ticket* ql_break_lock(ql_service* service, const char* resource, const char* 
 ql_ticket* ql_inspect(ql_service* service, const char* resource) {
     return ticket_for(service->desk, text(resource),
                       [&](auto&) { return service->locks.inspect(text(resource)); });
+}
+
+ql_ticket* ql_inspect_slots(ql_service* service, const char* name, int slots) {
+    return ticket_for(service->desk, text(name),
+                      [&](auto&) { return service->locks.inspect_slots(text(name), slots); });
 }
 
 ql_ticket* ql_nodes(ql_service* service) {
@@ -539,7 +554,10 @@ const char* ql_token_at(const ql_lock* lock, size_t index) {
 const char* ql_resource_at(const ql_lock* lock, size_t index) {
     return index < lock->texts.size() ? lock->texts[index].resource.c_str() : nullptr;
 }
-int ql_slot(const ql_lock* lock) { return lock->slot; }
+int ql_slot(const ql_lock* lock) { return ql_slot_at(lock, 0); }
+int ql_slot_at(const ql_lock* lock, size_t index) {
+    return lock->has_slots && index < lock->locks.size() ? lock->locks[index].slot() : -1;
+}
 int ql_votes(const ql_lock* lock) {
     int least = lock->locks[0].votes();
     for (const Lock& each : lock->locks) least = std::min(least, each.votes());

@@ -201,7 +201,9 @@ void ql_ticket::keep(Inspection seen) {
                        .held_by = inspection->held_by.c_str(),
                        .held_for = in_ms(inspection->held_for),
                        .remaining = in_ms(inspection->remaining),
-                       .votes = inspection->votes};
+                       .votes = inspection->votes,
+                       .waiting = inspection->waiting.value_or(-1),
+                       .slots_in_use = inspection->slots_in_use.value_or(-1)};
 }
 
 void ql_ticket::keep(std::vector<NodeInfo> all) {

@@ -16,6 +16,7 @@
 #include "lib/base/text.h"
 #include "lib/service/errors.h"
 #include "lib/service/handles/service_ref.h"
+#include "lib/service/slot_name.h"
 
 namespace quorumlock::detail {
 
@@ -23,7 +24,7 @@ namespace {
 
 /// The text is "ql1:TOKEN:FENCE:NAME,TOKEN:FENCE:NAME", with the names percent-encoded.
 constexpr std::string_view kHandoverPrefix = "ql1:";
-constexpr std::size_t kMaxHandedLocks = 100;
+constexpr std::size_t kMaxHandedLocks = kMaxSlots;
 /// Another receiver may have just failed or handed the lock on, and still be releasing its claim.
 constexpr Nanos kClaimWait = std::chrono::seconds(1);
 /// A receiver that dies before its swap keeps the others away for this long at most.
@@ -184,7 +185,7 @@ Result<std::string> hand_over(Lock& lock) { return hand_over(std::span(&lock, 1)
 
 Result<std::string> hand_over(std::span<Lock> locks) {
     if (locks.empty() || locks.size() > detail::kMaxHandedLocks) {
-        return Error(Errc::invalid_argument, "hand_over() takes 1 .. 100 locks");
+        return Error(Errc::invalid_argument, "hand_over() takes 1 .. 1000 locks");
     }
     std::string text(detail::kHandoverPrefix);
     for (const Lock& lock : locks) {

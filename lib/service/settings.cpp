@@ -91,13 +91,14 @@ Result<Settings> check_options(const ServiceOptions& o) {
 }
 
 Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::Node>>& nodes) {
-    int extend = 0, inspect = 0, swaps = 0;
+    int extend = 0, inspect = 0, swaps = 0, surveys = 0;
     settings.abilities.fence = settings.abilities.marks = settings.abilities.shared = true;
     for (const auto& node : nodes) {
         const nodes::Abilities its = node->abilities();
         extend += its.extend ? 1 : 0;
         inspect += its.inspect ? 1 : 0;
         swaps += its.swap ? 1 : 0;
+        surveys += its.survey ? 1 : 0;
         if (its.repairs()) settings.repairers.add(static_cast<int>(&node - nodes.data()));
         settings.abilities.fence = settings.abilities.fence && its.fence;
         settings.abilities.marks = settings.abilities.marks && its.marks;
@@ -110,6 +111,7 @@ Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::
     settings.abilities.extend = extend >= needed;
     settings.abilities.inspect = inspect >= needed;
     settings.abilities.swap = swaps >= needed;
+    settings.abilities.survey = surveys >= needed;
     return settings;
 }
 

@@ -225,6 +225,21 @@ TEST_F(Acl, the_places_of_a_semaphore) {
         HasSubstr("lacks ~{orders:1}:*: no semaphores"));
 }
 
+TEST_F(Acl, doctor_says_when_waiters_have_no_order) {
+    ASSERT_EQ(server(0).command({"ACL", "SETUSER", "locks", "resetkeys", "~orders:*", "~{orders:*",
+                                 "~quorumlock:fence:*"}),
+              "OK");
+    ASSERT_EQ(server(1).command({"ACL", "SETUSER", "locks", "-zrange"}), "OK");
+    const auto found = doctor(nodes(), {"--resource", "orders:1"});
+    for (const int i : {0, 1}) {
+        EXPECT_THAT(said(found, "rights", "note", server(i).label()),
+                    HasSubstr("waiters are not served in order"));
+    }
+    EXPECT_THAT(said(doctor(nodes()), "rights", "note", server(0).label()),
+                HasSubstr("lacks ~quorumlock:writer:*"));
+    EXPECT_FALSE(LockService::open(nodes())->inspect("orders:1").get().value().waiting);
+}
+
 TEST_F(Acl, the_channel_of_the_wake_ups) {
     for (int i = 0; i < kServers; ++i) {
         ASSERT_EQ(server(i).command({"ACL", "SETUSER", "locks", "resetchannels"}), "OK");

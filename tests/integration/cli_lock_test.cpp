@@ -149,8 +149,7 @@ TEST_F(CliLock, a_key_of_another_program_is_not_waited_for) {
 }
 
 TEST_F(CliLock, inspect_is_a_table_for_people) {
-    EXPECT_THAT(with_nodes({"inspect", "a"}).out,
-                StartsWith("nobody holds a (the slots of --slots: quorumlock list '{a}:*')\n"));
+    EXPECT_THAT(with_nodes({"inspect", "a"}).out, StartsWith("nobody holds a\n"));
     const std::string token = acquired("a");
     server(4).kill9();
     const std::string out = with_nodes({"inspect", "a"}).out;

@@ -54,6 +54,36 @@ TEST_F(CliSeveral, as_many_commands_run_as_there_are_places) {
     EXPECT_TRUE(clean("{crawl}:0") && clean("{crawl}:1"));
 }
 
+TEST_F(CliSeveral, a_command_waits_for_all_its_permits_and_inspect_shows_that) {
+    const auto ask = [&](std::vector<std::string> words) {
+        words.insert(words.begin(), {"--nodes", joined(uris())});
+        return cli(words);
+    };
+    auto first = start({"gpu", "--slots", "3", "--permits", "2"}, "echo; exec sleep 60");
+    Process second(cli_argv(run({"gpu", "--slots", "3", "--permits", "3", "--wait", "60s"},
+                                "echo $QUORUMLOCK_SLOT/$QUORUMLOCK_SLOTS/$QUORUMLOCK_FENCE_3")),
+                   cli_options());
+    EXPECT_TRUE(eventually([&] {
+        return ask({"inspect", "gpu"}).out ==
+               "gpu has 2 slots in use (their holders: quorumlock list '{gpu}:*')\n"
+               "1 client waits\n";
+    }));
+    EXPECT_EQ(ask({"inspect", "gpu", "--slots", "3", "--json"}).json()["slots_in_use"], 2);
+    EXPECT_THAT(ask({"list"}).out, MatchesRegex("NAME[^\n]*\n(.gpu.:[0-2] [^\n]*\n){2}"));
+    first->signal(SIGTERM);
+    EXPECT_THAT(end_of(second).out, MatchesRegex("0/0 1 2/[0-9]+\n"));
+}
+
+TEST_F(CliSeveral, permits_reach_from_one_to_all_slots) {
+    EXPECT_THAT(cli(run({"a", "--permits", "1"}, "true")).err, HasSubstr("needs --slots"));
+    EXPECT_THAT(cli(run({"a", "--slots", "2", "--permits", "3"}, "true")).err,
+                HasSubstr("3 is more than --slots, which is 2"));
+    EXPECT_EQ(cli(run({"a", "--slots", "1000", "--permits", "1000"},
+                      "set -- $QUORUMLOCK_SLOTS; echo $# ${#QUORUMLOCK_TOKEN_1000}"))
+                  .out,
+              "1000 32\n");
+}
+
 TEST_F(CliSeveral, a_command_holds_all_locks_or_does_not_run) {
     auto one = start({"b", "--also", "a"},
                      "env | sort | grep -E '^QUORUMLOCK_(FENCE|RESOURCE|TOKEN)'; exec sleep 60");

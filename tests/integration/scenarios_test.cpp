@@ -30,6 +30,8 @@ class Interface {
   public:
     virtual ~Interface() = default;
     virtual std::string acquire(const json& step, const std::string& as) = 0;
+    virtual json slots(const std::string& lock) = 0;
+    virtual json usage(const std::string& name, int count) = 0;
     virtual bool held(const std::string& lock) = 0;
     virtual std::uint64_t fence(const std::string& lock, std::size_t index = 0) = 0;
     virtual std::string token(const std::string& lock) = 0;
@@ -104,6 +106,13 @@ class Cpp final : public Interface {
             return code(locks);
         }
         const std::string name = step["name"];
+        if (step.contains("permits")) {
+            auto locks =
+                service_->acquire_slots(name, step.value("slots", 0), step["permits"], options)
+                    .get();
+            if (locks) locks_[as] = *std::move(locks);
+            return code(locks);
+        }
         auto lock = (step.contains("slots") ? service_->acquire_slot(name, step["slots"], options)
                                             : service_->acquire(name, options))
                         .get();
@@ -112,6 +121,17 @@ class Cpp final : public Interface {
             locks_[as].push_back(*std::move(lock));
         }
         return code(lock);
+    }
+    json slots(const std::string& lock) override {
+        json all = json::array();
+        for (const Lock& one : locks_[lock]) {
+            if (one.slot() >= 0) all.push_back(one.slot());
+        }
+        return all;
+    }
+    json usage(const std::string& name, int count) override {
+        const Inspection seen = service_->inspect_slots(name, count).get().value();
+        return {seen.slots_in_use.value_or(-1), seen.waiting.value_or(-1)};
     }
     bool held(const std::string& lock) override {
         const auto& all = locks_[lock];
@@ -241,6 +261,7 @@ class C final : public Interface {
         all.wait = step.value("wait", 0);
         all.renew = step.value("renew", false) ? 1 : 0;
         all.slots = step.value("slots", 0);
+        all.permits = step.value("permits", 0);
         all.shared = step.value("shared", false) ? 1 : 0;
         const json& name = step["name"];
         std::vector<std::string> names;
@@ -258,6 +279,19 @@ class C final : public Interface {
             EXPECT_LT(ql_slot(lock), std::max(all.slots, 1));
         }
         return end(ticket);
+    }
+    json slots(const std::string& lock) override {
+        json all = json::array();
+        for (std::size_t i = 0; ql_slot_at(locks_[lock], i) >= 0; ++i)
+            all.push_back(ql_slot_at(locks_[lock], i));
+        return all;
+    }
+    json usage(const std::string& name, int count) override {
+        ql_ticket* const ticket = ql_inspect_slots(service_, name.c_str(), count);
+        ql_wait(ticket, -1);
+        const ql_inspection seen = *ql_inspection_of(ticket);
+        end(ticket);
+        return {seen.slots_in_use, seen.waiting};
     }
     bool held(const std::string& lock) override { return ql_held(locks_[lock]) == 1; }
     std::uint64_t fence(const std::string& lock, std::size_t index) override {
@@ -349,6 +383,10 @@ class Scenario {
             std::this_thread::sleep_for(milliseconds(step["ms"]));
         } else if (what == "acquire") {
             EXPECT_EQ(through_->acquire(step, step.value("as", "")), step["expect"]);
+        } else if (what == "slots") {
+            EXPECT_EQ(through_->slots(lock), step["expect"]);
+        } else if (what == "usage") {
+            EXPECT_EQ(through_->usage(step["name"], step["slots"]), step["expect"]);
         } else if (what == "held") {
             EXPECT_EQ(through_->held(lock), step["expect"].get<bool>());
         } else if (what == "fences") {

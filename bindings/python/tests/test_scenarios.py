@@ -21,10 +21,10 @@ class Player:
         self.locks = {}
         self.elections = {}
 
-    async def call(self, target, method, *arguments):
+    async def call(self, target, method, *arguments, **keywords):
         if self.in_asyncio:
-            return await getattr(target, "a" + method)(*arguments)
-        return getattr(target, method)(*arguments)
+            return await getattr(target, "a" + method)(*arguments, **keywords)
+        return getattr(target, method)(*arguments, **keywords)
 
     async def play(self, step):
         arguments = {key: value for key, value in step.items() if key not in ("do", "expect")}
@@ -60,7 +60,7 @@ class Player:
 
     async def acquire(self, name, ttl=30000, wait=0, renew=False, slots=0, shared=False, **rest):
         start = self.service.acquire(
-            name, ttl / 1000, wait / 1000, renew=renew, slots=slots, shared=shared
+            name, ttl / 1000, wait / 1000, renew=renew, slots=slots, shared=shared, permits=rest.get("permits")
         )
         lock = await start if self.in_asyncio else start.get()
         self.locks[rest.get("as")] = lock
@@ -70,6 +70,13 @@ class Player:
         fences = self.locks[lock].fences
         assert len(fences) == count and all(fences)
         return "ok"
+
+    async def slots(self, lock):
+        return list(self.locks[lock].slots)
+
+    async def usage(self, name, slots):
+        seen = await self.call(self.service, "inspect", name, slots=slots)
+        return [seen.slots_in_use, seen.waiting]
 
     async def held(self, lock):
         return self.locks[lock].held()

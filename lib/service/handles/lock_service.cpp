@@ -314,7 +314,24 @@ Operation<Inspection> detail::start_inspect(std::shared_ptr<ServiceState> servic
 }
 
 Operation<Inspection> LockService::inspect(std::string_view resource) {
-    return detail::start_inspect(state(), resource);
+    return start<Inspection>(state(), Verb::census, resource, [](auto& call, auto& settings) {
+        call.refuse(check_inspect(settings));
+    });
+}
+
+Operation<Inspection> LockService::inspect_slots(std::string_view name, int slots) {
+    return ServiceState::start<Inspection>(state(), Verb::census, [&](auto& call, auto& settings) {
+        call.refuse(detail::check_resource(detail::slot_name(name, 0), settings));
+        call.resource.assign(settings.options.prefix, call.refused ? std::string_view{} : name);
+        call.slots = static_cast<std::int16_t>(slots);
+        if (slots < 1 || slots > detail::kMaxSlots) {
+            call.refuse(Error(Errc::invalid_argument,
+                              "slots is " + std::to_string(slots) + "; 1 .. 1000 are possible"));
+        } else if (!settings.abilities.survey) {
+            call.refuse(Error(Errc::unsupported,
+                              "these nodes cannot report a semaphore; Redis and Valkey can"));
+        }
+    });
 }
 
 Operation<std::vector<NodeInfo>> LockService::nodes() {

@@ -54,7 +54,8 @@ void OperationState::drop_reference() {
 
 void OperationState::fail(Error error) {
     if (verb == Verb::acquire || verb == Verb::adopt) return complete<Lock>(std::move(error));
-    if (verb == Verb::inspect) return complete<Inspection>(std::move(error));
+    if (verb == Verb::inspect || verb == Verb::census)
+        return complete<Inspection>(std::move(error));
     if (verb == Verb::nodes) return complete<std::vector<NodeInfo>>(std::move(error));
     complete<void>(std::move(error));
 }

@@ -59,6 +59,7 @@ enum class Verb : std::uint8_t {
     adopt,
     release_token,
     inspect,
+    census,  ///< An inspection that also counts the waiters, and the slots if `slots` is set.
     nodes,
     marks,
     set_password,

@@ -8,6 +8,7 @@
 
 #include "lib/base/bounds.h"
 #include "lib/protocol/quorum.h"
+#include "lib/service/loop/census.h"
 #include "lib/service/loop/context.h"
 #include "lib/service/loop/operations.h"
 #include "lib/service/marks.h"
@@ -66,7 +67,9 @@ namespace {
 class Inspector final : public Survey {
   public:
     Inspector(Context& context, Operations& operations, OperationState& operation)
-        : Survey(context, operations, operation, operation.wait), notes_(context.labels().size()) {
+        : Survey(context, operations, operation, operation.wait),
+          notes_(context.labels().size()),
+          census_(context.settings().options.prefix, operation.resource.view(), operation.slots) {
         for (const std::string& label : context.labels()) {
             NodeInspection& node = found_.nodes.emplace_back();
             node.node = label;
@@ -74,15 +77,23 @@ class Inspector final : public Survey {
             node.kind = CauseClass::unresponsive;
         }
         const nodes::Ask ask{.step = nodes::Step::inspect, .resource = operation.resource.view()};
-        context.all_nodes().each([&](int node) { add_question(node, ask); });
+        context.all_nodes().each([&](int node) {
+            const nodes::Abilities its = context.node(node).abilities();
+            if (operation.slots == 0) add_question(node, ask);
+            if (operation.verb == Verb::census && its.survey)
+                add_question(node, census_.question());
+        });
     }
 
   private:
-    bool hear(int index, const nodes::Ask& /*ask*/, const nodes::Answer& answer) override {
+    bool hear(int index, const nodes::Ask& ask, const nodes::Answer& answer) override {
+        const bool surveys = ask.step == nodes::Step::survey;
+        const bool counted = surveys && census_.add(answer, context_.node(index).abilities().line);
+        if (surveys && ask.slots == 0) return false;
         NodeInspection& node = found_.nodes[static_cast<std::size_t>(index)];
         node.fence = static_cast<std::uint64_t>(std::max<std::int64_t>(answer.counter, 0));
         node.present = answer.vote == NodeVote::refused;
-        node.answered = node.present || answer.vote == NodeVote::absent;
+        node.answered = counted || node.present || answer.vote == NodeVote::absent;
         node.cause = node.answered ? "" : answer.cause ? answer.cause->text : "no reason given";
         node.kind = !node.answered && answer.cause ? answer.cause->kind : CauseClass::none;
         if (!node.present) return false;
@@ -95,11 +106,13 @@ class Inspector final : public Survey {
 
     void conclude() override {
         sum_up(found_, notes_);
+        census_.sum_up(found_);
         operations_.complete(operation_, Result<Inspection>(std::move(found_)));
     }
 
     Inspection found_;
     std::vector<std::optional<Holder>> notes_;  ///< The holder's note on each node.
+    Census census_;
 };
 
 /// Reads and writes marks, and collects the replies.
@@ -181,7 +194,7 @@ class MarkSurvey final : public Survey {
 
 std::unique_ptr<Survey> Survey::of(Context& context, Operations& operations,
                                    OperationState& operation) {
-    if (operation.verb == Verb::inspect)
+    if (operation.verb != Verb::marks)
         return std::make_unique<Inspector>(context, operations, operation);
     return std::make_unique<MarkSurvey>(context, operations, operation);
 }

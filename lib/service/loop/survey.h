@@ -21,7 +21,7 @@ class OperationState;
 
 class Survey : public nodes::AnswerEvents, private env::Timer {
   public:
-    /// For Verb::inspect and Verb::marks.
+    /// For Verb::inspect, Verb::census and Verb::marks.
     static std::unique_ptr<Survey> of(Context& context, Operations& operations,
                                       OperationState& operation);
     ~Survey() override { stop_asking(); }

@@ -11,9 +11,9 @@ SERVICE_TIMES = ("max_ttl", "node_timeout", "connect_timeout", "min_validity", "
                  "retry_delay", "retry_delay_max")
 
 
-def acquire_options(ttl, wait=0, renew=0, slots=0, shared=False):
-    layout = "NqqiqqiiiPi0q"  # ql_acquire_options
-    return struct.pack(layout, struct.calcsize(layout), ttl, wait, renew, 0, 0, 0, slots, shared, 0, 0)
+def acquire_options(ttl, wait=0, renew=0, slots=0, shared=False, permits=0):
+    layout = "NqqiqqiiiPiqq"  # ql_acquire_options
+    return struct.pack(layout, struct.calcsize(layout), ttl, wait, renew, 0, 0, 0, slots, shared, 0, 0, 0, permits)
 
 
 class Client:
@@ -68,7 +68,7 @@ class Client:
         return self.text("ql_code_name", self.number("ql_result", ticket))
 
     def acquire(self, name, ttl=0, wait=0, renew=False, slots=0, shared=False, **rest):
-        options = acquire_options(ttl, wait, renew, slots, shared)
+        options = acquire_options(ttl, wait, renew, slots, shared, rest.get("permits", 0))
         if isinstance(name, list):
             names = struct.pack(f"{len(name)}P", *(self.call("strdup", each) for each in name))
             ticket = self.call("ql_acquire_all", self.service, names, len(name), options)
@@ -81,6 +81,19 @@ class Client:
     def fences(self, lock, count):
         present = [self.call("ql_fence_at", self.locks[lock], i) > 0 for i in range(count + 1)]
         return "ok" if present == [True] * count + [False] else present
+
+    def slots(self, lock):
+        found = []
+        while (slot := self.number("ql_slot_at", self.locks[lock], len(found))) >= 0:
+            found.append(slot)
+        return found
+
+    def usage(self, name, slots):
+        ticket = self.call("ql_inspect_slots", self.service, name, slots)
+        assert self.wait(ticket) == "ok"
+        tail = self.call("ql_inspection_of", ticket) + struct.calcsize("PPqqi")
+        waiting, slots_in_use = struct.unpack("ii", struct.pack("q", self.call("pointer", tail)))
+        return [slots_in_use, waiting]
 
     def held(self, lock):
         return self.number("ql_held", self.locks[lock]) == 1

@@ -58,9 +58,11 @@ TEST_F(Asio, a_future_gets_several_locks_and_a_slot) {
     std::vector<std::string> names{"a", "b"};
     auto both = locks->async_acquire_all(names, {}, net::use_future);
     auto slot = locks->async_acquire_slot("s", 1, {}, net::use_future);
+    auto permits = locks->async_acquire_slots("p", 3, 2, {}, net::use_future);
     io->run();
     EXPECT_EQ(both.get().value().size(), 2U);
     EXPECT_EQ(slot.get().value().slot(), 0);
+    EXPECT_EQ(permits.get().value().size(), 2U);
 }
 
 TEST_F(Asio, a_lock_that_expired_in_the_queue_is_an_error) {

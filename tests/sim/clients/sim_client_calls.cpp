@@ -30,7 +30,9 @@ void SimClient::look_around() {
     call("inspect", resource_);
     watch_ = watch("inspect",
                    service_.first_connections() + service_.call_limit(service_.options().max_ttl));
-    service_.locks().inspect(name()).then(guarded([this](const Result<Inspection>& result) {
+    auto inspecting = resource_ % 2 == 0 ? service_.locks().inspect(name())
+                                         : service_.locks().inspect_slots(name(), 3);
+    inspecting.then(guarded([this](const Result<Inspection>& result) {
         finish("inspect", result ? nullptr : &result.error());
         later(luck_.scaled(kMilli, kLongestPause), Will::think);
     }));

@@ -111,13 +111,13 @@ TEST_F(Downgrading, counters_that_differ_are_raised) {
 TEST_F(Downgrading, a_waiting_reader_starts_and_a_waiting_writer_does_not) {
     Lock lock = take({.fence = false}).value();
     auto reader = locks->acquire("r", {.wait = 1min, .shared = true});
+    auto writer = locks->acquire("r", {.wait = 1min});
     env.advance(1s);
     ASSERT_TRUE(soon(lock.downgrade()));
     EXPECT_EQ(lock.fence(), 0U);
     env.advance(1s);
     ASSERT_TRUE(reader.done());
     EXPECT_TRUE(reader.get());
-    auto writer = locks->acquire("r", {.wait = 1min});
     env.advance(5s);
     EXPECT_FALSE(writer.done());
     lock = Lock();
@@ -221,6 +221,8 @@ TEST_F(Downgrading, other_kinds_of_lock_and_node_refuse_it) {
     EXPECT_EQ(Lock().downgrade().get().error().code(), Errc::not_held);
     auto job = soon(detail::begin_job(*locks, "job", 1h, {}, {})).value();
     EXPECT_EQ(soon(job.lock().downgrade()).error().code(), Errc::invalid_argument);
+    Lock slot = soon(locks->acquire_slot("s", 2)).value();
+    EXPECT_EQ(soon(slot.downgrade()).error().code(), Errc::invalid_argument);
     ServiceWorld world(1);
     world.open();
     Lock lock = world.try_acquire("r").value();

@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include <quorumlock/observer.h>
 #include <quorumlock/testing.h>
 
 namespace quorumlock::testing {
@@ -46,6 +47,24 @@ TEST_F(MutexTest, a_writer_that_downgrades_lets_other_threads_read) {
     reader.get();
     EXPECT_FALSE(on_another_thread([&] { return mutex.try_lock(); }));
     EXPECT_EQ(code_of([&] { mutex.lock(); }), Errc::would_deadlock);
+}
+
+TEST_F(MutexTest, a_waiter_keeps_its_place_with_one_acquire_for_the_whole_wait) {
+    struct Waits final : Observer {
+        void on_acquire(const AcquireEvent& event) override { all.push_back(event.wait); }
+        std::vector<Nanos> all;
+    };
+    const auto waits = std::make_shared<Waits>();
+    {
+        LockService observed = LockService::open("memory:", {.observer = waits}).value();
+        RecursiveMutex mutex(observed, "a");
+        mutex.lock();
+        while (observed.stats().operations > 0) std::this_thread::yield();
+        const std::jthread waiter([&] { const std::scoped_lock guard(mutex); });
+        while (observed.stats().operations == 0) std::this_thread::yield();
+        mutex.unlock();
+    }
+    EXPECT_EQ(waits->all, std::vector<Nanos>(2, limits::kMaxWait));
 }
 
 TEST_F(MutexTest, threads_that_lock_two_in_opposite_orders_take_turns) {

@@ -38,7 +38,8 @@ std::string advice_about_key(const std::string& key) {
     const auto is_among = [own = " " + with_underscores(key) + " "](std::string_view keys) {
         return keys.find(own) != keys.npos;
     };
-    if (is_among(" ttl wait no_fence fence shared slots once_per max_hold kill_after quiet ")) {
+    if (is_among(
+            " ttl wait no_fence fence shared slots permits once_per max_hold kill_after quiet ")) {
         return "give it as a flag of the subcommand";
     }
     if (is_among(" host port db user username password password_file tls ssl url uri servers ")) {

@@ -23,6 +23,8 @@ constexpr const char* kNoWake =
 constexpr const char* kNoFence = "no fencing tokens: only locks with --no-fence work";
 
 constexpr const char* kNoReaders = "readers cannot share a lock (--shared)";
+constexpr const char* kNoOrder =
+    "waiters are not served in order, and readers cannot share a lock (--shared)";
 
 constexpr std::array<Need, nodes::kRights> kNeeds{{
     {Right::ping, false, Severity::note,
@@ -53,9 +55,9 @@ constexpr std::array<Need, nodes::kRights> kNeeds{{
     {Right::client_caching, false, Severity::note, kNoWake},
     {Right::subscribe, false, Severity::note, kNoWake},
     {Right::getex, false, Severity::note, kNoReaders},
-    {Right::zadd, false, Severity::note, kNoReaders},
-    {Right::zrem, false, Severity::note, kNoReaders},
-    {Right::zrange, false, Severity::note, kNoReaders},
+    {Right::zadd, false, Severity::note, kNoOrder},
+    {Right::zrem, false, Severity::note, kNoOrder},
+    {Right::zrange, false, Severity::note, kNoOrder},
     {Right::zremrangebyscore, false, Severity::note, kNoReaders},
 }};
 
@@ -97,6 +99,12 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
         }
         lacks(terms.fence ? Severity::error : Severity::note, "~" + terms.service.prefix + key,
               follows, facts.counter_refused);
+    }
+    // A user who is confined to its own locks is advised to use --resource above.
+    const bool confined = terms.questions.resource.empty() && !facts.counter_refused.empty();
+    if (!facts.line_refused.empty() && !confined) {
+        lacks(Severity::note, "~" + terms.service.prefix + "quorumlock:writer:*", kNoOrder,
+              facts.line_refused);
     }
     if (!facts.channel_refused.empty()) {
         lacks(Severity::note, "&__redis__:invalidate", kNoWake, facts.channel_refused);

@@ -16,6 +16,7 @@
 #include "lib/base/text.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/durations.h"
+#include "tools/cli/common/number_option.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/table.h"
 #include "tools/cli/jobs/job_text.h"
@@ -63,17 +64,22 @@ ordered_json describe(const std::string& resource, const Inspection& seen) {
         object["held_for_ms"] = in_milliseconds(*seen.held_for);
     }
     object["votes"] = seen.votes;
+    if (seen.waiting) object["waiting"] = *seen.waiting;
+    if (seen.slots_in_use) object["slots_in_use"] = *seen.slots_in_use;
     for (const NodeInspection& node : seen.nodes) object["nodes"].push_back(describe(node));
     return object;
 }
 
 std::string summary(const std::string& resource, const Inspection& seen) {
     const std::string name = one_line(resource);
-    if (seen.votes == 0) {
+    if (seen.slots_in_use) {
         std::string places = detail::slot_name(name, 0);
         places.back() = '*';
-        return "nobody holds " + name + " (the slots of --slots: quorumlock list '" + places + "')";
+        return name + " has " + std::to_string(*seen.slots_in_use) +
+               (seen.slots_in_use == 1 ? " slot" : " slots") +
+               " in use (their holders: quorumlock list '" + places + "')";
     }
+    if (seen.votes == 0) return "nobody holds " + name;
     if (seen.holder.empty()) return "nobody holds " + name + " on a majority of the servers";
     const std::string holder = seen.held_for ? " by " + seen.held_by + ", for " +
                                                    rough_duration(*seen.held_for) + " so far"
@@ -83,6 +89,12 @@ std::string summary(const std::string& resource, const Inspection& seen) {
            std::to_string(seen.nodes.size()) + " servers have the lock, " +
            (seen.remaining ? "for " + rough_duration(*seen.remaining) + " more unless it is renewed"
                            : "without a TTL");
+}
+
+std::string waiters_line(const Inspection& seen) {
+    const int count = seen.waiting.value_or(0);
+    if (count == 0) return "";
+    return std::to_string(count) + (count == 1 ? " client waits\n" : " clients wait\n");
 }
 
 std::vector<std::string> row_of(const NodeInspection& node, const std::string& holder) {
@@ -101,30 +113,36 @@ std::string table_of(const Inspection& seen) {
     return table_text(rows);
 }
 
-/// `run`: set if the resource is a job that has run.
-Result<Inspection> look(const Context& context, const std::string& resource,
-                        std::optional<RunRecord>* run = nullptr) {
+Result<LockService> open_for(const Context& context, const std::string& resource) {
     auto checked = check_resource(resource);
     if (!checked) return std::move(checked).error();
-    auto service = context.open();
-    if (!service) return std::move(service).error();
-    if (run != nullptr) {
-        // Ignore errors: not every user may read it, and not every kind of node has it.
-        auto history = job_history(*service, resource).get();
-        if (history && !history->runs.empty()) *run = std::move(history->runs.front());
-    }
-    return service->inspect(resource).get();
+    return context.open();
 }
 
-int run_inspect(const Context& context, const std::string& resource) {
+/// Without `slots`, it shows the semaphore of this name if only that is in use.
+Result<Inspection> look(LockService& service, const std::string& resource, int slots) {
+    if (slots > 0) return service.inspect_slots(resource, slots).get();
+    auto lock = service.inspect(resource).get();
+    if (!lock || lock->votes > 0 || !lock->check()) return lock;
+    auto semaphore = service.inspect_slots(resource, detail::kMaxSlots).get();
+    return semaphore && semaphore->slots_in_use > 0 ? std::move(semaphore) : std::move(lock);
+}
+
+int run_inspect(const Context& context, const std::string& resource, int slots) {
+    auto service = open_for(context, resource);
+    if (!service) return context.fail("inspect", service.error());
     std::optional<RunRecord> run;
-    auto seen = look(context, resource, &run);
+    // Ignore errors: not every user may read it, and not every kind of node has it.
+    auto history = job_history(*service, resource).get();
+    if (history && !history->runs.empty()) run = std::move(history->runs.front());
+    auto seen = look(*service, resource, slots);
     if (!seen) return context.fail("inspect", seen.error());
     const auto enough = seen->check();
     ordered_json object = describe(resource, *seen);
     if (run) object["last_run"] = run_json(*run);
-    const std::string text = (enough ? summary(resource, *seen) + "\n" : "") +
-                             (run ? "last run: " + run_text(*run) + "\n" : "") + table_of(*seen);
+    const std::string text = (enough ? summary(resource, *seen) + "\n" : "") + waiters_line(*seen) +
+                             (run ? "last run: " + run_text(*run) + "\n" : "") +
+                             (seen->slots_in_use ? "" : table_of(*seen));
     if (!(context.json ? print_json(object) : print_text(text))) {
         return context.not_written("inspect");
     }
@@ -139,7 +157,9 @@ std::string local_time(std::time_t time) {
 }
 
 int run_leader(const Context& context, const std::string& name) {
-    auto seen = look(context, name);
+    auto service = open_for(context, name);
+    if (!service) return context.fail("leader", service.error());
+    auto seen = service->inspect(name).get();
     if (!seen) return context.fail("leader", seen.error());
     if (auto enough = seen->check(); !enough) return context.fail("leader", enough.error());
     const bool led = Token::parse(seen->holder).has_value();  // and not another program's data
@@ -170,16 +190,23 @@ void add_inspect(CLI::App& app, Context& context) {
     auto resource = std::make_shared<std::string>();
     CLI::App* verb = app.add_subcommand("inspect", "Show whether a lock is held, on each node");
     verb->add_option("RESOURCE", *resource, "the lock's name")->required();
+    auto slots = std::make_shared<int>(0);
+    verb->add_option("--slots", *slots,
+                     "show the semaphore with N slots [all slots, if only the semaphore is in use]")
+        ->type_name("N")
+        ->transform(decimal_within(1, detail::kMaxSlots));
     verb->footer(
         "Prints a table, or one JSON object with --json:\n"
         "{\"resource\", \"held\", \"holder\", \"remaining_ms\", \"held_by\", \"held_for_ms\",\n"
-        "\"votes\", \"nodes\"}; of a job with --once-per also \"last_run\".\n"
+        "\"votes\", \"waiting\", \"nodes\"}; of a job with --once-per also \"last_run\", and of a\n"
+        "semaphore \"slots_in_use\". \"waiting\" counts the clients in its line.\n"
         "\"remaining_ms\" is null if the lock never expires. A node's \"fence\" is its fencing\n"
         "counter: the next holder gets a larger fencing token.\n"
         "What is not UTF-8 is printed as base64 in \"resource_base64\", \"holder_base64\" or\n"
         "\"token_base64\".\n"
         "Exit code 69: fewer nodes than a quorum answered.");
-    set_action(*verb, context, [&context, resource] { return run_inspect(context, *resource); });
+    set_action(*verb, context,
+               [&context, resource, slots] { return run_inspect(context, *resource, *slots); });
 }
 
 void add_leader(CLI::App& app, Context& context) {

@@ -42,8 +42,8 @@ std::int64_t as_order(Instant lease_end) {
     return std::max<std::int64_t>(lease_end.time_since_epoch().count(), 1);
 }
 
-/// Limit for the environment. The tokens and numbers of 100 locks fit in.
-constexpr std::size_t kMostBytes = 32 * 1024;
+/// Limit for the environment. The tokens and numbers of 1,000 slots fit in.
+constexpr std::size_t kMostBytes = 128 * 1024;
 
 /// From the guard to `run`. The first one answers the start, the others report changes.
 struct Report {

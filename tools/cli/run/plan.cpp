@@ -46,6 +46,13 @@ Result<void> check_command_and_names(const Context& context, const RunFlags& fla
     for (const std::string& name : flags.also) {
         if (auto good = check_resource(name, "--also"); !good) return std::move(good).error();
     }
+    if (flags.permits > flags.slots) {
+        return Error(Errc::invalid_argument,
+                     flags.slots == 0
+                         ? "--permits needs --slots, the size of the semaphore"
+                         : "--permits: " + std::to_string(flags.permits) +
+                               " is more than --slots, which is " + std::to_string(flags.slots));
+    }
     if (!flags.also.empty() && (flags.slots > 0 || !flags.once_per.empty())) {
         return Error(Errc::invalid_argument, std::string("--also and ") +
                                                  (flags.slots > 0 ? "--slots" : "--once-per") +

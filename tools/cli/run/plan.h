@@ -24,7 +24,8 @@ struct RunFlags {
     bool quiet = false, count_failures = false, again = false;
     std::optional<std::string> run_key;
     bool parallel = false;
-    int slots = 0;  ///< 0: an ordinary lock.
+    int slots = 0;    ///< 0: an ordinary lock.
+    int permits = 0;  ///< 0: not given.
     bool shared = false;
     std::vector<std::string> also;
 

@@ -23,6 +23,13 @@
 namespace quorumlock::cli {
 namespace {
 
+Result<std::vector<Lock>> as_list(Result<Lock> lock) {
+    if (!lock) return std::move(lock).error();
+    std::vector<Lock> locks;
+    locks.push_back(*std::move(lock));
+    return locks;
+}
+
 /// If the nodes cannot extend a lease, the command gets a single lease, and has to end before it
 /// does.
 template <class F>
@@ -33,26 +40,23 @@ Result<std::vector<Lock>> acquire_for(const Context& context, LockService& servi
     if (!flags.also.empty()) return wait(service.acquire_all(flags.names(), options, stop));
     const auto acquire = [&] {
         if (leads(context)) {
-            return wait(detail::campaign(
+            return as_list(wait(detail::campaign(
                 detail::ServiceRef(service), flags.resource, options, stop,
-                plan.has_led ? detail::OnRefusal::wait : detail::OnRefusal::fail_at_once));
+                plan.has_led ? detail::OnRefusal::wait : detail::OnRefusal::fail_at_once)));
         }
-        return wait(flags.slots > 0
-                        ? service.acquire_slot(flags.resource, flags.slots, options, stop)
-                        : service.acquire(flags.resource, options, stop));
+        if (flags.slots == 0) return as_list(wait(service.acquire(flags.resource, options, stop)));
+        return wait(service.acquire_slots(flags.resource, flags.slots, std::max(flags.permits, 1),
+                                          options, stop));
     };
-    Result<Lock> lock = acquire();
-    if (!lock && lock.error().code() == Errc::unsupported) {
+    auto locks = acquire();
+    if (!locks && locks.error().code() == Errc::unsupported) {
         options.renew = false;
-        lock = acquire();
-        if (lock && !flags.quiet) {
+        locks = acquire();
+        if (locks && !flags.quiet) {
             context.notice("these nodes cannot extend a lock: the command must exit within " +
                            format_duration(options.ttl) + " (--ttl)");
         }
     }
-    if (!lock) return std::move(lock).error();
-    std::vector<Lock> locks;
-    locks.push_back(*std::move(lock));
     return locks;
 }
 
@@ -83,8 +87,9 @@ std::string why_waiting(const Context& context, const RunFlags& flags, LockServi
         }
     }
     if (flags.slots > 0) {
-        return "all " + std::to_string(flags.slots) + " slots of " + flags.resource +
-               " are taken; waiting for one (--wait " + flags.wait + ")";
+        return "waiting for " + (flags.permits > 1 ? std::to_string(flags.permits) : "one") +
+               " of the " + std::to_string(flags.slots) + " slots of " + flags.resource +
+               " (--wait " + flags.wait + ")";
     }
     std::string name = flags.resource, holder;
     for (const std::string& each : flags.names()) {

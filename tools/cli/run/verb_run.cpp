@@ -48,6 +48,12 @@ std::vector<std::pair<std::string, std::string>> describe(const std::vector<Lock
     }
     environment.emplace_back("QUORUMLOCK_SLOT",
                              flags.slots > 0 ? std::to_string(locks[0].slot()) : "");
+    if (flags.permits > 0) {
+        std::string all;
+        for (const Lock& lock : locks)
+            all += (all.empty() ? "" : " ") + std::to_string(lock.slot());
+        environment.emplace_back("QUORUMLOCK_SLOTS", all);
+    }
     if (flags.run_key) environment.emplace_back("QUORUMLOCK_RUN_KEY", *flags.run_key);
     return environment;
 }
@@ -201,6 +207,9 @@ void add_run(CLI::App& app, Context& context) {
                      "let N run at a time, 1..1000; give the same N on all machines")
         ->type_name("N")
         ->transform(decimal_within(1, 1000));
+    verb->add_option("--permits", flags->permits, "take N of the slots, all or none [1]")
+        ->type_name("N")
+        ->transform(decimal_within(1, 1000));
     verb->add_option("--also", flags->also,
                      "hold the lock NAME as well: the command runs under all locks or not at all; "
                      "give it once for each name")
@@ -222,8 +231,9 @@ void add_run(CLI::App& app, Context& context) {
     verb->footer(
         "The command gets the variables QUORUMLOCK_RESOURCE and QUORUMLOCK_TOKEN, and\n"
         "QUORUMLOCK_FENCE if the lock has a fencing token. With --slots, QUORUMLOCK_SLOT is a\n"
-        "number from 0 on that no other running command has. The locks of --also have the same\n"
-        "variables with _2, _3 and so on: QUORUMLOCK_FENCE_2.\n"
+        "number from 0 on that no other running command has. With --permits, QUORUMLOCK_SLOTS\n"
+        "lists all of them. Further slots and the locks of --also have variables with _2, _3 and\n"
+        "so on: QUORUMLOCK_FENCE_2.\n"
         "If the lock is lost, every process that the command started gets SIGTERM, then SIGKILL\n"
         "after --kill-after, or when the lock expires if that is earlier. If renewals fail,\n"
         "SIGTERM comes --kill-after before the lock expires. The exit code is then 74.\n"

@@ -15,6 +15,7 @@
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
+#include "lib/service/line_key.h"
 #include "lib/service/slot_name.h"
 
 namespace quorumlock::nodes {
@@ -147,6 +148,11 @@ void RedisCheckup::ask_rights() {
     right(Right::client_kill, {"CLIENT", "KILL", "ID", "0"});
     right(Right::client_tracking, {"CLIENT", "TRACKING", "OFF"});
     right(Right::client_caching, {"CLIENT", "CACHING", "YES"});
+    std::string line;
+    detail::make_line_key(
+        line, options_.prefix,
+        options_.prefix + (options_.resource.empty() ? "checkup" : options_.resource));
+    ask({Part::line}, {"SET", line, "", "NX", "XX"});
     if (!options_.resource.empty()) {
         // Neither command returns the value, which may be private and large. The second one is a
         // syntax error, but users who may not write the key get an error about their rights
@@ -207,6 +213,9 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
                  : question.part == Part::place ? facts_.place_refused
                                                 : facts_.resource_refused) = one_line(reply.text);
             }
+            break;
+        case Part::line:
+            if (denied_by(reply.text) == Denied::key) facts_.line_refused = one_line(reply.text);
             break;
         case Part::holder:
             facts_.resource_foreign = shows_foreign_key(reply);
@@ -330,6 +339,7 @@ void RedisCheckup::take_keys(const resp::Value& reply) {
         const std::string_view rest = name.substr(std::min(name.size(), options_.prefix.size()));
         const auto begins = [rest](std::string_view prefix) { return rest.starts_with(prefix); };
         if (begins(kCounterPrefix) || begins(kMarkPrefix) || begins(kRecordPrefix)) continue;
+        if (begins(kWriterPrefix)) continue;  // A line may outlast a short max_ttl.
         keys_.emplace_back(name);
     }
     for (const std::string& name : keys_) ask({Part::pttl}, {"PTTL", name});

@@ -62,6 +62,7 @@ class RedisCheckup final : private QuestionEvents {
         resource,
         counter,  ///< The counter of that resource.
         place,    ///< The first place of a semaphore of that name.
+        line,     ///< The line of its waiters, or of any lock.
         holder,   ///< What its key has.
         appendfsync,
         save,

@@ -83,6 +83,7 @@ struct RedisFacts {
     std::string channel_refused;    ///< The same for the channel of the wake-ups.
     std::string resource_refused;   ///< The same for CheckupOptions::resource.
     std::string place_refused;      ///< The same for the places of a semaphore of that name.
+    std::string line_refused;       ///< The same for the line of its waiters, or of any lock.
     std::string select_refused;     ///< The same for the URI's database.
     Cause writes_refused;           ///< OOM, MISCONF and the like: no lock is granted.
     bool resource_foreign = false;  ///< Another program uses the key of CheckupOptions::resource.

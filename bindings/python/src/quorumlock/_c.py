@@ -116,6 +116,7 @@ class AcquireOptions(Structure):
         ("run_key", c_char_p),
         ("again", c_int),
         ("parallel", c_int64),
+        ("permits", c_int64),
     ]
 
 
@@ -143,6 +144,8 @@ class Inspection(Structure):
         ("held_for", c_int64),
         ("remaining", c_int64),
         ("votes", c_int),
+        ("waiting", c_int),
+        ("slots_in_use", c_int),
     ]
 
 
@@ -207,6 +210,7 @@ extend_token = _function("ql_extend_token", Ticket, c_void_p, c_char_p, c_char_p
 release_token = _function("ql_release_token", Ticket, c_void_p, c_char_p, c_char_p)
 break_lock = _function("ql_break_lock", Ticket, c_void_p, c_char_p, c_char_p, c_char_p)
 inspect = _function("ql_inspect", Ticket, c_void_p, c_char_p)
+inspect_slots = _function("ql_inspect_slots", Ticket, c_void_p, c_char_p, c_int)
 nodes = _function("ql_nodes", Ticket, c_void_p)
 set_password = _function("ql_set_password", Ticket, c_void_p, c_char_p, c_char_p)
 once = _function("ql_once", Ticket, c_void_p, c_char_p, c_int64, POINTER(AcquireOptions))
@@ -238,6 +242,7 @@ remaining = _function("ql_remaining", c_int64, c_void_p)
 fence = _function("ql_fence", c_uint64, c_void_p)
 fence_at = _function("ql_fence_at", c_uint64, c_void_p, c_size_t)
 slot = _function("ql_slot", c_int, c_void_p)
+slot_at = _function("ql_slot_at", c_int, c_void_p, c_size_t)
 token = _function("ql_token", c_char_p, c_void_p)
 token_at = _function("ql_token_at", c_char_p, c_void_p, c_size_t)
 resource_at = _function("ql_resource_at", c_char_p, c_void_p, c_size_t)

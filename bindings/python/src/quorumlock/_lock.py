@@ -123,6 +123,12 @@ class Lock(_c.Unique):
         return None if slot < 0 else slot
 
     @property
+    def slots(self) -> tuple[int, ...]:
+        """The slot of each permit, in the order of `fences`. Empty for an ordinary lock."""
+        count = 0 if self.slot is None else len(self.names)
+        return tuple(int(_c.slot_at(self._lock, i)) for i in range(count))
+
+    @property
     def token(self) -> str:
         """With the token another process can extend or release the lock. See detach(). With several
         names, it is that of the first: use `names` and `tokens`."""

@@ -40,6 +40,7 @@ class _TryOptions(TypedDict, total=False):
     renew: bool
     max_hold: Time | None
     slots: int
+    permits: int | None
     shared: bool
     fence: bool
     renew_every: Time | None
@@ -55,14 +56,23 @@ class _OnceOptions(TypedDict, total=False):
     parallel: bool
 
 
-class Inspection(NamedTuple):
-    """What the servers know about a lock. Times are in seconds."""
-
+class _Holder(NamedTuple):
     holder: str | None  #: The token that a majority agrees on. None: nobody holds the lock.
     held_by: str  #: Who that is: "host7, pid 4711 (label)". "": the holder has set no label.
     held_for: float | None  #: Since when. None: not known.
     remaining: float | None  #: When the lock ends unless it is extended. None: not known.
     votes: int  #: How many servers have the most frequent token.
+
+
+class Inspection(_Holder):
+    """What the servers know about a lock. Times are in seconds. As in os.stat_result, the two
+    attributes below are not part of the tuple, which programs may unpack."""
+
+    waiting: int | None = None  #: How many services wait for it. None: not known.
+    slots_in_use: int | None = None  #: Only if inspect() was given `slots`.
+
+    def __repr__(self) -> str:
+        return f"{super().__repr__()[:-1]}, waiting={self.waiting}, slots_in_use={self.slots_in_use})"
 
 
 class Node(NamedTuple):
@@ -76,6 +86,10 @@ class Node(NamedTuple):
     round_trip: float | None  #: In seconds. None: not known.
 
 
+def _count(name: str, value: int) -> int:
+    return max(-1, min(typed(name, value, int), 2**31 - 1))
+
+
 def _acquire_options(
     ttl: Time | None,
     wait: Time | None,
@@ -85,6 +99,7 @@ def _acquire_options(
     shared: bool = False,
     fence: bool = True,
     renew_every: Time | None = None,
+    permits: int | None = None,
 ) -> _c.AcquireOptions:
     if not typed("renew", renew, bool, int):
         if renew_every is not None:
@@ -100,7 +115,8 @@ def _acquire_options(
         renew_every=ms("renew_every", renew_every),
         no_fence=not typed("fence", fence, bool, int),
         max_hold=ms("max_hold", max_hold),
-        slots=max(-1, min(typed("slots", slots, int), 2**31 - 1)),
+        slots=_count("slots", slots),
+        permits=0 if permits is None else _count("permits", permits) or _c.ZERO,
         shared=typed("shared", shared, bool, int) != 0,
     )
 
@@ -121,13 +137,22 @@ def _seconds(count: int) -> float | None:
 def _inspection(ticket: _c.Ticket) -> Inspection:
     check(ticket)
     its = _c.inspection_of(ticket).contents
-    return Inspection(
+    found = Inspection(
         holder=its.holder.decode(errors="replace") or None,
         held_by=its.held_by.decode(errors="replace"),
         held_for=_seconds(its.held_for),
         remaining=_seconds(its.remaining),
         votes=its.votes,
     )
+    found.waiting = None if its.waiting < 0 else its.waiting
+    found.slots_in_use = None if its.slots_in_use < 0 else its.slots_in_use
+    return found
+
+
+def _inspect(connection: Connection, name: str, slots: int) -> Any:
+    if _count("slots", slots) == 0:
+        return _c.inspect(connection.service, text("name", name))
+    return _c.inspect_slots(connection.service, text("name", name), _count("slots", slots))
 
 
 def _nodes(ticket: _c.Ticket) -> list[Node]:
@@ -185,6 +210,7 @@ class LockService(_c.Unique):
         renew: bool = True,
         max_hold: Time | None = None,
         slots: int = 0,
+        permits: int | None = None,
         shared: bool = False,
         fence: bool = True,
         renew_every: Time | None = None,
@@ -200,6 +226,7 @@ class LockService(_c.Unique):
             your code still runs.
         max_hold: Stop extending it after this time, in case your code hangs.
         slots: Let so many clients hold it at a time (a semaphore). Lock.slot is the place of each.
+        permits: [1] Take this many of the slots, all or none. Lock.slots has their numbers.
         shared: Any number of readers can hold the lock at the same time, each with shared=True. A
             client without it, a writer, holds the lock alone.
         fence: Ask for a fencing token. Without it, the servers have less to do.
@@ -207,7 +234,7 @@ class LockService(_c.Unique):
 
         Raises Contended, NoQuorum and other kinds of LockError.
         """
-        given = (ttl, wait, renew, max_hold, slots, shared, fence, renew_every)
+        given = (ttl, wait, renew, max_hold, slots, shared, fence, renew_every, permits)
         options = None
         if not (ttl is True or wait is True or max_hold is True or renew_every is True):  # These warn.
             try:  # noqa: SIM105
@@ -291,6 +318,7 @@ class LockService(_c.Unique):
         *,
         max_hold: Time | None = None,
         slots: int = 0,
+        permits: int | None = None,
         shared: bool = False,
     ) -> Callable[[F], F]:
         """A decorator: each call of the function or coroutine function holds the lock, as in
@@ -300,7 +328,9 @@ class LockService(_c.Unique):
         """
 
         def acquire(its_name: str | list[str]) -> Acquire:
-            return self.acquire(its_name, ttl, wait, max_hold=max_hold, slots=slots, shared=shared)
+            return self.acquire(
+                its_name, ttl, wait, max_hold=max_hold, slots=slots, permits=permits, shared=shared
+            )
 
         return Decorator(name, acquire)
 
@@ -465,14 +495,15 @@ class LockService(_c.Unique):
         texts = text("name", name), text("token", token), text("by", by)
         await connection.get_async(_c.break_lock(connection.service, *texts), check)
 
-    def inspect(self, name: str) -> Inspection:
-        """Asks every server who holds the lock. Raises NoQuorum if fewer than a majority reply."""
+    def inspect(self, name: str, *, slots: int = 0) -> Inspection:
+        """Asks every server who holds the lock, or with `slots`, how many slots of that semaphore
+        are in use. Raises NoQuorum if fewer than a majority reply."""
         connection = self._connect()
-        return connection.get(_c.inspect(connection.service, text("name", name)), _inspection)
+        return connection.get(_inspect(connection, name, slots), _inspection)
 
-    async def ainspect(self, name: str) -> Inspection:
+    async def ainspect(self, name: str, *, slots: int = 0) -> Inspection:
         connection = self._connect()
-        ticket = _c.inspect(connection.service, text("name", name))
+        ticket = _inspect(connection, name, slots)
         return await connection.get_async(ticket, _inspection)
 
     def nodes(self) -> list[Node]:

@@ -4,7 +4,7 @@
 -- ARGV[1]  its line. See inspect.lua for why it is an argument
 -- ARGV[2]  the number of slots, or 0
 --
--- Replies {a '1' or '0' for each slot, the line's length, the permits of its first member or 0}.
+-- Replies {a '1' or '0' for each slot, the line's length or -1, the permits of its first member or 0}.
 --#include errors
 --#include members
 
@@ -27,4 +27,4 @@ end
 
 local members = redis.pcall('ZRANGE', line, 0, -1)
 local alive = members[1] and redis.call('PTTL', line) >= KEPT_MS
-return {table.concat(taken), #members, alive and permits_of(members[1]) or 0}
+return {table.concat(taken), failed(members) and -1 or #members, alive and permits_of(members[1]) or 0}
