@@ -13,6 +13,8 @@ constexpr Nanos kRenewLine = std::chrono::milliseconds(200);
 constexpr Nanos kStayInLine = std::chrono::seconds(5);
 /// The living have this long to enter again.
 constexpr Nanos kRollCall = std::chrono::milliseconds(50);
+/// A waiter that was away may have come back with an old ticket since.
+constexpr Nanos kReplyLasts = std::chrono::milliseconds(100);
 constexpr Nanos kOtherBells = std::chrono::milliseconds(10);
 /// Those near the front notice a lapse soonest. The longest pause and the lease add up to 2 s.
 constexpr Nanos kPeekPerPermit = std::chrono::milliseconds(25);
@@ -27,7 +29,9 @@ bool Line::works() const noexcept { return nodes_ - failed_.size() >= quorum(nod
 bool Line::hears() const noexcept { return (subscribed_ | rung_).size() >= quorum(nodes_); }
 bool Line::was_rung() const noexcept { return rung_.size() >= quorum(nodes_); }
 
-bool Line::confirmed() const noexcept { return !works() || called_.size() >= quorum(nodes_); }
+bool Line::confirmed(Instant now) const noexcept {
+    return !works() || (called_.size() >= quorum(nodes_) && known_at_ >= now - kReplyLasts - trip_);
+}
 
 bool Line::refuted() const noexcept {
     return works() && nodes_ - (behind_ | failed_).size() < quorum(nodes_);

@@ -34,8 +34,8 @@ class Line {
 
     /// Others come first. Until that is shown, and if too few nodes keep the line, they don't.
     bool waits() const noexcept { return waits_; }
-    /// Replies, and not only bells, show that it is its turn. Also true if there is no line.
-    bool confirmed() const noexcept;
+    /// Recent replies, and not only bells, show that it is its turn. Also true if there is no line.
+    bool confirmed(Instant now) const noexcept;
     /// Replies show that it is not, whatever the bells say.
     bool refuted() const noexcept;
     bool met_others() const noexcept { return met_others_; }

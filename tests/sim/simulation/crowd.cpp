@@ -58,8 +58,8 @@ class Crowd {
     /// Enough for a roll call, or for a first node that has frozen.
     static constexpr Time kIdle = 170 * kMilli;
     static constexpr Time kPolled = 400 * kMilli;
-    /// Split votes wait this long for a server that is not yet known to be frozen.
-    static constexpr Time kTimeLimit = 500 * kMilli;
+    /// Split votes wait 500 ms for a frozen server, once in each process that has not noticed it.
+    static constexpr Time kTimeLimits = 3 * 500 * kMilli;
     static constexpr Time kIdleAfterDeaths = 2 * kSecond;
 
     static Plan draw_plan(std::uint64_t seed) {
@@ -108,10 +108,10 @@ class Crowd {
         if (slots_ > 0 && luck_.chance(1, 4)) worker.permits = luck_.number(1, slots_);
         note(name_of(worker) + " calls for " + std::to_string(worker.permits));
         const AcquireOptions options{.wait = Nanos(kMinute), .shared = worker.permits == 0};
-        LockService& locks = worker.service->locks();
         const std::stop_token stop = worker.stop.get_token();
-        auto asked = slots_ > 0 ? locks.acquire_slots("r", slots_, worker.permits, options, stop)
-                                : locks.acquire_all({"r"}, options, stop);
+        auto asked = slots_ > 0 ? worker.service->locks().acquire_slots("r", slots_, worker.permits,
+                                                                        options, stop)
+                                : worker.service->locks().acquire_all({"r"}, options, stop);
         asked.then([this, &worker](Result<Locks> result) {
             const bool granted = result.has_value();
             if (over_ || worker.away_until == kNever) return;
@@ -154,9 +154,12 @@ class Crowd {
     }
 
     void check_order(const Worker& winner) {
+        int spare = slots_ - winner.permits;
+        for (const Worker& each : workers_) spare -= static_cast<int>(each.locks.size());
         for (Worker& other : workers_) {
             if (!waits(other) || other.called + much_earlier_ > winner.called) continue;
             if (winner.permits == 0 && stands_as_reader(other)) continue;
+            if (slots_ > 0 && other.permits <= spare) continue;
             if (++other.passed <= 2 * (slots_ - 1)) continue;
             drill_.verdict.report("order", name_of(winner) + " passes " + name_of(other) +
                                                ", which called at " + text_of(other.called));
@@ -184,8 +187,8 @@ class Crowd {
             const auto wants = [this](const Worker& each) { return waits(each); };
             if (std::ranges::any_of(workers_, holds) || std::ranges::none_of(workers_, wants))
                 used_at_ = now();
-            const Time most = (has_dead_ ? kIdleAfterDeaths : kIdle) + (polls_ ? kPolled : 0) +
-                              (used_at_ < unnoticed_until_ ? kTimeLimit : 0);
+            const Time most = (has_dead_ ? after_deaths_ : kIdle) + (polls_ ? kPolled : 0) +
+                              (used_at_ < unnoticed_until_ ? kTimeLimits : 0);
             if (now() - used_at_ > most)
                 drill_.verdict.report("idle", "the lock is free since " + text_of(used_at_));
         }
@@ -273,6 +276,9 @@ class Crowd {
     const bool polls_ = plan_.nodes[0].no_tracking;
     const int slots_ = luck_.chance(2, 5) ? luck_.number(1, 5) : 0;
     const bool has_readers_ = slots_ == 0 && luck_.chance(1, 2);
+    /// The turn of a process that never holds the lock may join two idle times.
+    const Time after_deaths_ =
+        kIdleAfterDeaths * (plan_.processes[0].options.min_validity > Nanos{0} ? 2 : 1);
     std::deque<Worker> workers_;
     Time used_at_ = 0;
     Time unnoticed_until_ = 0;

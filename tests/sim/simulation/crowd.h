@@ -2,7 +2,7 @@
 // and writers, or for the permits of a semaphore. All clocks are skewed. Rules U1 to U7, S3 and S4.
 //
 // - `order`: no grant passes a waiter that called much earlier. A semaphore's waiter may be passed
-//   while enough slots are free for both, which is a few times.
+//   while enough slots are free for both, and a few times while it stands behind its own process.
 // - `idle`: the lock is never free for long while somebody waits. With `order`, this bounds each
 // wait.
 // - `line`: no line outlives its waiters.

@@ -38,7 +38,7 @@ TEST_F(InLine, a_minority_neither_stops_nor_calls_a_waiter) {
     EXPECT_EQ(line.enters_at(), now + 10ms) << "the other bells may be lost";
     line.on_bell(1, now);
     EXPECT_FALSE(line.waits());
-    EXPECT_FALSE(line.confirmed());
+    EXPECT_FALSE(line.confirmed(now));
 }
 
 TEST_F(InLine, a_bell_that_overtakes_the_reply_counts) {

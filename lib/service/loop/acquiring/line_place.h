@@ -46,7 +46,9 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
     /// Others come first.
     bool waits() const noexcept { return line_.waits(); }
     /// Nothing needs to be asked to know that they don't.
-    bool confirmed() const noexcept { return !waits() && (!entered_ || line_.confirmed()); }
+    bool confirmed() const noexcept {
+        return !waits() && (!entered_ || line_.confirmed(env_.event_now()));
+    }
     /// An attempt that has just won passes others.
     bool passes_others() const noexcept {
         return waits() || (line_.refuted() && !lines_.congested());
