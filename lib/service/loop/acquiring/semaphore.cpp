@@ -152,7 +152,7 @@ void Semaphore::serve_tries() {
         if (operation.attempts == 0 && operation.permits == 1 && guesses.any() && !kept_here) {
             if (!place_.entered() && !place_.covers(permits_claim(operation))) place_.peek();
             ask(operation, guesses, true);
-        } else if (surveys_done_ < operation.search.needs_survey || survey_.open()) {
+        } else if (surveys_done_ < operation.search.needs_survey || outdated_) {
             if (!survey_.open()) survey_at_ = env_.event_now();
             return;
         } else if (!kept_here && !survey_.reserved() && free_.count() >= slots_missing(operation)) {
@@ -186,7 +186,7 @@ bool Semaphore::serve(OperationState& operation, bool first) {
     } else if (!outside || place_.admit(claim)) {
         const bool jumps = operation.search.last_try && !survey_.reserved();
         const auto ahead = static_cast<std::size_t>(jumps ? 0 : place_.ahead());
-        const bool unseen = surveys_done_ < operation.search.needs_survey;
+        const bool unseen = surveys_done_ < operation.search.needs_survey || outdated_;
         if (free_.count() >= slots_missing(operation) + ahead) {
             ask(operation, free_, outside);
         } else if (outside && unseen && operation.attempts == 0 && operation.permits == 1 &&
@@ -203,7 +203,7 @@ bool Semaphore::serve(OperationState& operation, bool first) {
     if (place_.waits() && free_.count() > 1)
         place_.call(static_cast<int>(std::min(free_.count(), kMaxCalls)));
     survey_.stop();
-    free_.reset();
+    forget_free();
     survey_at_ = env_.event_now();
     return false;
 }
@@ -216,7 +216,7 @@ void Semaphore::pause(OperationState& operation) {
     operation.search.refusals = 0;
     if (place_.enter(permits_claim(operation))) {
         survey_at_ = now;  // A slot that was released before this rang no bell.
-        free_.reset();
+        forget_free();
     } else if (place_.waits()) {
         free_.reset();
     } else if (survey_at_ == Instant::max()) {
@@ -285,7 +285,7 @@ void Semaphore::on_failed(OperationState& operation, Error error, bool taken) {
     if (taken) {
         const bool outdated = operation.search.guesses || survey_.saw();
         if (!outdated || ++operation.search.refusals > kMaxResurveys) return;
-        if (survey_.saw()) free_.reset();
+        if (survey_.saw()) forget_free();
         operation.search.needs_survey = surveys_begun_ + 1;
         return;
     }
@@ -317,6 +317,11 @@ void Semaphore::on_free(const Lease& lease, bool released) {
 
 // ---- surveys ----
 
+void Semaphore::forget_free() noexcept {
+    free_.reset();
+    outdated_ = true;
+}
+
 void Semaphore::survey_by(Instant when) {
     survey_at_ = std::min(survey_at_, when);
     advance_soon();
@@ -326,7 +331,7 @@ void Semaphore::survey_by(Instant when) {
 void Semaphore::start_survey() {
     survey_at_ = Instant::max();
     ++surveys_begun_;
-    free_.reset();
+    forget_free();
     touched_ = asked_;
     place_.refresh();
     const Waiter& oldest = *(tries_.empty() ? waiters_ : tries_).first();
@@ -335,7 +340,7 @@ void Semaphore::start_survey() {
 
 void Semaphore::on_surveyed() {
     surveys_done_ = surveys_begun_;
-    backs_off_ = false;
+    backs_off_ = outdated_ = false;
     free_ |= (survey_.saw() ? survey_.free() : unused()) & ~touched_;
     if (survey_.saw() && last_error_ && last_error_->code() != Errc::contended && free_.none())
         last_error_.reset();

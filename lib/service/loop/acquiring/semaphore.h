@@ -71,6 +71,7 @@ class Semaphore : private LinePlace::Events, private SlotSurvey::Events {
     void rest_if_idle();
 
     SlotSet unused() const noexcept;
+    void forget_free() noexcept;
     void start_survey();
     void survey_by(Instant when);
     void on_surveyed() override;
@@ -98,6 +99,7 @@ class Semaphore : private LinePlace::Events, private SlotSurvey::Events {
     Instant survey_at_ = Instant::max();
     /// After an attempt without a quorum, waiters ask again only after the next survey.
     bool backs_off_ = false;
+    bool outdated_ = false;  ///< free_ was emptied for the next survey to fill.
     bool advancing_ = false;
     protocol::Retry retry_;
     protocol::HandOffs hand_offs_;
