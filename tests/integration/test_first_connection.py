@@ -163,6 +163,15 @@ def test_redis_6_0_has_all_features_with_the_documented_acl():
 
 
 @pytest.mark.ci
+@pytest.mark.parametrize("version", ["redis-6.0", "redis-6.2", "redis-8.8", "valkey-9.1"])
+def test_doctor_disconnects_no_other_client(version):
+    with Server(program=next(folder_of(version).glob("*-server"))) as server, socket.create_connection((HOST, server.port)) as other:
+        assert "has no vote" not in command(server.uri, "doctor").stdout
+        other.sendall(b"PING\r\n")
+        assert other.recv(7) == b"+PONG\r\n"
+
+
+@pytest.mark.ci
 def test_redis_6_0_serves_as_sentinel_cluster_and_trial_server(directory):
     program = folder_of("redis-6.0") / "redis-server"
     with Server(program=program) as primary, sentinel_of(primary.port, directory, program=program) as sentinel, \

@@ -145,7 +145,8 @@ void RedisCheckup::ask_rights() {
     right(Right::eval, {"EVAL", "#!lua\nreturn 1", "0"});
     right(Right::time, {"TIME"});
     right(Right::client_id, {"CLIENT", "ID"});
-    right(Right::client_kill, {"CLIENT", "KILL", "ID", "0"});
+    // No client has this ID. Before Redis 7, the ID 0 would match all of them.
+    right(Right::client_kill, {"CLIENT", "KILL", "ID", "9223372036854775807"});
     right(Right::client_tracking, {"CLIENT", "TRACKING", "OFF"});
     right(Right::client_caching, {"CLIENT", "CACHING", "YES"});
     std::string line;
