@@ -1,10 +1,14 @@
 """Fixtures for all script tests."""
 
 import pathlib
+import signal
 import tempfile
 
 import pytest
 from redis_servers import Servers
+
+# A shell script's background jobs ignore SIGINT, and the programs under test would inherit that.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 @pytest.fixture

@@ -42,6 +42,7 @@ def test_a_cluster_is_listed_as_a_whole_also_across_a_failover():
             finally:
                 watch.kill()
         until(cluster.is_whole)
+        until(cluster.agrees_on_roles)
         host, port = last = max(cluster.primaries())
         cluster.kill(last)
         ended = subprocess.run([*command, "list"], capture_output=True, text=True, check=False)

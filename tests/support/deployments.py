@@ -258,6 +258,7 @@ class Cluster(Deployment):
                         "--cluster-replicas", "1", "--cluster-yes")
         assert "All 16384 slots covered" in made, made
         until(self.is_whole)
+        until(self.agrees_on_roles)
         self.uri = "redis+cluster://" + ",".join(f"{HOST}:{p}" for _, p in self.servers[:3])
 
     def start_member(self, place, program=OLD):
@@ -266,6 +267,10 @@ class Cluster(Deployment):
     def is_whole(self):
         replicas = [p for p in self.servers if "master_link_status:up" in self.cli(p, "INFO", "replication")]
         return len(replicas) == 3 and all("cluster_state:ok" in self.cli(p, "CLUSTER", "INFO") for p in self.servers)
+
+    def agrees_on_roles(self):
+        """For a few seconds after the start or a failover, some members still take a replica for a primary."""
+        return all(self.cli(p, "CLUSTER", "NODES").count("master") == 3 for p in self.processes)
 
     def primaries(self):
         """Place -> (id, ranges of slots)."""
@@ -290,8 +295,7 @@ class Cluster(Deployment):
 
     def reshard(self):
         """As redis-cli --cluster reshard does it."""
-        # For a few seconds after a failover, some members still take the former primary for one.
-        until(lambda: all(self.cli(p, "CLUSTER", "NODES").count("master") == 3 for p in self.processes))
+        until(self.agrees_on_roles)
         slot, old, all_of_them = str(self.slot()), self.owner(), self.primaries()
         new = next(place for place in all_of_them if place != old)
         self.cli(new, "CLUSTER", "SETSLOT", slot, "IMPORTING", all_of_them[old][0])

@@ -11,6 +11,12 @@ namespace quorumlock::testing::faults {
 namespace {
 
 /// Excludes counters, and the keys with which faults fill servers.
+/// A request to leave a line is sent once. If it is lost, the line's key expires by rule U4.
+bool expires_soon(const std::string& pttl) {
+    const long ms = std::stol(pttl);
+    return ms != -1 && ms <= 12'600;
+}
+
 bool is_lock(const std::string& key) {
     return !key.empty() && key != "(nil)" && !key.starts_with("quorumlock:fence:") &&
            !key.starts_with("quorumlock:restarts") && !key.starts_with("filler:");
@@ -82,17 +88,21 @@ void World::expect_out(int i) {
 }
 
 std::vector<std::string> World::left_behind() {
+    using Words = std::vector<std::string>;
     std::vector<std::string> left;
-    const auto look = [&left](const std::string& keys) {
-        std::istringstream lines(keys);
+    const auto look = [&left](const auto& command) {
+        std::istringstream lines(command({"KEYS", "*"}));
         for (std::string key; std::getline(lines, key);) {
+            if (key.ends_with("#quorumlock:line") && expires_soon(command({"PTTL", key}))) continue;
             if (is_lock(key)) left.push_back(key);
         }
     };
     for (int i = 0; i < kNodes; ++i) {
-        if (server(i).running()) look(ask(i, {"KEYS", "*"}));
+        if (server(i).running()) look([&](const Words& words) { return ask(i, words); });
     }
-    for (const auto& spare : spares) look(spare->command({"KEYS", "*"}));
+    for (const auto& spare : spares) {
+        look([&](const Words& words) { return spare->command(words); });
+    }
     return left;
 }
 
