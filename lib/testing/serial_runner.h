@@ -20,6 +20,7 @@ class SerialRunner final : public env::Runner {
     ~SerialRunner() override {
         drain();
         env_.unpost(turn_);
+        *alive_ = false;
     }
 
     void run_in_loop(env::Task& task) override {
@@ -51,8 +52,10 @@ class SerialRunner final : public env::Runner {
         later_.move_to(batch);
         while (env::Task* task = batch.pop()) task->run();
         drain_inbox();
+        const std::shared_ptr<bool> alive = alive_;
         while (env::Task* task = callbacks_.pop()) {
             task->run();
+            if (!*alive) return;  // The callback was the last owner of the service.
             drain_inbox();
         }
     }
@@ -70,6 +73,7 @@ class SerialRunner final : public env::Runner {
     env::TaskQueue inbox_;
     env::TaskQueue later_;
     env::TaskQueue callbacks_;
+    const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
     const bool blocks_ = false;
     bool inside_ = false;
 };

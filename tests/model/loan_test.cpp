@@ -30,8 +30,8 @@ class LoanWorld {
 
     using Leave = env::LoanWatch (*)(bool, bool);
 
-    explicit LoanWorld(Machine machine, Leave leave = env::watch_after_leave)
-        : machine_(machine), leave_(leave) {}
+    explicit LoanWorld(Machine machine, Leave on_leave = env::watch_after_leave)
+        : machine_(machine), leave_(on_leave) {}
 
     std::span<std::byte> state() { return std::as_writable_bytes(std::span(&now_, 1)); }
 
