@@ -31,6 +31,7 @@ int main(void) {
     }
     ql_ticket *done = ql_next(locks);
     printf("%s: %s\n", (const char *)ql_tag(done), ql_code_name(ql_result(done)));
+    ql_lock_free(ql_take_lock(done));
     ql_ticket_free(done);
     ql_service_free(locks);
     return 0;

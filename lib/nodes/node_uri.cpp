@@ -577,6 +577,7 @@ std::string remark_about_password(const NodeUri& uri, std::string_view password)
     if (password.find('\0') != password.npos) {
         return "the password has NUL bytes: save its file as UTF-8";
     }
+    if (password.find_first_of("\r\n") != password.npos) return "the password has a line break";
     if (trimmed(password) != password) return "the password begins or ends with a space";
     if (unwrapped(password) != password) return "the password has quotes around it";
     if (!is_utf8(password)) return "the password is not UTF-8";

@@ -52,3 +52,10 @@ def test_the_page_draws_its_charts(run, tmp_path):
     assert shown["headline"].startswith(("All 2 servers answer alike", "one ", "two ")), shown
     assert " locks a second" in shown["lead"], shown
     assert shown["charts"] == 2, shown
+
+
+def test_a_server_that_replies_after_the_release_counts_as_answering(servers):
+    # The time limit is long, so that only a wrong count can fail this test.
+    run = json.loads(output_of(COMMAND, "bench", "--nodes", servers.nodes, "--node-timeout", "5s", "--threads", "32",
+                               "--seconds", "2", "--json"))
+    assert [server["unanswered"] for server in run["servers"]] == [0, 0, 0]

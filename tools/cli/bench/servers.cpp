@@ -77,7 +77,10 @@ class ServerWatch::TimedNode final : public nodes::Node {
             to->on_answer(tag, answer);
         }
         [[gnu::noinline]] void on_first_answer(std::uint32_t tag, const nodes::Answer& answer) {
-            node.begin_batch(asked, answer.vote);
+            // Rule F9: the server has replied, but the lock was released before it could count.
+            const bool uncounted = answer.vote == NodeVote::unknown && answer.cause != nullptr &&
+                                   answer.cause->kind == CauseClass::busy;
+            node.begin_batch(asked, uncounted ? NodeVote::granted : answer.vote);
             to->on_answer(tag, answer);
         }
 

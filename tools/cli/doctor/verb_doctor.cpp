@@ -74,7 +74,7 @@ void add_doctor(CLI::App& app, Context& context) {
         ->transform(decimal_within(0, 3650))
         ->type_name("N");
     verb->footer(
-        "Asks all nodes at once, and changes nothing.\n"
+        "Asks all nodes at once. It writes only a probe key, and deletes it.\n"
         "It waits at most --connect-timeout for each answer.\n"
         "Set --max-ttl, --restart-guard and --drift-factor to the values that your clients use.\n"
         "Prints a table and the findings that need attention, or every check with --json.\n"
