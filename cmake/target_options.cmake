@@ -88,6 +88,13 @@ function(quorumlock_precompiled name)
     target_precompile_headers(${name} PRIVATE ${ARGN})
 endfunction()
 
+# CMake names precompiled headers as the compiler of the last language does, which may be gcc beside clang++.
+macro(quorumlock_enable_c)
+    set(quorumlock_pch_extension ${CMAKE_PCH_EXTENSION})
+    enable_language(C)
+    set(CMAKE_PCH_EXTENSION ${quorumlock_pch_extension})
+endmacro()
+
 function(quorumlock_reuse target precompiled)
     target_precompile_headers(${target} REUSE_FROM ${precompiled})
     target_compile_options(${target} PRIVATE -Wno-error=invalid-pch)

@@ -1,6 +1,6 @@
 # One program a file; each runs without arguments and is a test, and two that need a server beside
 # them get one.
-enable_language(C)
+quorumlock_enable_c()
 set(CMAKE_C_STANDARD 99)
 file(GLOB example_sources CONFIGURE_DEPENDS *.cpp *.c)
 # Where there are no tests there may be no GoogleTest.
