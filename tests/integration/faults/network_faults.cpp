@@ -1,6 +1,9 @@
 // Connections that are reset or slow, and host names that cannot be resolved.
+#include <netdb.h>
+
 #include "tests/integration/faults/own_hosts.h"
 #include "tests/integration/faults/world.h"
+#include "tests/support/service_fixture.h"
 
 namespace quorumlock::testing::faults {
 
@@ -56,6 +59,13 @@ void write_hosts(World& world, bool with_victims) {
     world.dir().write("hosts", text);
 }
 
+bool is_found(const std::string& host) {
+    addrinfo* found = nullptr;
+    if (::getaddrinfo(host.c_str(), nullptr, nullptr, &found) != 0) return false;
+    ::freeaddrinfo(found);
+    return true;
+}
+
 FaultCase name_look_up() {
     return {.name = "name-look-up",
             .what = "the names of two servers are not found, and their connections are cut",
@@ -72,11 +82,16 @@ FaultCase name_look_up() {
                 [](World& world) {
                     write_hosts(world, false);
                     world.for_victims([&](int i) {
-                        world.kill_clients(i);
-                        world.expect_out(i);
+                        World::must(!is_found(host_of(i)), host_of(i) + " is still found");
+                        World::must(world.kill_clients(i) > 0, "no connection was cut");
                     });
                 },
-            .end = [](World& world) { write_hosts(world, true); }};
+            .end =
+                [](World& world) {
+                    World::must(eventually([&] { return world.all_ready(); }),
+                                "the last addresses are not used");  // Rule N17
+                    write_hosts(world, true);
+                }};
 }
 
 }  // namespace
