@@ -153,13 +153,22 @@ class Crowd {
         });
     }
 
+    /// The permits that the line keeps for its process.
+    int permits_in_line(const Worker& worker) const {
+        const Worker* first = &worker;
+        for (const Worker& each : workers_) {
+            if (each.service == worker.service && each.called < first->called) first = &each;
+        }
+        return std::min(first->permits, worker.permits);
+    }
+
     void check_order(const Worker& winner) {
         int spare = slots_ - winner.permits;
         for (const Worker& each : workers_) spare -= static_cast<int>(each.locks.size());
         for (Worker& other : workers_) {
             if (!waits(other) || other.called + much_earlier_ > winner.called) continue;
             if (winner.permits == 0 && stands_as_reader(other)) continue;
-            if (slots_ > 0 && other.permits <= spare) continue;
+            if (slots_ > 0 && permits_in_line(other) <= spare) continue;
             if (++other.passed <= 2 * (slots_ - 1)) continue;
             drill_.verdict.report("order", name_of(winner) + " passes " + name_of(other) +
                                                ", which called at " + text_of(other.called));

@@ -59,6 +59,17 @@ class ParallelJobs : public ::testing::Test {
     LockService locks = open();
 };
 
+TEST_F(ParallelJobs, a_standby_that_must_run_alone_keeps_new_readers_out) {
+    const auto first = soon(begin("a"));
+    const auto standby = begin("b", {});
+    for (int i = 0; i < 10; ++i) {
+        env.advance(300ms);
+        EXPECT_FALSE(soon(locks.try_acquire("job", {.shared = true})));
+    }
+    EXPECT_TRUE(first);
+    EXPECT_FALSE(standby.done());
+}
+
 TEST_F(ParallelJobs, ten_keys_run_at_once_and_all_are_in_the_history) {
     std::vector<Operation<detail::JobTurn>> asked;
     while (asked.size() < 10) asked.push_back(begin(std::to_string(asked.size())));

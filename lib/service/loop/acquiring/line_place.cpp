@@ -90,6 +90,7 @@ void LinePlace::refresh() {
 
 void LinePlace::leave(int calls) {
     give_up_all();
+    saw_lapse_ = false;
     if (std::exchange(entered_, false)) {
         if (line_.met_others()) lines_.note_crowded(key_);
         send_leave(calls);
@@ -217,6 +218,7 @@ void LinePlace::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     const bool waited = waits();
     if (!entered_) {
         if (answer.vote == NodeVote::refused) line_.assume_behind();
+        if (answer.vote == NodeVote::refused && answer.line.lapsed) saw_lapse_ = true;
     } else if (answer.vote == NodeVote::failed || answer.vote == NodeVote::unknown) {
         clock_.forget(node);
         line_.on_failed(node, env_.event_now());
@@ -237,11 +239,13 @@ void LinePlace::on_entry_answer(int node, const Question& question, const nodes:
     if (question.subscribes && !answer.subscribed) line_.on_unsubscribed(node, now);
     const std::chrono::microseconds later(
         std::clamp<std::int64_t>(place.rival - ticket_, 0, kMaxRivalUs));
+    // Rule U4: the newcomer behind this one has come first, and has held the roll call.
+    const bool after_roll_call = saw_lapse_ && place.added && place.rival != 0;
     line_.on_reply(node,
                    {.ahead = place.ahead,
                     .added = place.added,
                     .passed = question.action == Action::pass && place.ahead == 0,
-                    .roll_call = place.lapsed,
+                    .roll_call = place.lapsed || after_roll_call,
                     .wrong_ticket = tickets_ <= kUnsureTickets && has_wrong_ticket(),
                     .rival = place.rival == 0 ? Instant::max() : claim_.since + later,
                     .asked = question.asked},

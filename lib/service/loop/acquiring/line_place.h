@@ -116,7 +116,8 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
     std::int64_t ticket_ = 0;
     int tickets_ = 0;  ///< How many this claim has had.
     bool entered_ = false;
-    bool passed_ = false;  ///< Its last request may not have added it.
+    bool saw_lapse_ = false;  ///< Before it entered.
+    bool passed_ = false;     ///< Its last request may not have added it.
     env::TimerOf<&LinePlace::on_timer> timer_{*this};
 };
 

@@ -257,8 +257,8 @@ void WaitQueues::on_failed(OperationState& operation, protocol::Waiting::Outcome
     end_asking(queue, outcome.refused);
     if (refusal_ends_wait(operation)) return give_up(operation);
     if (has_time(operation)) {
-        if (outcome.refused && operation.in_order()) {
-            queue.place.enter(claim_of(operation));
+        if (outcome.refused) {
+            if (operation.in_order()) queue.place.enter(claim_of(operation));
         } else if (!queue.plan.asked_first()) {
             announce(queue, Nanos{0});
             queue.place.step_aside();  // Rule U7
