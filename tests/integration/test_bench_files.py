@@ -55,7 +55,7 @@ def test_the_page_draws_its_charts(run, tmp_path):
 
 
 def test_a_server_that_replies_after_the_release_counts_as_answering(servers):
-    # The time limit is long, so that only a wrong count can fail this test.
+    # The limits are wide, so that a busy machine does not exceed them.
     run = json.loads(output_of(COMMAND, "bench", "--nodes", servers.nodes, "--node-timeout", "5s", "--threads", "32",
-                               "--seconds", "2", "--json"))
+                               "--max-backlog", "1000000", "--seconds", "2", "--json"))
     assert [server["unanswered"] for server in run["servers"]] == [0, 0, 0]

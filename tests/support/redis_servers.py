@@ -40,7 +40,12 @@ class ReplyError(Exception):
 @functools.cache
 def _claims() -> int:
     """Each port is a byte of this file. free_port.cpp locks the same bytes."""
-    return os.open(f"/tmp/quorumlock-test-ports-{os.getuid()}", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+    user = os.getuid()
+    with contextlib.suppress(OSError, ValueError):
+        _, outside, count = map(int, Path("/proc/self/uid_map").read_text().split())
+        if count == 1:  # After `unshare -r`, every user looks like root.
+            user = outside
+    return os.open(f"/tmp/quorumlock-test-ports-{user}", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
 
 
 def _claim(port: int) -> bool:
