@@ -118,6 +118,7 @@ void Line::decide(Instant now) noexcept {
         waits_ = false;
     } else if (!waits_ && nodes_ - (behind_ | failed_).minus(rung).size() < quorum(nodes_)) {
         assume_behind();
+        moved_at_ = now;  // Without bells, it must look again soon.
     }
 }
 
