@@ -86,7 +86,8 @@ class NamedStress {
     static std::string name(std::size_t number) { return "stress" + std::to_string(number); }
 
     void thread(int number) {
-        for (int round = 0; round < kRounds; ++round) {
+        // On a busy machine, most tries meet a holder that waits for a core.
+        for (int round = 0; round < kRounds * (inside_total_ > kRounds ? 1 : 100); ++round) {
             const auto which = static_cast<std::size_t>(round * 7 + number) % kNames;
             switch ((round + number) % 6) {
                 case 0:
