@@ -10,13 +10,13 @@ namespace quorumlock::testing::faults {
 
 namespace {
 
-/// Excludes counters, and the keys with which faults fill servers.
 /// A request to leave a line is sent once. If it is lost, the line's key expires by rule U4.
 bool expires_soon(const std::string& pttl) {
     const long ms = std::stol(pttl);
     return ms != -1 && ms <= 12'600;
 }
 
+/// Excludes counters, and the keys with which faults fill servers.
 bool is_lock(const std::string& key) {
     return !key.empty() && key != "(nil)" && !key.starts_with("quorumlock:fence:") &&
            !key.starts_with("quorumlock:restarts") && !key.starts_with("filler:");
