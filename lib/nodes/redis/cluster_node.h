@@ -46,15 +46,7 @@ class ClusterNode final : public Node,
     /// Returns true if the map of the slots is known and all of its primaries can vote.
     bool ready() const noexcept override;
     bool settled() const noexcept override;
-    Abilities abilities() const noexcept override {
-        return {.fence = true,
-                .repair = true,
-                .marks = true,
-                .shared = true,
-                .swap = true,
-                .line = true,
-                .survey = true};
-    }
+    Abilities abilities() const noexcept override { return kRedisAbilities; }
     void prepare_wake() override;
     bool can_wake() const noexcept override;
     void end_quarantine() override;

@@ -34,6 +34,14 @@
 
 namespace quorumlock::nodes {
 
+inline constexpr Abilities kRedisAbilities{.fence = true,
+                                           .repair = true,
+                                           .marks = true,
+                                           .shared = true,
+                                           .swap = true,
+                                           .line = true,
+                                           .survey = true};
+
 class RedisNode final : public Node, private ConnectorEvents, private WakeupEvents {
   public:
     /// `env` must outlive the node.
@@ -46,15 +54,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
         return takes_commands() && !silence_.unresponsive() && !quarantined();
     }
     bool settled() const noexcept override { return settled_; }
-    Abilities abilities() const noexcept override {
-        return {.fence = true,
-                .repair = true,
-                .marks = true,
-                .shared = true,
-                .swap = true,
-                .line = true,
-                .survey = true};
-    }
+    Abilities abilities() const noexcept override { return kRedisAbilities; }
     std::uint64_t identity() const noexcept override { return connector_.identity(); }
     void prepare_wake() override;
     bool can_wake() const noexcept override { return wakeups_.tracking() && ready(); }
