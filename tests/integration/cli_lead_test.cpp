@@ -111,6 +111,9 @@ TEST_F(CliLead, does_not_wait_with_a_wrong_password_and_says_what_is_odd_about_i
     EXPECT_EQ(end.how, "exit code 69");
     EXPECT_THAT(end.err, HasSubstr("WRONGPASS"));
     EXPECT_THAT(end.err, HasSubstr("the password begins or ends with a space"));
+    (void)dir.write("p", "right\nsecond line\n");
+    EXPECT_THAT(cli({"lead", "jobs", "--nodes", uri, "--", "true"}).err,
+                HasSubstr("the password has a line break"));
 }
 
 TEST_F(CliLead, run_takes_the_options_of_flock) {
