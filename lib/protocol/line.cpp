@@ -71,6 +71,7 @@ void Line::on_reply(int node, const Reply& reply, Instant now) noexcept {
     if (!reply.passed) present_.add(node);
     failed_.remove(node);
     met_others_ = met_others_ || reply.ahead > 0 || reply.rival != Instant::max();
+    misplaced_ = reply.wrong_ticket;
     if (reply.wrong_ticket) doubt(now + kPollPerPermit + trip_);
     if (reply.ahead == 0 && unsettled_.has(node)) doubt(settled_at());
 

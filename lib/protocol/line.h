@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <limits>
 
 #include <quorumlock/time.h>
 
@@ -39,8 +40,8 @@ class Line {
     /// Replies show that it is not, whatever the bells say.
     bool refuted() const noexcept;
     bool met_others() const noexcept { return met_others_; }
-    /// The permits ahead, while it waits.
-    int ahead() const noexcept { return ahead_; }
+    /// The permits ahead, while it waits. With a wrong ticket, it can be any number.
+    int ahead() const noexcept { return misplaced_ ? std::numeric_limits<int>::max() : ahead_; }
     /// When the first of those behind it called. max(): none is known.
     Instant rival() const noexcept { return rival_; }
     /// No other waiter that called before this is unknown. min() until a reply has shown that.
@@ -81,6 +82,7 @@ class Line {
     bool waits_ = false;
     bool met_others_ = false;
     bool has_bells_ = false;
+    bool misplaced_ = false;
     int ahead_ = 1;
     Nanos trip_{0};
     NodeSet called_, behind_, failed_;  ///< By their last replies.

@@ -10,12 +10,15 @@
 #include <quorumlock/time.h>
 
 #include "lib/base/node_set.h"
+#include "lib/protocol/quorum.h"
 
 namespace quorumlock::protocol {
 
 /// Counts in microseconds since 1970.
 class LineClock {
   public:
+    explicit LineClock(int nodes) : nodes_(nodes) {}
+
     /// This machine's wall clock stands for a server's, as far as no reply proves it wrong.
     void set_own(Nanos wall, Instant now) noexcept { own_ = wall.count() / 1000 - in_us(now); }
 
@@ -27,12 +30,15 @@ class LineClock {
     }
     /// A client that starts now would not know this node's clock either.
     void forget(int node) noexcept { known_.remove(node); }
+    bool knows(int node) const noexcept { return known_.has(node); }
 
+    /// An unknown clock counts as the latest. So a client that has heard only a quorum never gets
+    /// an earlier ticket than one that has heard all.
     std::int64_t ticket(Instant call) const noexcept {
         std::array<std::int64_t, limits::kMaxNodes> sorted{own_};
         auto end = sorted.begin();
         known_.each([&](int node) { *end++ = bases_[static_cast<std::size_t>(node)]; });
-        const auto median = sorted.begin() + known_.size() / 2;
+        const auto median = sorted.begin() + std::clamp(known_.size(), 1, quorum(nodes_)) - 1;
         std::nth_element(sorted.begin(), median, end);
         return std::max<std::int64_t>(*median + in_us(call), 1);
     }
@@ -40,6 +46,7 @@ class LineClock {
   private:
     static std::int64_t in_us(Instant at) noexcept { return at.time_since_epoch().count() / 1000; }
 
+    int nodes_;
     std::int64_t own_ = 0;
     NodeSet known_;
     std::array<std::int64_t, limits::kMaxNodes> bases_{};

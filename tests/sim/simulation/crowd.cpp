@@ -48,7 +48,7 @@ class Crowd {
         Time called = kNever;  ///< kNever: it does not wait.
         int permits = 1;       ///< 0: a reader.
         int passed = 0;
-        Time granted = 0;
+        Time read_at = 0;  ///< Its last grant as a reader.
         Time away_until = 0;
         Locks locks{};
         std::stop_source stop{};
@@ -57,6 +57,7 @@ class Crowd {
     static constexpr Time kMuchEarlier = 25 * kMilli;
     /// Enough for a roll call, or for a first node that has frozen.
     static constexpr Time kIdle = 170 * kMilli;
+    static constexpr Time kReplyLasts = 100 * kMilli + kMuchEarlier;
     static constexpr Time kPolled = 400 * kMilli;
     /// Split votes wait 500 ms for a frozen server, once in each process that has not noticed it.
     static constexpr Time kTimeLimits = 3 * 500 * kMilli;
@@ -77,6 +78,8 @@ class Crowd {
         for (ProcessPlan& process : plan.processes) process.longest_lag = 0;
         // All its grants come too late for this process. It must not hold the others up.
         if (random.chance(1, 6)) plan.processes[0].options.min_validity = Nanos(kMinute);
+        // A distant server shows its clock after the others have granted the lock.
+        if (servers > 1 && random.chance(1, 4)) plan.nodes.back().base = 2 * kMilli;
         return plan;
     }
 
@@ -127,7 +130,8 @@ class Crowd {
         if (worker.called != kNever) check_order(worker);
         worker.called = kNever;
         worker.locks = std::move(locks);
-        used_at_ = worker.granted = now();
+        used_at_ = now();
+        if (worker.permits == 0) worker.read_at = now();
         check_holders();
         const Time work = luck_.scaled(2 * kMilli, 250 * kMilli);
         stage_.at(now() + work, [this, &worker] { release(worker); });
@@ -145,11 +149,12 @@ class Crowd {
     // ---- the checks ----
 
     /// A process stands in the line with its first waiter, so readers don't see a writer behind
-    /// that.
+    /// that. Those that were called then believe it for a moment.
     bool stands_as_reader(const Worker& worker) const {
         return std::ranges::any_of(workers_, [&](const Worker& each) {
-            return each.service == worker.service && each.permits == 0 &&
-                   (each.called <= worker.called || now() < each.granted + kMuchEarlier);
+            if (each.service != worker.service) return false;
+            if (each.permits == 0 && each.called <= worker.called) return true;
+            return worker.called <= each.read_at && now() < each.read_at + kReplyLasts;
         });
     }
 

@@ -1,6 +1,8 @@
 // When it is a waiter's turn in the line, and its ticket. Rules U1 to U4.
 #include "lib/protocol/line.h"
 
+#include <bit>
+
 #include <gtest/gtest.h>
 
 #include "lib/protocol/line_clock.h"
@@ -82,10 +84,36 @@ TEST_F(InLine, any_follower_notices_a_dead_head_within_two_seconds) {
     EXPECT_LT(line_lease(1ms) + (line.peeks_at() - now), 1950ms);
 }
 
+TEST_F(InLine, a_wrong_ticket_says_nothing_about_the_permits_ahead) {
+    enter();
+    reply({.wrong_ticket = true});
+    EXPECT_GT(line.ahead(), 1000);
+    stand_behind(2);
+    EXPECT_EQ(line.ahead(), 2);
+}
+
+TEST(LineTicket, no_quorum_of_clocks_gives_an_earlier_one_than_all) {
+    const Instant now(7s);
+    for (int nodes = 1; nodes <= 7; ++nodes) {
+        const auto ticket = [&](unsigned heard) {
+            LineClock clock(nodes);
+            for (int node = 0; node < nodes; ++node) {
+                if ((heard >> node & 1U) != 0) clock.correct(node, 1000 + node, now, now);
+            }
+            return clock.ticket(now);
+        };
+        const unsigned all = (1U << nodes) - 1;
+        for (unsigned heard = 1; heard < all; ++heard) {
+            if (std::popcount(heard) < quorum(nodes)) continue;
+            EXPECT_GE(ticket(heard), ticket(all)) << heard << " of " << all;
+        }
+    }
+}
+
 TEST(LineTicket, is_the_median_of_the_servers_whatever_the_own_clock_shows) {
     const Instant now(7s);
     for (const Nanos own : {Nanos(1s), Nanos(1h)}) {
-        LineClock clock;
+        LineClock clock(3);
         clock.set_own(own, now);
         clock.correct(0, 900'000'000, now, now);
         clock.correct(1, 10'000'000, now, now);
@@ -96,7 +124,7 @@ TEST(LineTicket, is_the_median_of_the_servers_whatever_the_own_clock_shows) {
 
 TEST(LineTicket, a_slow_reply_does_not_spoil_a_correct_clock) {
     const Instant now(7s);
-    LineClock clock;
+    LineClock clock(3);
     clock.set_own(100s, now);
     clock.correct(0, 100'001'000, now, now + 300ms);
     EXPECT_EQ(clock.ticket(now), 100'000'000);

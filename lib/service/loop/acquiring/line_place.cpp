@@ -34,7 +34,8 @@ LinePlace::LinePlace(Lines& lines, Events& events, Kind kind)
       kind_(kind),
       questions_(context_.nodes().size()),
       number_(lines.add(*this)),
-      line_(context_.node_count(), kind == Kind::semaphore) {}
+      line_(context_.node_count(), kind == Kind::semaphore),
+      clock_(lines.clock) {}
 
 void LinePlace::begin(std::string_view resource) {
     const auto make = kind_ == Kind::lock ? make_line_key : make_slots_line_key;
@@ -234,6 +235,7 @@ void LinePlace::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
 void LinePlace::on_entry_answer(int node, const Question& question, const nodes::Answer& answer) {
     const Instant now = env_.event_now();
     const nodes::LineAnswer& place = answer.line;
+    const bool unsure = tickets_ <= kUnsureTickets || !clock_.knows(node);
     // The reply may have arrived after this turn of the loop began.
     if (place.clock > 0) clock_.correct(node, place.clock, question.asked, env_.now());
     if (question.subscribes && !answer.subscribed) line_.on_unsubscribed(node, now);
@@ -246,7 +248,7 @@ void LinePlace::on_entry_answer(int node, const Question& question, const nodes:
                     .added = place.added,
                     .passed = question.action == Action::pass && place.ahead == 0,
                     .roll_call = place.lapsed || after_roll_call,
-                    .wrong_ticket = tickets_ <= kUnsureTickets && has_wrong_ticket(),
+                    .wrong_ticket = unsure && has_wrong_ticket(),
                     .rival = place.rival == 0 ? Instant::max() : claim_.since + later,
                     .asked = question.asked},
                    now);

@@ -23,7 +23,8 @@ std::uint32_t line_hash(std::string_view key) noexcept {
 
 }  // namespace
 
-Lines::Lines(Context& its_context, const Rounds& rounds) : context(its_context), rounds_(rounds) {
+Lines::Lines(Context& its_context, const Rounds& rounds)
+    : context(its_context), clock(context.node_count()), rounds_(rounds) {
     context.all_nodes().each([&](int i) {
         if (context.node(i).abilities().line) keepers_.add(i);
     });

@@ -351,6 +351,8 @@ void Semaphore::on_surveyed() {
 void Semaphore::on_turn_changed() {
     hand_offs_ = {};
     if (!place_.waits()) survey_at_ = env_.event_now();
+    // The slots that it released while it seemed to be first rang no bell.
+    if (place_.waits() && place_.entered()) place_.call(1);
     advance();
 }
 
