@@ -93,10 +93,7 @@ NodeVote MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
             result.answer.counter = counts ? its.counter : 0;
             break;
         case Step::read_mark:
-            if (!its.mark || its.mark->until <= now) return NodeVote::absent;
-            result.mark = its.mark->text;
-            result.answer.until = its.mark->until;
-            return NodeVote::refused;
+            return read_mark(its, result);
         case Step::write_mark:
             if (!its.mark || its.mark->until < ask.mark->until) its.mark.reset(new Mark(*ask.mark));
             return NodeVote::granted;
@@ -110,6 +107,13 @@ NodeVote MemoryNode::step(const Ask& ask, Resource& its, Pending& result) {
             return held ? swap_token(ask, its, result.answer) : NodeVote::absent;
     }
     return held ? blocked(its.end) : NodeVote::absent;
+}
+
+NodeVote MemoryNode::read_mark(const Resource& its, Pending& result) const {
+    if (!its.mark || its.mark->until <= env_.event_now()) return NodeVote::absent;
+    result.mark = its.mark->text;
+    result.answer.until = its.mark->until;
+    return NodeVote::refused;
 }
 
 NodeVote MemoryNode::survey(const Ask& ask, std::string& taken) const {

@@ -66,6 +66,7 @@ class MemoryNode : public Node {
     NodeVote step(const Ask& ask, Resource& its, Pending& result);
     NodeVote set_lease(const Ask& ask, Resource& its);
     NodeVote swap_token(const Ask& ask, Resource& its, Answer& answer);
+    NodeVote read_mark(const Resource& its, Pending& result) const;
     NodeVote announce(const Ask& ask, Resource& its);
     NodeVote survey(const Ask& ask, std::string& taken) const;
     void sweep(Resources::iterator at);

@@ -360,6 +360,21 @@ void choose_workload(const CLI::App& verb, BenchFlags& flags) {
     if (!given("--cycles") || paced) plan.warmup_seconds = std::max(0.1, plan.seconds);
 }
 
+CLI::Option* add_rate(CLI::App* verb, BenchFlags& flags) {
+    auto* rate =
+        verb->add_option("--rate", flags.rate,
+                         "start this many cycles a second; latency counts from when a cycle should "
+                         "have started. A..B: raise the rate in steps, --seconds each, and say "
+                         "where latency breaks")
+            ->type_name("N|A..B");
+    verb->add_option("--max-p99", flags.max_p99,
+                     "with --rate A..B: latency breaks where 1 of 100 cycles takes longer than "
+                     "this [10 times that of the first step]")
+        ->type_name("DURATION")
+        ->needs(rate);
+    return rate;
+}
+
 }  // namespace
 
 void add_bench(CLI::App& app, Context& context) {
@@ -383,18 +398,7 @@ void add_bench(CLI::App& app, Context& context) {
         ->check(CLI::Range(0.01, 86400.0))
         ->capture_default_str()
         ->excludes(cycles);
-    auto* rate =
-        verb->add_option("--rate", flags->rate,
-                         "start this many cycles a second; latency counts from when a cycle should "
-                         "have started. A..B: raise the rate in steps, --seconds each, and say "
-                         "where latency breaks")
-            ->type_name("N|A..B")
-            ->excludes(threads);
-    verb->add_option("--max-p99", flags->max_p99,
-                     "with --rate A..B: latency breaks where 1 of 100 cycles takes longer than "
-                     "this [10 times that of the first step]")
-        ->type_name("DURATION")
-        ->needs(rate);
+    auto* rate = add_rate(verb, *flags)->excludes(threads);
     auto* contended = verb->add_flag("--contended", plan.contended,
                                      "use one resource for all, so that they wait for each other")
                           ->excludes(rate);
