@@ -3,6 +3,8 @@
 // A machine that stalls may run a job twice, as the guide says. The simulation has exact times.
 #include <gtest/gtest.h>
 
+#include <quorumlock/testing/conformance/support.h>
+
 #include <algorithm>
 #include <chrono>
 #include <fstream>
