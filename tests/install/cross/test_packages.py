@@ -47,7 +47,8 @@ def test_binaries_need_only_the_c_library_and_hide_their_dependencies(site_packa
         needed = re.findall(r"NEEDED.*\[(.*?)\.so", run("readelf", "-d", binary))
         assert needed and all(re.fullmatch(r"lib(c|m|dl|pthread|rt)|ld-linux.*", name) for name in needed), needed
         exported = re.findall(r"(?m)(?:GLOBAL|WEAK) +DEFAULT +\d+ (\S+)$", run("readelf", "-W", "--dyn-syms", binary))
-        assert exported and all(name.startswith(("ql_", "napi_", "node_api_")) for name in exported), exported
+        ours = ("ql_", "napi_", "node_api_", "quorumlock_trust_signal_handlers")
+        assert exported and all(name.startswith(ours) for name in exported), exported
 
 
 def test_the_addon_lacks_only_node_api(target, node_project):
