@@ -111,8 +111,8 @@ TEST_F(CliLead, does_not_wait_with_a_wrong_password_and_says_what_is_odd_about_i
     EXPECT_EQ(end.how, "exit code 69");
     EXPECT_THAT(end.err, HasSubstr("WRONGPASS"));
     EXPECT_THAT(end.err, HasSubstr("the password begins or ends with a space"));
-    (void)dir.write("p", "right\nsecond line\n");
-    EXPECT_THAT(cli({"lead", "jobs", "--nodes", uri, "--", "true"}).err,
+    const std::string broken = "redis://:right%0A@" + guarded.label();
+    EXPECT_THAT(cli({"lead", "jobs", "--nodes", broken, "--", "true"}).err,
                 HasSubstr("the password has a line break"));
 }
 
