@@ -31,6 +31,9 @@ function(quorumlock_tests label)
     set(name ${label}_tests)
     quorumlock_program(${name} SOURCES ${arg_SOURCES} LIBRARIES ${arg_LIBRARIES} ${test_libraries} GTest::gmock_main)
     target_compile_definitions(${name} PRIVATE QUORUMLOCK_PROJECT="${PROJECT_SOURCE_DIR}")
+    if(QUORUMLOCK_SANITIZE)  # Some tests start the command a hundred times, beside compilers.
+        math(EXPR arg_TIMEOUT "4 * ${arg_TIMEOUT}")
+    endif()
     gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 TEST_FILTER "-Full*"
                          TEST_PREFIX ${label}. PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT})
 endfunction()

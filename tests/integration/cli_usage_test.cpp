@@ -191,6 +191,7 @@ TEST(Cli, prints_help_and_version_with_exit_code_0) {
 TEST(Cli, has_man_pages_with_sections_and_examples) {
     const TempDir dir;
     Process make({"python3", QUORUMLOCK_PROJECT "/tools/help_pages", cli_path(), dir.path()});
+    (void)make.wait(std::chrono::seconds(100));  // It runs the command for each page.
     ASSERT_EQ(end_of(make).how, "exit code 0") << make.err();
     for (const auto& file : std::filesystem::directory_iterator(dir.file("man1"))) {
         std::ostringstream page;
