@@ -37,8 +37,9 @@ void Crowd::let_in() {
         world_.send_command(i, {"EVAL", kGiveBack, "0", std::to_string(names_)}, "(nil)");
     });
     // Cancels those that still wait after this.
-    World::must(eventually([this] { return had_ >= kWaiters / 10; }, 30s),
-                "who waited gets no lock");
+    for (int served = 100; served <= kWaiters / 10; served += 100) {
+        World::must(eventually([&] { return had_ >= served; }, 30s), "who waited gets no lock");
+    }
     service_.reset();
 }
 

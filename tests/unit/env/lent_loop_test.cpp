@@ -53,6 +53,9 @@ class LentLoop : public ::testing::Test {
     ~LentLoop() override { runner->stop(nullptr); }
 
     void SetUp() override {
+        // The tests of `bench` leave handlers. Beside TSan's thread, these keep the caller off the
+        // loop.
+        for (const int number : {SIGHUP, SIGINT, SIGTERM}) (void)::signal(number, SIG_DFL);
         if (!LoopRunner::create(nullptr).value()->lend_loop_when([] { return true; }))
             GTEST_SKIP() << "this system lends no loop";
     }
