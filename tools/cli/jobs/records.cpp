@@ -73,10 +73,13 @@ std::vector<NodeReport> restore_in_scope(Settings settings, const RecordScope& s
     settings.service.on_warning = [](std::string_view) {};
     auto service =
         detail::open_watched(settings.nodes, settings.service, nullptr, false, scope.database);
-    auto obstacles =
-        service ? restore_each(*service, names)
-                : std::vector<NodeReport>{{"all servers", NodeVote::failed,
-                                           service.error().message(), CauseClass::rejected}};
+    std::vector<NodeReport> obstacles;
+    if (service) {
+        obstacles = restore_each(*service, names);
+    } else {
+        obstacles.push_back(
+            {"all servers", NodeVote::failed, service.error().message(), CauseClass::rejected});
+    }
     std::string where = "with the prefix \"" + one_line(scope.prefix) + "\"";
     if (scope.database) where += " in database " + std::to_string(*scope.database);
     for (NodeReport& node : obstacles) node.cause = where + ": " + node.cause;
