@@ -55,6 +55,11 @@ TEST_F(CliRunLoss, min_hold_keeps_the_lock_after_the_exit_whatever_the_ttl) {
     }
 }
 
+TEST_F(CliRunLoss, a_failed_job_says_that_min_hold_delays_the_next_try) {
+    Process process(run_sh("exit 3", {"--once-per", "1h", "--min-hold", "10m"}), cli_options());
+    EXPECT_THAT(end_of(process).err, HasSubstr("another machine may try after --min-hold"));
+}
+
 TEST_F(CliRunLoss, min_hold_outlasts_a_kill_and_ends_with_a_longer_command) {
     Process longer(run_sh("sleep 0.2", {"--min-hold", "100ms"}), cli_options());
     EXPECT_EQ(end_of(longer).how, "exit code 0");

@@ -221,6 +221,11 @@ TEST(Cli, does_not_show_a_password_that_was_taken_for_a_variables_name) {
     EXPECT_THAT(end.out + end.err, Not(HasSubstr("hush")));
 }
 
+TEST(Cli, says_that_an_option_needs_a_value) {
+    EXPECT_THAT(cli({"run", "x", "--min-hold", "--", "true"}).err,
+                HasSubstr("--min-hold needs a value"));
+}
+
 TEST(Cli, reads_a_number_with_a_leading_zero_as_decimal) {
     EXPECT_EQ(cli({"run", "x", "--slots", "08", "--nodes", "memory:", "--", "true"}).how,
               "exit code 0");

@@ -357,8 +357,10 @@ static int explain(const CLI::Error& wrong, CLI::App& app, const Context& contex
         if (advice.empty()) advice = did_you_mean(typed, options_of(app, verb), verb + " ");
         return context.usage(verb, shown(typed) + ": there is no such option; " + advice);
     }
-    return context.usage(
-        verb, without_secrets(wrong.what(), arguments) + "; see quorumlock " + verb + " --help");
+    std::string why = without_secrets(wrong.what(), arguments);
+    if (const auto at = why.find(": 1 required "); at != why.npos && why.ends_with(" missing"))
+        why = why.substr(0, at) + " needs a value";
+    return context.usage(verb, why + "; see quorumlock " + verb + " --help");
 }
 
 std::optional<int> CommandLine::understand(std::vector<std::string> arguments, std::ostream& out) {
