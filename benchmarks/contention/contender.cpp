@@ -46,7 +46,9 @@ struct Work {
 void lock_in_a_loop(const Work& work, int worker) {
     for (;;) {
         report(worker, "called");
-        auto lock = work.service.acquire("contended", kOptions).get();
+        auto lock = work.slots > 0
+                        ? work.service.acquire_slot("contended", work.slots, kOptions).get()
+                        : work.service.acquire("contended", kOptions).get();
         if (!lock) {
             if (report_failure(worker, lock.error())) continue;
             return;
@@ -60,7 +62,8 @@ void lock_in_a_loop(const Work& work, int worker) {
     }
 }
 
-/// The workers of a semaphore. They share one thread, so that stacks don't count as memory.
+/// Workers of a semaphore that never rest. They share one thread, so that stacks don't count as
+/// memory.
 class Tasks {
   public:
     explicit Tasks(const Work& work) : work_(work) {}
@@ -129,9 +132,10 @@ int main(int count, char** arguments) {
     if (std::cin.get() != '\n') return 0;
 
     Tasks tasks(work);
-    if (work.slots > 0) std::thread([&] { tasks.release_in_a_loop(); }).detach();
+    const bool has_tasks = work.slots > 0 && work.rest == 0ms;
+    if (has_tasks) std::thread([&] { tasks.release_in_a_loop(); }).detach();
     for (int worker = 0; worker < workers; ++worker) {
-        if (work.slots > 0)
+        if (has_tasks)
             tasks.call(worker);
         else
             std::thread(lock_in_a_loop, work, worker).detach();

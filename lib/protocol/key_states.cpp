@@ -110,6 +110,7 @@ void KeyStates::add(int keys, int floor, std::uint32_t attempt) noexcept {
 
 void KeyStates::on_won(std::uint32_t attempt, bool shared, Instant now) noexcept {
     for (Key& key : keys_) {
+        key.holder = kUnnamedParty;
         if (key.attempt != attempt) continue;
         // Another process can release or break the lock by its token.
         set_state(key, shared ? State::shared : State::held, now + until_expiry({}));
@@ -129,6 +130,7 @@ bool KeyStates::on_refused(std::uint32_t attempt, const Refusal& why, Instant no
         set_state(key, at_first ? State::woken : State::unknown);
         return at_first;
     }
+    key.holder = why.holder;
     // Rule W1: a notification may overtake the refusal that subscribed to it.
     const NodeSet subscribed = why.subscribed.minus(key.notified);
     key.busy = key.busy.minus(key.notified);
@@ -208,10 +210,10 @@ void KeyStates::follow(Key& key, Instant now, std::uint64_t random) const noexce
 
 // ---- forgetting ----
 
-void KeyStates::wake() noexcept {
-    if (keys_[0].state == State::asked) return;
-    set_state(keys_[0], State::woken);
-    keys_[0].busy = keys_[0].notified = {};
+void KeyStates::wake(int key) noexcept {
+    if (at(key).state == State::asked) return;
+    set_state(at(key), State::woken);
+    at(key).busy = at(key).notified = {};
 }
 
 void KeyStates::forget(bool only_unwatched) noexcept {

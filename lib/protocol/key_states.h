@@ -11,6 +11,7 @@
 #include <quorumlock/time.h>
 
 #include "lib/base/node_set.h"
+#include "lib/protocol/split.h"
 
 namespace quorumlock::protocol {
 
@@ -23,6 +24,7 @@ struct Refusal {
     NodeSet subscribed{};  ///< These nodes will report the next change of the key.
     NodeSet granted{};
     std::optional<Nanos> remaining{};  ///< Of the holder's lease.
+    Party holder = kUnnamedParty;
 };
 
 /// The answers to a survey, or to a watch.
@@ -49,6 +51,7 @@ class KeyStates {
     };
     struct Key {
         Instant due = Instant::max();  ///< Then `left` becomes `woken`, and the others `unknown`.
+        Party holder = kUnnamedParty;  ///< By the last refusal since the last grant.
         NodeSet busy{};                ///< Nodes that had it, and have reported no change since.
         NodeSet notified{};            ///< Nodes that have reported one since they were asked.
         std::uint32_t attempt = 0;     ///< The open one.
@@ -100,8 +103,8 @@ class KeyStates {
     /// attempt for the key is open.
     bool on_given_up(int key, State state, NodeSet busy, Instant due) noexcept;
 
-    /// Makes the key of a lock `woken`, unless an attempt is open.
-    void wake() noexcept;
+    /// Makes the key `woken`, unless an attempt is open.
+    void wake(int key = 0) noexcept;
     /// Makes keys unknown, except those of open attempts and the slots of this service.
     void forget(bool only_unwatched = false) noexcept;
     /// The nodes will report no change that they have promised to report.

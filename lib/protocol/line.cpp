@@ -58,6 +58,7 @@ void Line::assume_behind() noexcept {
 
 void Line::on_moved(Instant now) noexcept {
     called_ = behind_ = {};
+    most_ahead_ = 0;
     moved_at_ = now;
 }
 
@@ -87,6 +88,7 @@ void Line::on_reply(int node, const Reply& reply, Instant now) noexcept {
     misplaced_ = reply.wrong_ticket;
     const auto index = static_cast<std::size_t>(node);
     aheads_[index] = reply.ahead;
+    most_ahead_ = std::max(most_ahead_, reply.ahead);
     floors_[index] = reply.floor;
     if (reply.wrong_ticket) doubt(now + kPollPerPermit + trip_);
     if (reply.ahead == 0 && unsettled_.has(node)) doubt(settled_at());

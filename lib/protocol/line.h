@@ -45,6 +45,8 @@ class Line {
     int ahead() const noexcept {
         return misplaced_ || !unsettled_.empty() ? std::numeric_limits<int>::max() : ahead_;
     }
+    /// The most permits that were ahead of its ticket.
+    int most_ahead() const noexcept { return most_ahead_; }
     /// Those ahead have only this many slots, and the others are for this waiter. 0: none is ahead.
     int floor() const noexcept { return floor_; }
     /// A quorum keeps the line.
@@ -91,7 +93,7 @@ class Line {
     bool met_others_ = false;
     bool has_bells_ = false;
     bool misplaced_ = false;
-    int ahead_ = 1, floor_ = 0;
+    int ahead_ = 1, most_ahead_ = 0, floor_ = 0;
     Numbers aheads_{}, floors_{};  ///< By their last replies.
     Nanos trip_{0};
     bool long_lease_ = false;

@@ -20,6 +20,8 @@ constexpr int kMaxCalls = 32;
 constexpr int kMaxResurveys = 3;
 /// Half of the time within which calls have no order.
 constexpr Nanos kStall = std::chrono::milliseconds(5);
+/// A shorter wait must not end because of a gap, or of a first node that is frozen (rule U8).
+constexpr Nanos kTimeToYield = std::chrono::milliseconds(300);
 
 /// Rule W3: its open attempt is for a key that is less likely to be free than those that are left.
 bool may_need_another(const Caller& first, const KeyStates::Count& count) {
@@ -28,7 +30,7 @@ bool may_need_another(const Caller& first, const KeyStates::Count& count) {
 
 }  // namespace
 
-void Waiting::begin(const Terms& terms, const Outsiders& outsiders) {
+void Waiting::begin(const Terms& terms) {
     KeyStates keys = std::move(keys_);  // for its memory
     *this = Waiting();
     keys_ = std::move(keys);
@@ -37,8 +39,6 @@ void Waiting::begin(const Terms& terms, const Outsiders& outsiders) {
     resource_ = terms.resource;
     retry_.begin(terms.retry_delay, terms.retry_delay_max);
     fresh_retry_ = retry_;
-    // Rule U8: a caller that returns at once has no head start on those that it has just woken.
-    if (terms.keys == 1 && outsiders.expected > 0 && outsiders.resource == resource_) keys_.wake();
 }
 
 // ---- the next action ----
@@ -98,9 +98,7 @@ std::optional<Waiting::Action> Waiting::tend_place(const Scene& scene, const Cou
         return action;
     }
     if (enters_at(scene) <= scene.now) return move(Step::enter, count);
-    if (!place.waits) return std::nullopt;
-    line_length_ = std::max(line_length_, std::min(place.ahead, kMaxCalls));
-    if (place.covers_first || checked_) return std::nullopt;
+    if (!place.waits || place.covers_first || checked_) return std::nullopt;
     return move(Step::check_place, count);
 }
 
@@ -147,6 +145,7 @@ Waiting::Action Waiting::serve(Caller& caller, const Scene& scene, const Count& 
 
 Waiting::Action Waiting::serve_called(Caller& caller, const Scene& scene, const Count& count) {
     const bool first = &caller == scene.first;
+    if (scene.now < courtesy_.until()) return {.until = courtesy_.until()};
     const bool outdated = surveys_done_ < caller.needs_survey;
     if (!outdated && count.promising() < caller.permits) return rest(caller, scene, count);
     if (const auto pause = lack_of_room(caller, scene)) return *pause;
@@ -157,8 +156,10 @@ Waiting::Action Waiting::serve_called(Caller& caller, const Scene& scene, const 
     const bool guesses =
         caller.permits == 1 && (count.unknown == 1 || (!caller.has_asked && !scene.place.entered));
     const bool knows = count.free + count.woken >= caller.permits;
-    if (!outdated && (knows || guesses || (blind_ && first)))
+    if (!outdated && (knows || guesses || (blind_ && first))) {
+        if (pauses(caller, scene, count)) return {.until = courtesy_.until()};
         return ask(caller, Right::turn, scene);
+    }
     return blind_ && !outdated ? Action{} : look(Step::survey, caller);
 }
 
@@ -263,14 +264,28 @@ Waiting::Action Waiting::ask(Caller& caller, Right right, const Scene& scene) {
     return action;
 }
 
-/// Rules W4 and U8. Waiters outside the line ask one node first. One waiter in each turn of the
-/// line races them on these terms, so every client gets about the same share.
-bool Waiting::asks_one_first(const Scene& scene) noexcept {
+/// Rule U8. Returns true if it lets the waiters outside the line go first.
+bool Waiting::pauses(const Caller& caller, const Scene& scene, const Count& count) noexcept {
+    if (&caller != scene.first || !caller.in_order || caller.permits > 1) return false;
+    if (!caller.has_time(scene.now + kTimeToYield + 2 * scene.round)) return false;
+    const Courtesy::Moment at{scene.now, scene.round, scene.random, scene.waiters};
+    const bool returns = last_attempt_ == 0 && keys_.size() == 1 && scene.place.would_enter &&
+                         count.unknown == 1 && scene.outsiders.resource == resource_ &&
+                         courtesy_.on_return(scene.outsiders, at);
+    if (returns) keys_.wake();
+    const bool changes_hands =
+        handed_ >= 0 ? scene.outsiders.present() : count.free == 0 && count.woken > 0;
+    if (!returns && !(scene.place.ordered && changes_hands)) return false;
+    courtesy_.on_woken(scene.outsiders, scene.place.most_ahead, at);
+    if (scene.now >= courtesy_.until()) return false;
+    if (handed_ >= 0) keys_.wake(handed_);
+    return true;
+}
+
+/// Rule W4
+bool Waiting::asks_one_first(const Scene& scene) const noexcept {
     if (nodes_ == 1) return false;
-    if (!scene.place.ordered) return true;
-    const auto turn = static_cast<std::uint64_t>(line_length_) + 1;
-    if (!races_) races_ = scene.outsiders && (scene.random >> 32) % turn == 0;
-    return *races_;
+    return races_ || (courtesy_.has_paused() ? courtesy_.races() : !scene.place.ordered);
 }
 
 // ---- events ----
@@ -287,20 +302,16 @@ void Waiting::on_first_node(const Caller& caller, int node) noexcept {
 
 void Waiting::on_stalled(Instant now) noexcept { enters_at_ = std::min(enters_at_, now + kStall); }
 
-void Waiting::on_won(Caller& caller, bool raced, Outsiders& outsiders, Instant now) noexcept {
+void Waiting::on_won(Caller& caller, Outsiders& outsiders, Instant now) noexcept {
     keys_.on_won(std::exchange(caller.attempt, 0), caller.shared, now);
     --attempts_;
     if (!caller.waits) return;
-    if (caller.woken && ordered_ && !caller.unplaced && (raced || lost_race_)) {
-        outsiders = {.resource = resource_};
-    } else if (caller.woken && outsiders.expected > 0) {
-        --outsiders.expected;
-    }
+    std::exchange(courtesy_, {}).on_won(caller.woken && !caller.notified, outsiders);
+    outsiders.resource = resource_;
+    outsiders.granted = now;
     if (keys_.size() == 1 && !caller.shared) holder_leaves_ = now + kHolderInLine;
     retry_ = fresh_retry_;
-    races_.reset();
-    line_length_ = 0;
-    lost_race_ = blind_ = has_watched_ = blocks_readers_ = false;
+    races_ = blind_ = has_watched_ = blocks_readers_ = false;
 }
 
 void Waiting::on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t random) noexcept {
@@ -309,6 +320,7 @@ void Waiting::on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t
         announces_ = announce_again_ <= now && caller.has_time(now);
         why.remaining = std::min(why.remaining.value_or(kAnnounced), kAnnounced / 2);
     }
+    const Party before = keys_[why.key].holder;
     const bool at_first = keys_.on_refused(caller.attempt, why, now, random);
     on_abandoned(caller);
     // The error of a wait must say what all nodes answered.
@@ -327,8 +339,8 @@ void Waiting::on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t
         caller.needs_survey = surveys_begun_ + 1;
     if (!caller.waits) return;
     refused_reader_ = caller.shared;
-    lost_race_ = lost_race_ || (caller.woken && caller.notified);
-    if (!why.granted.empty()) races_ = true;  // Rule W4 settles a split.
+    courtesy_.on_refused(before, why.holder, caller.woken, caller.notified);
+    races_ = !why.granted.empty();  // Rule W4 settles a split.
     // Without a line, the undos of two sets would wake both of their callers again and again.
     if (caller.permits > 1 && !ordered_) back_off(now, random);
 }

@@ -12,6 +12,7 @@
 
 #include "lib/base/node_set.h"
 #include "lib/protocol/key_states.h"
+#include "lib/protocol/outsiders.h"
 #include "lib/protocol/pacing.h"
 
 namespace quorumlock::protocol {
@@ -61,16 +62,9 @@ struct Place {
     bool would_enter = false;                      ///< Entering for the first would change it.
     bool crowded = false;                          ///< Others were in it a moment ago.
     int ahead = 0;                                 ///< Their permits, while it waits.
-    int floor = 0;  ///< Slots below this are for those ahead that have fewer slots.
+    int most_ahead = 0;  ///< The same, at the time when they were the most.
+    int floor = 0;       ///< Slots below this are for those ahead that have fewer slots.
     bool operator==(const Place&) const = default;
-};
-
-/// What a service remembers of waiters that ignore the line. Rule U8.
-struct Outsiders {
-    static constexpr int kMemory = 3;
-    int expected = kMemory;      ///< For this many more contended grants.
-    std::uint64_t resource = 0;  ///< The hash of the lock for which it last met one.
-    bool operator==(const Outsiders&) const = default;
 };
 
 class Waiting {
@@ -87,11 +81,13 @@ class Waiting {
         Caller* first = nullptr;   ///< Of those that wait.
         /// The first waiter that has no open attempt, and likewise of the callers without a wait.
         Caller *next = nullptr, *next_try = nullptr;
+        int waiters = 1;
         Place place{};
         bool has_room = true;    ///< In the window of rule W6.
         bool congested = false;  ///< The nodes have no room for a second request.
         bool notifies = false;   ///< A quorum of the nodes can report changes.
-        bool outsiders = false;
+        Nanos round{0};          ///< How long an attempt takes. Zero: unknown.
+        Outsiders outsiders{};
     };
     enum class Step : std::uint8_t {
         sleep,        ///< Until `until`, or the next event.
@@ -121,7 +117,7 @@ class Waiting {
     /// How long the nodes refuse new readers after a writer's announcement.
     static constexpr Nanos kAnnounced = std::chrono::seconds(2);
 
-    void begin(const Terms& terms, const Outsiders& outsiders);
+    void begin(const Terms& terms);
     Action next(const Scene& scene);
 
     void on_joined(Caller& caller) const noexcept;
@@ -130,8 +126,7 @@ class Waiting {
     void on_first_node(const Caller& caller, int node) noexcept;
     /// An open attempt depends on a minority of the nodes, which may be frozen.
     void on_stalled(Instant now) noexcept;
-    /// `raced`: a node has refused it.
-    void on_won(Caller& caller, bool raced, Outsiders& outsiders, Instant now) noexcept;
+    void on_won(Caller& caller, Outsiders& outsiders, Instant now) noexcept;
     void on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t random) noexcept;
     /// Its attempt, if it has one, was undone without a result.
     void on_abandoned(Caller& caller) noexcept;
@@ -171,7 +166,8 @@ class Waiting {
     std::optional<Action> lack_of_room(const Caller& caller, const Scene& scene) const;
     Action look(Step step, Caller& caller);
     Action ask(Caller& caller, Caller::Right right, const Scene& scene);
-    bool asks_one_first(const Scene& scene) noexcept;
+    bool pauses(const Caller& caller, const Scene& scene, const Count& count) noexcept;
+    bool asks_one_first(const Scene& scene) const noexcept;
     void back_off(Instant now, std::uint64_t random) noexcept;
 
     KeyStates keys_;
@@ -194,9 +190,8 @@ class Waiting {
     std::uint32_t place_needs_survey_ = 0;
 
     // Rules W4 and U8.
-    std::optional<bool> races_;  ///< The first waiter asks one node first. nullopt: not drawn yet.
-    bool lost_race_ = false;
-    int line_length_ = 0;  ///< The most permits that were ahead of it.
+    bool races_ = false;  ///< Its next attempt follows a split or a gap.
+    Courtesy courtesy_;
 
     // Surveys.
     Step looking_ = Step::sleep;

@@ -111,7 +111,7 @@ void QueueWorld::call(int who) {
                   .permits = wish(who).permits,
                   .waits = wish(who).waits,
                   .in_order = true};
-    its.plan.begin({1, wish(who).slots, std::chrono::milliseconds(10), kShortPause, 1}, {});
+    its.plan.begin({1, wish(who).slots, std::chrono::milliseconds(10), kShortPause, 1});
     its.plan.on_joined(its.caller);
     advance(who);
 }
@@ -146,7 +146,8 @@ void QueueWorld::advance(int who) {
                                            .next = waits ? at_rest : nullptr,
                                            .next_try = waits ? nullptr : at_rest,
                                            .place = its.place,
-                                           .notifies = true});
+                                           .notifies = true,
+                                           .round = rules_->round});
         its.until = action.until;
         if (action.step == WaitStep::sleep) break;
         perform(who, action);
@@ -248,7 +249,7 @@ void QueueWorld::on_vote(int who, const Message& vote) {
         return its.plan.on_abandoned(its.caller);
     }
     protocol::Outsiders outsiders;
-    its.plan.on_won(its.caller, false, outsiders, its.now);
+    its.plan.on_won(its.caller, outsiders, its.now);
     its.phase = Phase::holds;
     // Other attempts may still be undone, so only holders count against the waiter.
     for (int other = 0; other < who; ++other) {

@@ -24,7 +24,7 @@ class waiting : public ::testing::Test {
     waiting() { begin(1); }
 
     void begin(int keys, int permits = 1, Nanos retry_delay = 20ms) {
-        plan.begin({3, keys, retry_delay, 80ms, 7}, outsiders);
+        plan.begin({3, keys, retry_delay, 80ms, 7});
         caller = {.deadline = Instant::max(), .permits = permits, .waits = true, .in_order = true};
         plan.on_joined(caller);
     }
@@ -38,7 +38,8 @@ class waiting : public ::testing::Test {
                                                       .next = caller.asks() ? nullptr : &caller,
                                                       .place = place,
                                                       .notifies = true,
-                                                      .outsiders = outsiders.expected > 0});
+                                                      .round = round,
+                                                      .outsiders = outsiders});
             if (action.step != Step::check_place) return action;
         }
     }
@@ -85,6 +86,7 @@ class waiting : public ::testing::Test {
     Caller caller;
     Place place;
     Outsiders outsiders;
+    Nanos round{0};
     std::uint64_t random = 0;
 };
 
@@ -197,43 +199,69 @@ TEST_F(waiting, a_first_node_that_cannot_vote_yields_to_the_next_at_once) {
     EXPECT_TRUE(ask(55ms).empty()) << "all are asked";
 }
 
-TEST_F(waiting, one_waiter_in_each_turn_of_the_line_races_those_outside_it) {
-    for (const int expected : {0, 1}) {
-        int races = 0;
-        for (std::uint64_t draw = 0; draw < 8; ++draw) {
-            outsiders.expected = expected;
-            random = draw << 32;
-            begin(1);
-            place = {.entered = true, .ordered = true, .waits = true, .ahead = 3};
-            EXPECT_EQ(next(0ms).step, Step::sleep);
-            place.waits = false;
-            plan.on_called();
-            races += ask(0ms).empty() ? 0 : 1;
-        }
-        EXPECT_EQ(races, 2 * expected);
-    }
-}
-
-TEST_F(waiting, a_caller_that_has_met_outsiders_returns_without_a_head_start) {
+TEST_F(waiting, a_waiter_that_yields_leaves_a_gap_and_then_races) {
+    round = 1ms;
     place = {.entered = true, .ordered = true};
     plan.on_called();
+    EXPECT_EQ(due(0ms), 4ms);
+    plan.on_called();  // The replies have confirmed the bells.
+    EXPECT_EQ(due(1ms), 4ms);
+    EXPECT_TRUE(ask(4ms).empty()) << "a frozen first node would make the gap longer";
+    fail(5ms, {.refused = true, .subscribed = all});
+    push({0, 1, 2}, 10ms);
+    EXPECT_EQ(due(10ms), 10500us);
+    EXPECT_EQ(ask(11ms), all);
+}
+
+TEST_F(waiting, a_hand_off_yields_only_to_outsiders_that_have_shown_themselves) {
+    round = 1ms;
+    place = {.entered = true, .ordered = true};
+    plan.on_given_up(0, {}, true, true, round, at(0ms));
+    EXPECT_TRUE(next(0ms).by_handoff);
+    plan.on_won(caller, outsiders, at(1ms));
+    outsiders.rarity = 1;
+    plan.on_given_up(0, {}, true, true, round, at(2ms));
+    EXPECT_EQ(due(2ms), 6ms);
+}
+
+TEST_F(waiting, a_short_wait_leaves_no_gap) {
+    round = 1ms;
+    caller.deadline = at(100ms);
+    place = {.entered = true, .ordered = true};
+    plan.on_called();
+    EXPECT_TRUE(ask(0ms).empty());
+}
+
+TEST_F(waiting, a_caller_that_returns_at_once_gives_up_its_head_start) {
+    round = 1ms;
+    place.would_enter = true;
     ask(0ms);
-    plan.on_won(caller, true, outsiders, at(0ms));
-    place = {};
-    for (int turn = 0; turn < Outsiders::kMemory; ++turn) {
-        begin(1);
-        EXPECT_EQ(ask(0ms), all);
-        plan.on_won(caller, false, outsiders, at(0ms));
-    }
+    plan.on_won(caller, outsiders, at(0ms));
+    outsiders.released = at(10ms);
     begin(1);
-    EXPECT_TRUE(ask(0ms).empty()) << "they are gone";
+    EXPECT_EQ(due(11ms), 15ms);
+    EXPECT_TRUE(ask(15ms).empty());
+    outsiders.resource = 8;
+    begin(1);
+    EXPECT_TRUE(ask(11ms).empty()) << "it had another lock";
+}
+
+TEST_F(waiting, in_the_line_only_the_attempt_after_a_split_asks_one_node_first) {
+    place = {.entered = true, .ordered = true};
+    ask(0ms);
+    fail(0ms, {.refused = true, .subscribed = nodes({1, 2}), .granted = nodes({0})});
+    push({1, 2}, 1ms);
+    EXPECT_EQ(ask(1ms), all);
+    refuse_first(0, 2ms);
+    push({0}, 3ms);
+    EXPECT_TRUE(ask(3ms).empty());
 }
 
 // ---- while this process holds the lock ----
 
 TEST_F(waiting, asks_nothing_while_this_process_holds_the_lock) {
     ask(0ms);
-    plan.on_won(caller, false, outsiders, at(0ms));
+    plan.on_won(caller, outsiders, at(0ms));
     push({0, 1, 2}, 2ms);
     EXPECT_EQ(due(1s), 10s);
 }
@@ -247,7 +275,7 @@ TEST_F(waiting, what_becomes_free_during_an_attempt_is_asked_for_again) {
 
 TEST_F(waiting, after_a_gap_it_asks_the_nodes_that_had_its_key_first) {
     ask(0ms);
-    plan.on_won(caller, false, outsiders, at(0ms));
+    plan.on_won(caller, outsiders, at(0ms));
     plan.on_given_up(0, NodeSet::only(1), false, true, 1ms, at(2ms));
     EXPECT_EQ(due(2ms), 6ms);
     EXPECT_EQ(ask(6ms), nodes({0, 2}));
@@ -320,7 +348,7 @@ TEST_F(waiting, a_later_waiter_leaves_a_free_slot_alone_while_the_first_guesses)
     place = {.entered = true, .ordered = true};
     show(Step::survey, {1});
     ask(0ms);
-    plan.on_won(caller, false, outsiders, at(0ms));
+    plan.on_won(caller, outsiders, at(0ms));
     plan.on_called();
     ask(1ms);
     ASSERT_TRUE(asks_for(1));
@@ -345,16 +373,13 @@ TEST_F(waiting, a_refused_set_pauses_only_briefly_in_the_line) {
 }
 
 TEST_F(waiting, it_stands_in_the_line_while_it_depends_on_one_node) {
-    outsiders.resource = 7;
-    begin(1);
+    plan.on_called();
     place.would_enter = true;
     EXPECT_EQ(ask(0ms), all);
     EXPECT_EQ(due(0ms), 5ms);
     ASSERT_EQ(next(5ms).step, Step::enter);
     place = {.entered = true, .ordered = true};
     ASSERT_EQ(next(5ms).step, Step::sleep);
-    plan.on_won(caller, true, outsiders, at(6ms));
-    EXPECT_LT(outsiders.expected, Outsiders::kMemory) << "a dead server is not a competitor";
 }
 
 TEST_F(waiting, a_slot_that_only_seems_free_is_not_asked_for_forever) {

@@ -23,6 +23,8 @@ constexpr std::int64_t kTicketToleranceUs = 1000;
 constexpr std::int64_t kLaterToleranceUs = 50'000;
 constexpr std::int64_t kMaxRivalUs = limits::kMaxWait.count() / 1000;
 constexpr Nanos kNoteAfter = std::chrono::milliseconds(500);
+/// A note of this age still outlasts the time between two regular entries.
+constexpr Nanos kNoteIsFresh = std::chrono::seconds(4);
 constexpr Nanos kAfterCongestion = std::chrono::milliseconds(20);
 
 }  // namespace
@@ -64,6 +66,7 @@ protocol::Place LinePlace::view(const Claim& first, const Claim& next) const noe
             .would_enter = !lines_.keepers().empty() && (!entered_ || passed_ || !covered),
             .crowded = slots_ > 1 && lines_.is_crowded(key_),
             .ahead = line_.ahead(),
+            .most_ahead = line_.most_ahead(),
             .floor = std::min(line_.floor(), std::max(slots_ - 1, 0))};
 }
 
@@ -144,10 +147,15 @@ void LinePlace::set_waiting(int calls) {
     arm();
 }
 
-/// A place that moves sooner costs no note. Nor does a single call without a label.
+/// A place that moves sooner costs no note. Without a label, nor does a single call, or a number of
+/// calls that has changed back.
 void LinePlace::plan_note() {
-    const bool plain = waiting_ <= 1 && noted_ == 0 && context_.settings().options.label.empty();
-    if (!plain && waiting_ != noted_) note_at_ = std::min(note_at_, env_.event_now() + kNoteAfter);
+    const Instant now = env_.event_now();
+    const bool has_label = !context_.settings().options.label.empty();
+    if (waiting_ == noted_ && !has_label && now < noted_at_ + kNoteIsFresh)
+        note_at_ = Instant::max();
+    const bool plain = waiting_ <= 1 && noted_ == 0 && !has_label;
+    if (!plain && waiting_ != noted_) note_at_ = std::min(note_at_, now + kNoteAfter);
 }
 
 // ---- requests ----
@@ -232,6 +240,7 @@ void LinePlace::on_timer() {
     const bool notes = note_at_ <= now;
     if (notes) {
         noted_ = std::max(waiting_, 1);
+        noted_at_ = now;
         note_at_ = Instant::max();
     }
     // The note expires like the line, so the regular entries renew it.

@@ -107,7 +107,7 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
     int tickets_ = 0;              ///< How many this claim has had.
     int spare_ = 0;                ///< For the next entry to ring.
     int waiting_ = 0, noted_ = 0;  ///< The calls that wait, and those in its note. 0: it has none.
-    Instant note_at_ = Instant::max();
+    Instant noted_at_{}, note_at_ = Instant::max();
     bool entered_ = false;
     bool saw_lapse_ = false;  ///< Before it entered.
     bool passed_ = false;     ///< Its last request may not have added it.

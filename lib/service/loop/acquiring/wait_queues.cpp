@@ -134,11 +134,13 @@ protocol::Waiting::Scene WaitQueues::scene_of(WaitQueue& queue, bool admitted) c
             .first = first,
             .next = next,
             .next_try = first_at_rest(queue.tries),
+            .waiters = static_cast<int>(queue.waiters.size()),
             .place = queue.place.view(claim_of(first), claim_of(next != nullptr ? next : first)),
             .has_room = admitted || (applicants_.empty() && (queue.in_window || !window_.full())),
             .congested = queue.plan.busy() && lines_.congested(),
             .notifies = queue.slots > 1 && lines_.notifies(),
-            .outsiders = outsiders_.expected > 0};
+            .round = round_takes_,
+            .outsiders = outsiders_};
 }
 
 void WaitQueues::perform(WaitQueue& queue, const Action& action) {
@@ -310,8 +312,7 @@ void WaitQueues::on_acquired(OperationState& operation, const Lease& lease) {
     WaitQueue& queue = *operation.waiter.queue;
     note_round(lease);
     refusals_.on_accepted();
-    const bool raced = lease.may_hold != context_.all_nodes();
-    queue.plan.on_won(operation.waiter, raced, outsiders_, env_.event_now());
+    queue.plan.on_won(operation.waiter, outsiders_, env_.event_now());
     end_asking(queue, true);
     leave(operation);
 }
@@ -348,6 +349,7 @@ void WaitQueues::on_change(int node, std::string_view key) {
 
 void WaitQueues::on_free(Lease& lease, NodeSet refused, bool released) {
     if (!std::exchange(lease.keeps_others_waiting, false) || !context_.running()) return;
+    outsiders_.released = env_.event_now();
     each_queue_of(lease.resource(), [&](WaitQueue& queue, int index) {
         const bool wanted = first_at_rest(queue.waiters) != nullptr && !queue.place.waits();
         queue.plan.on_given_up(index, refused, released, wanted, round_takes_, env_.event_now());
@@ -385,8 +387,7 @@ WaitQueue& WaitQueues::find_or_make(std::string_view resource, int slots) {
     queue.place.begin(resource, slots);
     const ServiceOptions& options = context_.settings().options;
     queue.plan.begin({context_.node_count(), std::max(slots, 1), options.retry_delay,
-                      options.retry_delay_max, stable_hash(resource)},
-                     outsiders_);
+                      options.retry_delay_max, stable_hash(resource)});
     if (queue.entry) {
         queue.entry.key() = {queue.resource.view(), slots};
         table_.insert(std::move(queue.entry));

@@ -32,13 +32,13 @@ constexpr NodeVote counted(NodeVote vote) {
 /// twice the time that it has taken so far (rule V1).
 constexpr Nanos kWaitForOwnVote = std::chrono::milliseconds(20);
 
+}  // namespace
+
 protocol::Party party_of(const nodes::Answer& answer) {
     if (answer.note == kWriterWaits) return protocol::kWaitingWriterParty;
     if (is_readers_note(answer.note)) return protocol::kReadersParty;
     return answer.text.empty() ? protocol::kUnnamedParty : stable_hash(answer.text);
 }
-
-}  // namespace
 
 // ---- the beginning and the end of a round ----
 

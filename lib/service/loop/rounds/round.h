@@ -282,4 +282,7 @@ class Rounds {
     Pool<Release> releases_;
 };
 
+/// For whom a node has refused.
+protocol::Party party_of(const nodes::Answer& answer);
+
 }  // namespace quorumlock::detail
