@@ -12,8 +12,12 @@ if failed(value) then return value end
 if wait_ms == '0' then
     -- Rewriting the lock's key notifies the readers, and other writers, which announce themselves
     -- again.
-    if redis.call('DEL', announcement) == 1 and is_shared(value) then
+    if redis.call('DEL', announcement) == 0 then return DONE end
+    if is_shared(value) then
         redis.call('SET', lock, value, 'KEEPTTL')
+    elseif not value then
+        redis.pcall('SET', lock, 1, 'PX', 1)
+        redis.call('DEL', lock)
     end
 elseif is_shared(value) then
     redis.call('SET', announcement, 1, 'PX', wait_ms)

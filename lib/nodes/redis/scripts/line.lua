@@ -124,7 +124,9 @@ end
 local rivals_ticket = ahead == 0 and rival and
     math.floor(tonumber(redis.call('ZRANGE', line, rival, rival, 'WITHSCORES')[2]))
 
-local lapsed = ahead + floor > 0 and front[1] == former and redis.call('PTTL', line) < KEPT_MS
+-- A newcomer whose clock is behind is first for a moment. It must not renew the lease of the dead.
+local displaces = former and former ~= me and front[1] == me
+local lapsed = (displaces or ahead + floor > 0 and front[1] == former) and redis.call('PTTL', line) < KEPT_MS
 if lapsed then
     call_the_roll()
     ahead, floor = 0, 0
