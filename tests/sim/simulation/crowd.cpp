@@ -233,6 +233,8 @@ class Crowd {
             if (!waits(other) || other.called + much_earlier_ > winner.called) continue;
             if (other.called < outage_until_) continue;
             if (winner.permits == 0 && stands_as_reader(other)) continue;
+            // Rule U4: a newcomer cannot see those that have not noticed a roll call yet.
+            if (slots_ > 1 && polls_ && has_dead_ && winner.called + kMuchEarlier > now()) continue;
             // A call without a wait respects only a first waiter that wants several slots.
             if (winner.tries &&
                 (other.permits < 2 || winner.slots != other.slots || !is_first(other) ||
