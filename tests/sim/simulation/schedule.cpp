@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <list>
 #include <set>
 #include <string>
@@ -59,6 +60,8 @@ class Schedule final : private FaultEvents {
         int number;
         bool parallel;
         bool over = false;  ///< It has recorded its result, or was killed.
+        Time started = 0;
+        bool running = true;
     };
 
     static Time time_of(int tick) { return 5 * kSecond + tick * kPeriod; }
@@ -101,7 +104,26 @@ class Schedule final : private FaultEvents {
             });
     }
 
+    /// Rule H3: a lock may be lost if a server loses its data before the votes are complete. The
+    /// job must stop then.
+    void stop_if_lost_early(Job& job) {
+        const auto hits = [&job](const Fault& fault) {
+            return fault.kind == FaultKind::crash_lose &&
+                   std::abs(fault.start - job.started) < kSecond;
+        };
+        if (!job.running || job.turn.lock().held() ||
+            std::ranges::none_of(plan_.world.faults, hits))
+            return;
+        note(job.machine, job.tick, "has lost its lock");
+        ticks_.ended(job.tick, false);
+        ++failures_[static_cast<std::size_t>(job.tick)];
+        job.running = false;
+        job.over = true;
+    }
+
     void start(Job& job) {
+        job.started = now();
+        for (Job& other : jobs_) stop_if_lost_early(other);
         ticks_.started(job.tick, job.parallel);
         int& failures = failures_[static_cast<std::size_t>(job.tick)];
         const bool may_fail =
@@ -147,6 +169,7 @@ class Schedule final : private FaultEvents {
     }
 
     void end(Job& job, Fate fate) {
+        if (!std::exchange(job.running, false)) return;
         const bool succeeded = fate == Fate::succeeds;
         note(job.machine, job.tick, succeeded ? "succeeds" : "fails or is killed");
         ticks_.ended(job.tick, succeeded);
