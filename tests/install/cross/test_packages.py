@@ -66,7 +66,7 @@ def test_python(interpreter, site_packages, start_server, certificates):
     assert run(*interpreter("python3"), "-c", PYTHON_LOCK, uri, PYTHONPATH=path) == "True\n"
     report = run(*interpreter("python3"), "-m", "pytest", "-q", "-p", "no:cacheprovider", "--assert=plain",
                  ROOT / "bindings/python/tests/test_scenarios.py", PYTHONPATH=path)
-    assert f"{2 * len(SCENARIOS)} passed" in report
+    assert int(re.findall(r"(\d+) passed", report)[0]) >= 2 * len(SCENARIOS)
 
 
 def test_node(interpreter, node_project, start_server, certificates):

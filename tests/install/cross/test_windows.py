@@ -293,8 +293,8 @@ class World(contextlib.ExitStack):
 def test_conformance(wine, project, certificates, provider):
     report = []
     with World(certificates) as world, subprocess.Popen(
-            [*wine, project / "conformance.exe", f"--gtest_filter=*/{provider}"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            text=True, errors="replace") as suite:
+            ["timeout", str(3 * LIMIT), *wine, project / "conformance.exe", f"--gtest_filter=*/{provider}"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, errors="replace") as suite:
         for line in suite.stdout:
             if line.startswith("? "):
                 _, question, *arguments = line.split()
