@@ -28,6 +28,8 @@ void warn_on_stderr(std::string_view text);
 /// Starts a thread with the host's signals blocked, except those that a fault in the thread itself
 /// raises: the host's crash handler must see them. Throws std::system_error if the system cannot
 /// start a thread. The caller's signal mask is unchanged in any case. `name`: at most 15 bytes.
+/// Detach it only while it cannot end. Otherwise MinGW reuses its record too early, and the next
+/// thread never runs.
 std::thread start_thread(const char* name, std::function<void()> run);
 
 inline void yield() noexcept { std::this_thread::yield(); }

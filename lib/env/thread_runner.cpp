@@ -57,18 +57,16 @@ void ThreadRunner::stop(std::shared_ptr<void> owner) {
         if (stops_) return;
         stops_ = true;
         owner_ = owner;
-        for (const std::thread& thread : threads_) {
-            if (spare || thread.get_id() == self) last_ = owner;
+        for (std::thread& thread : threads_) {
+            if (!spare && thread.get_id() != self) continue;
+            last_ = owner;
+            thread.detach();
         }
         changed_.notify_all();
         end_loan(lock);
     }
     for (std::thread& thread : threads_) {
-        if (spare || thread.get_id() == self) {
-            thread.detach();
-        } else if (thread.joinable()) {
-            thread.join();
-        }
+        if (thread.joinable()) thread.join();
     }
     if (in_callback) return;
     urgent_->wait();

@@ -18,6 +18,7 @@ std::shared_ptr<NameQuestion> NameQuestion::ask(const std::string& host, UvEnv& 
     question->env = &env;
     try {
         if (!numeric_address(host, 0)) {
+            const std::lock_guard lock(question->mutex);  // It must not end before the detach.
             start_thread("ql-resolver", [question] { question->resolve(); }).detach();
             return question;
         }

@@ -103,6 +103,14 @@ def test_a_server_that_is_killed_is_used_again_after_its_restart(remote, servers
         assert client.acquire("third", ttl=3000, wait=60_000) == "ok", client.message
 
 
+def test_every_look_up_is_answered(remote, servers):
+    """Each has a thread that ends at once. A lost one would wait for the long connect_timeout of these clients."""
+    with Client(remote, servers.nodes.replace(HOST, "localhost")) as client:
+        for number in range(100):
+            assert client.open({"node_timeout": 5000}) == "ok"
+            assert client.acquire(f"r{number}", wait=30_000) == "ok", client.message
+
+
 def test_a_refused_connection_is_named(remote):
     with Client(remote, f"redis://{HOST}:{free_port()}") as client:
         assert client.acquire("r") == "no_quorum"

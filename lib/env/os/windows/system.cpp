@@ -73,16 +73,20 @@ void warn_on_stderr(std::string_view text) {
     constexpr int kMaxUnwritten = 4;
     if (unwritten >= kMaxUnwritten || os::threads_are_gone()) return;
     const auto written = std::make_shared<Signal>();
-    const auto write = [written, line = "quorumlock: warning: " + std::string(text) + "\n"] {
+    const auto detached = std::make_shared<Signal>();
+    const auto write = [written, detached,
+                        line = "quorumlock: warning: " + std::string(text) + "\n"] {
         DWORD size = 0;
         WriteFile(GetStdHandle(STD_ERROR_HANDLE), line.data(), static_cast<DWORD>(line.size()),
                   &size, nullptr);
         --unwritten;
         written->set();
+        detached->wait();
     };
     const bool others_wait = unwritten++ > 0;
     try {
         start_thread("ql-warning", write).detach();
+        detached->set();
     } catch (const std::system_error&) {
         --unwritten;
         return;
