@@ -23,11 +23,12 @@ from servers import DelayedRedis
 pytestmark = pytest.mark.ci
 
 
-def run(workload, directory, *options):
-    """Exit code 1 means little after so short a run. Returns the saved figures."""
+def run(workload, directory, *options, miss=None):
+    """Returns the saved figures. `miss`: a goal that the run must report as missed."""
     ended = subprocess.run([ROOT / "benchmarks/run", workload, "--bin", BIN, "--rounds", "1", "--save", directory, *options],
                            text=True, capture_output=True, check=False)
-    assert ended.returncode in (0, 1) and "Traceback" not in ended.stderr, ended.stderr
+    assert ended.returncode == (1 if miss else 0) and "Traceback" not in ended.stderr, ended.stdout + ended.stderr
+    assert not miss or f"MISS {miss}" in ended.stdout
     return json.loads((directory / f"{workload}.json").read_text())
 
 
@@ -64,7 +65,8 @@ def test_a_second_holder_is_noticed():
 
 
 def test_memory_is_measured_and_published(tmp_path):
-    [figures] = run("memory", tmp_path, "--seconds", "1", "--rates", "200")
+    # The run waits one second for counters that live two minutes.
+    [figures] = run("memory", tmp_path, "--seconds", "1", "--rates", "200", miss="200 a second: no key is left")
     assert 0 < figures["keys"] < figures["bytes"]
     docs = shutil.copytree(ROOT / "docs", tmp_path / "docs")
     tables.publish(tmp_path, docs)
