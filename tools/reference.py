@@ -141,6 +141,8 @@ def members(lines, language, is_end):
         bare = re.sub(r"\s*///<.*", "", code)
         if enum := re.match(r"\s*enum class (\w+).*\n", code):
             enums += f"**{enum.group(1)}**\n\n{table(values(code[enum.end():].split(chr(10))[:-1], language))}"
+        elif not comment and re.search(r"\)[\w ]* (override|final)\b", bare):
+            continue  # The base class describes it.
         elif is_function(bare):
             functions.append((comment, without_body(bare)))
         elif "using " not in bare:
@@ -154,6 +156,8 @@ def interface(lines, language, level, is_end):
         head = TYPE.match(code)
         if head and (comment or not code.startswith("template")):
             text += entries(functions, language, "functions") + f"{'#' * level} {head.group(2)}\n\n" + prose(comment, language)
+            if base := re.search(r": public ([\w:]+)", head.group(0)):
+                text += f"It also has the methods of `{base.group(1)}`.\n\n"
             functions = []
             body = code[head.end():].split("\n")[:-1]
             if head.group(1).startswith("enum"):
@@ -191,11 +195,23 @@ def without_compatibility(text):
     return text
 
 
+def without_internals(text: str) -> str:
+    """Leaves out what is public only so that the library, the compiler or fmt can call it."""
+    for pattern in (r"^namespace (detail|telemetry) \{\n([^\n]*\n\}$|.*?^\}  // namespace \1$)",
+                    r"^template [^\n]*\n[^\n(]* detail::\w+\(.*?^\}",
+                    r"^    explicit \w+\((detail::|std::coroutine_handle)[^\n]*\n",
+                    r"^    /// Called by the service[^\n]*\n[^\n]*\n",
+                    r"^inline [^\n]* to_string_view\([^\n]*\n",
+                    r"^ *QUORUMLOCK_MUST_USE_VIRTUAL\n"):
+        text = re.sub(pattern, "", text, flags=re.MULTILINE | re.DOTALL)
+    return text
+
+
 def cxx(path):
     """A header, with headings of level 3. The class that has the header's name comes first."""
-    text = re.sub(r"^namespace (detail|telemetry) \{.*?^\}", "", path.read_text(encoding="utf-8"),
-                  flags=re.MULTILINE | re.DOTALL)
-    text = without_compatibility(text)
+    text = without_compatibility(without_internals(path.read_text(encoding="utf-8")))
+    # Users must derive from a class with a protected pure function, so they need that section.
+    text = re.sub(r"  protected:\n(?=((?!private:|\n\};).)*\) = 0;)", "", text, flags=re.DOTALL)
     first, *types = re.split(r"^(?=### )", with_introduction(text.split("\n"), "cpp", 3), flags=re.MULTILINE)
     name = f"### {path.stem.replace('_', '')}\n"
     return first + "".join(sorted(types, key=lambda each: not each.lower().startswith(name)))
@@ -230,10 +246,11 @@ def docstring(node):
 
 def python(folder):
     """What the package exports."""
-    exported = (folder / "__init__.py").read_text(encoding="utf-8").partition("__all__")[2]
+    imports, _, exported = (folder / "__init__.py").read_text(encoding="utf-8").partition("__all__")
+    modules = re.findall(r"(?m)^from \.(\w+) import", imports)
     text = ""
-    for file in ("_service.py", "_lock.py", "_mutex.py", "_election.py", "_jobs.py", "_errors.py"):
-        source = (folder / file).read_text(encoding="utf-8")
+    for module in sorted(modules, key=lambda each: {"_service": 0, "_lock": 1, "_errors": 3}.get(each, 2)):
+        source = (folder / f"{module}.py").read_text(encoding="utf-8")
         lines = source.split("\n")
 
         def declaration(node):

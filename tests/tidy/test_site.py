@@ -17,6 +17,7 @@ PAGES = {
     "start/first-hour.html": r'<div class="mermaid"',  # a <pre> before it is drawn
     "reference/cpp-locks.html": r'<h3 id="lockservice">.*bool</span>.*held',
 }
+FIRST_PAGE = ("<th>etcd</th>", "Choose something else", 'id="limits"', 'id="speed"', 'id="guides"')
 # API reference -> a method in its index
 INDEXED = {"cpp-locks": "acquire_all", "c": "ql_acquire_all", "python": "try_acquire", "node": "tryAcquire", "java": "acquireAll",
            "dotnet": "AcquireAllAsync"}
@@ -35,6 +36,13 @@ def functions(header):
     text = re.split(r"\n  (?:private|protected):", (ROOT / "include" / header).read_text(encoding="utf-8"))[0]
     indent = "" if header.endswith("/c.h") else "    "
     return re.findall(rf"^{indent}(?!return )[\w\[][^/\n]* \*?(\w+)\(", text, re.MULTILINE)
+
+
+def internal_functions() -> set[str]:
+    """The free functions that the public headers have in the namespace `detail`."""
+    headers = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "include").rglob("*.h"))
+    blocks = re.findall(r"(?ms)^namespace detail \{\n(?![^\n]*\n\}\n)(.*?)^\}  // namespace detail", headers)
+    return set(re.findall(r"(?m)^[\w\[][^(\n]* (\w+)\(", "".join(blocks)))
 
 
 def shown(browser, page, folder):
@@ -64,6 +72,17 @@ def test_the_site_is_complete_and_works_without_a_network():
             faults.append(f"the index of {page} lacks {method}")
         if f'href="reference/{page}.html' not in (HTML / "index.html").read_text(encoding="utf-8").partition("<article")[2]:
             faults.append(f"the first page does not link to {page}")
+    internal = internal_functions()
+    assert "rethrow_carried" in internal
+    for file in HTML.glob("reference/cpp-*.html"):
+        listed = set(re.findall(r'href="#functions-(\w+)"', file.read_text(encoding="utf-8")))
+        faults += [f"{file.name} lists the internal {name}()" for name in listed & internal]
+    exported = (ROOT / "bindings/python/src/quorumlock/__init__.py").read_text(encoding="utf-8").partition("__all__")[2]
+    python = (HTML / "reference/python.html").read_text(encoding="utf-8")
+    faults += [f"python must have {name} once" for name in re.findall(r'"(\w+)",', exported)
+               if len(re.findall(f"<h3[^>]*>{name}<", python)) != 1]
+    first = (HTML / "index.html").read_text(encoding="utf-8")
+    faults += [f"the first page lacks: {text}" for text in FIRST_PAGE if text not in first]
     for page, work in TABBED.items():
         text = (HTML / f"{page}.html").read_text(encoding="utf-8")
         labels = re.findall(r'<label for="__tabbed[^>]*>(.*?)<', text)
