@@ -103,6 +103,7 @@ class Lease : public ListHook<Lease> {
         keeps_others_waiting = false;
         release_queued = false;
         stays = false;
+        kept_until = {};
         with_successors = false;
         lacks_votes = false;
         is_term = false;
@@ -175,6 +176,7 @@ class Lease : public ListHook<Lease> {
     bool lacks_votes = false;      ///< Some nodes had not granted it when it was won (rule H3).
     bool is_term = false;          ///< It was granted to a candidate of an election.
     Instant held_since = Instant::max();  ///< max(): the observer does not count it as held.
+    Instant kept_until{};  ///< If set, an undo leaves it on the nodes until then (rule R8).
 
   private:
     SmallBytes resource_;

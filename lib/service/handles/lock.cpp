@@ -167,7 +167,7 @@ Operation<void> Lock::release_after(Nanos delay) {
     if (delay > Nanos{0}) {
         if (const auto refused = check_delay(delay, lease_->keep->core().settings()))
             return lease_->keep->done_operation<void>(detail::with_name(resource(), *refused));
-        detail::Core::keep_on_nodes(*this);  // Rule R8: the service may close before the round.
+        detail::Core::keep_for(*this, delay);
     }
     lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
     if (has_no_lock(lease_)) return no_lock(*this);
@@ -204,6 +204,12 @@ std::optional<Error> detail::Core::check_detach(const Lock& lock) {
 
 void detail::Core::keep_on_nodes(const Lock& lock) noexcept {
     lock.lease_->keep->post([lease = lock.lease_] { lease->stays = true; });
+}
+
+void detail::Core::keep_for(const Lock& lock, Nanos delay) noexcept {
+    lock.lease_->keep->post([&core = lock.lease_->keep->core(), lease = lock.lease_, delay] {
+        core.held_.keep_for(*lease, delay);
+    });
 }
 
 /// The handle keeps its lease: other threads may be reading it, and token() points into it.

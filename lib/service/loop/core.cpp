@@ -74,7 +74,6 @@ void Core::open() {
 
 void Core::on_node_changed(int index) {
     rounds_.on_node_changed(index);
-    adopter_.on_node_changed();
     passwords_.on_node_changed();
     restarts_.update();
     gauges_.update();
@@ -323,7 +322,8 @@ void Core::consider_closed() {
     Nanos moment = std::max(kGrace, settings_.abilities.patience);
     for (std::size_t i = 0; i < context_.nodes().size(); ++i) {
         const auto& node = context_.nodes()[i];
-        if (const std::size_t pending_undos = node->pending_undos(); pending_undos > 0) {
+        const std::size_t pending_undos = node->pending_undos() + rounds_.swaps().pending(i);
+        if (pending_undos > 0) {
             const nodes::NodeStatus status = node->status();
             // The undos of a server that is down become fewer too, as they expire.
             if (status.ready || status.backlog > 0)
@@ -353,6 +353,7 @@ void Core::consider_closed() {
     }
     context_.phase = Phase::closed;
     gauges_.stop();
+    rounds_.swaps().close();
     for (const auto& node : context_.nodes()) node->close();
     context_.front().on_nodes_closed();
 }

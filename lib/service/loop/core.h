@@ -71,6 +71,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     static void detach(Lock& lock) noexcept;
     /// Sets Lease::stays.
     static void keep_on_nodes(const Lock& lock) noexcept;
+    /// A delayed release follows. The service may close before its round.
+    static void keep_for(const Lock& lock, Nanos delay) noexcept;
     /// See ServiceRef::rest_on().
     static void rest_on(Lock& lock, std::shared_ptr<Lock> basis);
     /// The lock was released because its service was closed.

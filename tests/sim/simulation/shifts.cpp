@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,24 +32,28 @@ class Shifts final : private FaultEvents {
         for (const auto& service : stage_.services) service->open();
         pass(kSecond);
         keep_without_faults();
+        keep_through_an_outage();
+        if (plan_.nodes.size() == 3 && luck_.chance(1, 2)) {
+            keep_through_restarts();
+            return finish();
+        }
         for (int i = 0; i < kShifts; ++i)
             stage_.at(kFaultsFrom + luck_.between(0, plan_.busy), [this] { begin_any_shift(); });
         stage_.run_until(kFaultsFrom + plan_.busy, &drill_.verdict);
         faults_.cease();
         pass(5 * kSecond);
-        over_ = true;
-        custody_.release_all();
-        return drill_.finish();
+        return finish();
     }
 
   private:
     using Locks = std::vector<Lock>;
     using Holding = testing::Custody::Holding;
     using Use = std::pair<std::string, bool>;  ///< A name, and whether it is a reader's.
-    static constexpr int kProcesses = 4;
+    static constexpr int kProcesses = 5;
     static constexpr int kShifts = 40;
     static constexpr Time kMaxTtl = 10 * kSecond;
-    static constexpr Time kFaultsFrom = 25 * kSecond;
+    static constexpr Time kShortMaxTtl = kSecond;  ///< Of the last process, which takes no shifts.
+    static constexpr Time kFaultsFrom = 50 * kSecond;
 
     /// It has no fault that could excuse a second holder.
     static Plan draw_plan(std::uint64_t seed) {
@@ -58,6 +64,7 @@ class Shifts final : private FaultEvents {
             process.options.max_ttl = Nanos(kMaxTtl);
             process.options.restart_guard = plan.guard;
         }
+        plan.processes.back().options.max_ttl = Nanos(kShortMaxTtl);
         plan.busy = 25 * kSecond;
         draw_faults(plan, random);
         std::erase_if(plan.faults, [](const Fault& fault) {
@@ -65,6 +72,12 @@ class Shifts final : private FaultEvents {
         });
         for (Fault& fault : plan.faults) fault.start += kFaultsFrom;
         return plan;
+    }
+
+    Outcome finish() {
+        over_ = true;
+        custody_.release_all();
+        return drill_.finish();
     }
 
     Time now() const { return drill_.now(); }
@@ -94,8 +107,53 @@ class Shifts final : private FaultEvents {
         if (grants_ != 2) drill_.verdict.report("progress", "a lock is not free after its delay");
     }
 
+    /// The servers are down or frozen when a long lock is given up. The program may exit at once.
+    void keep_through_an_outage() {
+        const testing::LockKind kind = any_kind();
+        const Time delay = luck_.scaled(100 * kMilli, 3 * kSecond);
+        const bool exits = luck_.chance(1, 3), frozen = luck_.chance(1, 2);
+        const Time outage = luck_.between(100 * kMilli, exits ? 400 * kMilli : 3 * kSecond);
+        begin_shift(0, kind, {.ttl = std::chrono::hours(1)}, 200 * kMilli, delay);
+        pass(190 * kMilli);
+        drill_.announce("an outage of all servers");
+        for (const auto& server : stage_.servers) frozen ? server->freeze() : server->crash(false);
+        pass(20 * kMilli);
+        if (exits) service(0).close().then([this](const Result<void>&) { service(0).abandon(); });
+        pass(outage);
+        for (const auto& server : stage_.servers)
+            frozen ? server->thaw() : server->start_again(true);
+        pass(delay + 3 * kSecond);
+        // Rule R6: closing does not wait for a minority.
+        const std::ptrdiff_t may_stay = exits ? (std::ssize(plan_.nodes) - 1) / 2 : 0;
+        for (const std::string& name : kept_names_) {
+            const auto has_it = [&](const auto& server) {
+                return server->redis().value(name, server->wall()) != nullptr;
+            };
+            if (std::ranges::count_if(stage_.servers, has_it) > may_stay)
+                drill_.verdict.report("progress", name + " outlasts its delay and the outage");
+        }
+        if (exits) service(0).open();
+        pass(30 * kSecond);  // The quarantines end, and the record of these locks expires.
+    }
+
+    /// Rule G4: two servers lose a lock that is kept for longer than any TTL so far.
+    void keep_through_restarts() {
+        begin_shift(0, testing::LockKind::plain, {.ttl = Nanos(kShortMaxTtl)}, 0, kMaxTtl);
+        pass(2 * kSecond);
+        for (int i = 0; i < 2; ++i) {
+            drill_.announce("node " + std::to_string(i) + " restarts");
+            drill_.server(i).crash(false);
+            drill_.server(i).start_again(false);
+        }
+        const int before = grants_;
+        begin_shift(kProcesses - 1, testing::LockKind::plain,
+                    {.ttl = Nanos(kShortMaxTtl), .wait = std::chrono::minutes(1)}, 0, 0);
+        pass(kMinute);
+        if (grants_ == before) drill_.verdict.report("progress", "the quarantine does not end");
+    }
+
     void begin_any_shift() {
-        const int process = luck_.number(0, kProcesses - 1);
+        const int process = luck_.number(0, kProcesses - 2);
         const AcquireOptions options{.ttl = Nanos(luck_.scaled(400 * kMilli, 2 * kMaxTtl)),
                                      .wait = Nanos(luck_.between(0, 2) * kSecond),
                                      .renew = luck_.chance(1, 2)};
@@ -125,6 +183,7 @@ class Shifts final : private FaultEvents {
         const Time until = now() + delay / 50 * 49 - 2 * kMilli;
         for (Lock& lock : *holding) {
             note(process, "keeps " + std::string(lock.token()));
+            kept_names_.emplace(lock.resource());
             const Use use{std::string(lock.resource()), reads(lock)};
             lock.release_after(Nanos(delay)).then([this, use, until](const Result<void>& kept) {
                 if (kept && !over_) kept_until_[use] = std::max(kept_until_[use], until);
@@ -154,6 +213,7 @@ class Shifts final : private FaultEvents {
     FaultDriver faults_;
     testing::Custody custody_;
     std::map<Use, Time> kept_until_;
+    std::set<std::string> kept_names_;
     int grants_ = 0;
     bool over_ = false;
 };

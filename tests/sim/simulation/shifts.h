@@ -1,5 +1,6 @@
 // Shifts: processes take locks of all kinds under faults, and release them after a delay. Rule R8.
-// Nobody may get a lock while it is kept, and without faults it must be free after the delay.
+// Nobody may get a lock while it is kept, also after two restarts (rule G4). It must be free after
+// the delay, also if an outage of all servers has hit the release.
 #pragma once
 
 #include <cstdint>

@@ -83,8 +83,67 @@ TEST_F(DelayedRelease, releases_nothing_without_a_token) {
     world.env.random_fails = true;
     EXPECT_EQ(outcome(lock.release_after(2s)), "no_quorum");
     lock = Lock();
-    world.env.run();
+    world.env.advance(2s - 1ms);
     EXPECT_EQ(world.holding("r"), 3);
+    world.env.advance(101ms);
+    EXPECT_EQ(world.holding("r"), 0);
+}
+
+TEST_F(DelayedRelease, is_repeated_for_the_rest_of_the_delay_after_an_outage) {
+    world.set_all(ScriptedNode::Mode::fail);
+    EXPECT_EQ(outcome(lock.release_after(20s)), "no_quorum");
+    lock = Lock();
+    world.env.advance(600ms);
+    world.set_all(ScriptedNode::Mode::normal);
+    world.env.advance(19400ms - 1ms);
+    EXPECT_EQ(world.holding("r"), 3);
+    world.env.advance(1ms);
+    EXPECT_EQ(world.holding("r"), 0);
+}
+
+TEST_F(DelayedRelease, becomes_a_release_if_the_outage_outlasts_the_delay) {
+    world.nodes[0]->mode = ScriptedNode::Mode::fail;
+    world.nodes[1]->mode = ScriptedNode::Mode::hang;
+    EXPECT_EQ(outcome(lock.release_after(2s), 1s), "no_quorum");
+    world.env.advance(900ms);
+    EXPECT_EQ(world.holding("r"), 3);
+    world.env.advance(200ms);
+    EXPECT_EQ(world.holding("r"), 0);
+}
+
+TEST_F(DelayedRelease, closing_waits_for_the_end_of_a_short_outage) {
+    world.set_all(ScriptedNode::Mode::fail);
+    EXPECT_EQ(outcome(lock.release_after(2s)), "no_quorum");
+    auto closing = world.locks->close();
+    world.env.advance(600ms);
+    world.set_all(ScriptedNode::Mode::normal);
+    EXPECT_EQ(outcome(std::move(closing), 200ms), "ok");
+    EXPECT_EQ(world.holding("r"), 3);
+    world.env.advance(1200ms);
+    EXPECT_EQ(world.holding("r"), 0);
+}
+
+TEST_F(DelayedRelease, closing_says_that_the_lock_stays_after_a_longer_outage) {
+    world.set_all(ScriptedNode::Mode::fail);
+    EXPECT_EQ(outcome(lock.release_after(5s)), "no_quorum");
+    EXPECT_EQ(outcome(world.locks->close(), 2s), "timed_out");
+}
+
+TEST_F(DelayedRelease, is_finished_by_a_close_that_interrupts_its_round) {
+    for (ScriptedNode* node : world.nodes) node->next = {ScriptedNode::Mode::hang};
+    auto keeping = lock.release_after(2s);
+    EXPECT_EQ(outcome(world.locks->close(), 200ms), "ok");
+    EXPECT_EQ(world.holding("r"), 3);
+    world.env.advance(2s);
+    EXPECT_EQ(world.holding("r"), 0);
+}
+
+TEST_F(DelayedRelease, is_done_by_a_close_that_comes_before_its_round) {
+    detail::Core::keep_for(lock, 2s);  // What release_after() does first.
+    EXPECT_EQ(outcome(world.locks->close(), 200ms), "ok");
+    EXPECT_EQ(world.holding("r"), 3);
+    world.env.advance(2s);
+    EXPECT_EQ(world.holding("r"), 0);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "lib/service/loop/acquiring/adopter.h"
 
+#include <algorithm>
 #include <optional>
 #include <span>
 #include <utility>
@@ -10,7 +11,7 @@
 namespace quorumlock::detail {
 
 void Adopter::start(OperationState& operation) {
-    reverter_.retry();  // This may be another try for the same text.
+    rounds_.swaps().retry();  // This may be another try for the same text.
     HandedLock& handed = *operation.handed;
     handed.operation = &operation;
     if (!context_.settings().abilities.swap) {  // Rule P4
@@ -75,8 +76,9 @@ void Adopter::hold(HandedLock& handed) {
         lease.may_hold = context_.all_nodes();
     } else {
         // Rule P1: the sender's token would keep these nodes from voting, for the sender's TTL.
+        const Nanos ttl = std::max(lease.ttl, handed.expiry - context_.env().event_now());
         context_.all_nodes().minus(lease.holders()).each([&](int node) {
-            context_.node(node).undo(lease.resource(), handed.token, lease.ttl);
+            context_.node(node).undo(lease.resource(), handed.token, ttl);
         });
     }
     lease.claim = new Lock(std::move(handed.claim));
@@ -100,7 +102,7 @@ void Adopter::fail(HandedLock& handed, const Error& error) {
 
 /// Rule P2
 void Adopter::give_back(const HandedLock& handed, Lease& lease) {
-    if (lease.token() != handed.token) reverter_.revert(lease, handed.token, handed.expiry);
+    if (lease.token() != handed.token) rounds_.swaps().revert(lease, handed.token, handed.expiry);
     rounds_.forget(lease);
 }
 
@@ -109,7 +111,6 @@ void Adopter::close() {
         if (operation.verb == Verb::adopt && operation.lease != nullptr)
             give_back(*operation.handed, *operation.lease);
     });
-    reverter_.close();
 }
 
 }  // namespace quorumlock::detail

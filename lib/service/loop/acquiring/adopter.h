@@ -5,7 +5,6 @@
 #include "lib/base/pool.h"
 #include "lib/service/handed_lock.h"
 #include "lib/service/loop/acquiring/acquirer.h"
-#include "lib/service/loop/acquiring/reverter.h"
 #include "lib/service/loop/context.h"
 #include "lib/service/loop/operations.h"
 #include "lib/service/loop/rounds/leases.h"
@@ -21,11 +20,9 @@ class Adopter final : private Swap::Events {
           operations_(operations),
           leases_(leases),
           rounds_(rounds),
-          acquirer_(acquirer),
-          reverter_(context) {}
+          acquirer_(acquirer) {}
 
     void start(OperationState& operation);
-    void on_node_changed() { reverter_.retry(); }
     /// Reverts the open adoptions. Call it before their operations fail.
     void close();
 
@@ -42,7 +39,6 @@ class Adopter final : private Swap::Events {
     Leases& leases_;
     Rounds& rounds_;
     Acquirer& acquirer_;
-    Reverter reverter_;
     Pool<Swap> swaps_;
 };
 

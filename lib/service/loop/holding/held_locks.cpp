@@ -265,6 +265,12 @@ void HeldLocks::start_release(OperationState& operation, Lease& lease) {
     acquirer_.on_free(lease, refused, true);
 }
 
+void HeldLocks::keep_for(Lease& lease, Nanos delay) {
+    if (lease.may_hold.empty() || lease.release_queued) return;
+    lease.kept_until = env_.event_now() + delay;
+    on_keeping(delay);
+}
+
 /// Rule R8
 void HeldLocks::start_delayed_release(OperationState& operation, Lease& lease) {
     if (const std::optional<Token> kept = fresh_token(env_)) {
@@ -273,7 +279,7 @@ void HeldLocks::start_delayed_release(OperationState& operation, Lease& lease) {
             .start_delayed(lease.token().shared() ? kept->for_reader() : *kept, operation.ttl,
                            rounds_.time_limit(lease.ttl));
     } else {
-        rounds_.forget(lease);
+        rounds_.undo(lease);  // This waits for the end of the delay.
         operation.lease = nullptr;
         operations_.fail(
             operation,
@@ -328,6 +334,7 @@ void HeldLocks::let_go(Lease& lease) {
     } else if (!is_releasing(lease) && !lease.release_queued) {
         fail_extensions(lease);
         if (detached) {
+            restarts_.on_lock_used(lease);  // Rule G4: no confirmation renews the record now.
             rounds_.forget(lease);
             acquirer_.on_free(lease, {}, false);
         } else {

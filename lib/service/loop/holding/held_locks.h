@@ -32,6 +32,8 @@ class HeldLocks final : private LeaseEvents,
     void start_extend(OperationState& operation, Lease& lease);
     /// An operation with a `ttl` lets the nodes keep the lock for that long.
     void start_release(OperationState& operation, Lease& lease);
+    /// If the delayed release that follows gets no round, the nodes keep the lock all the same.
+    void keep_for(Lease& lease, Nanos delay);
     void start_bare(OperationState& operation);
     /// The lock was detached, or its handle was dropped. May be called twice.
     void let_go(Lease& lease);
@@ -59,6 +61,7 @@ class HeldLocks final : private LeaseEvents,
     void fail_extensions(Lease& lease);
     void start_delayed_release(OperationState& operation, Lease& lease);
     void on_released(Release& release) override;
+    void on_keeping(Nanos delay) override { restarts_.on_lock_kept(delay); }  // Rule G4
     void on_taken_over(Lease& lease) override;
     void lose(Lease& lease, Hold end = Hold::lost);
     void observe_hold_end(Lease& lease, HoldEnd end);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <utility>
 
 #include "lib/base/text.h"
@@ -50,6 +51,12 @@ Extension& Rounds::extension(Lease& lease, Extension::Events& events) {
 
 void Rounds::undo(Lease& lease) {
     if (lease.stays) return forget(lease);
+    if (lease.kept_until != Instant{} && !lease.may_hold.empty()) {  // Rule R8
+        std::optional<Token> kept = fresh_token(voters_.env);
+        if (kept && lease.token().shared()) kept = kept->for_reader();
+        voters_.swaps.keep(lease, lease.may_hold, kept, note(lease), lease.kept_until);
+        return forget(lease);
+    }
     lease.may_hold.each(
         [&](int i) { voters_.node(i).undo(lease.resource(), lease.token(), lease.ttl); });
     forget(lease);
@@ -480,7 +487,6 @@ void Release::begin() {
         reply(node).vote = NodeVote::absent;
     });
     machine_.begin(voters_.count(), lease.may_hold);
-    delayed_on_.clear();
 }
 
 void Release::start(Nanos time_limit) {
@@ -499,8 +505,11 @@ void Release::start(Nanos time_limit) {
 void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
     Lease& lease = *lease_;
     begin();
+    events_->on_keeping(delay);
     kept_ = kept;
+    kept_until_ = env_.event_now() + delay;
     delayed_on_ = std::exchange(lease.may_hold, {});
+    voters_.swaps.on_round(delayed_on_, true);
     lease.ttl = std::max(lease.ttl, delay);
     delayed_on_.each([&](int node) {
         if (voters_.node(node).abilities().swap) return;
@@ -519,10 +528,15 @@ void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
     apply(machine_.decision());
 }
 
-/// Rule R8: without a decision both tokens stay, because either one keeps others out.
+/// Rule R8: without a decision, neither token is undone before the nodes have swapped.
 void Release::tidy_up(ReleaseDecision decision) {
-    if (decision == ReleaseDecision::unknown) return;
-    delayed_on_.each([&](int i) {
+    const NodeSet asked = std::exchange(delayed_on_, {});
+    if (asked.empty()) return;
+    voters_.swaps.on_round(asked, false);
+    if (decision == ReleaseDecision::unknown)
+        return voters_.swaps.keep(*lease_, asked, kept_, voters_.note(lease_->noted_at),
+                                  kept_until_);
+    asked.each([&](int i) {
         nodes::Node& node = voters_.node(i);
         node.undo(lease_->resource(), lease_->token(), lease_->ttl);
         if (decision == ReleaseDecision::not_held)
@@ -550,6 +564,7 @@ void Release::apply(ReleaseDecision decision) {
 }
 
 void Release::end() {
+    tidy_up(ReleaseDecision::unknown);
     leave_lease();
     pool_.give_back(*this);
 }

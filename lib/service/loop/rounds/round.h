@@ -193,6 +193,8 @@ class Release final : public Round {
     class Events {
       public:
         virtual void on_released(Release& release) = 0;
+        /// The nodes are about to be asked to keep a lock for this long.
+        virtual void on_keeping(Nanos delay) = 0;
 
       protected:
         ~Events() = default;
@@ -221,7 +223,8 @@ class Release final : public Round {
     Events* events_ = nullptr;
     protocol::ReleaseRound machine_;
     Token kept_;
-    NodeSet delayed_on_;  ///< Empty unless the release is delayed.
+    Instant kept_until_{};
+    NodeSet delayed_on_;  ///< Empty unless the release is delayed and not decided yet.
 };
 
 class Rounds {
@@ -258,6 +261,7 @@ class Rounds {
     /// When a node last voted, or became ready.
     Instant last_heard() const noexcept { return voters_.last_heard; }
     void on_node_changed(int index) { voters_.on_node_changed(index); }
+    PendingSwaps& swaps() noexcept { return voters_.swaps; }
     Leftovers& leftovers() noexcept { return voters_.leftovers; }
     std::string_view note(const Lease& lease) { return voters_.note(lease.noted_at); }
     std::size_t pooled_bytes() const noexcept {

@@ -17,10 +17,12 @@ Voters::Voters(const Context& context)
       observations(context.observations()),
       labels(context.labels()),
       trips(settings, nodes.size()),
-      leftovers(context) {}
+      leftovers(context),
+      swaps(context) {}
 
 /// A node measures its handshake, and the probe that ends a silence.
 void Voters::on_node_changed(int index) {
+    swaps.retry();
     if (!node(index).ready()) return trips.set(index, Nanos{0});
     trips.set(index, node(index).status().round_trip.value_or(Nanos{0}));
     last_heard = env.event_now();

@@ -22,7 +22,7 @@ void RestartWatch::on_handshake(int node, const nodes::ServerIdentity& identity)
     if (context_.settings().options.restart_guard == RestartGuard::off) return;
     watching_ = true;
     // The server may have missed an entry, and the others may know more about its quarantine.
-    must_share_ = must_share_ || context_.running();
+    must_share_ = must_share_ || context_.phase != ServicePhase::connecting;
     if (!identity.again && !identity.run_id.empty()) may_lack_keys_.add(node);
 }
 
@@ -33,12 +33,19 @@ void RestartWatch::on_record(int node, std::span<const nodes::RecordEntry> recor
 }
 
 void RestartWatch::update() {
-    if (context_.phase >= ServicePhase::closing) return;
+    if (context_.phase == ServicePhase::closed) return;
     const NodeSet were_away = std::exchange(away_, {});
     context_.all_nodes().each([&](int node) {
         if (!context_.node(node).ready()) away_.add(node);
     });
-    were_away.minus(away_).each([&](int node) { restorer_.restore_missed(node); });  // Rule H3
+    const NodeSet returned = were_away.minus(away_);
+    // Rule G4: an unresponsive node gets no record, and may return without a handshake.
+    must_share_ = must_share_ || !(returned & unconfirmed_).empty();
+    if (context_.phase == ServicePhase::closing) {
+        if (std::exchange(must_share_, false)) share_record();  // A delayed release may follow.
+        return;
+    }
+    returned.each([&](int node) { restorer_.restore_missed(node); });  // Rule H3
     if (!watching_) return;
     review();
     // While a node is not connected, its first tries fail, and the next ones follow soon.

@@ -28,11 +28,13 @@ class RestartWatch {
     /// Until when a new service waits although each node has connected or failed. `deadline`: the
     /// end of its connect_timeout.
     Instant start_not_before(Instant deadline) const;
-    /// A lock was granted or extended.
-    void on_lock_used(const Lease& lease) {
-        const Instant now = env_.event_now();
-        const Nanos ttl = context_.settings().trusted(lease.expiry() - now);
-        if (now >= use_due_ || ttl > recorded_ttl_) record_use(ttl);
+    /// A lock was granted, extended or detached.
+    void on_lock_used(const Lease& lease) { on_lock_kept(lease.expiry() - env_.event_now()); }
+    /// The servers keep a lock for this long from now.
+    void on_lock_kept(Nanos left) {
+        const Nanos ttl = context_.settings().trusted(left);
+        if (ttl > Nanos{0} && (env_.event_now() >= use_due_ || ttl > recorded_ttl_))
+            record_use(ttl);
     }
     /// A server may not have got the record yet, so closing its connection could lose it.
     bool is_sharing() const;
