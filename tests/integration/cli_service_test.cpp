@@ -30,7 +30,7 @@ class CliService : public ::testing::Test {
     std::string service() const {
         return "python3 " + dir_.write("service.py", R"(
 import os, signal, subprocess, sys, time
-for name in "HUP", "USR1", "USR2", "TERM", "INT":
+for name in "HUP", "USR1", "USR2", "TERM", "INT", "WINCH":
     signal.signal(signal.Signals["SIG" + name], lambda *_, name=name: os.write(1, f"got {name}\n".encode()))
 worker = subprocess.Popen(["sleep", "600"])
 print("service", os.getpid(), "worker", worker.pid, flush=True)
@@ -118,15 +118,19 @@ TEST_F(FullCliService, a_failed_job_gets_a_minute) {
 
 TEST_F(CliService, a_reload_reaches_only_the_service) {
     const std::string it = service();
+    (void)dir_.write("settings.sh", "PORT=1\n");
     Words scripts{"exec " + it, it + "; exit", it + " & wait", it + " | cat",
-                  "trap '' HUP; " + it + "; exit", "trap : HUP USR1 USR2; " + it + "; exit",
+                  "exec bash " + dir_.write("start.sh", R"(# It doesn't trap HUP.
+source "$(dirname "$0")/settings.sh"
+trap 'sleep 1; echo "no HUP" >&2' EXIT
+)" + it),
                   "exec bash -c 'trap : EXIT; " + it + " & wait'",
                   "exec timeout 600 sh -c '" + it + "; exit'",
                   "exec python3 -c 'import os; os.system(\"" + it + "\")'", "(" + it + " &) | cat",
                   // This script passes each signal on, so the service must not get it twice.
                   it + " & for s in HUP USR1 USR2; do trap \"kill -$s $!\" $s; done; "
                        "until wait; do :; done"};
-    if (::geteuid() == 0) scripts.push_back("exec su -c '" + it + "'");
+    if (::geteuid() == 0) scripts.push_back("su -c '" + it + "'; exit");
     for (const std::string& script : scripts) {
         auto one = start(&script == &scripts[1] ? "lead" : "run", {}, script);
         ASSERT_TRUE(one->wait_for_out("\n"));
@@ -137,6 +141,45 @@ TEST_F(CliService, a_reload_reaches_only_the_service) {
         }
         EXPECT_EQ(finish(*one), "got HUP\ngot USR1\ngot USR2\nits worker lives\n") << script;
         EXPECT_EQ(end_of(*one).how, "exit code 0");
+    }
+}
+
+TEST_F(CliService, a_reload_spares_the_step_of_a_script_that_traps_it) {
+    const std::string step = service() + "; exit", trap = "trap 'echo trapped' ";
+    const std::string library = dir_.write("traps.sh", trap + "SIGHUP usr1 USR2\n");
+    int files = 0;
+    const auto bash = [&](const std::string& text) {
+        return "exec bash " + dir_.write(std::to_string(++files) + ".sh", text + "\n" + step);
+    };
+    const Words scripts{trap + "HUP USR1 USR2; " + step,
+                        bash(trap + "HUP USR1 USR2").substr(5) + "; exit",
+                        bash("trap : EXIT; trap '\necho trapped\n' 1 10 12"),
+                        bash("trap : EXIT; for s in HUP USR1 USR2; do " + trap + "$s; done"),
+                        bash("trap : EXIT; . " + library)};
+    for (const std::string& script : scripts) {
+        for (const auto& [verb, signal] :
+             {std::pair{"run", SIGHUP}, {"lead", SIGUSR1}, {"run", SIGUSR2}}) {
+            auto one = start(verb, {}, script);
+            ASSERT_TRUE(one->wait_for_out("\n"));
+            one->signal(signal);
+            one->signal(SIGWINCH);  // The signals are passed on in the order of their numbers.
+            ASSERT_TRUE(one->wait_for_out("WINCH"));
+            EXPECT_EQ(finish(*one), "got WINCH\nits worker lives\ntrapped\n") << script;
+        }
+    }
+}
+
+TEST_F(CliService, a_reload_that_could_kill_a_step_is_reported_instead) {
+    const std::string step = service() + "; exit";
+    Words scripts{"trap '' HUP; " + step,
+                  "exec bash -c 'trap : EXIT; . $MISSING/traps.sh; " + step + "'"};
+    if (::geteuid() == 0) scripts.push_back("exec su -c '" + step + "'");
+    for (const std::string& script : scripts) {
+        auto one = start("run", {}, script);
+        ASSERT_TRUE(one->wait_for_out("\n"));
+        one->signal(SIGHUP);
+        ASSERT_TRUE(says(*one, "the reload signal was not passed on")) << script;
+        EXPECT_EQ(finish(*one), "its worker lives\n") << script;
     }
 }
 

@@ -44,7 +44,7 @@ case_the_command_itself_gets_its_time_in_a_shutdown() {
 }
 
 case_a_service_behind_a_script_reloads() {
-    for script in '' "trap '' HUP;" 'trap : HUP;' 'trap "echo bye" EXIT;'; do
+    for script in '' 'trap "echo bye" EXIT;'; do
         rm -f started SIGHUP go finished
         quorumlock run service -- bash -c "$script python3 service.py; echo done" &
         await test -e started
@@ -56,15 +56,6 @@ case_a_service_behind_a_script_reloads() {
         wait $! || [ $? = 129 ] # In 0.5.2, the script dies of the signal.
         test -e finished
     done
-}
-
-case_a_service_behind_a_script_reopens_its_log() {
-    quorumlock run service -- sh -c "trap '' USR1; python3 service.py; echo done" &
-    await test -e started
-    kill -USR1 $!
-    await test -e SIGUSR1
-    touch go
-    wait $!
 }
 
 case_sighup_stops_a_job() {

@@ -145,7 +145,8 @@ std::vector<RunningProcess> descendants(pid_t ancestor) {
         const pid_t pid = ids.ours(shown);
         if (pid == 0) continue;
         found.push_back({pid, ids.ours(entry.parent), entry.name, program_of(shown), entry.ignored,
-                         entry.caught, is_in_sigwait(shown) ? ~std::uint64_t{0} : entry.awaited});
+                         entry.caught, is_in_sigwait(shown) ? ~std::uint64_t{0} : entry.awaited,
+                         shown});
     }
     return found;
 }

@@ -15,6 +15,7 @@ struct RunningProcess {
     std::string name;     ///< Any bytes, at most 15.
     std::string program;  ///< Its executable, without the directory. Empty if we may not read it.
     std::uint64_t ignored = 0, caught = 0, awaited = 0;  ///< One bit for each signal.
+    pid_t id_in_proc = 0;  ///< Not `pid` if /proc belongs to another PID namespace.
 
     bool ignores(int signal) const noexcept { return (ignored >> (signal - 1) & 1) != 0; }
     bool catches(int signal) const noexcept { return (caught >> (signal - 1) & 1) != 0; }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "tools/cli/run/reload.h"
-
 namespace quorumlock::cli {
 namespace {
 
@@ -20,14 +18,6 @@ Processes stopped_with(const Processes& all, pid_t root, int signal, SignalTo to
 }
 
 }  // namespace
-
-void Relay::notify(int signal, bool command_runs) const {
-    const pid_t command = command_runs ? command_.pid() : 0;
-    for (const RunningProcess& each :
-         receivers_of(signal, command, descendants(command_.ancestor()))) {
-        (void)::kill(each.pid, signal);
-    }
-}
 
 Processes Relay::ask(int signal) {
     Processes chosen = descendants(command_.ancestor()), denied;

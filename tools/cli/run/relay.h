@@ -29,9 +29,6 @@ class Relay {
   public:
     Relay(const GuardedCommand& command, SignalTo to) : command_(command), to_(to) {}
 
-    /// Sends a signal such as SIGHUP to the service. See receivers_of().
-    void notify(int signal, bool command_runs) const;
-
     /// Passes a stop signal on while the command runs. Returns the processes that this user may not
     /// signal.
     std::vector<RunningProcess> ask(int signal);

@@ -3,18 +3,30 @@
 
 #include <sys/types.h>
 
+#include <string>
 #include <vector>
 
 #include "tools/cli/run/processes.h"
 
 namespace quorumlock::cli {
 
-/// Returns those of `all` that get `signal`. These are the topmost processes that handle it, so
-/// that it kills neither a start script above them nor the workers below them. If there are none,
-/// the signal has its default effect on the command and on the programs that its scripts run.
+struct ReloadTerms {
+    pid_t command = 0;         ///< 0 once it has exited.
+    bool is_service = false;   ///< The programs that its scripts run take precedence over others.
+    bool stops_as_one = true;  ///< If the command dies, all its processes are stopped.
+};
+
+struct Receivers {
+    std::vector<RunningProcess> processes;
+    std::string obstacle{};  ///< Why a process that handles the signal does not get it.
+};
+
+/// Chooses those of `all` that get `signal`: the topmost processes that handle it. So it kills
+/// neither a start script above them nor the workers below them.
 ///
-/// `command` is not among `all` once it has exited.
-std::vector<RunningProcess> receivers_of(int signal, pid_t command,
-                                         const std::vector<RunningProcess>& all);
+/// A service that reloads looks like a program that cleans up and dies, such as xz. So the signal
+/// passes only a command that would die of it. If no process handles it, it has its default effect.
+Receivers receivers_of(int signal, const ReloadTerms& terms,
+                       const std::vector<RunningProcess>& all);
 
 }  // namespace quorumlock::cli

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "tools/cli/common/durations.h"
+#include "tools/cli/run/reload.h"
 
 namespace quorumlock::cli {
 namespace {
@@ -192,10 +193,10 @@ void Supervisor::on_signal(int signal, Instant now) {
                 return;
             }
             if (options_.check != nullptr) options_.check->on_reload(now);
-            return relay_.notify(signal, !status_);
+            return reload(signal);
         case SIGUSR1:
         case SIGUSR2:
-            if (!status_) relay_.notify(signal, true);
+            if (!status_) reload(signal);
             return;
         case SIGCONT:
             if (!status_ && terminal_.for_start() >= 0) terminal_.give(command_.pid());
@@ -204,6 +205,17 @@ void Supervisor::on_signal(int signal, Instant now) {
             break;
     }
     signal_group(signal);
+}
+
+void Supervisor::reload(int signal) const {
+    const ReloadTerms terms{.command = status_ ? 0 : command_.pid(),
+                            .is_service = options_.is_service,
+                            .stops_as_one = options_.background == Background::by_result ||
+                                            options_.background == Background::kill};
+    const Receivers receivers = receivers_of(signal, terms, descendants(command_.ancestor()));
+    for (const RunningProcess& each : receivers.processes) (void)::kill(each.pid, signal);
+    if (!receivers.obstacle.empty())
+        options_.on_notice("the reload signal was not passed on: " + receivers.obstacle);
 }
 
 void Supervisor::on_stop_signal(int signal, Instant now) {

@@ -83,6 +83,7 @@ class Supervisor {
     void look_at_leftovers(Instant now);
     void on_stopped(int signal);
     void on_signal(int signal, Instant now);
+    void reload(int signal) const;
     void on_stop_signal(int signal, Instant now);
     void watch_health(Instant now);
     /// Whether the command has failed, or was asked to stop.
