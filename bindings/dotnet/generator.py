@@ -24,7 +24,8 @@ NUMBERS = {"void": "void", "int": "int", "int64_t": "long", "uint64_t": "ulong",
 #: A SafeHandle is not freed while a call uses it.
 HANDLES = {"ql_service *": "ServicePointer", "ql_lock *": "LockPointer", "ql_election *": "ElectionPointer",
            "ql_table *": "TablePointer"}
-POINTERS = {"const char *const *": "nint[]", "void **": "out nint", "uint64_t *": "out ulong", "char *": "[Out] byte[]"}
+#: No arrays: the trimmer's analyzer of .NET 6 crashes on them.
+POINTERS = {"const char *const *": "in nint", "void **": "out nint", "uint64_t *": "out ulong", "char *": "ref byte"}
 UTF8 = "[MarshalAs(UnmanagedType.LPUTF8Str)]"
 
 
@@ -53,6 +54,10 @@ OWN_OPTIONS = {
                        "How long to wait while another client runs the job, to take over if it fails. Default: 24 hours."),
     },
 }
+#: What LockServiceOptions.cs has in their place is not a text, except for Debug.
+OWN_SERVICE_OPTIONS = {"events", "password_requests"}
+#: The method of Setting.cs that reads each type.
+READERS = {"TimeSpan?": "Time", "string?": "Text", "int?": "Count", "double?": "Number", "bool": "Flag", "RestartGuard": "Guard"}
 FENCE = Option("Fence", "bool", "Fence ? 0 : 1", "Whether to ask for a fencing token. Default: true.", " = true;")
 
 
@@ -116,7 +121,9 @@ def declaration(api: Api, name: str, function: Function) -> str:
 def native(api: Api) -> list[str]:
     lines = ["using System.Runtime.InteropServices;", "", "namespace QuorumLock;", *enums(api), "",
              "#pragma warning disable CS0649 // The library writes these fields.",
-             "internal static class Native", "{", '    private const string Library = "quorumlock";']
+             "internal static class Native", "{",
+             "    // With the prefix also on Windows, where quorumlock.dll would be the same file as QuorumLock.dll.",
+             '    private const string Library = "libquorumlock";']
     for name, value in api.constants.items():
         kind = "ulong" if value >= 2**63 else "int" if abs(value) <= 2**31 else "long"
         lines.append(f"    public const {kind} {name} = {value};")
@@ -161,14 +168,29 @@ def options(api: Api, name: str, text: str, struct: str, without: set[str]) -> l
 
 def all_options(api: Api) -> list[str]:
     return ["using System.Runtime.InteropServices;", "using static QuorumLock.Native;", "", "namespace QuorumLock;",
-            *options(api, "LockServiceOptions", "The options of a service.", "ql_service_options",
-                     {"events", "password_requests"}),
+            *options(api, "LockServiceOptions", "The options of a service.", "ql_service_options", OWN_SERVICE_OPTIONS),
             *options(api, "LockOptions", "The options of an acquire.", "ql_acquire_options",
                      {"run_key", "again", "parallel"}),
             *options(api, "JobOptions", "The options of a job, whose lock is always renewed.", "ql_acquire_options",
-                     {"renew", "slots", "permits", "shared"})]
+                     {"renew", "slots", "permits", "shared"}),
+            "", "internal static partial class Arguments", "{",
+            f'    private const string OptionsOfSeveralWords = "{"|".join(options_of_several_words(api))}";', "}"]
+
+
+def options_of_several_words(api: Api) -> list[str]:
+    return [field.name for struct in ("ql_service_options", "ql_acquire_options") for field in api.structs[struct]
+            if "_" in field.name and field.name not in {"no_fence", *OWN_SERVICE_OPTIONS}]
+
+
+def settings(api: Api) -> list[str]:
+    found = [option(api, field) for field in api.structs["ql_service_options"] if field.name not in {"size", *OWN_SERVICE_OPTIONS}]
+    rows = [f'        ("{name}", (options, setting) => options.{name} = setting.{READERS[kind]}()),'
+            for name, kind in (*((each.name, each.type) for each in found), ("Debug", "bool"))]
+    return ["namespace QuorumLock;", "", "internal sealed partial class Setting", "{",
+            "    private static readonly (string Name, Action<LockServiceOptions, Setting> Set)[] Options =", "    {", *rows, "    };", "}"]
 
 
 def generate(api: Api) -> dict[pathlib.Path, str]:
-    files = {"Native.g.cs": native(api), "Options.g.cs": all_options(api)}
-    return {HERE / "QuorumLock" / name: "\n".join([*HEAD, *lines, ""]) for name, lines in files.items()}
+    files = {"QuorumLock/Native.g.cs": native(api), "QuorumLock/Options.g.cs": all_options(api),
+             "QuorumLock.Hosting/Setting.g.cs": settings(api)}
+    return {HERE / name: "\n".join([*HEAD, *lines, ""]) for name, lines in files.items()}

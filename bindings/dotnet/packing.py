@@ -10,6 +10,7 @@ from pathlib import Path
 from sdk import HERE, ROOT, Failed, dotnet
 
 BUILT = ROOT / "build/release/bindings/libquorumlock.so"
+SUFFIXES = {"win": ".dll", "osx": ".dylib"}
 
 
 def own_runtime() -> str:
@@ -26,8 +27,9 @@ def pack(libraries: dict[str, Path], licenses: Path, out: Path) -> list[Path]:
     with tempfile.TemporaryDirectory() as temporary:
         work = Path(temporary)
         for runtime, library in libraries.items():
-            (work / "natives/runtimes" / runtime / "native").mkdir(parents=True)
-            shutil.copy(library, work / "natives/runtimes" / runtime / "native")
+            native = work / "natives/runtimes" / runtime / "native"
+            native.mkdir(parents=True)
+            shutil.copy(library, native / f"libquorumlock{SUFFIXES.get(runtime.split('-')[0], '.so')}")
         shutil.copytree(licenses, work / "natives/licenses")
         dotnet("pack", HERE / "QuorumLock.sln", "-c", "Release", "-m:1", f"-p:PackageOutputPath={work}/out",
                f"-p:Natives={work}/natives", f"-p:Work={work}")

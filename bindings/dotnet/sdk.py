@@ -19,10 +19,12 @@ HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parents[1] / "tools"))
 from cache import CACHE, ROOT, Failed, cached, place_of, run  # noqa: E402
 
-__all__ = ["HERE", "ROOT", "Failed", "dotnet", "environment", "find", "install", "program"]
+__all__ = ["HERE", "ROOT", "Failed", "dotnet", "environment", "find", "install", "newest_runtime", "program"]
 
 # The oldest long-term release that has System.Diagnostics.Metrics.
 RECIPE = ("dotnet=6.0.428",)
+# The newest long-term release, on which the tests run too.
+NEWEST = ("dotnet-runtime=10.0.0", "dotnet-aspnetcore=10.0.0")
 QUIET = {
     "DOTNET_CLI_TELEMETRY_OPTOUT": "1",
     "DOTNET_NOLOGO": "1",
@@ -42,10 +44,19 @@ QUIET = {
 }
 
 
-def install() -> None:
-    cached("dotnet", RECIPE, lambda to: run(
+def installed(recipe: tuple[str, ...]) -> Path:
+    return cached("dotnet", recipe, lambda to: run(
         "micromamba", "create", "--yes", "--quiet", "--prefix", to / "prefix", "--override-channels",
-        "--channel", "conda-forge", *RECIPE))
+        "--channel", "conda-forge", *recipe)) / "prefix/lib/dotnet"
+
+
+def install() -> None:
+    installed(RECIPE)
+
+
+def newest_runtime() -> dict[str, str]:
+    """Installs the newest runtime, and returns the variables with which a program of the SDK runs on it."""
+    return {**QUIET, "DOTNET_ROOT": str(installed(NEWEST)), "DOTNET_ROLL_FORWARD": "LatestMajor"}
 
 
 def find() -> Path | None:

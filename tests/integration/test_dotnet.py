@@ -11,7 +11,7 @@ import urllib.request
 
 import pytest
 from deployments import Cluster, Sentinels, running
-from project import ROOT, lacks, output_of, until
+from project import BUILD, ROOT, lacks, output_of, until
 from redis_servers import HOST, Server, Servers, free_port
 
 HERE = ROOT / "bindings/dotnet"
@@ -36,13 +36,18 @@ def test_package(run_tests):
     run_tests()
 
 
-@pytest.mark.full
-def test_a_new_web_project_competes_while_a_server_is_killed(sdk, directory):
-    feed, project, work = directory / "feed", directory / "shop", directory / "work"
+@pytest.mark.ci
+def test_package_on_the_newest_long_term_release(sdk):
+    if not shutil.which("micromamba"):
+        lacks("micromamba")
+    assert f"on .NET {sdk.NEWEST[0].split('=')[1]}" in output_of(HERE / "test", "--newest")
+
+
+def new_web_project(sdk, directory, *sources):
+    """Builds these sources as a user would, and returns the project's directory."""
+    feed, project = directory / "feed", directory / "shop"
     project.mkdir()
-    work.mkdir()
-    build = os.environ.get("TEST_BUILD") or ROOT / "build/release"
-    output_of(HERE / "build", "--out", feed, f"{build}/bindings/libquorumlock.so")
+    output_of(HERE / "build", "--out", feed, BUILD / "bindings/libquorumlock.so")
 
     def dotnet(*arguments):
         sdk.dotnet(*arguments, cwd=project, NUGET_PACKAGES=str(directory / "installed"))
@@ -51,9 +56,46 @@ def test_a_new_web_project_competes_while_a_server_is_killed(sdk, directory):
     dotnet("new", "web", "--no-update-check", "--no-restore")
     dotnet("nuget", "add", "source", feed, "--name", "quorumlock")
     dotnet("add", "package", "QuorumLock.Hosting")
-    for source in ("Patterns.cs", "web/Program.cs"):
+    for source in sources:
         shutil.copy(HERE / "tests" / source, project)
     dotnet("build", "-o", "out", "-warnaserror")
+    return project
+
+
+@pytest.mark.full
+def test_a_trimmed_program_has_no_warnings_and_keeps_its_options(sdk, directory):
+    root = sdk.program().parent
+    trimmer = next(root.glob("sdk/*/Sdks/*/tools/net6.0/illink.dll"), None) or lacks("the trimmer of the .NET SDK 6")
+    out = new_web_project(sdk, directory, "trimmed/Program.cs") / "out"
+    # PublishTrimmed would download a runtime to put into the program.
+    warnings = sdk.dotnet(trimmer, "-a", out / "shop.dll", "entrypoint", "-d", out, *(word for each in root.glob("shared/*/*") for word in ("-d", each)),
+                          "--action", "copyused", "--trim-mode", "copyused", "--action", "link", "QuorumLock", "--action", "link", "QuorumLock.Hosting",
+                          "--skip-unresolved", "true", "-out", directory / "linked")
+    assert [line for line in warnings.splitlines() if "QuorumLock" in line] == []
+    for name in ("QuorumLock.dll", "QuorumLock.Hosting.dll"):
+        assert (directory / "linked" / name).stat().st_size < (out / name).stat().st_size
+        shutil.copy(directory / "linked" / name, out)
+    with Server() as server:
+        printed = sdk.dotnet(out / "shop.dll", f"ConnectionStrings:Redis={HOST}:{server.port}", "QuorumLock:Prefix=shop:")
+        assert printed.split() == ["True", "succeeded", "redis"]
+        assert server.command("KEYS", "shop:*") != []
+
+
+@pytest.mark.full
+def test_a_program_can_be_published_for_windows(sdk, directory):
+    feed, project, native = directory / "feed", directory / "program", directory / "quorumlock.dll"
+    native.write_text("Publishing only copies this file.")
+    output_of(HERE / "build", "--out", feed, BUILD / "bindings/libquorumlock.so", f"win-x64={native}")
+    shutil.copytree(ROOT / "tests/install/cross/windows/dotnet", project)
+    sdk.dotnet("publish", "-r", "win-x64", "--self-contained", "false", "-p:UseAppHost=false", "--source", feed, "-o", "out",
+               cwd=project, NUGET_PACKAGES=str(directory / "installed"))
+    assert sorted(file.name.lower() for file in project.glob("out/*uorum*")) == ["libquorumlock.dll", "quorumlock.dll"]
+
+
+@pytest.mark.full
+def test_a_new_web_project_competes_while_a_server_is_killed(sdk, directory):
+    project, work = new_web_project(sdk, directory, "Patterns.cs", "web/Program.cs"), directory / "work"
+    work.mkdir()
 
     def get(port, path):
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{HOST}:{port}/{path}", timeout=90) as reply:

@@ -8,8 +8,8 @@ using QuorumLock;
 namespace Microsoft.Extensions.DependencyInjection;
 
 /// <summary>
-/// Registers <see cref="IDistributedLockService"/> and <see cref="LockService"/>. Their options come from the section
-/// <c>QuorumLock</c> of the configuration, and then from your function.
+/// Registers <see cref="IDistributedLockService"/>, <see cref="ILockService"/> and <see cref="LockService"/>. Their options
+/// come from the section <c>QuorumLock</c> of the configuration, and then from your function.
 /// </summary>
 public static class QuorumLockServiceCollectionExtensions
 {
@@ -37,15 +37,14 @@ public static class QuorumLockServiceCollectionExtensions
     private static IServiceCollection Add(IServiceCollection services, Action<LockServiceOptions>? configure, Func<IServiceProvider, LockServiceOptions, LockService> open)
     {
         ArgumentNullException.ThrowIfNull(services);
-        var builder = services.AddOptions<LockServiceOptions>().Configure<IServiceProvider>((options, provider) =>
-            provider.GetService<IConfiguration>()?.GetSection("QuorumLock").Bind(options, binder => binder.ErrorOnUnknownConfiguration = true));
+        var builder = services.AddOptions<LockServiceOptions>().Configure<IServiceProvider>(ReadSettings);
         if (configure is not null) builder.Configure(configure);
 
         services.AddSingleton<LockMeter>();
         services.AddSingleton(provider =>
         {
             var options = provider.GetRequiredService<IOptions<LockServiceOptions>>().Value;
-            var service = open(provider, WithLogger(options, provider.GetService<ILoggerFactory>()?.CreateLogger("QuorumLock")));
+            var service = open(provider, WithLogger(options, LoggerOf(provider)));
             provider.GetRequiredService<LockMeter>().Observe(service);
             return service;
         });
@@ -53,7 +52,24 @@ public static class QuorumLockServiceCollectionExtensions
         // One object for each scope, so that a request releases only its own locks. A singleton could not use a scoped service.
         var ofScopes = new ConditionalWeakTable<IServiceProvider, DistributedLockService>();
         services.AddTransient<IDistributedLockService>(scope => ofScopes.GetValue(scope, its => new(its.GetRequiredService<LockService>())));
-        return services.AddHostedService<Opener>();
+        var ours = ServiceDescriptor.Singleton<ILockService>(provider => provider.GetRequiredService<LockService>());
+        services.Add(ours);
+        return services.AddHostedService(provider => new Opener(services.LastOrDefault(IsLockService) == ours ? provider : null));
+    }
+
+    private static bool IsLockService(ServiceDescriptor registered) => registered.ServiceType == typeof(ILockService);
+
+    private static ILogger? LoggerOf(IServiceProvider provider) => provider.GetService<ILoggerFactory>()?.CreateLogger("QuorumLock");
+
+    private static void ReadSettings(LockServiceOptions options, IServiceProvider provider)
+    {
+        void Warn(string message)
+        {
+            if (LoggerOf(provider) is { } logger) Log(logger, new LockEvent(LockEventKind.Warning, LockEventLevel.Warning, null, message));
+            else Console.Error.WriteLine($"quorumlock: {message}");
+        }
+
+        if (provider.GetService<IConfiguration>() is { } configuration) Setting.ReadAll(configuration.GetSection("QuorumLock"), options, Warn);
     }
 
     private static Func<IServiceProvider, LockServiceOptions, LockService> OpenerOf(string servers) => (_, options) => new LockService(servers, options);
@@ -91,14 +107,16 @@ public static class QuorumLockServiceCollectionExtensions
     /// <summary>Makes a wrong setting stop the program at its start, and not at its first lock.</summary>
     private sealed class Opener : IHostedService
     {
-        private readonly IServiceScopeFactory scopes;
+        private readonly IServiceProvider? provider;
 
-        public Opener(IServiceScopeFactory scopes) => this.scopes = scopes;
+        /// <summary>The provider is null if a test has replaced <see cref="ILockService"/>, and so needs no servers.</summary>
+        public Opener(IServiceProvider? provider) => this.provider = provider;
 
         public async Task StartAsync(CancellationToken cancellationToken)
         {
-            // By the interface, so that a test which has replaced it needs no servers.
-            var scope = scopes.CreateAsyncScope();
+            if (provider is null) return;
+            // By the other interface, which a test may have replaced too.
+            var scope = provider.CreateAsyncScope();
             await using (scope.ConfigureAwait(false)) _ = scope.ServiceProvider.GetService<IDistributedLockService>();
         }
 

@@ -1,13 +1,16 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
+using System.Text.RegularExpressions;
 using static QuorumLock.Native;
 
 namespace QuorumLock;
 
 /// <summary>Converts values for the library, which checks their bounds, and converts its results.</summary>
-internal static class Arguments
+internal static partial class Arguments
 {
+    private const DynamicallyAccessedMemberTypes Constructors = DynamicallyAccessedMemberTypes.PublicConstructors | DynamicallyAccessedMemberTypes.NonPublicConstructors;
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
     public static string Text(string? text, [CallerArgumentExpression("text")] string parameter = "")
@@ -44,13 +47,21 @@ internal static class Arguments
 
     public static string Decode(byte[] text) => Encoding.UTF8.GetString(text, 0, Array.IndexOf(text, (byte)0));
 
+    public static string Pascal(string name) => Regex.Replace(name, "(?:^|_)([a-z])", letter => letter.Groups[1].Value.ToUpperInvariant());
+
+    /// <summary>Turns max_ttl in a message of the library into MaxTtl. Names of locks and keys stay as they are.</summary>
+    public static string WithOptionNames(string message) =>
+        Regex.Replace(message, $@"(?<=^|[ (])(?:renew\.(?=max_hold))?({OptionsOfSeveralWords}|renew\.every)(?=$|[ ,;)]|\.(?:\s|$))", found => Pascal(found.Groups[1].Value.Replace('.', '_')));
+
     /// <summary>Reads structs until <paramref name="at"/> returns null.</summary>
-    public static IEnumerable<T> All<T>(Func<nuint, nint> at) where T : struct
+    public static IEnumerable<T> All<[DynamicallyAccessedMembers(Constructors)] T>(Func<nuint, nint> at) where T : struct
     {
-        for (nuint index = 0; at(index) is var one && one != 0; index++) yield return Marshal.PtrToStructure<T>(one);
+        var all = new List<T>();
+        for (nuint index = 0; at(index) is var one && one != 0; index++) all.Add(Marshal.PtrToStructure<T>(one));
+        return all;
     }
 
-    public static IEnumerable<T> All<T>(nint array, nuint count) where T : struct =>
+    public static IEnumerable<T> All<[DynamicallyAccessedMembers(Constructors)] T>(nint array, nuint count) where T : struct =>
         All<T>(index => index < count ? array + ((int)index * Marshal.SizeOf<T>()) : 0);
 }
 
@@ -64,5 +75,13 @@ internal sealed record Parameters(string Name = "name", string Ttl = "ttl")
         "name" or "uris" or "" => Name,
         "ttl" => Ttl,
         _ => string.Concat(argument.Split('_').Select((word, i) => i == 0 ? word : char.ToUpperInvariant(word[0]) + word[1..])),
+    };
+
+    /// <summary>The message about a wrong argument begins with its name, after that of the lock. This puts in the caller's spelling.</summary>
+    public string Reword(string message, string argument) => argument switch
+    {
+        "ttl" => Regex.Replace(message, "(?<=^|: )ttl(?= )", Ttl),
+        "prefix" or "label" or "wait" or "slots" or "permits" or "shared" or "parallel" => Regex.Replace(message, $"(?<=^|: ){argument}(?= )", Arguments.Pascal(argument)),
+        _ => message,
     };
 }

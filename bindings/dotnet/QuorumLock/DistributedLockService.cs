@@ -45,7 +45,8 @@ public sealed class DistributedLockService : IDistributedLockService
         nuint length = Length(resourceId);
         ulong? owner = Attempts.Value?.GetValueOrDefault((number, resourceId)) is { } attempt ? attempt.TakeOwner() : QL_ANY_OWNER;
         // No lock has the owner 0, but the library still checks the name.
-        return await Ticket.AnswerAsync(ql_table_release(table.Value, resourceId, length, owner ?? 0), LockError.NotHeld, Names).ConfigureAwait(false);
+        nint started = ql_table_release(table.Value, resourceId, length, owner ?? 0);
+        return await Ticket.AnswerAsync(Span.Release.WaitAsync(resourceId, started, CancellationToken.None), LockError.NotHeld, Names).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -76,7 +77,7 @@ public sealed class DistributedLockService : IDistributedLockService
             cancellationToken.ThrowIfCancellationRequested();
             var options = new LockOptions { Ttl = TimeSpan.FromSeconds(expiryInSeconds), Renew = false }.ToNative();
             nint started = ql_table_acquire(table.Value, resourceId, Length(resourceId), attempt.Owner, options);
-            using var ticket = await Ticket.WaitAsync(started, cancellationToken).ConfigureAwait(false);
+            using var ticket = await Span.Acquire.WaitAsync(resourceId, started, cancellationToken).ConfigureAwait(false);
             using var taken = ticket.TakeLock(tries: true, Names);
             won = taken is not null;
             return won;

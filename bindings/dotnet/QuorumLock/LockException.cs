@@ -23,12 +23,12 @@ public sealed class LockException : Exception
     public TimeSpan? HolderRemaining { get; init; }
 
     internal static Exception Of(in ql_error error, Parameters parameters) =>
-        new LockException(error.code, Arguments.Decode(error.message)).Translate(parameters.Of(Arguments.Decode(ql_argument_in(error))));
+        new LockException(error.code, Arguments.WithOptionNames(Arguments.Decode(error.message))).Translate(parameters, Arguments.Decode(ql_argument_in(error)));
 
     /// <summary>The exception that .NET has for this error, if it has one.</summary>
-    internal Exception Translate(string parameter, CancellationToken cancellationToken = default) => Code switch
+    internal Exception Translate(Parameters parameters, string argument, CancellationToken cancellationToken = default) => Code switch
     {
-        LockError.InvalidArgument or LockError.DuplicateNode => new ArgumentException(Message, parameter),
+        LockError.InvalidArgument or LockError.DuplicateNode => new ArgumentException(parameters.Reword(Message, argument), parameters.Of(argument)),
         LockError.Cancelled => new OperationCanceledException(Message, cancellationToken),
         LockError.Closed => new ObjectDisposedException(nameof(LockService), Message),
         _ => this,

@@ -4,13 +4,14 @@ using static QuorumLock.Native;
 namespace QuorumLock;
 
 /// <summary>A lock that you hold. Write <c>await using</c>, which releases it at the end of the block.</summary>
-public sealed class LockHandle : IAsyncDisposable, IDisposable
+public sealed class LockHandle : ILockHandle
 {
     private readonly LockService service;
     private readonly LockPointer pointer;
     private readonly Lazy<CancellationToken> lost;
     private volatile LockPart[] parts;
     private volatile bool hasReported;
+    private int released;
     private int disposed;
 
     internal LockHandle(LockService service, LockPointer pointer)
@@ -53,40 +54,41 @@ public sealed class LockHandle : IAsyncDisposable, IDisposable
 
     /// <summary>Keeps the lock for <paramref name="ttl"/> from now. Never shortens it.</summary>
     /// <exception cref="LockException">The lock is lost, or too few servers replied.</exception>
-    public async Task ExtendAsync(TimeSpan ttl) => await Ticket.CheckAsync(ql_extend(Pointer, Time(ttl))).ConfigureAwait(false);
+    public async Task ExtendAsync(TimeSpan ttl) => await Ticket.CheckAsync(Span.Extend.WaitAsync(Name, ql_extend(Pointer, Time(ttl)))).ConfigureAwait(false);
 
     /// <summary>Turns a writer's lock into a reader's, and lets no other writer in between. Finish your writes first.</summary>
     /// <exception cref="LockException">The lock is lost. After NoQuorum you are still the writer.</exception>
     public async Task DowngradeAsync()
     {
-        await Ticket.CheckAsync(ql_downgrade(Pointer)).ConfigureAwait(false);
+        await Ticket.CheckAsync(Ticket.WaitAsync(ql_downgrade(Pointer))).ConfigureAwait(false);
         lock (pointer) parts = ReadParts();
     }
 
     /// <summary>Releases the lock. Returns false if it was gone before.</summary>
     /// <exception cref="LockException">Too few servers replied. They keep the lock until it expires.</exception>
     public async Task<bool> ReleaseAsync() =>
-        UnlessDisposed(ql_release) is var started && started != 0 && await Ticket.AnswerAsync(started, LockError.NotHeld).ConfigureAwait(false);
+        UnlessDisposed(ql_release) is var started && started != 0 && await Ticket.AnswerAsync(Release().WaitAsync(Name, started), LockError.NotHeld).ConfigureAwait(false);
 
     /// <summary>
     /// Gives the lock up now, and lets the servers keep it for <paramref name="delay"/>, even if the process exits. Returns
     /// false if it was gone before.
     /// </summary>
     public async Task<bool> ReleaseAfterAsync(TimeSpan delay) =>
-        await Ticket.AnswerAsync(ql_release_after(Pointer, Time(delay)), LockError.NotHeld).ConfigureAwait(false);
+        await Ticket.AnswerAsync(Release().WaitAsync(Name, ql_release_after(Pointer, Time(delay))), LockError.NotHeld).ConfigureAwait(false);
 
     /// <summary>Releases the lock, and throws unless it was held until now. Call it as the last step of your work.</summary>
     /// <exception cref="LockException">The lock was lost, so another client may have held it at the same time.</exception>
     public async Task CompleteAsync()
     {
         hasReported = true;
-        await Ticket.CheckAsync(ql_end_block(Pointer)).ConfigureAwait(false);
+        await Ticket.CheckAsync(Release().WaitAsync(Name, ql_end_block(Pointer))).ConfigureAwait(false);
     }
 
     /// <summary>Gives the lock up without releasing it. It expires with its TTL, unless its owner token releases it.</summary>
     public void Detach()
     {
         if (ql_try_detach(Pointer, out var error) != LockError.Ok) throw LockException.Of(error, new Parameters("ttl"));
+        released = 1;
     }
 
     /// <summary>
@@ -98,7 +100,9 @@ public sealed class LockHandle : IAsyncDisposable, IDisposable
         lock (pointer)
         {
             nint text = ql_try_hand_over(Pointer, out var error);
-            return text != 0 ? Decode(text) : throw LockException.Of(error, new Parameters("ttl"));
+            if (text == 0) throw LockException.Of(error, new Parameters("ttl"));
+            released = 1;
+            return Decode(text);
         }
     }
 
@@ -108,13 +112,13 @@ public sealed class LockHandle : IAsyncDisposable, IDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        if (BeginDispose() is var started && started != 0) EndDispose(await Ticket.WaitAsync(started).ConfigureAwait(false));
+        if (BeginDispose() is var started && started != 0) EndDispose(await Release().WaitAsync(Name, started).ConfigureAwait(false));
     }
 
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose()
     {
-        if (BeginDispose() is var started && started != 0) EndDispose(Ticket.Wait(started));
+        if (BeginDispose() is var started && started != 0) EndDispose(Release().Wait(Name, started));
     }
 
     internal async Task RunAsync(Func<LockHandle, Task> work)
@@ -125,6 +129,9 @@ public sealed class LockHandle : IAsyncDisposable, IDisposable
             if (disposed == 0) await CompleteAsync().ConfigureAwait(false);
         }
     }
+
+    /// <summary>A lock is released once, so disposing of it afterwards gets no span.</summary>
+    private Span Release() => Interlocked.Exchange(ref released, 1) == 0 ? Span.Release : Span.None;
 
     private nint BeginDispose() => Interlocked.Exchange(ref disposed, 1) == 0 ? UnlessDisposed(ql_end_block) : 0;
 

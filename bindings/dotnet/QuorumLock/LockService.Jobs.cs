@@ -20,7 +20,7 @@ public sealed partial class LockService
     {
         ArgumentNullException.ThrowIfNull(job);
         cancellationToken.ThrowIfCancellationRequested();
-        using var turn = await Ticket.WaitAsync(ql_once(Pointer, Text(name), Time(period), (options ?? new()).ToNative()), cancellationToken).ConfigureAwait(false);
+        using var turn = await Span.Acquire.WaitAsync(name, ql_once(Pointer, Text(name), Time(period), (options ?? new()).ToNative()), cancellationToken).ConfigureAwait(false);
         if (ql_must_run(turn.Pointer) == 0) return RunOf(turn, ran: false);
         using var itsLock = ql_job_lock(turn.Pointer);
         try
@@ -29,10 +29,10 @@ public sealed partial class LockService
         }
         catch
         {
-            (await Ticket.WaitAsync(ql_end_job(turn.Pointer, 0), CancellationToken.None).ConfigureAwait(false)).Dispose();
+            (await Span.Release.WaitAsync(name, ql_end_job(turn.Pointer, 0), CancellationToken.None).ConfigureAwait(false)).Dispose();
             throw;
         }
-        using var ended = await Ticket.WaitAsync(ql_end_job(turn.Pointer, 1), CancellationToken.None).ConfigureAwait(false);
+        using var ended = await Span.Release.WaitAsync(name, ql_end_job(turn.Pointer, 1), CancellationToken.None).ConfigureAwait(false);
         return RunOf(ended, ran: true);
     }
 

@@ -35,11 +35,11 @@ public sealed partial class LockService
 
     /// <summary>Acquires 1 to 100 locks, all or none, as one handle. Their order does not matter. By default it waits forever.</summary>
     public async ValueTask<LockHandle> AcquireAllAsync(IEnumerable<string> names, LockOptions? options = null, CancellationToken cancellationToken = default) =>
-        (await TakeAsync(BeginAll(names, options, tries: false, cancellationToken), tries: false, Several, cancellationToken).ConfigureAwait(false))!;
+        (await AcquireAllAsync(names, options, tries: false, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Acquires 1 to 100 locks, or returns null if another client has one of them. By default it does not wait.</summary>
     public async ValueTask<LockHandle?> TryAcquireAllAsync(IEnumerable<string> names, LockOptions? options = null, CancellationToken cancellationToken = default) =>
-        await TakeAsync(BeginAll(names, options, tries: true, cancellationToken), tries: true, Several, cancellationToken).ConfigureAwait(false);
+        await AcquireAllAsync(names, options, tries: true, cancellationToken).ConfigureAwait(false);
 
     /// <summary>Takes over the lock that <see cref="LockHandle.HandOver"/> described in another process.</summary>
     /// <exception cref="LockException">The lock has expired (Lost), or another receiver has it (Contended).</exception>
@@ -47,7 +47,7 @@ public sealed partial class LockService
     {
         cancellationToken.ThrowIfCancellationRequested();
         nint ticket = ql_adopt(Pointer, Text(handover), (options ?? Defaults).ToNative());
-        return (await TakeAsync(ticket, tries: false, new Parameters(nameof(handover)), cancellationToken).ConfigureAwait(false))!;
+        return (await TakeAsync(null, ticket, tries: false, new Parameters(nameof(handover)), cancellationToken).ConfigureAwait(false))!;
     }
 
     /// <summary>Acquires a lock, calls <paramref name="work"/>, and releases the lock. By default it waits forever.</summary>
@@ -71,23 +71,23 @@ public sealed partial class LockService
 
     /// <summary>Extends a lock by its owner token, for example one that another process acquired.</summary>
     public async Task ExtendAsync(string name, string token, TimeSpan ttl) =>
-        await Ticket.CheckAsync(ql_extend_token(Pointer, Text(name), Text(token), Time(ttl))).ConfigureAwait(false);
+        await Ticket.CheckAsync(Span.Extend.WaitAsync(name, ql_extend_token(Pointer, Text(name), Text(token), Time(ttl)))).ConfigureAwait(false);
 
     /// <summary>Releases a lock by its owner token. Returns false if that token does not hold it.</summary>
     public async Task<bool> ReleaseAsync(string name, string token) =>
-        await Ticket.AnswerAsync(ql_release_token(Pointer, Text(name), Text(token)), LockError.NotHeld).ConfigureAwait(false);
+        await Ticket.AnswerAsync(Span.Release.WaitAsync(name, ql_release_token(Pointer, Text(name), Text(token))), LockError.NotHeld).ConfigureAwait(false);
 
     /// <summary>
     /// Takes a lock away from the holder with this owner token, who notices at its next extension. <paramref name="by"/> says
     /// in the log who did it. Returns false if that token does not hold the lock.
     /// </summary>
     public async Task<bool> BreakLockAsync(string name, string token, string by) =>
-        await Ticket.AnswerAsync(ql_break_lock(Pointer, Text(name), Text(token), Text(by)), LockError.NotHeld).ConfigureAwait(false);
+        await Ticket.AnswerAsync(Ticket.WaitAsync(ql_break_lock(Pointer, Text(name), Text(token), Text(by))), LockError.NotHeld).ConfigureAwait(false);
 
     internal async ValueTask<LockHandle?> AcquireAsync(string name, LockOptions? options, bool tries, Parameters parameters, CancellationToken cancellationToken)
     {
         nint ticket = ql_acquire(Pointer, Text(name, parameters.Name), Prepare(options, tries, cancellationToken));
-        return await TakeAsync(ticket, tries, parameters, cancellationToken).ConfigureAwait(false);
+        return await TakeAsync(name, ticket, tries, parameters, cancellationToken).ConfigureAwait(false);
     }
 
     private static ql_acquire_options Prepare(LockOptions? options, bool tries, CancellationToken cancellationToken)
@@ -98,13 +98,15 @@ public sealed partial class LockService
         return native;
     }
 
-    private nint BeginAll(IEnumerable<string> names, LockOptions? options, bool tries, CancellationToken cancellationToken)
+    private ValueTask<LockHandle?> AcquireAllAsync(IEnumerable<string> names, LockOptions? options, bool tries, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(names);
-        nint[] texts = Array.ConvertAll(names.Select(each => Text(each, nameof(names))).ToArray(), each => (nint)Marshal.StringToCoTaskMemUTF8(each));
+        string[] all = names.Select(each => Text(each, nameof(names))).ToArray();
+        nint[] texts = Array.ConvertAll(all, each => (nint)Marshal.StringToCoTaskMemUTF8(each));
         try
         {
-            return ql_acquire_all(Pointer, texts, (nuint)texts.Length, Prepare(options, tries, cancellationToken));
+            nint ticket = ql_acquire_all(Pointer, in MemoryMarshal.GetArrayDataReference(texts), (nuint)texts.Length, Prepare(options, tries, cancellationToken));
+            return TakeAsync(all.FirstOrDefault(), ticket, tries, Several, cancellationToken);
         }
         finally
         {
@@ -112,9 +114,9 @@ public sealed partial class LockService
         }
     }
 
-    private async ValueTask<LockHandle?> TakeAsync(nint started, bool tries, Parameters parameters, CancellationToken cancellationToken)
+    private async ValueTask<LockHandle?> TakeAsync(string? name, nint started, bool tries, Parameters parameters, CancellationToken cancellationToken)
     {
-        using var ticket = await Ticket.WaitAsync(started, cancellationToken).ConfigureAwait(false);
+        using var ticket = await Span.Acquire.WaitAsync(name, started, cancellationToken).ConfigureAwait(false);
         return ticket.TakeLock(tries, parameters) is { } taken ? new LockHandle(this, taken) : null;
     }
 }

@@ -106,9 +106,9 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
 
     private async Task ForwardEventsAsync()
     {
-        while (await Ticket.AnswerAsync(ql_await_event(service), LockError.Closed).ConfigureAwait(false))
+        while (await Ticket.AnswerAsync(Ticket.WaitAsync(ql_await_event(service)), LockError.Closed).ConfigureAwait(false))
         {
-            while (ql_next_event(service, out var its) == 1) Report(new LockEvent(its.kind, its.level, Known(Decode(its.name)), Decode(its.message)));
+            while (ql_next_event(service, out var its) == 1) Report(new LockEvent(its.kind, its.level, Known(Decode(its.name)), WithOptionNames(Decode(its.message))));
         }
     }
 
@@ -127,7 +127,7 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
 
     private async Task SupplyPasswordsAsync()
     {
-        while (await Ticket.AnswerAsync(ql_await_password_request(service), LockError.Closed).ConfigureAwait(false))
+        while (await Ticket.AnswerAsync(Ticket.WaitAsync(ql_await_password_request(service)), LockError.Closed).ConfigureAwait(false))
         {
             while (ql_next_password_request(service) is var request && request != 0) _ = Task.Run(() => SupplyPasswordAsync(request));
         }

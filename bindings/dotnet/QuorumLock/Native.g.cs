@@ -106,7 +106,8 @@ internal enum ql_election_event
 #pragma warning disable CS0649 // The library writes these fields.
 internal static class Native
 {
-    private const string Library = "quorumlock";
+    // With the prefix also on Windows, where quorumlock.dll would be the same file as QuorumLock.dll.
+    private const string Library = "libquorumlock";
     public const long QL_ZERO = -9223372036854775808;
     public const int QL_ZERO_INT = -2147483648;
     public const int QL_RENEW_OFF = -2147483648;
@@ -262,7 +263,7 @@ internal static class Native
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_argument_in(in ql_error @error);
     [DllImport(Library, ExactSpelling = true)] public static extern int ql_next_event(ServicePointer @service, out ql_event @event);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_await_event(ServicePointer @service);
-    [DllImport(Library, ExactSpelling = true)] public static extern nuint ql_metrics(ServicePointer @service, [Out] byte[] @text, nuint @size);
+    [DllImport(Library, ExactSpelling = true)] public static extern nuint ql_metrics(ServicePointer @service, ref byte @text, nuint @size);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_read_metrics(ServicePointer @service);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_metric_at(nint @ticket, nuint @index);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_series_at(nint @ticket, nuint @metric, nuint @index);
@@ -273,7 +274,7 @@ internal static class Native
     [DllImport(Library, ExactSpelling = true)] public static extern void ql_fail_password(nint @request, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @why);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_acquire(ServicePointer @service, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @resource, in ql_acquire_options @options);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_acquire_n(ServicePointer @service, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @name, nuint @length, in ql_acquire_options @options);
-    [DllImport(Library, ExactSpelling = true)] public static extern nint ql_acquire_all(ServicePointer @service, nint[] @names, nuint @count, in ql_acquire_options @options);
+    [DllImport(Library, ExactSpelling = true)] public static extern nint ql_acquire_all(ServicePointer @service, in nint @names, nuint @count, in ql_acquire_options @options);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_adopt(ServicePointer @service, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @handover, in ql_acquire_options @options);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_campaign(ServicePointer @service, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @name, long @ttl);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_observe_leader(ServicePointer @service, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @name, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @known);

@@ -14,7 +14,7 @@ internal readonly struct Ticket : IDisposable
 
     public LockError Code => ql_result(Pointer);
 
-    public string Message => Arguments.Decode(ql_message(Pointer));
+    public string Message => Arguments.WithOptionNames(Arguments.Decode(ql_message(Pointer)));
 
     /// <summary>
     /// Waits for an operation that this thread has just started. A cancellation does not end the wait: the library decides
@@ -46,16 +46,16 @@ internal readonly struct Ticket : IDisposable
     }
 
     /// <summary>Throws unless the operation succeeds.</summary>
-    public static async Task CheckAsync(nint pointer)
+    public static async Task CheckAsync(ValueTask<Ticket> done)
     {
-        using var ticket = await WaitAsync(pointer).ConfigureAwait(false);
+        using var ticket = await done.ConfigureAwait(false);
         ticket.Check();
     }
 
     /// <summary>Returns false for the result <paramref name="no"/>, and throws for other errors.</summary>
-    public static async Task<bool> AnswerAsync(nint pointer, LockError no, Parameters? parameters = null)
+    public static async Task<bool> AnswerAsync(ValueTask<Ticket> done, LockError no, Parameters? parameters = null)
     {
-        using var ticket = await WaitAsync(pointer).ConfigureAwait(false);
+        using var ticket = await done.ConfigureAwait(false);
         if (ticket.Code != no) ticket.Check(parameters);
         return ticket.Code != no;
     }
@@ -84,5 +84,5 @@ internal readonly struct Ticket : IDisposable
     {
         Nodes = Arguments.All<ql_report>(i => ql_report_at(pointer, i)).Select(its => new NodeReport(its.node, its.vote, its.cause)).ToArray(),
         HolderRemaining = Arguments.Known(ql_holder_remaining(pointer)),
-    }.Translate(parameters.Of(Arguments.Decode(ql_argument_of(pointer))), cancellationToken);
+    }.Translate(parameters, Arguments.Decode(ql_argument_of(pointer)), cancellationToken);
 }

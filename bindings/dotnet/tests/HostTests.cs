@@ -33,6 +33,8 @@ internal static class HostTests
         await using var memory = Open();
         using var tested = Build(services => services.AddRedisDistributedLock().AddSingleton<IDistributedLockService>(new DistributedLockService(memory)));
         await tested.StartAsync();
+        using var mocked = Build(services => services.AddRedisDistributedLock().AddSingleton(Mock.Of<ILockService>((_, _) => null)));
+        await mocked.StartAsync();
     }
 
     public static async Task The_log_the_meter_and_the_health_check_follow_the_servers()
@@ -103,7 +105,7 @@ internal static class HostTests
         }
     }
 
-    private sealed class Log : ILoggerProvider, ILogger
+    internal sealed class Log : ILoggerProvider, ILogger
     {
         public ConcurrentQueue<string> Lines { get; } = new();
 

@@ -28,7 +28,7 @@ async ValueTask Run((string Name, Func<Task> Body) test, CancellationToken _)
 var isHeavy = all.ToLookup(test => test.Item1.StartsWith(nameof(LoadTests), StringComparison.Ordinal) || test.Item1.StartsWith(nameof(ExitTests), StringComparison.Ordinal));
 await Parallel.ForEachAsync(isHeavy[false], new ParallelOptions { MaxDegreeOfParallelism = 3 }, Run);
 foreach (var test in isHeavy[true]) await Run(test, CancellationToken.None);
-Console.WriteLine($"{all.Length - failed} passed, {failed} failed");
+Console.WriteLine($"{all.Length - failed} passed, {failed} failed, on .NET {Environment.Version}");
 return failed == 0 && all.Length > 0 ? 0 : 1;
 
 static IEnumerable<(string, Func<Task>)> Methods() =>
