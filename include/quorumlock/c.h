@@ -20,7 +20,7 @@
  * a table returns NULL only if memory runs out.
  *
  * Ownership. You free what you get: tickets, locks, elections, tables and services, in any order.
- * Only freeing a service blocks. The others stay usable after it, and report QL_CLOSED. Texts and
+ * Only freeing a service blocks. The others stay usable after it: see ql_close(). Texts and
  * structs that a function returns belong to the object that you asked, and are valid as long as
  * it. Every text is UTF-8 or ASCII and ends with a null byte, unless you pass its length.
  *
@@ -161,15 +161,30 @@ typedef struct ql_error {
  * environment variable QUORUMLOCK_NODES. Does not wait for the servers. Returns NULL on an error;
  * `error` may be NULL. */
 ql_service *ql_open(const char *uris, const ql_service_options *options, ql_error *error);
-/* Releases all locks and ends all open operations with QL_CLOSED. The result says on which servers
- * locks may remain until their ttl ends. */
+/* Ends all open operations with QL_CLOSED, and releases bare handles and the locks of
+ * ql_table_acquire(). The result says on which servers locks may remain until their ttl ends.
+ *
+ * It does not wait for running work: a block of ql_begin_block(), a job, a hold of
+ * ql_table_enter(), or a term. Such a lock stays held, renewed and usable until you give it up. */
 ql_ticket *ql_close(ql_service *service);
-/* Closes the service and frees it. Blocks as drain_timeout says. NULL is possible. */
+/* The same for a framework that closes the service on the user's behalf. All locks stay, because
+ * it cannot know which of them have work. */
+ql_ticket *ql_close_for_host(ql_service *service);
+/* Also releases the locks of work. Call it only if that work has stopped for good. */
+ql_ticket *ql_close_now(ql_service *service);
+/* Done when the service is closed and its last lock has ended. Once you have called this, events,
+ * password requests and ql_next_wait() continue until then. */
+ql_ticket *ql_await_closed(ql_service *service);
+/* Closes the service as ql_close() does, and frees it. Blocks as drain_timeout says. It may be
+ * NULL. */
 void ql_service_free(ql_service *service);
-/* Closes every service of this process, and blocks as their drain_timeout says. Call it when the
- * process exits, so that its locks don't stay until their TTL: atexit(ql_close_all). The services
- * are not freed, so other threads may still use them. */
+/* Calls ql_close_now() for every service of this process, and blocks as their drain_timeout says.
+ * Call it when the process exits, so that its locks don't stay until their TTL:
+ * atexit(ql_close_all). The services are not freed, so other threads may still use them. */
 void ql_close_all(void);
+/* The same if other threads may work until the process is gone. The locks of their work expire
+ * after half a second. */
+void ql_close_all_soon(void);
 /* 1 in a forked child process, which must open a service of its own. */
 int ql_inherited(const ql_service *service);
 
@@ -418,12 +433,13 @@ ql_election *ql_elect(ql_service *service, const char *name, size_t length, int6
 typedef enum ql_election_event {
     QL_NO_EVENT = 0, /* For example, the term ended before you took its event. Await again. */
     QL_ELECTED = 1,  /* This process leads now. */
-    /* Stop the leader's work. The process is a candidate again from your next ql_await_election().
-     * There is no such event after ql_resign(). */
+    /* Stop the leader's work, and only then call ql_await_election() again: that gives up what is
+     * left of the term's lock, and makes the process a candidate. Closing the service ends a term
+     * too. There is no such event after ql_resign(). */
     QL_TERM_LOST = 2
 } ql_election_event;
 
-/* Done with QL_OK when ql_next_election_event() may have an event. Every other result is final:
+/* Done with QL_OK when ql_next_election_event() may have an event. Every other result is the end:
  * QL_CANCELLED after ql_resign(), QL_CLOSED, or a mistake, such as QL_INVALID_ARGUMENT or
  * QL_REJECTED_BY_SERVER for a wrong password. Freeing this ticket does not affect the election. */
 ql_ticket *ql_await_election(ql_election *election);
@@ -435,6 +451,10 @@ ql_election_event ql_next_election_event(ql_election *election, uint64_t *term);
 int ql_leads(const ql_election *election);
 /* The fencing token of this process's term. 0: it does not lead. */
 uint64_t ql_term(const ql_election *election);
+/* Call it if the leader's work has failed or the election has ended, and nobody is there to get the
+ * error. A term ends with QL_TERM_LOST, and the process stands again after a pause that grows from
+ * 1 to 16 s. Returns 1: keep awaiting. 0: it has resigned, or standing again cannot help. */
+int ql_stand_again(ql_election *election);
 /* Stops taking part. ql_leads() is 0 from now on. The ticket is done with QL_OK when the servers
  * have replied to the release, or have failed to. You may call it again. */
 ql_ticket *ql_resign(ql_election *election);
@@ -460,7 +480,8 @@ void ql_table_abandon(ql_table *table);
 
 /* For ql_table_release() and ql_table_lock(), if you don't know the owner. It selects the oldest
  * lock of that name, even one that has expired. So a late release leaves the next owner's lock
- * alone. A table remembers at least the last 10,000 locks that expired without a release. */
+ * alone. If that lock expires too, the release may have been meant for it, so it counts as
+ * released. A table remembers at least the last 10,000 locks that expired without a release. */
 #define QL_ANY_OWNER UINT64_MAX
 
 /* Acquires a lock that is not re-entrant. If this owner holds it, the result is QL_CONTENDED, at
@@ -476,7 +497,8 @@ ql_ticket *ql_table_release(ql_table *table, const char *name, size_t length, ui
 /* Acquires a re-entrant lock, or adds a hold if the owner has it. `options->shared` makes it a
  * reader's hold, which a writer may add too. The lock is renewed unless you say QL_RENEW_OFF.
  * QL_WOULD_DEADLOCK: a reader cannot become a writer. QL_LOST: the owner has holds, but their lock
- * is lost. QL_CONTENDED also if the owner has the lock from ql_table_acquire(). */
+ * is lost. QL_CONTENDED also if the owner has the lock from ql_table_acquire(). After a lock
+ * without renewal has expired, its holds end as by ql_table_release(), and this acquires anew. */
 QL_NODISCARD
 ql_ticket *ql_table_enter(ql_table *table, const char *name, size_t length, uint64_t owner,
                           const ql_acquire_options *options);
@@ -654,11 +676,17 @@ QL_NODISCARD
 ql_ticket *ql_downgrade(ql_lock *lock);
 /* Releases the lock. It is not held from now on. QL_NOT_HELD: it was gone before. */
 ql_ticket *ql_release(ql_lock *lock);
+/* Begins a block of work, which lasts until you give the lock up. ql_close() leaves such a lock
+ * held. Returns QL_OK, or QL_CLOSED if it has released the lock before: don't start the work. */
+ql_code ql_begin_block(ql_lock *lock);
+/* From now on, neither closing the service nor exiting releases this lock. Use it for a lock that
+ * is meant to last for its TTL. You can still release it yourself. */
+void ql_keep_until_expiry(ql_lock *lock);
 /* Ends a block of work: releases the lock, and says whether it was held until now.
  *   QL_OK: it was, even if the servers don't reply to the release. Also if you have released,
  *   detached or handed it over before.
  *   QL_LOST: another client may have held it at the same time.
- *   QL_CLOSED: the service was closed, which released it. */
+ *   QL_CLOSED: the service was closed, which released it. See ql_begin_block(). */
 ql_ticket *ql_end_block(ql_lock *lock);
 /* Gives the lock up now, and lets the servers keep it for `delay` from now, up to 24 h. That may be
  * shorter or longer than its TTL. Once the ticket is done, this holds even if the process exits.

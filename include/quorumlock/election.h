@@ -36,7 +36,7 @@ struct ElectionOptions {
     std::function<void()> on_lost{};
     /// This process no longer takes part: the service was closed, an option, a URI or the password
     /// is wrong, or the nodes cannot renew a lock (Dapr). Without this function, a mistake goes to
-    /// stderr.
+    /// stderr, and a candidate that the servers refuse stands again after a growing pause.
     std::function<void(const Error& why)> on_end{};
     /// Like on_elected, for a leader's loop. It runs on a thread of its own, so it may block, also
     /// in calls of the service. `stop` is stopped as soon as the term ends, also by resign(). In
@@ -49,6 +49,9 @@ struct ElectionOptions {
 ///
 /// The leader is the holder of the lock `name`. So `quorumlock leader NAME` shows it, if
 /// ServiceOptions::label is set.
+///
+/// Closing the service ends the term, but another process can lead only when on_term and on_lost
+/// have returned.
 ///
 /// Any thread may call any method. An Election may outlive its service. Make it after fork(): in a
 /// child, the parent's election never leads, and warns of that if you ask it.

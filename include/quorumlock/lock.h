@@ -22,6 +22,8 @@ class Lock;
 namespace detail {
 class Core;
 class Lease;
+/// Begins a block of work, for which a service that is closed keeps the lock. Error: `closed`.
+Result<void> begin_block(const Lock& lock);
 /// Releases the lock at the end of a block of work, and says whether it was held until then.
 /// Errors: `lost`, `closed`.
 Operation<void> end_block(Lock& lock);
@@ -33,7 +35,8 @@ Result<void> end_with_lock(Lock& lock);
 /// background: it does not block and does not throw.
 ///
 /// Any thread may call any method at any time, except that moving and destroying must not happen
-/// during another call. A Lock may outlive its service. It is then not held.
+/// during another call. A Lock may outlive its service. It is then not held, unless it is that of
+/// running work: see LockService::close().
 ///
 /// A Lock is empty if it was default-constructed or moved from. An empty or detached Lock is not
 /// held, and extend() and release() return `not_held`.

@@ -177,7 +177,8 @@ using ValueWithLock = std::decay_t<std::invoke_result_t<F, Lock&>>;
 ///
 /// Any thread may call any method. Can be moved, not copied. The destructor closes the service. It
 /// blocks as ServiceOptions::drain_timeout says, and until your callbacks have ended,
-/// unless it runs in one of them. In a libuv loop of your own it does not block.
+/// unless it runs in one of them. In a libuv loop of your own it does not block. It does not wait
+/// for work on other threads, whose locks stay held: see close().
 ///
 /// After the service was closed, destroyed or moved from, and in a forked child process, every call
 /// returns `closed`. So threads may still use a static LockService while the program exits.
@@ -275,9 +276,13 @@ class LockService {
     /// Errors: `invalid_argument` lists the nodes that refuse it. They keep their former password.
     Operation<void> set_password(std::string_view password, std::string_view node = {});
 
-    /// Releases all locks and ends all open operations with `closed`. For how long that takes, see
-    /// ServiceOptions::drain_timeout. An error says on which nodes locks may remain until their ttl
-    /// ends. Further calls have no effect.
+    /// Ends all open operations with `closed`, and releases each Lock that you keep yourself. For
+    /// how long that takes, see ServiceOptions::drain_timeout. An error says on which nodes locks
+    /// may remain until their ttl ends. Further calls have no effect.
+    ///
+    /// It does not wait for running work: with_lock(), execute(), once(), a locked Mutex, or a
+    /// leader's function, whose term ends. Such a lock stays held and renewed until its work has
+    /// ended, even if you destroy the service.
     Operation<void> close();
 
     ServiceStats stats() const;
@@ -372,6 +377,7 @@ class LockService {
     static Result<Value> run_with_lock(Operation<Lock> asked, F&& f) {
         auto lock = asked.get();
         if (!lock) return std::move(lock).error();
+        if (auto begun = detail::begin_block(*lock); !begun) return std::move(begun).error();
         if constexpr (std::is_void_v<Value>) {
             std::forward<F>(f)(*lock);
             return detail::end_with_lock(*lock);

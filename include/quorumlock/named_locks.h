@@ -34,9 +34,8 @@ class LockTable;
 /// during another call. After a move and in a forked child process, every call returns `closed`.
 /// Don't let threads use a static object while the program exits: make it with `new` instead.
 ///
-/// The destructor releases all locks. If a function of execute_async() still runs, an object from
-/// over() leaves it its lock. An object from open() closes its service, so the function loses the
-/// lock, and its stop token is stopped.
+/// The destructor releases all locks, except that a function of execute_async() that still runs
+/// keeps its own.
 class NamedLocks final : public NamedLocksInterface {
   public:
     /// Opens a service of its own, with the parameters and errors of LockService::open(). The

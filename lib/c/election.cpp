@@ -101,6 +101,14 @@ int ql_leads(const ql_election* election) {
 
 uint64_t ql_term(const ql_election* election) { return election->candidate->candidacy->term(); }
 
+int ql_stand_again(ql_election* election) try {
+    const c::Candidate& candidate = *election->candidate;
+    if (candidate.desk->forked() || candidate.refused || !candidate.candidacy->recover()) return 0;
+    return 1;
+} catch (const std::bad_alloc&) {
+    return 0;
+}
+
 ql_ticket* ql_resign(ql_election* election) {
     c::Candidate& candidate = *election->candidate;
     return c::ticket_for(candidate.desk, candidate.name, [&](auto&) {

@@ -195,6 +195,17 @@ int ql_votes(const ql_lock* lock) {
     return least;
 }
 
+ql_code ql_begin_block(ql_lock* lock) {
+    const auto begins = [](const Lock& each) {
+        return ServiceRef::set_use(each, detail::Use::work);
+    };
+    return !lock->desk->forked() && std::ranges::all_of(lock->locks, begins) ? QL_OK : QL_CLOSED;
+}
+
+void ql_keep_until_expiry(ql_lock* lock) {
+    for (const Lock& each : lock->locks) ServiceRef::set_use(each, detail::Use::until_expiry);
+}
+
 ql_ticket* ql_lost(ql_lock* lock) {
     return c::new_ticket(lock->desk,
                          [&](ql_ticket& ticket) { lock->watches.add(ticket, lock->locks); });

@@ -89,40 +89,12 @@ ql_service* ql_open(const char* uris, const ql_service_options* options, ql_erro
         const bool can_renew = !detail::ServiceRef(*locks).check_extend(limits::kMinTtl);
         auto service = std::make_unique<ql_service>(
             ql_service{*std::move(locks), std::move(desk), std::move(events), std::move(metrics),
-                       c::Defaults{max_ttl, can_renew}, std::move(passwords)});
-        c::add_open_service(*service);
+                       c::Defaults{max_ttl, can_renew}, std::move(passwords), nullptr});
+        c::on_opened(*service);
         return service.release();
     } catch (const std::exception& out_of_memory) {
         return fail(Error(Errc::no_quorum, out_of_memory.what()));
     }
-}
-
-ql_ticket* ql_close(ql_service* service) {
-    return c::new_ticket(service->desk, [&](ql_ticket& ticket) {
-        service->locks.close().then([&ticket, events = service->events,
-                                     passwords = service->passwords](Result<void> result) {
-            const std::shared_ptr<c::Desk> desk = ticket.desk;
-            events->end();
-            passwords->end();
-            ticket.end(std::move(result));
-            desk->close();
-        });
-    });
-}
-
-void ql_service_free(ql_service* service) {
-    if (service == nullptr) return;
-    c::remove_open_service(*service);
-    (void)service->locks.close().get();
-    service->passwords->end();
-    service->events->end();
-    service->desk->close();
-    if (service->desk->unread_acquires > 0) {
-        service->desk->warn(
-            "nobody took the result of an acquire: it returns a ticket, and you hold the lock only "
-            "after ql_wait() and ql_take_lock()");
-    }
-    delete service;
 }
 
 int ql_inherited(const ql_service* service) { return service->desk->forked() ? 1 : 0; }
@@ -288,7 +260,11 @@ int ql_must_run(ql_ticket* once) {
         const auto guard = once->desk->lock();
         if (!once->job || once->desk->forked()) return 0;
         once->job->begun = once->job->begun || once->job->turn.lock().held();
-        if (once->job->begun) return 1;
+        if (once->job->begun) {
+            detail::ServiceRef::set_use(once->job->turn.lock(),
+                                        detail::Use::work);  // This thread's.
+            return 1;
+        }
         late.swap(once->job);  // Another machine may run the job.
         once->end_early(late->turn.lock());
     }

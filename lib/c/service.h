@@ -12,6 +12,10 @@
 #include "lib/c/password_requests.h"
 #include "lib/c/ticket.h"
 
+namespace quorumlock::c {
+class Ending;
+}
+
 struct ql_service {
     quorumlock::LockService locks;
     std::shared_ptr<quorumlock::c::Desk> desk;
@@ -19,12 +23,12 @@ struct ql_service {
     std::shared_ptr<quorumlock::PrometheusMetrics> metrics;
     quorumlock::c::Defaults defaults;
     std::shared_ptr<quorumlock::c::PasswordQueue> passwords;
+    std::shared_ptr<quorumlock::c::Ending> ending;
 };
 
 namespace quorumlock::c {
 
-// The services that ql_close_all() closes.
-void add_open_service(ql_service& service);
-void remove_open_service(ql_service& service) noexcept;
+/// Prepares a new service for the functions that close it.
+void on_opened(ql_service& service);
 
 }  // namespace quorumlock::c

@@ -142,10 +142,11 @@ ql_ticket* ql_table_enter(ql_table* table, const char* name, size_t length, uint
         const Result<bool> has_it = table->locks->can_enter(holder, its->shared);
         if (!has_it.has_value()) return Operation<Locks>::ready(has_it.error());
         ticket.admit = [locks = table->locks, desk = table->desk, &its_name = ticket.name, owner,
-                        shared = its->shared](Locks acquired) -> Result<ql_lock*> {
+                        shared = its->shared,
+                        is_lease = !its->renew.on](Locks acquired) -> Result<ql_lock*> {
             LockTable::LockPtr fresh;
             if (!acquired.empty()) fresh = std::make_shared<TableLock>(std::move(acquired.front()));
-            const auto lock = locks->enter({its_name, owner}, shared, fresh);
+            const auto lock = locks->enter({its_name, owner}, shared, fresh, is_lease);
             if (!lock) return lock.error();
             return handle_for(*lock, desk);
         };

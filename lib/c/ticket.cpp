@@ -69,16 +69,21 @@ void Desk::wake() noexcept {
 
 void Desk::close() noexcept {
     if (forked()) return;
-    std::vector<std::shared_ptr<Lock>> released;
     const auto guard = lock();
     closed_ = true;
-    released.swap(abandoned_);
     notify_if_drained();
+}
+
+void Desk::forget_abandoned() noexcept {
+    std::vector<std::shared_ptr<Lock>> forgotten;
+    const auto guard = lock();
+    keeps_abandoned_ = false;
+    forgotten.swap(abandoned_);
 }
 
 void Desk::keep_until_expiry(std::shared_ptr<Lock> abandoned) {
     auto guard = lock();
-    if (!closed_) abandoned_.push_back(std::move(abandoned));
+    if (keeps_abandoned_) abandoned_.push_back(std::move(abandoned));
     // A search for expired locks waits until their number has doubled, so each costs a fixed time.
     if (abandoned_.size() < 2 * held_at_last_search_) return;
     const auto ended = std::partition(abandoned_.begin(), abandoned_.end(),

@@ -55,6 +55,8 @@ class Desk {
     void close() noexcept;
     /// Keeps a lock without a handle, which must be neither released nor detached.
     void keep_until_expiry(std::shared_ptr<Lock> abandoned);
+    /// The service looks after no lock any more.
+    void forget_abandoned() noexcept;
 
     // Under the mutex.
     void enqueue(ql_ticket& ticket, void* tag) noexcept;
@@ -91,6 +93,7 @@ class Desk {
     bool woken_ = false;
     bool closed_ = false;
     bool finished_ = false;
+    bool keeps_abandoned_ = true;
     std::vector<std::shared_ptr<Lock>> abandoned_;
     std::size_t held_at_last_search_ = 0;
     void (*wake_)(void*) = nullptr;

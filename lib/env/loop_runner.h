@@ -47,6 +47,8 @@ class LoopRunner : public Runner, private UvEnv::TurnEvents {
     /// afterwards run at once in the calling thread. `owner` is kept alive while something runs,
     /// because a task may drop its last reference.
     virtual void stop(std::shared_ptr<void> /*owner*/) {}
+    /// Waits for users' functions as stop() does, but leaves the loop running.
+    virtual void await_callbacks() {}
     /// Runs all queued tasks now, in this thread. The loop has ended, so nothing else will run
     /// them.
     void drain();

@@ -73,6 +73,24 @@ void ThreadRunner::stop(std::shared_ptr<void> owner) {
     aside_.wait(kLongestTime);
 }
 
+/// A callback may start a task that queues the next callback, so one quiet moment proves nothing.
+void ThreadRunner::await_callbacks() {
+    if (on_callback_thread()) return;
+    for (int quiet = 0; quiet < 2;) {
+        urgent_->wait();
+        aside_.wait(kLongestTime);
+        const auto passed = std::make_shared<Signal>();
+        Task& look = new_task([this, passed, &quiet] {
+            Lock lock(mutex_);
+            quiet = has_work() || !callbacks_.empty() ? 0 : quiet + 1;
+            lock.unlock();
+            passed->set();
+        });
+        LoopRunner::run_in_loop(new_task([this, &look] { call_back(look); }));
+        passed->wait();
+    }
+}
+
 bool ThreadRunner::on_callback_thread() const noexcept {
     return LoopRunner::on_callback_thread() || urgent_->on_spare_thread();
 }

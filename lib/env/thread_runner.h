@@ -31,6 +31,7 @@ class ThreadRunner final : public LoopRunner {
     void start(std::function<void()> out_of_memory) override;
     bool lend_loop_when(std::function<bool()> idle, Nanos limit) override;
     void stop(std::shared_ptr<void> owner) override;
+    void await_callbacks() override;
 
     void run_in_loop(Task& task) override;
     bool wait(Signal& signal) override;

@@ -26,6 +26,11 @@ Error lost_in_block_error(std::vector<NodeReport> nodes) {
             std::move(nodes)};
 }
 
+Result<void> begin_block(const Lock& lock) {
+    if (ServiceRef::set_use(lock, Use::work)) return {};
+    return closed_error();
+}
+
 Operation<void> end_block(Lock& lock) {
     const BlockEnd end(lock);
     if (end.given_up()) return Operation<void>::ready({});

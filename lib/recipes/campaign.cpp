@@ -1,5 +1,6 @@
 #include "lib/recipes/campaign.h"
 
+#include <chrono>
 #include <memory>
 #include <string>
 #include <utility>
@@ -23,17 +24,20 @@ class Campaign : public std::enable_shared_from_this<Campaign> {
           cancellation_(stop),
           answer_(service.open<Lock>()) {}
 
-    Operation<Lock> start() {
+    Operation<Lock> start(Nanos pause) {
         Operation<Lock> term = cancellation_.tie(answer_.handle());
-        ask(on_refusal_ == OnRefusal::fail_at_once ? Nanos{0} : limits::kMaxWait);
+        ask(on_refusal_ == OnRefusal::fail_at_once ? Nanos{0} : limits::kMaxWait, pause);
         return term;
     }
 
   private:
-    void ask(Nanos wait) {
+    void ask(Nanos wait, Nanos pause = {}) {
         options_.wait = wait;
         asked_ = service_.now();
-        service_.acquire(name_, options_, cancellation_.token(), {Purpose::election})
+        service_
+            .acquire(name_, options_, cancellation_.token(),
+                     {.purpose = Purpose::election,
+                      .pause = std::chrono::ceil<std::chrono::seconds>(pause)})
             .then([self = shared_from_this()](Result<Lock> lock) {
                 if (!lock && !self->is_final(lock.error())) return self->ask(limits::kMaxWait);
                 self->answer_.complete(std::move(lock));
@@ -58,11 +62,11 @@ class Campaign : public std::enable_shared_from_this<Campaign> {
 }  // namespace
 
 Operation<Lock> campaign(const ServiceRef& service, std::string_view name, AcquireOptions options,
-                         const std::stop_token& stop, OnRefusal on_refusal) {
+                         const std::stop_token& stop, OnRefusal on_refusal, Nanos pause) {
     if (!service) return Operation<Lock>::ready(closed_error());
     if (service.forked() || service.check_acquire(options))
         return service.acquire(name, options, stop);  // It returns the error.
-    return std::make_shared<Campaign>(service, name, options, stop, on_refusal)->start();
+    return std::make_shared<Campaign>(service, name, options, stop, on_refusal)->start(pause);
 }
 
 }  // namespace quorumlock::detail

@@ -20,9 +20,9 @@ enum class OnRefusal : std::uint8_t {
 /// (rule T4).
 inline bool stands_again(const Error& error) { return error.code() == Errc::expired; }
 
-/// Waits without a limit until this process leads.
+/// Waits without a limit until this process leads. It first asks after `pause`.
 Operation<Lock> campaign(const ServiceRef& service, std::string_view name, AcquireOptions options,
                          const std::stop_token& stop,
-                         OnRefusal on_refusal = OnRefusal::fail_if_it_lasts);
+                         OnRefusal on_refusal = OnRefusal::fail_if_it_lasts, Nanos pause = {});
 
 }  // namespace quorumlock::detail

@@ -1,5 +1,7 @@
 #include "lib/recipes/candidacy.h"
 
+#include <algorithm>
+#include <chrono>
 #include <new>
 #include <utility>
 
@@ -7,6 +9,20 @@
 #include "lib/recipes/campaign.h"
 
 namespace quorumlock::detail {
+
+namespace {
+
+constexpr Nanos kFirstPauseAfterFailure = std::chrono::seconds(1);
+constexpr Nanos kLongestPauseAfterFailure = std::chrono::seconds(16);
+/// A failure this long after a term began is a new one, so the pauses start again.
+constexpr Nanos kHealthyTerm = std::chrono::minutes(1);
+
+bool may_pass(const Error& error) {
+    const Errc why = error.code();
+    return why != Errc::closed && why != Errc::invalid_argument && why != Errc::unsupported;
+}
+
+}  // namespace
 
 Candidacy::Candidacy(const ServiceRef& service, std::string name, Nanos ttl,
                      std::function<void()> on_event)
@@ -20,18 +36,45 @@ bool Candidacy::advance(Phase from, Phase to) {
 }
 
 void Candidacy::stand() {
-    if (!advance(Phase::resting, Phase::standing)) return;
-    campaign(service_.lock(), name_, {.ttl = ttl_, .renew = true}, withdrawn_.get_token())
+    std::unique_lock guard(mutex_);
+    if (phase_ != Phase::resting) return;
+    phase_ = Phase::standing;
+    Lock former = std::move(lock_);
+    const Nanos pause = std::exchange(pause_, Nanos{0});
+    guard.unlock();
+    const ServiceRef service = service_.lock();
+    former = Lock();
+    campaign(service, name_, {.ttl = ttl_, .renew = true}, withdrawn_.get_token(),
+             OnRefusal::fail_if_it_lasts, pause)
         .then([self = shared_from_this()](Result<Lock> lock) { self->on_result(std::move(lock)); });
+}
+
+/// Rule Y1
+bool Candidacy::recover() {
+    const ServiceRef service = service_.lock();
+    std::unique_lock guard(mutex_);
+    if (!service || withdrawn_.stop_requested()) return false;
+    if (phase_ == Phase::ended && !(error_ && may_pass(*error_))) return false;
+    if (phase_ == Phase::ended) phase_ = Phase::resting;
+    error_.reset();
+    const Instant elected_at = std::exchange(elected_at_, Instant::max());
+    if (elected_at < service.now() - kHealthyTerm) last_pause_ = Nanos{0};
+    pause_ = last_pause_ =
+        std::clamp(2 * last_pause_, kFirstPauseAfterFailure, kLongestPauseAfterFailure);
+    guard.unlock();
+    on_loss();
+    return true;
 }
 
 void Candidacy::on_result(Result<Lock> lock) {
     if (!lock) return on_error(std::move(lock).error());
     const std::stop_token lost = lock->lost();
+    const Instant now = service_.lock().now();
     {
         const std::lock_guard guard(mutex_);
         if (phase_ != Phase::standing) return;
         phase_ = Phase::won;
+        elected_at_ = now;
         lock_ = *std::move(lock);
         term_stop_ = std::stop_source();
     }
@@ -79,24 +122,21 @@ void Candidacy::on_loss() {
 }
 
 Candidacy::Event Candidacy::next() {
-    Lock former;  // Its keys may still keep others out, so it is dropped as late as possible.
     const std::lock_guard guard(mutex_);
-    if (phase_ == Phase::won && lock_.held()) {
+    if (phase_ == Phase::won && has_term() && begin_block(lock_)) {
         phase_ = Phase::leading;
         return {Event::Kind::elected, lock_.fence(), term_stop_.get_token()};
     }
     if (phase_ == Phase::lost) {
         phase_ = Phase::resting;
-        former = std::move(lock_);
-        return {Event::Kind::lost, former.fence()};
+        return {Event::Kind::lost, lock_.fence()};
     }
     return {phase_ == Phase::ended ? Event::Kind::ended : Event::Kind::none};
 }
 
 bool Candidacy::has_event() const {
     const std::lock_guard guard(mutex_);
-    return (phase_ == Phase::won && lock_.held()) || phase_ == Phase::lost ||
-           phase_ == Phase::ended;
+    return (phase_ == Phase::won && has_term()) || phase_ == Phase::lost || phase_ == Phase::ended;
 }
 
 std::optional<Error> Candidacy::end() const {
@@ -121,16 +161,22 @@ bool Candidacy::is_in_child() const noexcept try {
     return true;
 }
 
+/// Under the mutex. A term that has ended keeps its lock until its work has stopped.
+bool Candidacy::has_term() const noexcept {
+    return phase_ != Phase::lost && phase_ != Phase::resting && lock_.held() &&
+           !service_.lock().is_closed();
+}
+
 bool Candidacy::leads() const noexcept {
     if (is_in_child()) return false;
     const std::lock_guard guard(mutex_);
-    return lock_.held();
+    return has_term();
 }
 
 std::uint64_t Candidacy::term() const noexcept {
     if (is_in_child()) return 0;
     const std::lock_guard guard(mutex_);
-    return lock_.held() ? lock_.fence() : 0;
+    return has_term() ? lock_.fence() : 0;
 }
 
 void Candidacy::withdraw() noexcept {

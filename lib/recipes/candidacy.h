@@ -31,9 +31,14 @@ class Candidacy : public std::enable_shared_from_this<Candidacy> {
     Candidacy(const ServiceRef& service, std::string name, Nanos ttl,
               std::function<void()> on_event);
 
-    /// Call it first, and again once you have handled `lost`. At other times it does nothing.
+    /// Call it first, and again once you have handled `lost` and the leader's work has stopped.
+    /// The former term keeps its lock until then. At other times it does nothing.
     void stand();
-    /// Takes the next event. `ended` is final, and is returned from then on.
+    /// The leader's work has failed, or the event `ended` has come. A term is `lost`, and the next
+    /// stand() begins with a pause, which grows with each failure. Returns false if standing again
+    /// cannot help.
+    bool recover();
+    /// Takes the next event. `ended` is returned until recover() succeeds.
     Event next();
     bool has_event() const;
     /// Why it has ended: `cancelled` after withdraw().
@@ -65,6 +70,7 @@ class Candidacy : public std::enable_shared_from_this<Candidacy> {
     /// Changes the phase if it is `from`.
     bool advance(Phase from, Phase to);
     bool is_in_child() const noexcept;
+    bool has_term() const noexcept;
 
     const ServiceRef::Weak service_;
     const std::string name_;
@@ -78,6 +84,9 @@ class Candidacy : public std::enable_shared_from_this<Candidacy> {
     Lock lock_;
     std::stop_source term_stop_{std::nostopstate};
     std::optional<Error> error_;
+    Nanos pause_{0};  ///< Before the next campaign.
+    Nanos last_pause_{0};
+    Instant elected_at_ = Instant::max();  ///< Of the last term since the last failure.
     std::unique_ptr<LossWatch> loss_watch_;
 };
 

@@ -1,5 +1,5 @@
-// How often one owner holds a re-entrant lock, as a writer and as a reader. RecursiveMutex and the
-// C interface count with it.
+// How often one owner holds a re-entrant lock, as a writer and as a reader. LockTable counts with
+// it.
 #pragma once
 
 #include <cstddef>

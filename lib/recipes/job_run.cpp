@@ -133,7 +133,7 @@ JobRun::JobRun(Invocation invocation, JobLocks locks, const RecordSet& records)
     run_.key = call.options.key;
     run_.by = call.service.process();
 
-    MarkRequest request;
+    MarkRequest request{.of_running_job = true};
     // This caller has the lock, so a run without a result has lost it.
     if (const StoredRun* const before = newest_run(records);
         before != nullptr && before->outcome == RunOutcome::running &&
@@ -162,7 +162,7 @@ MarkRequest JobRun::finish(const JobResult& result) {
     run_.outcome = result.succeeded ? RunOutcome::succeeded : RunOutcome::failed;
     run_.exit_code = result.exit_code;
     run_.duration = now - run_.invoked - run_.waited;
-    MarkRequest request{.quorum_is_enough = true};
+    MarkRequest request{.quorum_is_enough = true, .of_running_job = true};
     if (result.succeeded || result.counts_anyway) {
         // Rule O3
         run_.counts = keyed ? now + run_.period - run_.invoked : counts_for(run_.period);

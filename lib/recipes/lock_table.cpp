@@ -25,13 +25,23 @@ LockTable::Entries::iterator LockTable::with_lock(Holder holder) {
         const auto own = exactly(holder);
         return own != entries_.end() && own->second.lock ? own : entries_.end();
     }
-    auto oldest = entries_.end();
-    for (auto each = entries_.lower_bound(ByKey::View(holder.name, 0));
-         each != entries_.end() && each->first.first == holder.name; ++each) {
-        if (!each->second.lock) continue;
-        if (oldest == entries_.end() || each->second.number < oldest->second.number) oldest = each;
+    const std::vector<Entries::iterator> all = by_age(holder.name);
+    for (const auto& each : all) {
+        if (!each->second.may_be_released || each->second.lock->held() || each == all.back())
+            return each;
     }
-    return oldest;
+    return entries_.end();
+}
+
+/// The entries that have a lock, oldest first.
+std::vector<LockTable::Entries::iterator> LockTable::by_age(std::string_view name) {
+    std::vector<Entries::iterator> all;
+    for (auto each = entries_.lower_bound(ByKey::View(name, 0));
+         each != entries_.end() && each->first.first == name; ++each) {
+        if (each->second.lock) all.push_back(each);
+    }
+    std::ranges::sort(all, {}, [](const auto& each) { return each->second.number; });
+    return all;
 }
 
 LockTable::LockPtr LockTable::remove_lock(Entries::iterator at) {
@@ -51,14 +61,18 @@ std::vector<LockTable::LockPtr> LockTable::sweep() {
     std::vector<Entries::iterator> expired;
     for (auto each = entries_.begin(); each != entries_.end(); ++each) {
         const Entry& entry = each->second;
-        if (entry.lock.use_count() == 1 && entry.holds.total() == 0 && !entry.lock->held())
+        const bool is_unused = entry.holds.total() == 0 || entry.is_lease;
+        if (!entry.lock || (entry.lock.use_count() == 1 && is_unused && !entry.lock->held()))
             expired.push_back(each);
     }
     std::ranges::sort(expired, {}, [](const auto& each) { return each->second.number; });
     expired.resize(expired.size() - std::min(expired.size(), remembered_));
     std::vector<LockPtr> removed;
     removed.reserve(expired.size());
-    for (const auto& each : expired) removed.push_back(remove_lock(each));
+    for (const auto& each : expired) {
+        if (each->second.lock) removed.push_back(std::move(each->second.lock));
+        entries_.erase(each);
+    }
     sweep_at_ = std::max(kFirstSweep, 2 * entries_.size());
     return removed;
 }
@@ -84,6 +98,7 @@ Result<void> LockTable::admit(std::uint64_t owner, const LockPtr& lock) {
         return has_it_already_error();
     replaced = std::exchange(entry.lock, lock);
     entry.number = ++last_number_;
+    entry.may_be_released = false;
     if (entries_.size() >= sweep_at_) swept = sweep();
     guard.unlock();
     for (const LockPtr& each : swept) each->detach();  // See find().
@@ -97,9 +112,16 @@ LockTable::LockPtr LockTable::find(Holder holder) {
 }
 
 LockTable::LockPtr LockTable::take(Holder holder) {
+    std::vector<LockPtr> passed;
     const std::lock_guard guard(mutex_);
     const auto found = with_lock(holder);
-    return found == entries_.end() ? nullptr : remove_lock(found);
+    if (found == entries_.end()) return nullptr;
+    if (holder.owner == kAnyOwner) {
+        const std::vector<Entries::iterator> all = by_age(holder.name);
+        if (!found->second.lock->held()) all.back()->second.may_be_released = true;
+        for (auto each = all.begin(); *each != found; ++each) passed.push_back(remove_lock(*each));
+    }
+    return remove_lock(found);
 }
 
 void LockTable::forget(std::uint64_t owner, const LockPtr& lock) {
@@ -128,17 +150,24 @@ Operation<void> LockTable::release(const LockPtr& taken) const {
 // ---- re-entrant locks ----
 
 Result<bool> LockTable::can_enter(Holder holder, bool shared) {
+    LockPtr expired;
     const std::lock_guard guard(mutex_);
     const auto found = exactly(holder);
     if (found == entries_.end() || found->second.holds.total() == 0) return false;
+    if (found->second.is_lease && !found->second.lock->held()) {
+        expired = remove_lock(found);
+        return false;
+    }
     auto refused = found->second.holds.refusal(*found->second.lock, shared);
     return refused ? Result<bool>(*std::move(refused)) : true;
 }
 
-Result<LockTable::LockPtr> LockTable::enter(Holder holder, bool shared, const LockPtr& acquired) {
+Result<LockTable::LockPtr> LockTable::enter(Holder holder, bool shared, const LockPtr& acquired,
+                                            bool is_lease) {
+    std::vector<LockPtr> swept;
     LockPtr replaced;
-    const std::lock_guard guard(mutex_);
-    if (closed_) return closed_error();
+    std::unique_lock guard(mutex_);
+    if (closed_ || (acquired != nullptr && !begin_block(*acquired))) return closed_error();
     auto found = exactly(holder);
     if (found != entries_.end() && found->second.holds.total() > 0) {
         if (auto refused = found->second.holds.refusal(*found->second.lock, shared))
@@ -151,9 +180,15 @@ Result<LockTable::LockPtr> LockTable::enter(Holder holder, bool shared, const Lo
         found = entries_.try_emplace({std::string(holder.name), holder.owner}).first;
         replaced = std::exchange(found->second.lock, acquired);
         found->second.number = ++last_number_;
+        found->second.is_lease = is_lease;
+        found->second.may_be_released = false;
     }
     found->second.holds.add(shared);
-    return found->second.lock;
+    LockPtr lock = found->second.lock;
+    if (entries_.size() >= sweep_at_) swept = sweep();
+    guard.unlock();
+    for (const LockPtr& each : swept) each->detach();  // See find().
+    return lock;
 }
 
 LockTable::Left LockTable::leave(Holder holder, bool shared) {
@@ -173,6 +208,16 @@ std::size_t LockTable::count(Holder holder, bool shared) {
     const std::lock_guard guard(mutex_);
     const auto found = exactly(holder);
     return found == entries_.end() ? 0 : found->second.holds.of(shared);
+}
+
+bool LockTable::has_room(std::string_view name, bool shared) {
+    const std::lock_guard guard(mutex_);
+    for (auto each = entries_.lower_bound(ByKey::View(name, 0));
+         each != entries_.end() && each->first.first == name; ++each) {
+        const HoldCount& holds = each->second.holds;
+        if ((shared ? holds.of(false) : holds.total()) > 0) return false;
+    }
+    return true;
 }
 
 }  // namespace quorumlock::detail

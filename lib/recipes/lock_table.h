@@ -1,4 +1,4 @@
-// Held locks by name and owner, for NamedLocks and the C interface.
+// Held locks by name and owner, for Mutex, NamedLocks and the C interface.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +26,9 @@ class LockTable {
         std::string_view name;
         std::uint64_t owner = 0;
     };
-    /// In find() and take(), this selects the oldest lock of the name.
+    /// In find() and take(), this selects the oldest lock of the name, so that a late release
+    /// leaves the next holder's lock alone. But that release may also be the next holder's, after
+    /// one that never came. So if the next lock expires too, a third one takes precedence over it.
     static constexpr std::uint64_t kAnyOwner = std::numeric_limits<std::uint64_t>::max();
 
     /// `remembered`: how many locks it keeps at least that have expired without a release.
@@ -55,16 +57,21 @@ class LockTable {
     // ---- re-entrant locks ----
 
     /// Returns false if the holder has to acquire the lock first. Errors: HoldCount::refusal().
+    /// A lease that has expired is taken first.
     Result<bool> can_enter(Holder holder, bool shared);
     /// Adds a hold, and returns its lock: the one that the holder has, or else `acquired`. Errors:
-    /// `contended` if the holder has a lock of admit(), and those of can_enter().
-    Result<LockPtr> enter(Holder holder, bool shared, const LockPtr& acquired);
+    /// `contended` if the holder has a lock of admit(), and those of can_enter(). A lease is not
+    /// renewed, so its holder may let it expire instead of leaving.
+    Result<LockPtr> enter(Holder holder, bool shared, const LockPtr& acquired,
+                          bool is_lease = false);
     struct Left {
         HoldCount::Effect effect = HoldCount::Effect::no_such_hold;
         LockPtr lock{};  ///< Null if take() has ended the hold before.
     };
     Left leave(Holder holder, bool shared);
     std::size_t count(Holder holder, bool shared);
+    /// Returns true if no owner has a hold that excludes this kind, even one whose lock is lost.
+    bool has_room(std::string_view name, bool shared);
 
   private:
     struct Entry {
@@ -72,6 +79,8 @@ class LockTable {
         std::uint64_t number = 0;  ///< A later lock has a larger one.
         HoldCount holds;
         HoldCount lost_holds;  ///< Ended by take(), and not yet left.
+        bool is_lease = false;
+        bool may_be_released = false;  ///< See kAnyOwner.
     };
     using Key = std::pair<std::string, std::uint64_t>;
     struct ByKey {
@@ -84,6 +93,7 @@ class LockTable {
 
     Entries::iterator exactly(Holder holder);
     Entries::iterator with_lock(Holder holder);
+    std::vector<Entries::iterator> by_age(std::string_view name);
     LockPtr remove_lock(Entries::iterator at);
     std::vector<LockPtr> sweep();
 

@@ -5,56 +5,46 @@
 #include <algorithm>
 #include <atomic>
 #include <condition_variable>
-#include <map>
+#include <functional>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "lib/base/text.h"
-#include "lib/recipes/hold_count.h"
+#include "lib/recipes/lock_table.h"
 #include "lib/service/handles/service_ref.h"
 
 namespace quorumlock {
 
 class Mutex::State : public std::enable_shared_from_this<State> {
   public:
-    /// What one thread has locked. Only that thread changes it.
-    struct Hold {
-        Hold(Lock its_lock, bool is_shared) : lock(std::move(its_lock)), shared(is_shared) {
-            count.add(shared);
-        }
-
-        Lock lock;
-        bool shared;
-        /// unlock() does not say which kind ends, so all count as the outermost one's kind.
-        detail::HoldCount count;
-        bool has_blocked_a_try = false;
-    };
+    using LockPtr = detail::LockTable::LockPtr;
 
     State(LockService& locks, std::string name, MutexOptions options, bool recursive)
-        : locks_(locks), name_(std::move(name)), options_(options), recursive_(recursive) {}
+        : locks_(locks),
+          name_(std::move(name)),
+          options_(options),
+          recursive_(recursive),
+          holds_(detail::ServiceRef(locks)) {}
 
     ~State() {
         static std::atomic<bool> warned{false};
-        if (holds_.empty() || warned.exchange(true)) return;
+        if (admits(false) || warned.exchange(true)) return;
         detail::ServiceRef::warn(
             "the Mutex " + printable(name_) +
             " was destroyed while it was locked, which releases the lock; keep "
             "it until you have unlocked it");
     }
 
-    Hold* own_hold() {
-        const std::lock_guard guard(mutex_);
-        const auto found = holds_.find(std::this_thread::get_id());
-        return found == holds_.end() ? nullptr : &found->second;
-    }
+    /// The calling thread's lock, or null.
+    LockPtr own_lock() { return holds_.find(caller()); }
 
     void lock_without_limit(bool shared) {
-        if (own_hold() == nullptr) {
-            const std::shared_ptr<State> twin = blocking_twin(shared);
+        if (own_lock() == nullptr) {
+            const Locked* const blocking = blocking_twin(shared);
+            const std::shared_ptr<State> twin = blocking ? blocking->state.lock() : nullptr;
             if (twin && &twin->locks_ == &locks_) throw LockException(twin_error());
         }
         while (!lock(shared, limits::kMaxWait)) {
@@ -69,7 +59,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
 
     /// False if the lock is taken.
     bool lock(bool shared, Nanos wait) {
-        if (Hold* hold = own_hold()) return lock_again(*hold, shared, wait);
+        if (own_lock() != nullptr) return lock_again(shared, wait);
         const Instant start = BootClock::now();
         const AcquireOptions options{.ttl = options_.ttl,
                                      .wait = wait,
@@ -90,44 +80,50 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         std::unique_lock guard(mutex_);
         const auto may_enter = [&] { return admits(shared); };
         if (!hold_ended_.wait_for(guard, left, may_enter) || !lock->held()) return false;
-        this_thread().locked.push_back(weak_from_this());
-        holds_.emplace(std::this_thread::get_id(), Hold{*std::move(lock), shared});
+        std::vector<Locked>& locked = this_thread().locked;
+        locked.reserve(locked.size() + 1);
+        enter(shared, std::make_shared<Lock>(*std::move(lock)));
+        locked.push_back({weak_from_this()});
         return true;
     }
 
     void downgrade() {
-        Hold* const hold = own_hold();
-        if (hold == nullptr)
+        const LockPtr lock = own_lock();
+        if (lock == nullptr)
             throw LockException(Error(Errc::not_held, "this thread has not locked " + name_));
-        if (hold->count.total() > 1 && !hold->shared) {
+        if (holds_.count(caller(), false) > 1) {
             throw LockException(Error(Errc::invalid_argument,
                                       "only the outermost lock of " + name_ + " can downgrade it"));
         }
-        if (auto done = hold->lock.downgrade().get(); !done)
+        if (auto done = lock->downgrade().get(); !done)
             throw LockException(std::move(done).error());
+        if (reads()) return;
         const std::lock_guard guard(mutex_);
-        if (!std::exchange(hold->shared, true)) {
-            hold->count.add(true);
-            hold->count.remove(false);
-        }
+        enter(true, nullptr);
+        holds_.leave(caller(), false);
         hold_ended_.notify_all();
     }
 
     void unlock() noexcept {
-        Hold* hold = own_hold();
-        if (hold == nullptr)
+        using Effect = detail::HoldCount::Effect;
+        const detail::LockTable::Left left = leave();
+        if (left.effect == Effect::no_such_hold)
             detail::stop("the Mutex " + name_ + " was unlocked by a thread that has not locked it");
-        if (hold->count.remove(hold->shared) != detail::HoldCount::Effect::release) return;
-        std::erase_if(this_thread().locked, [this](const std::weak_ptr<State>& each) {
-            return each.expired() || each.lock().get() == this;
+        if (left.effect != Effect::release) return;
+        std::erase_if(this_thread().locked, [this](const Locked& each) {
+            return each.state.expired() || each.state.lock().get() == this;
         });
-        (void)end_hold(*hold).release().get();
+        (void)left.lock->release().get();
     }
 
   private:
+    struct Locked {
+        std::weak_ptr<State> state;
+        bool has_blocked_a_try = false;
+    };
     /// What one thread has done with all mutexes.
     struct Thread {
-        std::vector<std::weak_ptr<State>> locked;
+        std::vector<Locked> locked;
         std::weak_ptr<State> last_refused;
         int spins = 0;
     };
@@ -151,31 +147,42 @@ class Mutex::State : public std::enable_shared_from_this<State> {
     /// Nobody else may unlock for this thread, and a new thread may get its id.
     static void on_thread_exit(void* data) {
         const std::unique_ptr<Thread> thread(static_cast<Thread*>(data));
-        for (const std::weak_ptr<State>& each : thread->locked) {
-            const std::shared_ptr<State> state = each.lock();
-            Hold* const hold = state ? state->own_hold() : nullptr;
-            if (hold == nullptr) continue;
+        for (const Locked& each : thread->locked) {
+            const std::shared_ptr<State> state = each.state.lock();
+            if (!state || state->own_lock() == nullptr) continue;
             detail::ServiceRef::warn("a thread exited without unlocking the Mutex " +
                                      printable(state->name_) + ", so its lock is released");
-            state->end_hold(*hold);
+            while (state->own_lock() != nullptr) state->leave();
         }
     }
 
-    Lock end_hold(Hold& hold) noexcept {
+    detail::LockTable::Holder caller() const noexcept {
+        return {name_, std::hash<std::thread::id>()(std::this_thread::get_id())};
+    }
+
+    /// unlock() does not say which kind of hold ends, so all count as the outermost one's kind.
+    bool reads() { return holds_.count(caller(), true) > 0; }
+
+    void enter(bool shared, const LockPtr& acquired) {
+        if (auto entered = holds_.enter(caller(), shared, acquired); !entered)
+            throw LockException(std::move(entered).error());
+    }
+
+    detail::LockTable::Left leave() noexcept {
         const std::lock_guard guard(mutex_);
-        Lock lock = std::move(hold.lock);
-        holds_.erase(std::this_thread::get_id());
+        detail::LockTable::Left left = holds_.leave(caller(), reads());
+        if (left.effect != detail::HoldCount::Effect::release) return left;
         ++ended_holds_;
         hold_ended_.notify_all();
-        return lock;
+        return left;
     }
 
     /// Returns a mutex of this name with which this thread keeps itself out.
-    std::shared_ptr<State> blocking_twin(bool shared) const {
-        for (const std::weak_ptr<State>& each : this_thread().locked) {
-            std::shared_ptr<State> twin = each.lock();
-            const Hold* const hold = twin && twin->name_ == name_ ? twin->own_hold() : nullptr;
-            if (hold != nullptr && hold->lock.held() && !(shared && hold->shared)) return twin;
+    Locked* blocking_twin(bool shared) const {
+        for (Locked& each : this_thread().locked) {
+            const std::shared_ptr<State> twin = each.state.lock();
+            const LockPtr lock = twin && twin->name_ == name_ ? twin->own_lock() : nullptr;
+            if (lock != nullptr && lock->held() && !(shared && twin->reads())) return &each;
         }
         return nullptr;
     }
@@ -189,8 +196,9 @@ class Mutex::State : public std::enable_shared_from_this<State> {
     /// the others. With one name twice that never ends. A single try must still return false.
     void check_not_spinning(bool shared) {
         Thread& thread = this_thread();
-        const std::shared_ptr<State> twin = blocking_twin(shared);
-        const bool fresh = twin && !std::exchange(twin->own_hold()->has_blocked_a_try, true);
+        Locked* const blocking = blocking_twin(shared);
+        const std::shared_ptr<State> twin = blocking ? blocking->state.lock() : nullptr;
+        const bool fresh = twin && !std::exchange(blocking->has_blocked_a_try, true);
         thread.spins = fresh && twin == thread.last_refused.lock() ? thread.spins + 1 : 0;
         thread.last_refused = weak_from_this();
         if (thread.spins < kMaxSpins) return;
@@ -200,10 +208,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         if (!warned_.exchange(true)) detail::ServiceRef::warn(twin_error().message());
     }
 
-    /// Under mutex_.
-    bool admits(bool shared) const {
-        return holds_.empty() || (shared && holds_.begin()->second.shared);
-    }
+    bool admits(bool shared) { return holds_.has_room(name_, shared); }
 
     /// The holder may be waiting for this thread, in the belief that they share the lock. The
     /// acquire stays open meanwhile, so it keeps its place in the line.
@@ -223,16 +228,18 @@ class Mutex::State : public std::enable_shared_from_this<State> {
                                  "one, neither can continue");
     }
 
-    bool lock_again(Hold& hold, bool shared, Nanos wait) {
-        const std::optional<Error> refused =
-            recursive_ ? hold.count.refusal(hold.lock, shared)
+    bool lock_again(bool shared, Nanos wait) {
+        const Result<bool> allowed =
+            recursive_ ? holds_.can_enter(caller(), shared)
                        : Error(Errc::would_deadlock,
                                "this thread has locked " + name_ +
                                    " already; coroutines and tasks that share a thread need a "
                                    "Lock each. Only for nested calls, use a RecursiveMutex");
-        if (refused && refused->code() == Errc::would_deadlock && wait == Nanos{0}) return false;
-        if (refused) throw LockException(*refused);
-        hold.count.add(hold.shared);
+        if (!allowed.has_value()) {
+            if (allowed.error().code() == Errc::would_deadlock && wait == Nanos{0}) return false;
+            throw LockException(allowed.error());
+        }
+        enter(reads(), nullptr);
         return true;
     }
 
@@ -242,9 +249,9 @@ class Mutex::State : public std::enable_shared_from_this<State> {
     const bool recursive_;
     std::atomic<bool> warned_ = false;
     std::condition_variable hold_ended_;
-    std::mutex mutex_;  // guards all below
+    std::mutex mutex_;  // guards the count, and a thread's first and last hold
     std::uint64_t ended_holds_ = 0;
-    std::map<std::thread::id, Hold> holds_;
+    detail::LockTable holds_;
 };
 
 Mutex::Mutex(LockService& locks, std::string name, MutexOptions options)
@@ -268,17 +275,17 @@ void Mutex::unlock() noexcept { state_->unlock(); }
 void Mutex::downgrade() { state_->downgrade(); }
 
 bool Mutex::held() const {
-    const State::Hold* hold = state_->own_hold();
-    return hold != nullptr && hold->lock.held();
+    const State::LockPtr lock = state_->own_lock();
+    return lock != nullptr && lock->held();
 }
 
 std::uint64_t Mutex::fence() const {
-    const State::Hold* hold = state_->own_hold();
-    return hold != nullptr ? hold->lock.fence() : 0;
+    const State::LockPtr lock = state_->own_lock();
+    return lock != nullptr ? lock->fence() : 0;
 }
 
 std::stop_token Mutex::lost() const {
-    if (const State::Hold* hold = state_->own_hold()) return hold->lock.lost();
+    if (const State::LockPtr lock = state_->own_lock()) return lock->lost();
     std::stop_source none;
     none.request_stop();
     return none.get_token();

@@ -188,8 +188,10 @@ Operation<RunHoldPtr> NamedLocks::hold_for_run(std::string_view resource,
                 if (!lock) return std::move(lock).error();
                 return RunHoldPtr();
             }
-            return RunHoldPtr(
-                std::make_unique<NamedRunHold>(table, std::move(lock).value(), started, expiry));
+            RunHoldPtr hold =
+                std::make_unique<NamedRunHold>(table, std::move(lock).value(), started, expiry);
+            if (auto begun = detail::begin_block(*hold->lock()); !begun) return begun.error();
+            return hold;
         });
 }
 

@@ -123,6 +123,7 @@ Result<JobTurn> decide(const Invocation& call, Result<JobLocks> lock, const Reco
     if (!lock) return std::move(lock).error();
     if (auto unknown = records.check()) return *std::move(unknown);
     if (!lock->job.held()) return ended_early_error(lock->job);  // Another machine may run the job.
+    if (auto begun = begin_block(lock->job); !begun) return std::move(begun).error();
     return JobTurn(std::make_shared<JobRun>(call, *std::move(lock), records));
 }
 
@@ -191,6 +192,7 @@ Result<Once> LockService::run_once(std::string_view job, Nanos period, const Onc
     auto turn = detail::begin_job(*this, job, period, options, stop).get();
     if (!turn) return std::move(turn).error();
     if (!turn->must_run()) return Once{false, turn->run()};
+    (void)detail::begin_block(turn->lock());  // The work is this thread's.
     bool succeeded = false;
     try {
         succeeded = f(turn->lock());

@@ -1,6 +1,7 @@
 // What the library itself chooses for an acquire, beside the caller's options.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -33,6 +34,7 @@ struct AcquireManner {
     bool advises_wait = false;  ///< The user could have set `wait`, and has not.
     /// One attempt within `wait`, which fails if anybody waits for one of its names.
     bool probes = false;
+    std::chrono::duration<std::uint8_t> pause{0};  ///< The seconds before the first attempt.
     std::int16_t slots = 0;  ///< If not 0, the resource is the name of a semaphore.
     std::int16_t permits = 1;
     std::string semaphore{};  ///< That name. During an attempt, the resource is a slot.

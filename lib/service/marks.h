@@ -22,6 +22,7 @@ struct MarkRequest {
     std::vector<MarkWrite> writes{};
     bool quorum_is_enough = false;  ///< Don't wait for more nodes once a majority is `complete`.
     Nanos delay{0};                 ///< The time to wait before asking.
+    bool of_running_job = false;    ///< A service that is closed still records the job's run.
 };
 
 struct MarkCopy {

@@ -253,8 +253,12 @@ internal static class Native
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_version();
     [DllImport(Library, ExactSpelling = true)] public static extern ServicePointer ql_open([MarshalAs(UnmanagedType.LPUTF8Str)] string? @uris, in ql_service_options @options, out ql_error @error);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_close(ServicePointer @service);
+    [DllImport(Library, ExactSpelling = true)] public static extern nint ql_close_for_host(ServicePointer @service);
+    [DllImport(Library, ExactSpelling = true)] public static extern nint ql_close_now(ServicePointer @service);
+    [DllImport(Library, ExactSpelling = true)] public static extern nint ql_await_closed(ServicePointer @service);
     [DllImport(Library, ExactSpelling = true)] public static extern void ql_service_free(nint @service);
     [DllImport(Library, ExactSpelling = true)] public static extern void ql_close_all();
+    [DllImport(Library, ExactSpelling = true)] public static extern void ql_close_all_soon();
     [DllImport(Library, ExactSpelling = true)] public static extern int ql_inherited(ServicePointer @service);
     [DllImport(Library, ExactSpelling = true)] public static extern long ql_time(double @milliseconds);
     [DllImport(Library, ExactSpelling = true)] public static extern LockError ql_check_text([MarshalAs(UnmanagedType.LPUTF8Str)] string? @what, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @text, nuint @length, out ql_error @error);
@@ -295,6 +299,7 @@ internal static class Native
     [DllImport(Library, ExactSpelling = true)] public static extern ql_election_event ql_next_election_event(ElectionPointer @election, out ulong @term);
     [DllImport(Library, ExactSpelling = true)] public static extern int ql_leads(ElectionPointer @election);
     [DllImport(Library, ExactSpelling = true)] public static extern ulong ql_term(ElectionPointer @election);
+    [DllImport(Library, ExactSpelling = true)] public static extern int ql_stand_again(ElectionPointer @election);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_resign(ElectionPointer @election);
     [DllImport(Library, ExactSpelling = true)] public static extern void ql_election_free(nint @election);
     [DllImport(Library, ExactSpelling = true)] public static extern TablePointer ql_table_new(ServicePointer @service);
@@ -345,6 +350,8 @@ internal static class Native
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_extend(LockPointer @lock, long @ttl);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_downgrade(LockPointer @lock);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_release(LockPointer @lock);
+    [DllImport(Library, ExactSpelling = true)] public static extern LockError ql_begin_block(LockPointer @lock);
+    [DllImport(Library, ExactSpelling = true)] public static extern void ql_keep_until_expiry(LockPointer @lock);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_end_block(LockPointer @lock);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_release_after(LockPointer @lock, long @delay);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_lost(LockPointer @lock);

@@ -58,6 +58,7 @@ net::awaitable<Result<T>> asio_with_lock(Locks locks, std::string name, AcquireO
                                          F work) {
     Result<Lock> lock = co_await locks.async_acquire(name, options, net::use_awaitable);
     if (!lock) co_return std::move(lock).error();
+    if (Result<void> begun = begin_block(*lock); !begun) co_return std::move(begun).error();
     AsioWork<T> ended;
 #if QUORUMLOCK_ASIO_CANCELS
     using net::experimental::awaitable_operators::operator||;

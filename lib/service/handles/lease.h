@@ -19,6 +19,7 @@
 #include "lib/env/env.h"
 #include "lib/protocol/renewal.h"
 #include "lib/protocol/returned_keys.h"
+#include "lib/service/closing.h"
 
 namespace quorumlock {
 class Lock;
@@ -75,6 +76,14 @@ class Lease : public ListHook<Lease> {
         return false;
     }
 
+    Use use() const noexcept { return use_.load(); }
+    /// Changes the use of a bare handle, and returns the use that the lock then has. The first call
+    /// wins, so either the work begins or the closing service releases the lock.
+    Use settle_use(Use wanted) noexcept {
+        Use known = Use::handle;
+        return use_.compare_exchange_strong(known, wanted) ? wanted : known;
+    }
+
     /// Of an adopted lock, otherwise null. The handle owns it. Rule P3.
     std::atomic<Lock*> claim{nullptr};
 
@@ -107,6 +116,9 @@ class Lease : public ListHook<Lease> {
         with_successors = false;
         lacks_votes = false;
         is_term = false;
+        is_looked_after = false;
+        worker.store(0, std::memory_order_relaxed);
+        use_.store(Use::handle, std::memory_order_relaxed);
         held_since = Instant::max();
         holders_.store(0, std::memory_order_relaxed);
         hold_.store(Hold::none, std::memory_order_relaxed);
@@ -175,7 +187,9 @@ class Lease : public ListHook<Lease> {
     bool release_queued = false;   ///< Its release waits in the BurstQueue.
     bool lacks_votes = false;      ///< Some nodes had not granted it when it was won (rule H3).
     bool is_term = false;          ///< It was granted to a candidate of an election.
-    Instant held_since = Instant::max();  ///< max(): the observer does not count it as held.
+    bool is_looked_after = false;  ///< It was granted, and the loop has not seen its end.
+    std::atomic<std::uint32_t> worker{0};  ///< The thread_tag() of the thread that began the work.
+    Instant held_since = Instant::max();   ///< max(): the observer does not count it as held.
     Instant kept_until{};  ///< If set, an undo leaves it on the nodes until then (rule R8).
 
   private:
@@ -188,6 +202,7 @@ class Lease : public ListHook<Lease> {
     Instant confirmed_end_{};
     std::atomic<std::uint32_t> holders_{0};
     std::atomic<Hold> hold_{Hold::none};
+    std::atomic<Use> use_{Use::handle};
     std::atomic<bool> downgraded_{false};
 };
 

@@ -184,6 +184,18 @@ void detail::Core::rest_on(Lock& lock, std::shared_ptr<Lock> basis) {
     lock.lease_->basis = std::move(basis);
 }
 
+bool detail::Core::set_use(const Lock& lock, Use use) noexcept {
+    Lease* const lease = lock.lease_;
+    if (lease == nullptr) return true;
+    bool open = !lease->basis || set_use(*lease->basis, use);
+    if (std::unique_ptr<Lock> claim = take_claim(*lease)) {
+        open = set_use(*claim, use) && open;
+        lease->claim = claim.release();
+    }
+    lease->worker.store(thread_tag(), std::memory_order_relaxed);
+    return open && lease->settle_use(use) != Use::closed;
+}
+
 bool detail::Core::was_given_up(const Lock& lock) noexcept {
     return has_no_lock(lock.lease_) || lock.lease_->hold() == Hold::let_go;
 }

@@ -349,9 +349,7 @@ Operation<void> LockService::set_password(std::string_view password, std::string
     });
 }
 
-Operation<void> LockService::close() {
-    return ServiceState::start<void>(state(), Verb::close, [](auto&, auto&) {});
-}
+Operation<void> LockService::close() { return ServiceState::close(state(), {}); }
 
 Error detail::ended_early_error(const Lock& lock) {
     if (Core::was_closed(lock)) return closed_error();

@@ -19,6 +19,7 @@
 #include "lib/env/runner.h"
 #include "lib/protocol/split.h"
 #include "lib/service/acquire_manner.h"
+#include "lib/service/closing.h"
 #include "lib/service/handles/waiter.h"
 
 namespace quorumlock::detail {
@@ -134,7 +135,7 @@ class OperationState final : public ListHook<OperationState>,
 
     // ---- the arguments: written before the start, then used only by the loop ----
     // The inherited options and manner are among them. Other verbs use `ttl` and `wait`.
-    Verb verb = Verb::acquire;
+    Closing closing;  ///< For Verb::close.
     SmallBytes resource;
     Token token;
     HandedLock* handed = nullptr;            ///< For Verb::adopt.
@@ -165,7 +166,8 @@ class OperationState final : public ListHook<OperationState>,
     int attempts = 0;
     bool waiting_for_nodes = false;
     bool by_handoff = false;
-    bool after_idle = false;  ///< No node had voted for a while when the attempt began.
+    bool after_idle = false;    ///< No node had voted for a while when the attempt began.
+    Verb verb = Verb::acquire;  ///< An argument. Here it takes no room.
     env::Timer& timer() noexcept { return timer_; }
     env::Task& start_task() noexcept { return start_task_; }
     std::shared_ptr<OperationHome> take_keep() noexcept { return std::move(keep_); }

@@ -15,6 +15,7 @@ bool ServiceRef::forked() const noexcept { return state_->runner().forked(); }
 bool ServiceRef::on_callback_thread() const noexcept {
     return state_->runner().on_callback_thread();
 }
+bool ServiceRef::is_closed() const noexcept { return state_->core().is_closed(); }
 const std::string& ServiceRef::process() const noexcept {
     return state_->core().settings().process;
 }
@@ -94,6 +95,14 @@ Operation<MarkReplies> ServiceRef::ask_marks(MarkRequest request) const {
         });
 }
 
+Operation<void> ServiceRef::close(const Closing& how) const {
+    return ServiceState::close(state_, how);
+}
+
+void ServiceRef::when_closed(std::function<void()> function) const {
+    state_->when_closed(std::move(function));
+}
+
 bool ServiceRef::run_aside(const std::function<void()>& function) const {
     return state_->runner().run_aside(function);
 }
@@ -121,6 +130,8 @@ void ServiceRef::end_renewals_by(const Lock& lock, Instant end) noexcept {
 }
 
 void ServiceRef::keep_on_nodes(const Lock& lock) noexcept { Core::keep_on_nodes(lock); }
+
+bool ServiceRef::set_use(const Lock& lock, Use use) noexcept { return Core::set_use(lock, use); }
 
 bool ServiceRef::was_given_up(const Lock& lock) noexcept { return Core::was_given_up(lock); }
 

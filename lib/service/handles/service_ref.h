@@ -18,6 +18,7 @@
 
 #include "lib/env/user_call.h"
 #include "lib/service/acquire_manner.h"
+#include "lib/service/closing.h"
 #include "lib/service/handed_lock.h"
 #include "lib/service/marks.h"
 
@@ -44,6 +45,8 @@ class ServiceRef {
     /// Returns true in a forked child process, where a mutex may stay locked forever.
     bool forked() const noexcept;
     bool on_callback_thread() const noexcept;
+    /// Returns true once new calls get `closed`.
+    bool is_closed() const noexcept;
     /// "host7, pid 4711"
     const std::string& process() const noexcept;
     int node_count() const noexcept;
@@ -73,6 +76,10 @@ class ServiceRef {
     Operation<Inspection> inspect_after(std::string_view resource, Nanos delay) const;
     /// Fails only if the nodes cannot be asked: `closed`, `unsupported`. Continues if you drop it.
     Operation<MarkReplies> ask_marks(MarkRequest request) const;
+
+    Operation<void> close(const Closing& how) const;
+    /// Calls `function` on the callback thread when the service is closed and its work has ended.
+    void when_closed(std::function<void()> function) const;
 
     /// Returns an operation that is done, and that calls back on the service's callback thread.
     template <class T>
@@ -104,6 +111,8 @@ class ServiceRef {
     static void end_renewals_by(const Lock& lock, Instant end) noexcept;
     /// From now on only release() releases the lock: not its destructor, nor closing the service.
     static void keep_on_nodes(const Lock& lock) noexcept;
+    /// Says what the program does with the lock. Returns false if closing has released it before.
+    static bool set_use(const Lock& lock, Use use) noexcept;
     /// Returns true if its holder has released, detached or moved the lock.
     static bool was_given_up(const Lock& lock) noexcept;
 

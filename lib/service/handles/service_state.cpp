@@ -3,6 +3,7 @@
 #include <quorumlock/detail/own_callbacks.h>
 
 #include "lib/env/loop_runner.h"
+#include "lib/service/handles/lingering.h"
 #include "lib/service/loop/survey.h"
 #include "lib/service/new_password.h"
 
@@ -90,7 +91,9 @@ std::stop_token ServiceState::lost_token(Lease& lease) {
     if (!runner_->forked()) {  // See stats(). A child holds no locks.
         const std::lock_guard lock(lost_mutex_);
         // If the lock is lost after this look, on_lost() finds the notice.
-        if (const Hold hold = lease.hold(); hold != Hold::lost && hold != Hold::closed) {
+        const bool is_ended_term = lease.is_term && core_.is_closed();
+        if (const Hold hold = lease.hold();
+            hold != Hold::lost && hold != Hold::closed && !is_ended_term) {
             if (!lease.loss_notice) lease.loss_notice = std::make_unique<LossNotice>();
             return lease.loss_notice->source.get_token();
         }
@@ -118,6 +121,8 @@ bool ServiceState::on_lost(Lease& lease) {
 // ---- the password provider ----
 
 void ServiceState::call_provider(std::size_t node, std::uint64_t call) {
+    if (core_.is_muted())
+        return core_.on_password(node, call, Error(Errc::closed, "its service was destroyed"));
     // The text of an exception may contain a secret.
     const auto password = std::make_shared<Result<std::string>>(
         Error(Errc::invalid_argument, "it has thrown an exception"));
@@ -145,16 +150,32 @@ void ServiceState::call_provider(std::size_t node, std::uint64_t call) {
 
 // ---- the end ----
 
+void ServiceState::on_lingering() {
+    // Nobody turns another kind of loop while the process exits.
+    if (loop_runner_ != nullptr && !loop_runner_->in_callers_loop())
+        add_lingering(shared_from_this());
+}
+
+void ServiceState::when_closed(std::function<void()> function) {
+    if (runner_->forked()) return;
+    runner_->run_in_loop(env::new_task([this, &task = env::new_task(std::move(function))] {
+        has_ended_ ? runner_->call_back(task) : when_closed_.push(task);
+    }));
+}
+
 void ServiceState::on_nodes_closed() {
     if (node_loop_) node_loop_->close();
-    if (loop_runner_ == nullptr || !loop_runner_->in_callers_loop()) {
-        core_.finish_close();
-        return;
-    }
+    if (loop_runner_ == nullptr || !loop_runner_->in_callers_loop()) return finish_close();
     loop_runner_->env().close_handles([self = shared_from_this()] {
-        self->core_.finish_close();
+        self->finish_close();
         self->loop_runner_->end_in_callers_loop(self);
     });
+}
+
+void ServiceState::finish_close() {
+    has_ended_ = true;
+    while (env::Task* const task = when_closed_.pop()) runner_->call_back(*task);
+    core_.finish_close();
 }
 
 void ServiceState::shut_down(std::shared_ptr<ServiceState> self) {
@@ -164,26 +185,35 @@ void ServiceState::shut_down(std::shared_ptr<ServiceState> self) {
         new std::shared_ptr<ServiceState>(std::move(self));
         return;
     }
-    if (auto* const observations = self->core_.observations()) {
-        observations->end_by(self->env_.now() + self->core_.settings().options.drain_timeout);
-    }
-    self->post([&core = self->core_] { core.on_destroyed(); });
-    Operation<void> closing = start<void>(self, Verb::close, [](auto&, auto&) {});
-    env::LoopRunner* loop = self->loop_runner_;
+    Core& core = self->core_;
+    if (auto* const observations = core.observations())
+        observations->end_by(self->env_.now() + core.settings().options.drain_timeout);
+    self->post([&core] { core.on_destroyed(); });
+    Operation<void> closing = close(self, {});
+    env::LoopRunner* const loop = self->loop_runner_;
     if (loop == nullptr) {
         // In a simulation, the loop only runs while a thread waits.
         if (!self->runner_->on_callback_thread()) (void)closing.get();
         return;
     }
-    if (loop->in_callers_loop()) {
-        closing.then([self](Result<void>) {});
-    } else {
-        // Also in a callback, which may have called exit(). Nothing else would release the locks
-        // then.
+    if (loop->in_callers_loop()) return closing.then([self](Result<void>) {});
+    // Also in a callback, which may have called exit(). Nothing else would release the locks then.
+    handle_of(closing)->wait_for_loop();
+    if (core.lingers()) {
+        loop->await_callbacks();  // They may end the work, as those of an election do.
+        // A user's own node may rely on objects that are destroyed next.
+        closing =
+            close(self, {self->node_loop_ ? Closing::Kind::under_work : Closing::Kind::by_user});
         handle_of(closing)->wait_for_loop();
-        self->provider_threads_.wait(kProviderLimit);
-        loop->stop(self);
     }
+    const bool lingers = core.lingers();
+    if (lingers) {
+        core.mute();
+        loop->await_callbacks();
+    }
+    self->provider_threads_.wait(kProviderLimit);
+    if (!lingers) return loop->stop(self);
+    self->when_closed([self, loop] { loop->stop(self); });
 }
 
 }  // namespace quorumlock::detail

@@ -15,6 +15,7 @@
 #include "lib/env/env.h"
 #include "lib/env/runner.h"
 #include "lib/env/side_threads.h"
+#include "lib/env/task_queue.h"
 #include "lib/service/acquire_manner.h"
 #include "lib/service/handles/node_loop.h"
 #include "lib/service/handles/operation_state.h"
@@ -96,6 +97,12 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     void share_lost_token(Lease& one, Lease& other);
     ServiceStats stats();
 
+    static Operation<void> close(std::shared_ptr<ServiceState> self, const Closing& how) {
+        return start<void>(std::move(self), Verb::close,
+                           [&](auto& call, auto&) { call.closing = how; });
+    }
+    /// See ServiceRef::when_closed().
+    void when_closed(std::function<void()> function);
     /// Closes the service, for ~LockService. `self` keeps it alive until everything is closed.
     static void shut_down(std::shared_ptr<ServiceState> self);
     /// Returns the state of a public handle.
@@ -110,7 +117,9 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     void on_start(OperationState& operation) override { core_.start(operation); }
     void on_cancel(OperationState& operation) override { core_.cancel(operation); }
     void on_timer(OperationState& operation) override { core_.on_operation_timer(operation); }
+    void on_lingering() override;
     void on_nodes_closed() override;
+    void finish_close();
     bool on_lost(Lease& lease) override;
     std::shared_ptr<ServiceState> share() override { return shared_from_this(); }
     void call_provider(std::size_t node, std::uint64_t call) override;
@@ -127,6 +136,8 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     Core core_;
     const std::shared_ptr<PasswordProvider> provider_;  ///< A call may outlive the service.
     env::SideThreads provider_threads_;
+    env::TaskQueue when_closed_;  ///< It and the next belong to the loop.
+    bool has_ended_ = false;
 
     /// The operation that was recycled last. The next one to start takes it without the mutex.
     std::atomic<OperationState*> spare_{nullptr};

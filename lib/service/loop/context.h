@@ -2,6 +2,7 @@
 // phase. It calls none of these parts.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -26,6 +27,8 @@ class ServiceState;
 /// What the loop needs from the thread-safe part of the service.
 class Front {
   public:
+    /// The service is closed, but continues for the locks of running work.
+    virtual void on_lingering() = 0;
     /// The nodes are closed. Call Core::finish_close() when everything else is.
     virtual void on_nodes_closed() = 0;
     /// The lock is lost. Stops the tokens of Lock::lost().
@@ -68,6 +71,7 @@ class Context {
     bool running() const noexcept { return phase == ServicePhase::running; }
 
     ServicePhase phase = ServicePhase::connecting;  ///< Only Core changes it.
+    std::atomic<bool> muted{false};                 ///< The user's functions are not called.
 
   private:
     env::Env& env_;

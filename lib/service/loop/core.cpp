@@ -151,7 +151,7 @@ void Core::on_phase_timer() {
         if (quorum_seen_ || now >= end) return run();
         phase_end_ = std::min(end, now + settings_.options.connect_timeout);  // Rule N22
         env_.arm(phase_timer_, phase_end_);
-    } else if (context_.phase == Phase::closing) {
+    } else if (is_closed() && context_.phase != Phase::closed) {
         consider_closed();
     }
 }
@@ -181,12 +181,20 @@ void Core::start(OperationState& operation) {
     }
     operation.deadline = operation.started + operation.wait;
     if (operation.verb == Verb::close) {
-        start_close();
-    } else if (context_.phase == Phase::closing || context_.phase == Phase::closed) {
+        start_close(operation.closing);
+    } else if (is_closed() && !(lingers() && is_for_work(operation))) {
         operations_.fail(operation, closed());
     } else if (operation.verb == Verb::set_password) {
         passwords_.start(operation);
-    } else if (context_.phase == Phase::connecting) {
+    } else if (operation.pause > Nanos{0}) {
+        env_.arm(operation.timer(), operation.started + operation.pause);
+    } else {
+        admit(operation);
+    }
+}
+
+void Core::admit(OperationState& operation) {
+    if (context_.phase == Phase::connecting) {
         operation.waiting_for_nodes = true;
         if (operation.wait <= Nanos{0}) return;
         env_.arm(operation.timer(), operation.deadline);
@@ -233,6 +241,7 @@ void Core::list_nodes(OperationState& operation) {
 }
 
 void Core::on_operation_timer(OperationState& operation) {
+    if (std::exchange(operation.pause, {}) > Nanos{0}) return admit(operation);
     if (operation.waiting_for_nodes) {
         std::vector<NodeReport> lines;
         for (const auto& node : context_.nodes()) {
@@ -268,26 +277,55 @@ void Core::on_granted(OperationState& operation, Lease& lease) {
 
 // ---- closing ----
 
-void Core::start_close() {
+void Core::start_close(const Closing& how) {
     if (context_.phase == Phase::closing) return;
-    if (context_.phase == Phase::closed) {
-        finish_close();
-        return;
-    }
-    context_.phase = Phase::closing;
-    restarts_.close();
+    if (context_.phase == Phase::closed) return finish_close();
+    if (!closed_.exchange(true) || !how.may_linger()) close_locks(how);
+    if (!drain_) drain_.emplace(settings_.options.drain_timeout, env_.event_now());
+    drain_->on_written(env_.now());
+    consider_closed();
+}
+
+/// Rule R6. Ends all calls and locks, except those of the work that the service lingers for.
+void Core::close_locks(const Closing& how) {
+    const Phase before = std::exchange(context_.phase, Phase::closing);
     adopter_.close();
     late_servers_.stop();
     passwords_.close();
-    password_requests_.close();
-    drain_.emplace(settings_.options.drain_timeout, env_.event_now());
+    const bool lingers = held_.linger(how, phase_timer_);
     operations_.each([&](OperationState& operation) {
-        if (operation.verb != Verb::close) end_for_close(operation);
+        if (operation.verb != Verb::close && !(lingers && is_for_work(operation)))
+            end_for_close(operation);
     });
-    held_.close(out_of_memory_);  // Nobody has asked to close if memory ran out.
+    held_.close(how);
     acquirer_.close();
-    drain_->on_written(env_.now());
-    consider_closed();
+    lingers_ = lingers;
+    if (lingers) {
+        context_.phase = before;
+        return context_.front().on_lingering();
+    }
+    restarts_.close();
+    password_requests_.close();
+}
+
+bool Core::is_for_work(const OperationState& operation) const {
+    if (operation.verb == Verb::marks) return operation.marks->request.of_running_job;
+    const bool is_of_handle = operation.verb == Verb::extend_lock ||
+                              operation.verb == Verb::downgrade ||
+                              operation.verb == Verb::release_lock;
+    return is_of_handle && operation.lease != nullptr && operation.lease->use() != Use::closed &&
+           operation.lease->hold() != Hold::closed;
+}
+
+bool Core::has_work() {
+    bool has_calls = false;
+    operations_.each([&](OperationState& each) { has_calls |= each.verb != Verb::close; });
+    return has_calls || held_.lingers();
+}
+
+void Core::mute() noexcept {
+    context_.muted = true;
+    if (Observations* const its = observations()) its->end_by(Instant::min());
 }
 
 bool Core::was_closed(const Lock& lock) noexcept {
@@ -296,7 +334,7 @@ bool Core::was_closed(const Lock& lock) noexcept {
 
 void Core::on_out_of_memory() {
     out_of_memory_ = true;
-    start_close();
+    start_close({Closing::Kind::out_of_memory});
 }
 
 Error Core::closed() const {
@@ -318,6 +356,27 @@ void Core::end_for_close(OperationState& operation) {
 }
 
 void Core::consider_closed() {
+    if (lingers() && !has_work()) {
+        close_locks({Closing::Kind::under_work});
+        drain_.emplace(settings_.options.drain_timeout, env_.event_now());
+    }
+    if (drain_ && await_releases()) return;
+    drain_.reset();
+    if (lingers()) {
+        finish_close();
+        if (!held_.lingers()) env_.arm(phase_timer_, env_.event_now() + kDrainStep);
+        return;
+    }
+    context_.phase = Phase::closed;
+    env_.disarm(phase_timer_);
+    gauges_.stop();
+    rounds_.swaps().close();
+    for (const auto& node : context_.nodes()) node->close();
+    context_.front().on_nodes_closed();
+}
+
+/// Returns false when there is nothing more to wait for.
+bool Core::await_releases() {
     std::vector<NodeReport> lines;
     Nanos moment = std::max(kGrace, settings_.abilities.patience);
     for (std::size_t i = 0; i < context_.nodes().size(); ++i) {
@@ -341,8 +400,9 @@ void Core::consider_closed() {
     if ((!lines.empty() || restarts_.is_sharing() || acquirer_.is_leaving()) &&
         env_.event_now() < end) {
         env_.arm(phase_timer_, std::min(end, env_.event_now() + kDrainStep));
-        return;
+        return true;
     }
+    left_behind_.reset();
     if (!lines.empty()) {
         left_behind_ = Error(Errc::timed_out,
                              std::string("closed, but some locks may stay until they expire: ") +
@@ -351,15 +411,12 @@ void Core::consider_closed() {
                                            : "not every node answered within drain_timeout"),
                              std::move(lines));
     }
-    context_.phase = Phase::closed;
-    gauges_.stop();
-    rounds_.swaps().close();
-    for (const auto& node : context_.nodes()) node->close();
-    context_.front().on_nodes_closed();
+    return false;
 }
 
 void Core::finish_close() {
     operations_.each([&](OperationState& closer) {
+        if (closer.verb != Verb::close) return;
         operations_.complete(closer, left_behind_ ? Result<void>(*left_behind_) : Result<void>());
     });
 }

@@ -3,6 +3,7 @@
 // Nothing blocks.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <span>
@@ -50,10 +51,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
         password_requests_.on_result(node, call, password);
     }
 
-    /// No operation is open, and the service is not closing.
-    bool idle() const noexcept {
-        return operations_.empty() && context_.phase < ServicePhase::closing;
-    }
+    /// No operation is open, and the service is not closed.
+    bool idle() const noexcept { return operations_.empty() && !is_closed(); }
 
     const nodes::Node& node(int i) const noexcept { return context_.node(i); }
 
@@ -61,6 +60,13 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     int node_count() const noexcept { return context_.node_count(); }
     const std::vector<std::string>& labels() const noexcept { return context_.labels(); }
     const Settings& settings() const noexcept { return settings_; }
+    /// New calls get `closed`.
+    bool is_closed() const noexcept { return closed_.load(std::memory_order_acquire); }
+    /// It is closed, but still looks after the locks of running work.
+    bool lingers() const noexcept { return lingers_.load(std::memory_order_acquire); }
+    /// From now on, no observer, on_warning or password provider is called.
+    void mute() noexcept;
+    bool is_muted() const noexcept { return context_.muted; }
     /// Null if there is no observer.
     Observations* observations() noexcept { return context_.observations(); }
     /// Renewals of the lock stop at `end` at the latest.
@@ -75,6 +81,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     static void keep_for(const Lock& lock, Nanos delay) noexcept;
     /// See ServiceRef::rest_on().
     static void rest_on(Lock& lock, std::shared_ptr<Lock> basis);
+    /// See ServiceRef::set_use().
+    static bool set_use(const Lock& lock, Use use) noexcept;
     /// The lock was released because its service was closed.
     static bool was_closed(const Lock& lock) noexcept;
     /// Its holder has released, detached or moved the lock.
@@ -102,14 +110,19 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     void consider_running();
     void run();
 
+    void admit(OperationState& operation);
     void dispatch(OperationState& operation) override;
     void on_granted(OperationState& operation, Lease& lease) override;
     Lock hold(const OperationState& operation, Lease& lease) override;
     void list_nodes(OperationState& operation);
 
-    void start_close();
+    void start_close(const Closing& how);
+    void close_locks(const Closing& how);
+    bool has_work();
+    bool is_for_work(const OperationState& operation) const;
     Error closed() const;
     void end_for_close(OperationState& operation);
+    bool await_releases();
     void consider_closed();
 
     // Each part calls only those above it.
@@ -132,9 +145,11 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     env::TimerOf<&Core::on_phase_timer> phase_timer_{*this};
     Instant phase_end_{};
     bool quorum_seen_ = false;
-    std::optional<Drain> drain_;  ///< Set while it closes.
+    std::optional<Drain> drain_;  ///< Set while a close waits for the servers.
     std::optional<Error> left_behind_;
     bool out_of_memory_ = false;
+    std::atomic<bool> closed_{false};
+    std::atomic<bool> lingers_{false};
 };
 
 }  // namespace quorumlock::detail

@@ -181,13 +181,62 @@ TEST_F(CBinding, objects_outlive_their_service) {
     EXPECT_EQ(end(ql_await_election(election)), QL_OK);
     EXPECT_EQ(ql_next_election_event(election, nullptr), QL_ELECTED);
     ql_service_free(std::exchange(service, nullptr));
-    EXPECT_EQ(ql_held(lock), 0);
-    EXPECT_EQ(end(ql_table_leave(table, "a", 1, 1, 0)), QL_CLOSED);
+    EXPECT_EQ(ql_held(lock), 1);
     EXPECT_EQ(end(ql_table_acquire(table, "b", 1, 1, nullptr)), QL_CLOSED);
+    EXPECT_EQ(end(ql_table_leave(table, "a", 1, 1, 0)), QL_OK);
+    EXPECT_EQ(ql_leads(election), 0);
     EXPECT_EQ(ql_next_election_event(election, nullptr), QL_TERM_LOST);
     EXPECT_EQ(end(ql_await_election(election)), QL_CLOSED);
     EXPECT_EQ(end(ql_resign(election)), QL_OK);
     ql_election_free(election);
+}
+
+TEST_F(CBinding, a_host_leaves_handles_and_the_pump_runs_until_they_have_ended) {
+    ql_lock* const lock = take(ql_acquire(service, "a", nullptr));
+    ql_ticket* const closed = ql_await_closed(service);
+    EXPECT_EQ(end(ql_close_for_host(service)), QL_OK);
+    EXPECT_EQ(end(ql_close(service)), QL_OK);
+    EXPECT_EQ(end(ql_acquire(service, "b", nullptr)), QL_CLOSED);
+    EXPECT_EQ(end(ql_extend(lock, 60'000)), QL_OK);
+    void* tag = nullptr;
+    EXPECT_EQ(ql_next_wait(service, 0, &tag), QL_TIMED_OUT);
+    EXPECT_EQ(ql_result(closed), QL_PENDING);
+    EXPECT_EQ(end(ql_release_after(lock, 1000)), QL_OK);
+    EXPECT_EQ(end(closed), QL_OK);
+    EXPECT_EQ(ql_next_wait(service, -1, &tag), QL_CLOSED);
+}
+
+TEST_F(CBinding, a_pump_that_does_not_await_the_work_ends_with_the_close) {
+    ql_lock* const lock = take(ql_table_enter(table, "a", 1, 1, nullptr));
+    EXPECT_EQ(end(ql_close(service)), QL_OK);
+    void* tag = nullptr;
+    EXPECT_EQ(ql_next_wait(service, -1, &tag), QL_CLOSED);
+    EXPECT_EQ(end(ql_await_password_request(service)), QL_CLOSED);
+    EXPECT_EQ(ql_held(lock), 1);
+    ql_service_free(std::exchange(service, nullptr));
+    ql_close_all();
+    EXPECT_EQ(ql_held(lock), 0);
+}
+
+TEST_F(CBinding, no_block_begins_under_a_lock_that_a_close_has_released) {
+    ql_lock* const lock = take(ql_acquire(service, "a", nullptr));
+    ql_ticket* const closed = ql_await_closed(service);
+    EXPECT_EQ(end(ql_close(service)), QL_OK);
+    EXPECT_EQ(ql_result(closed), QL_OK) << "without work, it is done first";
+    ql_ticket_free(closed);
+    EXPECT_EQ(ql_begin_block(lock), QL_CLOSED);
+}
+
+TEST_F(CBinding, one_forgotten_release_costs_one_miss) {
+    const ql_acquire_options brief = with_ttl(300), lasting = with_ttl(60'000);
+    EXPECT_EQ(end(ql_lost(take(ql_table_acquire(table, "a", 1, 1, &brief)))), QL_LOST);
+    ql_lock* const missed = take(ql_table_acquire(table, "a", 1, 2, &brief));
+    EXPECT_EQ(end(ql_table_release(table, "a", 1, QL_ANY_OWNER)), QL_NOT_HELD);
+    EXPECT_EQ(end(ql_lost(missed)), QL_LOST);
+    for (std::uint64_t owner = 3; owner < 6; ++owner) {
+        EXPECT_NE(take(ql_table_acquire(table, "a", 1, owner, &lasting)), nullptr);
+        EXPECT_EQ(end(ql_table_release(table, "a", 1, QL_ANY_OWNER)), QL_OK);
+    }
 }
 
 TEST_F(CBinding, a_candidate_stands_again_only_after_it_has_handled_the_loss) {

@@ -35,6 +35,7 @@ bool is_downgrading(const Lease& lease) { return Round::is_open(lease, nodes::St
 bool is_extending(const Lease& lease) {
     return Round::is_open(lease, nodes::Step::extend) || is_downgrading(lease);
 }
+bool is_in_use(const Lease& lease) { return lease.is_looked_after && lease.use() != Use::closed; }
 bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step::release); }
 
 }  // namespace
@@ -56,6 +57,7 @@ HeldLocks::HeldLocks(Context& context, GaugeWatch& gauges, Operations& operation
 }
 
 void HeldLocks::begin(Lease& lease, const Renewal& renew) {
+    lease.is_looked_after = true;
     restarts_.on_lock_used(lease);
     if (observations_ != nullptr) observations_->on_hold(lease);
     if (renew.on) lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
@@ -369,7 +371,7 @@ void HeldLocks::lose(Lease& lease, Hold end) {
 
 void HeldLocks::warn_of_held() {
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        if (lease->hold() != Hold::held) continue;
+        if (lease->hold() != Hold::held || lease->use() != Use::handle) continue;
         return warn_once(*lease,
                          "is released, because its LockService was destroyed; keep the service "
                          "for as long as the lock, or call close() first");
@@ -385,24 +387,52 @@ void HeldLocks::warn_once(const Lease& lease, std::string_view what) {
 }
 
 void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
+    const bool lingered = lingers() && is_in_use(lease);
+    lease.is_looked_after = false;
+    if (lingered && --lingering_ == 0) env_.arm(*lingered_, env_.event_now());
     if (observations_ == nullptr) return;
     if (context_.phase == ServicePhase::closing && end == HoldEnd::lost) end = HoldEnd::closed;
     if (observations_->on_hold_end(lease, end)) gauges_.update();
 }
 
-void HeldLocks::close(bool keep_held) {
+bool HeldLocks::linger(const Closing& how, env::Timer& ended) {
+    lingering_ = 0;
+    lingered_ = &ended;
+    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        const bool is_spared = how.kind == Closing::Kind::by_host && lease->is_looked_after;
+        lease->settle_use(is_spared ? Use::work : Use::closed);
+        if (!how.may_linger() || !is_in_use(*lease)) continue;
+        ++lingering_;
+        if (lease->is_term)
+            context_.front().on_lost(*lease);  // A leader works until it is stopped.
+    }
+    return lingers();
+}
+
+/// Rule R6
+void HeldLocks::close(const Closing& how) {
+    using Kind = Closing::Kind;
     std::vector<Lease*> leases;
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        leases.push_back(lease);
+        if (!lingers() || lease->use() == Use::closed) leases.push_back(lease);
     }
     for (Lease* const lease : leases) {
         lease->next_extension = nullptr;
-        const bool in_use = keep_held && lease->hold() == Hold::held;
+        const Hold was = lease->hold();
+        const bool works = was != Hold::let_go && lease->use() == Use::work;
+        const bool stays = was == Hold::detached ||
+                           (was == Hold::held && how.kind == Kind::out_of_memory) ||
+                           (was != Hold::let_go && lease->use() == Use::until_expiry) ||
+                           (works && how.kind != Kind::now && how.kind != Kind::at_exit);
+        const bool needs_grace = works && was == Hold::held && how.kind == Kind::at_exit &&
+                                 (how.exiting == 0 || lease->worker != how.exiting);
         lose(*lease, Hold::closed);
         lease->settle(Hold::closed);  // if it was lost before
-        if (in_use || lease->hold() == Hold::detached) {
+        if (stays || lease->hold() == Hold::detached) {
             rounds_.forget(*lease);
         } else {
+            if (needs_grace && settings_.abilities.swap)
+                lease->kept_until = env_.event_now() + kExitGrace;
             rounds_.undo(*lease);
         }
         leases_.recycle_if_unused(*lease);

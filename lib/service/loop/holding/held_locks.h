@@ -1,5 +1,5 @@
 // Looks after a lock from its grant to its end: renewal, extension, downgrade, loss and release. On
-// the loop. Rules C6, E1..E6, E8, H3, H4, R1..R4, R8, L1 and L2.
+// the loop. Rules C6, E1..E6, E8, H3, H4, R1..R4, R6, R8, L1 and L2.
 #pragma once
 
 #include <cstdint>
@@ -37,10 +37,13 @@ class HeldLocks final : private LeaseEvents,
     void start_bare(OperationState& operation);
     /// The lock was detached, or its handle was dropped. May be called twice.
     void let_go(Lease& lease);
-    /// The service closes: every lock is lost, and every token is undone. `keep_held`: the nodes
-    /// keep the locks that are held, because their holders may be in the middle of a step.
-    void close(bool keep_held);
-    /// Warns if the program still has a lock although it destroys the service.
+    /// The service closes. Returns true if it must linger for some locks. `ended` then fires when
+    /// the last of them has ended.
+    bool linger(const Closing& how, env::Timer& ended);
+    bool lingers() const noexcept { return lingering_ > 0; }
+    /// Call it next. All other locks are lost, and `how` decides what happens to their keys.
+    void close(const Closing& how);
+    /// Warns if the program still has a bare handle although it destroys the service.
     void warn_of_held();
 
   private:
@@ -80,6 +83,8 @@ class HeldLocks final : private LeaseEvents,
     Pool<Downgrade> downgrades_;
     Instant reconnect_at_{};  ///< A failed renewal makes the nodes reconnect, but not before this.
     bool warned_ = false;
+    std::size_t lingering_ = 0;  ///< The locks that a closed service still looks after.
+    env::Timer* lingered_ = nullptr;
 };
 
 }  // namespace quorumlock::detail

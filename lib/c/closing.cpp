@@ -1,0 +1,144 @@
+// Closes the services of the C interface: one, or all when the process exits.
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <new>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "lib/c/awaiters.h"
+#include "lib/c/service.h"
+#include "lib/env/per_process.h"
+#include "lib/service/handles/lingering.h"
+#include "lib/service/handles/service_ref.h"
+
+using namespace quorumlock;
+using detail::Closing;
+
+namespace quorumlock::c {
+
+/// Ends what serves a program's threads: the queue, the events and the password requests.
+class Ending {
+  public:
+    explicit Ending(const ql_service& service)
+        : desk_(service.desk), events_(service.events), passwords_(service.passwords) {}
+
+    void await(ql_ticket& ticket) {
+        if (desk_->forked()) return ticket.leave();
+        const std::lock_guard guard(mutex_);
+        is_awaited_ = true;
+        has_ended_ ? ticket.end(Result<void>()) : awaiters_.add(ticket);
+    }
+
+    /// Without ql_await_closed(), a program expects these to end although its work still runs.
+    void on_closed() noexcept {
+        if (!is_awaited_) stop_serving();
+    }
+
+    void stop_serving() noexcept {
+        events_->end();
+        passwords_->end();
+        desk_->close();
+    }
+
+    void on_work_ended() noexcept {
+        desk_->forget_abandoned();
+        {
+            const std::lock_guard guard(mutex_);
+            has_ended_ = true;
+            awaiters_.end({});
+        }
+        stop_serving();
+    }
+
+  private:
+    const std::shared_ptr<Desk> desk_;
+    const std::shared_ptr<Events> events_;
+    const std::shared_ptr<PasswordQueue> passwords_;
+    std::atomic<bool> is_awaited_ = false;
+    std::mutex mutex_;  // guards all below
+    bool has_ended_ = false;
+    Awaiters awaiters_;
+};
+
+namespace {
+
+struct OpenServices {
+    std::mutex mutex;
+    std::set<ql_service*> all;
+};
+
+ql_ticket* close_service(ql_service& service, Closing::Kind kind) {
+    return new_ticket(service.desk, [&](ql_ticket& ticket) {
+        detail::ServiceRef(service.locks)
+            .close({kind})
+            .then([&ticket, ending = service.ending](Result<void> result) {
+                ending->on_closed();
+                ticket.end(std::move(result));
+            });
+    });
+}
+
+void close_all_services(Closing::Kind kind) noexcept try {
+    std::vector<ql_ticket*> closing;
+    if (OpenServices* const open = env::PerProcess<OpenServices>::find()) {
+        const std::lock_guard guard(open->mutex);
+        closing.reserve(open->all.size());
+        for (ql_service* const service : open->all)
+            closing.push_back(close_service(*service, kind));
+    }
+    detail::end_lingering({kind});
+    for (ql_ticket* const ticket : closing) {
+        if (ticket != nullptr) ql_wait(ticket, -1);
+        ql_ticket_free(ticket);
+    }
+} catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the locks expire.
+}
+
+}  // namespace
+
+void on_opened(ql_service& service) {
+    service.ending = std::make_shared<Ending>(service);
+    detail::ServiceRef(service.locks).when_closed([its = service.ending] { its->on_work_ended(); });
+    OpenServices& open = env::PerProcess<OpenServices>::get();
+    const std::lock_guard guard(open.mutex);
+    open.all.insert(&service);
+}
+
+}  // namespace quorumlock::c
+
+ql_ticket* ql_close(ql_service* service) {
+    return c::close_service(*service, Closing::Kind::by_user);
+}
+
+ql_ticket* ql_close_for_host(ql_service* service) {
+    return c::close_service(*service, Closing::Kind::by_host);
+}
+
+ql_ticket* ql_close_now(ql_service* service) {
+    return c::close_service(*service, Closing::Kind::now);
+}
+
+ql_ticket* ql_await_closed(ql_service* service) {
+    return c::new_ticket(service->desk, [&](ql_ticket& ticket) { service->ending->await(ticket); });
+}
+
+void ql_close_all() { c::close_all_services(Closing::Kind::now); }
+void ql_close_all_soon() { c::close_all_services(Closing::Kind::at_exit); }
+
+void ql_service_free(ql_service* service) {
+    if (service == nullptr) return;
+    if (auto* const open = env::PerProcess<c::OpenServices>::find()) {
+        const std::lock_guard guard(open->mutex);
+        open->all.erase(service);
+    }
+    (void)service->locks.close().get();
+    service->ending->stop_serving();
+    if (service->desk->unread_acquires > 0) {
+        service->desk->warn(
+            "nobody took the result of an acquire: it returns a ticket, and you hold the lock only "
+            "after ql_wait() and ql_take_lock()");
+    }
+    delete service;
+}

@@ -1,0 +1,45 @@
+// What closing a service does to each of its locks. Rule R6.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <thread>
+
+#include <quorumlock/time.h>
+
+namespace quorumlock::detail {
+
+/// What the program does with a lock.
+enum class Use : std::uint8_t {
+    handle,        ///< It only has the handle.
+    work,          ///< A block, a mutex, a job or a term runs under it.
+    until_expiry,  ///< It may be meant to outlast the process.
+    closed,        ///< It was a bare handle when the service closed, so no work may begin.
+};
+
+/// Identifies the calling thread in four bytes. It is never 0.
+inline std::uint32_t thread_tag() noexcept {
+    const std::uint64_t hash = std::hash<std::thread::id>()(std::this_thread::get_id());
+    return static_cast<std::uint32_t>(hash ^ (hash >> 31)) | 1U;
+}
+
+struct Closing {
+    enum class Kind : std::uint8_t {
+        by_user,        ///< Releases bare handles. The service lingers for the other locks.
+        by_host,        ///< Bare handles count as work, because the user has closed nothing.
+        now,            ///< No work runs any more, so its locks are released too.
+        at_exit,        ///< Work may run until the process is gone: its locks get kExitGrace.
+        under_work,     ///< The service cannot linger, so the locks of work expire with their TTL.
+        out_of_memory,  ///< Nobody has asked for it, so that goes for all locks.
+    };
+    bool may_linger() const noexcept { return kind <= Kind::by_host; }
+
+    Kind kind = Kind::by_user;
+    std::uint32_t exiting = 0;  ///< at_exit: the work of the thread with this tag has ended.
+};
+
+/// By then a process that has begun to exit is gone.
+inline constexpr Nanos kExitGrace = std::chrono::milliseconds(500);
+
+}  // namespace quorumlock::detail

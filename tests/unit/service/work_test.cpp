@@ -1,0 +1,204 @@
+// A lock lasts as long as the work under it, whatever happens to its service. Rules R6 and Y1.
+#include <atomic>
+#include <future>
+#include <memory>
+#include <optional>
+#include <thread>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <quorumlock/election.h>
+#include <quorumlock/handover.h>
+#include <quorumlock/named_locks.h>
+
+#include "lib/recipes/candidacy.h"
+#include "lib/service/handles/service_ref.h"
+#include "tests/support/service_world.h"
+
+namespace quorumlock::testing {
+namespace {
+
+struct WorkWorld : ServiceWorld {
+    using Kind = detail::Closing::Kind;
+
+    WorkWorld() : ServiceWorld(3, {}, true) { open(); }
+    Lock take(const std::string& name, detail::Use use, Nanos ttl = 10s) {
+        Lock lock = after(0s, locks->acquire(name, {.ttl = ttl, .renew = true})).value();
+        detail::ServiceRef::set_use(lock, use);
+        return lock;
+    }
+    Result<void> close(Kind kind, std::uint32_t exiting = 0) {
+        return after(10ms, detail::ServiceRef(*locks).close({kind, exiting}));
+    }
+};
+
+TEST(Work, outlasts_a_close_and_the_service_ends_with_it) {
+    WorkWorld world;
+    const Lock bare = world.take("bare", detail::Use::handle);
+    Lock block = world.take("block", detail::Use::work);
+    auto waiting = world.locks->acquire("block", {.wait = 1h});
+    bool ended = false;
+    detail::ServiceRef(*world.locks).when_closed([&] { ended = true; });
+    ASSERT_TRUE(world.close(WorkWorld::Kind::by_user));
+    EXPECT_EQ(waiting.get().error().code(), Errc::closed);
+    EXPECT_EQ(world.holding("bare"), 0);
+    EXPECT_EQ(world.after(1min, world.locks->last_run("job")).error().code(), Errc::closed);
+    EXPECT_TRUE(block.held());
+    EXPECT_FALSE(block.lost().stop_requested());
+    EXPECT_TRUE(world.after(0s, block.extend(1min)));
+    EXPECT_FALSE(ended);
+    EXPECT_TRUE(world.after(10ms, detail::end_block(block)));
+    EXPECT_EQ(world.holding("block"), 0);
+    EXPECT_TRUE(ended);
+}
+
+TEST(Work, that_loses_its_lock_after_a_close_is_notified) {
+    WorkWorld world;
+    Lock block = world.take("block", detail::Use::work);
+    const std::stop_token lost = block.lost();
+    ASSERT_TRUE(world.close(WorkWorld::Kind::by_user));
+    world.scripted.forget("block");
+    world.env.advance(10s);
+    EXPECT_TRUE(lost.stop_requested());
+    EXPECT_FALSE(world.after(0s, detail::end_block(block)));
+    EXPECT_FALSE(world.nodes[0]->ready()) << "nothing is left to linger for";
+}
+
+TEST(Work, under_an_adopted_lock_keeps_the_claim_too) {
+    WorkWorld world;
+    Lock sent = world.take("r", detail::Use::handle);
+    const Lock block = world.after(0s, adopt(*world.locks, hand_over(sent).value())).value();
+    ASSERT_TRUE(detail::begin_block(block));
+    ASSERT_TRUE(world.close(WorkWorld::Kind::by_user));
+    world.env.advance(1min);
+    EXPECT_THAT(world.nodes[0]->keys, ::testing::SizeIs(2));
+    for (const auto& [name, key] : world.nodes[0]->keys) EXPECT_EQ(world.holding(name), 3) << name;
+}
+
+TEST(Work, of_another_thread_gets_a_moment_at_the_exit) {
+    for (const bool is_ours : {false, true}) {
+        WorkWorld world;
+        const Lock bare = world.take("bare", detail::Use::handle);
+        const Lock block = world.take("block", detail::Use::work);
+        ASSERT_TRUE(world.close(WorkWorld::Kind::at_exit, is_ours ? detail::thread_tag() : 0));
+        EXPECT_FALSE(block.held());
+        EXPECT_EQ(world.holding("bare"), 0);
+        world.env.advance(400ms);
+        EXPECT_EQ(world.holding("block"), is_ours ? 0 : 3);
+        world.env.advance(200ms);
+        EXPECT_EQ(world.holding("block"), 0);
+    }
+}
+
+TEST(Work, no_close_and_no_exit_releases_a_lock_that_is_kept_until_its_expiry) {
+    using Kind = WorkWorld::Kind;
+    for (const Kind first : {Kind::by_user, Kind::by_host, Kind::at_exit}) {
+        WorkWorld world;
+        Lock tick = world.try_acquire("tick", 5min).value();
+        detail::ServiceRef::set_use(tick, detail::Use::until_expiry);
+        ASSERT_TRUE(world.close(first));
+        ASSERT_TRUE(world.close(Kind::now));
+        tick = Lock();
+        world.env.advance(4min);
+        EXPECT_EQ(world.holding("tick"), 3);
+    }
+}
+
+TEST(Work, on_users_own_nodes_keeps_its_keys_if_the_service_is_destroyed) {
+    const ScriptedNodes nodes(3);
+    std::optional<LockService> locks = LockService::open("", {.nodes = nodes.factories()}).value();
+    const Lock block = locks->acquire("block").get().value();
+    ASSERT_TRUE(detail::begin_block(block));
+    locks.reset();
+    EXPECT_FALSE(block.held());
+    for (int i = 0; i < nodes.size(); ++i) EXPECT_EQ(nodes[i].count("undo"), 0U);
+}
+
+TEST(Work, a_destroyed_service_renews_it_and_calls_none_of_the_users_functions) {
+    struct Counter : Observer {
+        void on_release(const ReleaseEvent&) override { ++releases; }
+        std::atomic<int> releases = 0;
+    };
+    const auto counter = std::make_shared<Counter>();
+    std::optional<LockService> locks =
+        LockService::open("memory:", {.node_timeout = 20s, .observer = counter}).value();
+    const auto result = locks->with_lock("r", {.renew = {5ms}}, [&](Lock& lock) {
+        locks.reset();
+        for (const Instant before = lock.validity_end(); lock.validity_end() == before;)
+            ASSERT_TRUE(lock.held());
+    });
+    EXPECT_TRUE(result);
+    EXPECT_EQ(counter->releases, 0);
+}
+
+TEST(Work, a_destroyed_service_has_called_the_functions_of_its_election) {
+    std::optional<LockService> locks = LockService::open("memory:", {.node_timeout = 20s}).value();
+    std::promise<void> leading;
+    std::vector<std::string> calls;
+    const auto lead = [&](std::uint64_t, const std::stop_token& stop) {
+        leading.set_value();
+        while (!stop.stop_requested()) std::this_thread::yield();
+        calls.emplace_back("term");
+    };
+    const Election election(*locks, "e",
+                            {.on_lost = [&] { calls.emplace_back("lost"); },
+                             .on_end = [&](const Error&) { calls.emplace_back("end"); },
+                             .on_term = lead});
+    leading.get_future().wait();
+    locks.reset();
+    EXPECT_THAT(calls, ::testing::ElementsAre("term", "lost", "end"));
+}
+
+TEST(Work, of_execute_keeps_its_lock) {
+    LockService locks = LockService::open("memory:", {.node_timeout = 20s}).value();
+    const auto run = NamedLocks::over(locks).execute(
+        "r", [&](Lock& lock) { return locks.close().get() && lock.held(); });
+    EXPECT_TRUE(run->value());
+}
+
+TEST(Work, a_leader_that_keeps_failing_pauses_longer_each_time) {
+    using Event = detail::Candidacy::Event;
+    WorkWorld world;
+    const auto candidacy =
+        std::make_shared<detail::Candidacy>(detail::ServiceRef(*world.locks), "e", 10s, [] {});
+    const auto fail_after = [&](Nanos term) {
+        world.env.advance(term);
+        EXPECT_TRUE(candidacy->recover());
+        EXPECT_FALSE(candidacy->leads());
+        EXPECT_EQ(candidacy->next().kind, Event::Kind::lost);
+        EXPECT_EQ(world.holding("e"), 3) << "its work may still run";
+        candidacy->stand();
+        int seconds = 0;
+        for (; candidacy->next().kind != Event::Kind::elected && seconds < 100; ++seconds) {
+            world.env.advance(1ms);
+            EXPECT_EQ(world.holding("e"), 0);
+            world.env.advance(1s);
+        }
+        return seconds;
+    };
+    candidacy->stand();
+    world.env.run();
+    ASSERT_EQ(candidacy->next().kind, Event::Kind::elected);
+    for (const int pause : {1, 2, 4, 8, 16, 16}) EXPECT_EQ(fail_after(1s), pause);
+    EXPECT_EQ(fail_after(2min), 1);
+    candidacy->withdraw();
+    EXPECT_FALSE(candidacy->recover());
+}
+
+TEST(Work, a_candidate_that_is_refused_stands_again_unless_it_has_on_end) {
+    WorkWorld world;
+    world.set_all(ScriptedNode::Mode::fail);
+    for (auto* node : world.nodes) node->cause = {CauseClass::rejected, "WRONGPASS"};
+    const Election unwatched(*world.locks, "a", {});
+    const Election watched(*world.locks, "b", {.on_end = [](const Error&) {}});
+    world.env.advance(1min);
+    world.set_all(ScriptedNode::Mode::normal);
+    world.env.advance(20s);
+    EXPECT_TRUE(unwatched.leads());
+    EXPECT_FALSE(watched.leads());
+}
+
+}  // namespace
+}  // namespace quorumlock::testing
