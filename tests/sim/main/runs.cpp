@@ -7,6 +7,7 @@
 #include "tests/sim/main/story.h"
 #include "tests/sim/plan/schedule_plan.h"
 #include "tests/sim/simulation/crowd.h"
+#include "tests/sim/simulation/deployments.h"
 #include "tests/sim/simulation/drill.h"
 #include "tests/sim/simulation/drill_returns.h"
 #include "tests/sim/simulation/relay.h"
@@ -56,6 +57,7 @@ void Runs::run(std::uint64_t seed) {
     if (SchedulePlan::belongs_to(seed) && !passes(run_schedule, seed, twice_)) ++violations_;
     if (has_return_drill(seed) && !passes(run_return_drill, seed, twice_)) ++violations_;
     if (has_shifts(seed) && !passes(run_shifts, seed, twice_)) ++violations_;
+    if (has_deployments(seed) && !passes(run_deployments, seed, twice_)) ++violations_;
     if (has_relay(seed) && !passes(run_relay, seed, twice_)) ++violations_;
     // One hash for all traces, in order. If two programs print the same hash, they did the same.
     hash_ = (hash_ ^ outcome.hash) * 0x100000001b3U;
@@ -102,6 +104,10 @@ int replay(std::uint64_t seed) {
     if (has_shifts(seed) && !outcome.violation) {
         std::printf("--- the shifts\n");
         outcome.violation = print_lines(run_shifts(seed, true)).violation;
+    }
+    if (has_deployments(seed) && !outcome.violation) {
+        std::printf("--- the deployments\n");
+        outcome.violation = print_lines(run_deployments(seed, true)).violation;
     }
     if (has_relay(seed) && !outcome.violation) {
         std::printf("--- the relay\n");
