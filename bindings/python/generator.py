@@ -16,7 +16,7 @@ _PLAIN = {
 #: The package frees these when they are deleted.
 _OWNED = {"ql_service", "ql_ticket", "ql_lock", "ql_election", "ql_table"}
 _BORROWS = {"ql_next"}
-_BLOCKS = {"ql_open", "ql_wait", "ql_close_all"}
+_BLOCKS = {"ql_open", "ql_wait"}
 #: Python explains these options of an acquire as C does.
 _ACQUIRE_OPTIONS = ("ttl", "permits")
 

@@ -267,6 +267,59 @@ def test_a_job_may_return_a_future_of_its_own_pool(locks, name, caplog, in_async
     assert ("AssertionError" in caplog.text) == (outcome == "failed")
 
 
+@pytest.mark.parametrize("in_asyncio", [False, True])
+def test_a_job_on_a_pool_thread_waits_for_a_busy_other_pool(locks, name, in_asyncio):
+    def once():
+        given = (name, 60, lambda: workers.submit(lambda: 1 / 0))
+        return asyncio.run(locks.aonce(*given)) if in_asyncio else locks.once(*given)
+
+    with ThreadPoolExecutor(1) as workers, ThreadPoolExecutor(1) as callers:
+        workers.submit(time.sleep, 3)
+        call = callers.submit(once)
+        callers.submit(int)
+        with pytest.raises(ZeroDivisionError):
+            call.result(30)
+
+
+@pytest.mark.parametrize("limit", ["task", "same task"])
+@pytest.mark.parametrize("way", ["to_thread", "executor", "anyio"])
+def test_a_mutex_that_comes_after_its_timeout_is_released(locks, name, way, limit):
+    async def request():
+        mutex = locks.lock(name)
+        if way == "to_thread":
+            await asyncio.to_thread(mutex.acquire)
+        elif way == "executor":
+            await asyncio.get_running_loop().run_in_executor(None, lambda: mutex.acquire())
+        else:
+            await anyio.to_thread.run_sync(mutex.acquire, abandon_on_cancel=True)
+
+    async def main():
+        async with locks.acquire(name):
+            if limit == "task":
+                with pytest.raises(asyncio.TimeoutError):
+                    await asyncio.wait_for(request(), 1)
+            else:
+                with anyio.move_on_after(1):
+                    await request()
+        async with locks.acquire(name, wait=20):
+            pass
+
+    asyncio.run(main())
+
+
+def test_a_mutex_that_a_task_has_received_from_a_thread_stays_held(locks, name):
+    async def start_up():
+        mutex = locks.lock(name)
+        assert await asyncio.to_thread(mutex.acquire)
+
+    async def main():
+        await asyncio.create_task(start_up())
+        await asyncio.sleep(2)
+        assert locks.lock(name).locked()
+
+    asyncio.run(main())
+
+
 def test_a_cancelled_future_fails_the_run(locks, name):
     (future := Future()).cancel()
     with pytest.raises(CancelledError):

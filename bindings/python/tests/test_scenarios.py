@@ -5,6 +5,7 @@ import json
 import pathlib
 import queue
 import re
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -17,7 +18,7 @@ LISTS = json.loads(FILE.read_text())
 SCENARIOS = [
     pytest.param(each, marks=pytest.mark.skipif(bool(lacking), reason=f"Python lacks: {', '.join(lacking)}"))
     for each in LISTS["scenarios"] + LISTS["extended"]
-    for lacking in [set(each.get("needs", ())) - {"mutex"}]
+    for lacking in [set(each.get("needs", ())) - {"mutex", "failing_leader"}]
 ]
 TIMES = {"ttl", "wait", "renew_every", "max_hold"}
 
@@ -37,6 +38,7 @@ class Player:
         self.servers, self.in_asyncio = servers, in_asyncio
         self.service = connect(servers.uris, options)
         self.locks, self.elections, self.events, self.terms, self.owners = {}, {}, {}, {}, {}
+        self.running, self.calls = {}, []
 
     async def call(self, target, method, *arguments, **keywords):
         if self.in_asyncio:
@@ -46,7 +48,7 @@ class Player:
     async def play(self, step):
         given = {key: value for key, value in step.items() if not re.match("do$|expect|argument", key)}
         try:
-            outcome = await getattr(self, {"break": "break_lock"}.get(step["do"], step["do"]))(**given)
+            outcome = await getattr(self, {"break": "break_lock", "terms": "count_terms"}.get(step["do"], step["do"]))(**given)
         except quorumlock.LockError as error:
             outcome = error.code
             assert step.get("argument", "") in str(error)
@@ -227,11 +229,58 @@ class Player:
         self.locks[rest["as"]] = await start if self.in_asyncio else start.get()
         return "ok"
 
-    async def elect(self, name, ttl=10000, **rest):
+    async def elect(self, name, ttl=10000, fails=0, **rest):
         events = self.events[rest["as"]] = queue.SimpleQueue()
+
+        def on_elected(term):
+            self.calls.append(term)
+            if len(self.calls) <= fails:
+                raise ArithmeticError
+            events.put(term)
+
         self.elections[rest["as"]] = self.service.elect(
-            name, ttl / 1000, on_elected=events.put, on_lost=lambda: events.put("lost")
+            name, ttl / 1000, on_elected=on_elected, on_lost=lambda: events.put("lost")
         )
+        return "ok"
+
+    async def count_terms(self, election, within):
+        while await self.event(election, within) == "lost":
+            pass
+        return len(self.calls)
+
+    async def work(self, kind, name, ttl, **rest):
+        service, ttl, begun, may_end = self.service, ttl / 1000, threading.Event(), threading.Event()
+
+        def body(*_):
+            begun.set()
+            may_end.wait(60)
+
+        async def in_task():
+            if kind == "job":
+                return await service.aonce(name, 60, lambda: asyncio.to_thread(body), ttl=ttl)
+            async with service.lock(name, ttl) if kind == "mutex" else service.acquire(name, ttl):
+                return await asyncio.to_thread(body)
+
+        def on_thread():
+            if kind == "job":
+                return service.once(name, 60, body, ttl=ttl)
+            with service.lock(name, ttl) if kind == "mutex" else service.acquire(name, ttl):
+                return body()
+
+        call = None
+        if kind == "term":
+            self.elections[rest["as"]] = service.elect(name, ttl, on_term=body)
+        else:
+            call = asyncio.ensure_future(in_task() if self.in_asyncio else asyncio.to_thread(on_thread))
+        self.running[rest["as"]] = may_end, call
+        assert await asyncio.to_thread(begun.wait, 30)
+        return "ok"
+
+    async def finish(self, work):
+        may_end, call = self.running[work]
+        may_end.set()
+        if call is not None:
+            await call
         return "ok"
 
     async def event(self, election, within):

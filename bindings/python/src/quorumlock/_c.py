@@ -28,6 +28,12 @@ def _function(name: str, result: Any, *arguments: Any, library: Any = _quick) ->
 
 
 never_delete = _function("Py_IncRef", None, ctypes.py_object, library=ctypes.pythonapi)
+_at_end = _function("Py_AtExit", c_int, c_void_p, library=ctypes.pythonapi)
+
+
+def close_all_at_end() -> bool:
+    """Releases all locks when no Python code runs any more. Returns False if it cannot."""
+    return bool(_at_end(_blocking["ql_close_all"]) == 0)
 
 
 class Unique:
@@ -152,7 +158,9 @@ code_name = _function("ql_code_name", c_char_p, c_int)
 version = _function("ql_version", c_char_p)
 open = _function("ql_open", Service, c_char_p, POINTER(ServiceOptions), POINTER(Error), library=_blocking)
 close = _function("ql_close", Ticket, c_void_p)
-close_all = _function("ql_close_all", None, library=_blocking)
+close_for_host = _function("ql_close_for_host", Ticket, c_void_p)
+close_now = _function("ql_close_now", Ticket, c_void_p)
+await_closed = _function("ql_await_closed", Ticket, c_void_p)
 inherited = _function("ql_inherited", c_int, c_void_p)
 time = _function("ql_time", c_int64, c_double)
 check_text = _function("ql_check_text", c_int, c_char_p, c_char_p, c_size_t, POINTER(Error))
@@ -186,6 +194,7 @@ await_election = _function("ql_await_election", Ticket, c_void_p)
 next_election_event = _function("ql_next_election_event", c_int, c_void_p, POINTER(c_uint64))
 leads = _function("ql_leads", c_int, c_void_p)
 term = _function("ql_term", c_uint64, c_void_p)
+stand_again = _function("ql_stand_again", c_int, c_void_p)
 resign = _function("ql_resign", Ticket, c_void_p)
 table_new = _function("ql_table_new", Table, c_void_p)
 table_enter = _function("ql_table_enter", Ticket, c_void_p, c_char_p, c_size_t, c_uint64, POINTER(AcquireOptions))
@@ -220,6 +229,7 @@ votes = _function("ql_votes", c_int, c_void_p)
 extend = _function("ql_extend", Ticket, c_void_p, c_int64)
 downgrade = _function("ql_downgrade", Ticket, c_void_p)
 release = _function("ql_release", Ticket, c_void_p)
+begin_block = _function("ql_begin_block", c_int, c_void_p)
 end_block = _function("ql_end_block", Ticket, c_void_p)
 release_after = _function("ql_release_after", Ticket, c_void_p, c_int64)
 lost = _function("ql_lost", Ticket, c_void_p)

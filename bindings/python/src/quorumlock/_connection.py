@@ -11,10 +11,10 @@ import weakref
 from asyncio import AbstractEventLoop, Future
 from multiprocessing import parent_process
 from multiprocessing.util import Finalize
+from typing import Callable
 
 from . import _c, _exit, _green
 from ._errors import check, make_error
-from ._holds import Holds
 from ._log import EventLog
 from ._passwords import Passwords, Provider
 
@@ -26,10 +26,17 @@ if "uwsgi" not in sys.modules:
 
 
 @atexit.register
-def _release_all() -> None:
+def _close_all() -> None:
+    """Daemon threads and other exit functions may still work under a lock, so the locks are
+    released when the interpreter has stopped. uWSGI may exit without that step."""
+    _close_each(_c.close_for_host if "uwsgi" not in sys.modules and _c.close_all_at_end() else _c.close_now)
+
+
+def _close_each(close: Callable[[_c.Service], _c.Ticket]) -> None:
     _exit.exiting = True
-    _c.close_all()
-    for connection in list(_connections):
+    for connection, closed in [(each, close(each.service)) for each in list(_connections)]:
+        if closed:
+            _c.wait(closed, -1)
         connection.log.drain()
 
 
@@ -45,7 +52,7 @@ def _release_all_in_child() -> None:
     def release() -> None:
         for thread in others:
             thread.join()
-        _release_all()
+        _close_each(_c.close_now)
 
     releasing = threading.Thread(target=release, daemon=False)
     releasing.start()
@@ -70,6 +77,7 @@ class Connection:
         self.service: _c.Service = _c.open(nodes, options, error)
         if not self.service:
             raise make_error(error.code, error.message)
+        _c.await_closed(self.service)  # The log and the passwords then outlast close(), as work does.
         # While a ticket is looked up, it must not be freed. The garbage collector may run anywhere,
         # and make a thread that has the mutex call forget().
         self.mutex = threading.RLock()
@@ -78,7 +86,6 @@ class Connection:
         self.loops: weakref.WeakValueDictionary[int, Loop] = weakref.WeakValueDictionary()
         self.log = EventLog(self.service)
         self._passwords = None if provider is None else Passwords(self.service, provider)
-        self.holds = Holds()
         self.successors: list[Connection] = []  # In a forked child, the first one replaces this.
         _connections.add(self)
         if parent_process():

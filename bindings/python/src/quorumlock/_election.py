@@ -67,17 +67,19 @@ class Election(_c.Unique):
 
     def wait_elected(self, timeout: Time | None = None) -> bool:
         """Blocks until this process leads, and returns True. Returns False after `timeout` or
-        resign(). Raises the error that ended the election, such as a wrong password."""
+        resign(). If the servers have refused this process, or one of its functions has failed since
+        it was last elected, this ends the election and raises that error."""
         seconds = None if timeout is None else min(max(0, ms("timeout", timeout)) / 1000, 1e9)
         if self._takes_part():
             with self._changed:
-                self._changed.wait_for(lambda: self._ended or self.leads(), seconds)
+                self._changed.wait_for(lambda: self._ended or self._error or self.leads(), seconds)
         elif not self._ended:
             if seconds is None:
                 raise Closed(_fork_message(self.name))
             time.sleep(seconds)
-        if self._error is not None:
-            raise self._error
+        if (error := self._error) is not None:
+            self.resign()
+            raise error
         return self.leads()
 
     def resign(self) -> None:
@@ -122,25 +124,38 @@ class Election(_c.Unique):
             self._changed.notify_all()
 
     def _run(self) -> None:
-        term = _c.c_uint64()
         try:
-            while not self._ended:
-                self._connection.get(_c.await_election(self._election))
-                self._call(_c.next_election_event(self._election, term), term.value)
-        except Exception as error:
-            if not self._ended:
-                self._error = error
-                if not isinstance(error, Closed):
-                    logger.exception("quorumlock: this process left the election %r", self.name)
+            while not self._ended and self._follow():
+                pass
         finally:  # Also after sys.exit() in a function, which ends only this thread.
             self.resign()
+
+    def _follow(self) -> bool:
+        """Handles one event. Returns False if the election has ended."""
+        try:
+            self._connection.get(_c.await_election(self._election))
+            event = _c.next_election_event(self._election, term := _c.c_uint64())
+            self._call(event, term.value)
+        except Exception as error:
+            if self._ended:
+                return False
+            again = bool(_c.stand_again(self._election))
+            if again or not isinstance(error, Closed):
+                outcome = "failed in" if again else "left"
+                logger.exception("quorumlock: this process %s the election %r", outcome, self.name)
+            self._error = error
+            self._notify()
+            return again
+        return True
 
     def _call(self, event: int, term: int) -> None:
         stop = self._stop = threading.Event()
         with self._calls:
-            self._notify()
             if self._ended:
                 return
+            if event == _c.ELECTED:
+                self._error = None
+            self._notify()
             if event == _c.TERM_LOST and self._on_lost is not None:
                 check_has_run(self._on_lost(), _ASYNC_ADVICE)
             elif event == _c.ELECTED and not (self._on_elected is None and self._on_term is None):

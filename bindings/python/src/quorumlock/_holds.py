@@ -9,13 +9,12 @@ import weakref
 from typing import TYPE_CHECKING, Any
 
 from . import _c
+from ._connection import Connection
+from ._lock import CancelOnLoss, Lock
 from ._log import is_uwsgi_master, warn
-from ._owner import Owner
+from ._owner import Owner, Receiver
 
 if TYPE_CHECKING:
-    from ._lock import CancelOnLoss, Lock
-    from ._mutex import Mutex
-
     Block = weakref.ref[Any]
 
 _SWEEP_SECONDS = 0.5
@@ -28,11 +27,12 @@ class Hold(Owner):
     table releases the lock, also if a signal handler has raised between two of our calls.
     """
 
-    def __init__(self, lock: Lock, table: _c.Table, mutex: Mutex, block: Block | None) -> None:
+    def __init__(self, lock: Lock, table: _c.Table, mutex: object, block: Block | None) -> None:
         super().__init__()
         name = lock.name.encode()
         self.lock, self.table, self.key = lock, table, (name, len(name), 0, 0)
         self.watch: CancelOnLoss | None = None
+        self.receiver: Receiver | None = None
         self.mutex = weakref.ref(mutex)
         self.block = block  # Lives as long as its `with` statement runs.
         self.ttl = lock.remaining
@@ -99,7 +99,8 @@ class Holds:
         """The program reaches a hold through its Mutex. The thread or task that acquired it also
         reaches it through a new Mutex of that name, even in another context."""
         for hold in self.of(name):
-            ended, has_mutex = hold.runner_has_ended(), hold.mutex() is not None
+            ended = hold.runner_has_ended() or (hold.receiver is not None and hold.receiver.has_left)
+            has_mutex = hold.mutex() is not None
             if ended and not has_mutex and _c.table_count(hold.table, *hold.key) > 1:
                 self.end(hold)
             elif ended and not has_mutex:
@@ -110,6 +111,13 @@ class Holds:
                 before, hold.ownerless = hold.ownerless, hold.ownerless + _SWEEP_SECONDS
                 if before <= hold.ttl < hold.ownerless:
                     _report(hold, "the lock stays held until release()")
+
+
+_by_connection: weakref.WeakKeyDictionary[Connection, Holds] = weakref.WeakKeyDictionary()
+
+
+def holds_of(connection: Connection) -> Holds:
+    return _by_connection.get(connection) or _by_connection.setdefault(connection, Holds())
 
 
 def _report(hold: Hold, consequence: str) -> None:

@@ -14,7 +14,7 @@ from typing import Any, Callable, NoReturn, SupportsIndex, TypeVar, Union, cast
 
 from . import _c
 from ._connection import Connection
-from ._errors import InvalidArgument, LockLost, NotHeld, check, error_of, make_error
+from ._errors import Closed, InvalidArgument, LockLost, NotHeld, check, error_of, make_error
 from ._exit import running_loop
 from ._mistakes import (
     dropped_message,
@@ -92,7 +92,8 @@ def _checked(function: Callable[..., Any], *arguments: object) -> Any:
 class Lock(_c.Unique):
     """A lock that you hold.
 
-    The end of a `with` or `async with` block releases it, and so does deleting the object.
+    The end of a `with` or `async with` block releases it, and so does deleting the object. Closing
+    the service releases it only outside such a block.
 
     If the lock is lost, `async with` cancels its body, and raises LockLost. A `with` block runs on,
     and raises LockLost at its end. An error of the body itself passes on instead.
@@ -248,6 +249,8 @@ class Lock(_c.Unique):
             raise NotHeld(f"the lock {self.name!r} is not held any more: acquire it again")
         if self._entered:
             raise RuntimeError(f"the lock {self.name!r} is in a `with` block already")
+        if _c.begin_block(self._lock) != _c.OK:
+            raise Closed("the service is closed")
         self._entered = True
         self.__class__ = Lock  # pyright: ignore[reportAttributeAccessIssue]
         return self

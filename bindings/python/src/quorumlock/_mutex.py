@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Callable, NoReturn, TypeVar, cast
 from . import _c
 from ._connection import Connection
 from ._errors import Contended, InvalidArgument, NotHeld, TimedOut
-from ._holds import Hold
+from ._holds import Hold, holds_of
 from ._lock import Acquire, CancelOnLoss, Lock, Time, aend_block, end_block, text, typed
 from ._log import warn
 from ._mistakes import (
@@ -28,6 +28,7 @@ from ._mistakes import (
     warn_if_discarded,
     warn_if_registered,
 )
+from ._owner import Receiver, current_task
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -90,6 +91,7 @@ class Mutex(_c.Unique):
         self.name = name
         self._reentrant, self._start, self._connect = reentrant, start, connect
         self._used = False
+        self._maker = current_task()
         self._reminder: _Reminder | None = None
 
     def acquire(self, blocking: bool = True, timeout: Time = -1) -> bool:
@@ -163,12 +165,12 @@ class Mutex(_c.Unique):
                 timer.cancel()
         hold = Hold(lock, table, self, None)
         hold.watch = CancelOnLoss(lock)
-        lock._connection.holds.add(hold)
+        holds_of(lock._connection).add(hold)
         return lock
 
     async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         connection, hold = self._connect(), self._to_release(any_owner=True)
-        if (verdict := connection.holds.end(hold)) is not None:
+        if (verdict := holds_of(connection).end(hold)) is not None:
             await aend_block(connection, verdict, error, hold.watch)
 
     def _first(self, wait: Time | None) -> tuple[Acquire, _c.Table]:
@@ -184,11 +186,15 @@ class Mutex(_c.Unique):
             return self._enter_again(outer, block)
         (start, table), hold = self._first(wait), None
         try:
+            receiver = None if block is not None else Receiver.of(self._maker)
             lock = start._get(self._deadlock_warning() if wait is None else None).__enter__()
-            lock._connection.holds.add(hold := Hold(lock, table, self, block))
+            holds_of(lock._connection).add(hold := Hold(lock, table, self, block))
+            if receiver is not None:
+                hold.receiver = receiver
+                receiver.on_granted()
         except BaseException:  # It may be that of a signal handler.
             if hold is not None:
-                hold.lock._connection.holds.forget(hold)
+                holds_of(hold.lock._connection).forget(hold)
             table.free()
             raise
         return lock
@@ -197,16 +203,16 @@ class Mutex(_c.Unique):
         start = self._start(0)
         start._table = outer.table
         start._get()
-        outer.lock._connection.holds.add(Hold(outer.lock, outer.table, self, block))
+        holds_of(outer.lock._connection).add(Hold(outer.lock, outer.table, self, block))
         return outer.lock
 
     def _end(self, hold: Hold, error: BaseException | None) -> None:
         connection = self._connect()
-        if (verdict := connection.holds.end(hold)) is not None:
+        if (verdict := holds_of(connection).end(hold)) is not None:
             end_block(connection, verdict, error)
 
     def _find(self, condition: Callable[[Hold], bool]) -> Hold | None:
-        for hold in self._connect().holds.of(self.name):
+        for hold in holds_of(self._connect()).of(self.name):
             if condition(hold):
                 return hold
         return None

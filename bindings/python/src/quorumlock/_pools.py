@@ -2,12 +2,33 @@
 
 from __future__ import annotations
 
+import gc
 import threading
 import traceback
 from concurrent.futures import Future, ThreadPoolExecutor
+from queue import SimpleQueue
 from typing import Any, Callable
 
 _STALL_SECONDS = 1
+_QUEUE_DEPTH = 4  # A queue may have a list, which has items, whose attributes may be in a dict.
+
+
+def _queued_here() -> list[object]:
+    """The futures that are queued in the calling thread's pool. A future does not say which pool
+    it belongs to, so this asks the garbage collector. If it finds none, once() waits."""
+    found: list[object] = []
+    for frame, _ in traceback.walk_stack(None):
+        if frame.f_globals.get("__name__") != ThreadPoolExecutor.__module__:
+            continue
+        level: list[object] = [each for each in frame.f_locals.values() if isinstance(each, SimpleQueue)]
+        for _ in range(_QUEUE_DEPTH):
+            level = gc.get_referents(*filter(_is_part_of_queue, level))
+            found += [each for each in level if isinstance(each, Future)]
+    return found
+
+
+def _is_part_of_queue(part: object) -> bool:
+    return isinstance(part, (SimpleQueue, list, dict)) or type(part).__module__ == ThreadPoolExecutor.__module__
 
 
 class Work:
@@ -34,11 +55,9 @@ class Work:
             each.result()
 
     def may_need_this_thread(self) -> bool:
-        """True on the thread of any pool, because a future does not say which is its own."""
-        return not self.done() and any(
-            frame.f_globals.get("__name__") == ThreadPoolExecutor.__module__
-            for frame, _ in traceback.walk_stack(None)
-        )
+        """True if one of them waits in the queue of the pool whose thread this is."""
+        waiting = {id(each) for each in self.futures if not each.done()}
+        return bool(waiting) and any(id(each) in waiting for each in _queued_here())
 
     def stalls(self) -> bool:
         """Waits until all are done, or until none has run for a second: then it returns True."""

@@ -345,7 +345,8 @@ class LockService(_c.Unique):
 
         ttl: [10 s] A leader that dies is replaced after this time.
         on_elected: Gets the term when this process begins to lead. The functions run on a thread
-            of the election, one at a time. If one raises an exception, this process resigns.
+            of the election, one at a time. If one raises an exception, the term ends. Then
+            wait_elected() raises it, or else this process stands again after a growing pause.
         on_lost: This process no longer leads, and takes part again.
         on_term: Like on_elected, for a leader's loop. It also gets an event, which is set as soon
             as the term ends, also by resign().
@@ -391,8 +392,8 @@ class LockService(_c.Unique):
 
         If it raises an exception, the run does not count, and the exception passes on. What it
         returns does not matter: False is a success too. Only futures of an executor are waited for,
-        as a part of the run. If they wait for the calling thread of their own pool, once() returns,
-        and the run continues. LockLost: another machine may have run the job at the same time.
+        as a part of the run. If they are queued behind the calling thread in its own pool, once()
+        returns, and the run continues. LockLost: another machine may have run the job at the same time.
 
         wait: How long to wait while another machine runs the job, to take over if that run fails.
         max_hold: Stop extending the lock after this time, in case the job hangs.
@@ -486,8 +487,10 @@ class LockService(_c.Unique):
                 return buffer.value.decode(errors="replace")
 
     def close(self) -> None:
-        """Releases all locks, and ends what still waits with Closed. Happens by itself when the
-        process ends. An error says on which servers locks may remain until they expire."""
+        """Ends what still waits with Closed, and releases each Lock that is not in a `with` block.
+        A block, a mutex, a job or a leader's function keeps its lock until it has ended, and
+        close() does not wait for that. When the process exits, all locks are released. An error
+        says on which servers locks may remain until they expire."""
         self._ask(_c.close)
 
     async def aclose(self) -> None:
