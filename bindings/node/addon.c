@@ -23,7 +23,7 @@
 #define CALLS(X) \
     X(ACQUIRE, acquire) X(ACQUIRE_ALL, acquireAll) X(ADOPT, adopt) X(ONCE, once) X(END_JOB, endJob) \
     X(JOB_HISTORY, jobHistory) X(INSPECT, inspect) X(OBSERVE_LEADER, observeLeader) X(NODES, nodes) \
-    X(CLOSE, close) X(EXTEND_TOKEN, extendToken) X(RELEASE_TOKEN, releaseToken) \
+    X(CLOSE, close) X(AWAIT_CLOSED, awaitClosed) X(EXTEND_TOKEN, extendToken) X(RELEASE_TOKEN, releaseToken) \
     X(BREAK_LOCK, breakLock) X(SET_PASSWORD, setPassword) X(PASSWORD_REQUEST, passwordRequest) \
     X(EXTEND, extend) X(DOWNGRADE, downgrade) X(RELEASE, release) X(RELEASE_AFTER, releaseAfter) \
     X(END_BLOCK, endBlock) X(LOST, lost) X(AWAIT_ELECTION, awaitElection) X(RESIGN, resign)
@@ -31,7 +31,7 @@
 #define PROPERTIES(X) \
     X(HELD, held) X(REMAINING, remaining) X(FENCE, fence) X(SLOT, slot) X(VOTES, votes) \
     X(TOKEN, token) X(RESOURCE, resource) X(DETACH, detach) X(HAND_OVER, handOver) X(LEADS, leads) \
-    X(ELECTION_EVENT, electionEvent)
+    X(ELECTION_EVENT, electionEvent) X(STAND_AGAIN, standAgain) X(BEGIN_BLOCK, beginBlock)
 // clang-format on
 
 #define ENUMERATOR(constant, name) constant,
@@ -67,7 +67,8 @@ typedef struct {
 // ---- slots ----
 
 static void count(Service *service, Call call, int change) {
-    if (call == LOST || call == AWAIT_ELECTION || call == PASSWORD_REQUEST) return;
+    if (call == LOST || call == AWAIT_ELECTION || call == PASSWORD_REQUEST || call == AWAIT_CLOSED)
+        return;
     service->awaited += change;
     if (service->awaited == 0) napi_unref_threadsafe_function(service->env, service->ready);
     if (service->awaited == 1 && change == 1) {
@@ -103,6 +104,7 @@ static void leave(Service *service) {
     if (--service->owners == 0) free(service);
 }
 
+// No JavaScript works under a lock of the service any more.
 static void end(Service *service) {
     if (service->locks == NULL) return;
     ql_wake_with(service->locks, NULL, NULL);
@@ -110,6 +112,7 @@ static void end(Service *service) {
     for (int i = 0; i < service->size; i++) ql_ticket_free(service->slots[i].ticket);
     free(service->slots);
     ql_ticket_free(service->events);
+    ql_ticket_free(ql_close_now(service->locks));
     ql_service_free(service->locks);
     service->locks = NULL;
     if (service->ready != NULL) napi_release_threadsafe_function(service->ready, napi_tsfn_release);
@@ -372,7 +375,7 @@ static size_t collect(napi_env env, Service *service, napi_value results[128]) {
         const Call call = service->slots[slot].call;
         results[length++] = result_of(service, call, ticket);
         count(service, call, -1);
-        if (call == CLOSE) service->closed = 1;
+        if (call == AWAIT_CLOSED) service->closed = 1;
         // The ticket of a job that must run is needed for END_JOB.
         if (call != ONCE || !ql_must_run(ticket)) free_slot(service, slot);
     }
@@ -670,6 +673,8 @@ static ql_ticket *ask_service(Call call, Service *service, Arguments *in) {
             return ql_nodes(locks);
         case CLOSE:
             return ql_close(locks);
+        case AWAIT_CLOSED:
+            return ql_await_closed(locks);
         case EXTEND_TOKEN:
             return ql_extend_token(locks, name, text(in, at[2]), duration(in, at[3]));
         case RELEASE_TOKEN:
@@ -743,6 +748,10 @@ static napi_value about(napi_env env, napi_callback_info info) {
     ql_error error;
     if (property == HELD) napi_get_boolean(env, ql_held(its), &result);
     if (property == LEADS) napi_get_boolean(env, ql_leads(its), &result);
+    if (property == STAND_AGAIN) napi_get_boolean(env, ql_stand_again(its), &result);
+    if (property == BEGIN_BLOCK && ql_begin_block(its) != QL_OK) {
+        return failure(env, QL_CLOSED, "the service is closed");
+    }
     if (property == REMAINING) napi_create_int64(env, ql_remaining(its), &result);
     if (property == FENCE) napi_create_int64(env, (int64_t)ql_fence_at(its, index), &result);
     if (property == SLOT) napi_create_int32(env, ql_slot_at(its, index), &result);

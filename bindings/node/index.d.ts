@@ -184,7 +184,11 @@ export interface Locks extends AsyncDisposable, Emitter<Record<LockEvent['kind']
   metrics(): string
   /** The EventEmitter's once(). */
   once(kind: LockEvent['kind'], listener: (event: LockEvent) => void): this
-  /** Releases all locks, and ends all open operations with the error `closed`. */
+  /**
+   * Ends all open operations with the error `closed`, and releases the locks of acquire(). The function
+   * of using() or once(), and a listener of `elected`, keep their lock until they have finished.
+   * This does not wait for them.
+   */
   close(): Promise<void>
 }
 

@@ -299,6 +299,8 @@ function watched(promise, name) {
 // Node.js 18.0 doesn't have it.
 const asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')
 
+const beginBlock = Symbol('beginBlock')
+
 function namesOf(handle) {
   const names = []
   for (let name; (name = native.resource(handle, names.length)) !== undefined;) names.push(name)
@@ -365,6 +367,8 @@ class Lock {
   handOver() { return value(native.handOver(this.#handle), this.name) }
   detach() { value(native.detach(this.#handle), this.name) }
 
+  [beginBlock]() { value(native.beginBlock(this.#handle)) }
+
   /** Releases the lock unless you did. Throws `lost` if it was lost before. */
   [asyncDispose]() { return this.#ask(native.endBlock) }
 }
@@ -381,7 +385,9 @@ class Election extends EventEmitter {
   #service
   #handle
   #resigned = false
-  #term = null // { number, end: an AbortController }
+  #term = null // { number, end: an AbortController, work: the results of its listeners }
+  #onResign
+  #keepAlive = setInterval(() => {}, 3600_000)
   #ended
   #asked = false
   #announce = null // Set while no listener knows of the current term.
@@ -403,12 +409,11 @@ class Election extends EventEmitter {
         }
       })
     })
-    const keepAlive = setInterval(() => {}, 3600_000)
     this.#ended = this.#follow().catch((error) => {
       if (this.#resigned || error?.code === 'closed') return
       process.nextTick(() => this.emit('error', error))
     }).finally(() => {
-      clearInterval(keepAlive)
+      clearInterval(this.#keepAlive)
       if (this.#asked || this.listenerCount('error') > 0) return
       warnOfElection(`Nothing has checked whether this process leads "${name}".`)
     })
@@ -442,31 +447,56 @@ class Election extends EventEmitter {
 
   /** Without a listener for `error`, the rejection stays unhandled. */
   async #fail(error) {
-    await this.resign()
+    if (!this.#standsAgain()) await this.resign()
     this.emit('error', error)
+  }
+
+  /** A process that survives an unhandled error must not be left without its candidate. */
+  #standsAgain() {
+    return !this.#resigned && this.listenerCount('error') === 0 && native.standAgain(this.#handle)
   }
 
   async #follow() {
     try {
       while (!this.#resigned) {
-        await ask(this.#service, this.name, native.awaitElection, this.#handle)
-        const { elected, lost } = this.#resigned ? {} : native.electionEvent(this.#handle)
-        if (elected !== undefined) this.#begin(elected)
-        if (lost === undefined) continue
-        this.#endTerm()
-        if (!this.#resigned) this.emit('lost')
+        try {
+          await this.#handleEvent()
+        } catch (error) {
+          if (!this.#standsAgain()) throw error
+          process.nextTick(() => this.emit('error', error))
+        }
       }
     } finally {
       await this.#leave()
     }
   }
 
+  async #handleEvent() {
+    await ask(this.#service, this.name, native.awaitElection, this.#handle)
+    const { elected, lost } = this.#resigned ? {} : native.electionEvent(this.#handle)
+    if (elected !== undefined) this.#begin(elected)
+    if (lost === undefined) return
+    const { work } = this.#term
+    this.#endTerm()
+    if (!this.#resigned) this.emit('lost')
+    if (this.#resigned || this.#service.closed === undefined) return
+    clearInterval(this.#keepAlive)
+    await new Promise((resolve) => {
+      this.#onResign = resolve
+      Promise.all(work).then(resolve)
+    })
+  }
+
   #begin(number) {
-    const { end } = this.#term = { number, end: new AbortController() }
+    const { end: { signal }, work } = this.#term = { number, end: new AbortController(), work: [] }
+    const failed = (error) => this[EventEmitter.captureRejectionSymbol](error, 'elected', number, signal)
     this.#announce = () => {
       if (!native.leads(this.#handle) || this.listenerCount('elected') === 0) return
       this.#announce = null
-      this.emit('elected', number, end.signal)
+      // emit() would hide the promises.
+      for (const listener of this.rawListeners('elected')) {
+        work.push(Promise.resolve(listener.call(this, number, signal)).catch(failed))
+      }
     }
     this.#announce()
   }
@@ -484,6 +514,7 @@ class Election extends EventEmitter {
 
   async resign() {
     this.#resigned = true
+    this.#onResign?.()
     await Promise.all([this.#leave(), this.#ended])
   }
 
@@ -584,6 +615,7 @@ class Locks extends EventEmitter {
     if (typeof options === 'function') [options, work] = [work ?? {}, options]
     checkRunsWhenCalled(work, 'using()')
     const lock = await this.#acquire(name, options, true)
+    lock[beginBlock]()
     let result
     try {
       result = await work(lock)
@@ -689,11 +721,11 @@ class Locks extends EventEmitter {
   }
 
   async close() {
-    const slot = native.close(this.#service.handle)
-    if (typeof slot !== 'number') return
-    const result = await done(this.#service, slot)
-    services.delete(this.#service)
-    value(result)
+    const service = this.#service
+    service.closed ??= Promise.resolve(done(service, native.awaitClosed(service.handle)))
+      .then(() => services.delete(service))
+    const slot = native.close(service.handle)
+    if (typeof slot === 'number') value(await done(service, slot))
   }
 
   async [asyncDispose]() {

@@ -191,6 +191,19 @@ async function play({ options = {}, steps }) {
     resign: (step) => named[step.election].election.resign(),
     leader: async (step) => (await service.observeLeader(step.name).next()).value.holder !== null,
     close: () => service.close(),
+    async work({ kind, name, ttl, as }) {
+      const its = named[as] = {}
+      await new Promise((begun, failed) => {
+        const body = () => new Promise((resolve) => begun(its.finish = resolve))
+        if (kind === 'term') return service.elect(name, { ttl }).on('elected', body)
+        its.result = kind === 'job' ? service.once(name, 60_000, body, { ttl, passLock: false }) : service.using(name, { ttl }, body)
+        its.result.catch(failed)
+      })
+    },
+    async finish({ work }) {
+      named[work].finish()
+      await named[work].result
+    },
   }
   const outcome = async (step) => {
     try {
@@ -214,6 +227,7 @@ async function play({ options = {}, steps }) {
 
 const { scenarios, extended } = JSON.parse(readFileSync('scenarios.json'))
 for (const scenario of [...scenarios, ...extended]) {
+  // A failure that nobody listens for is an uncaught exception here, so a program of its own plays `failing_leader`.
   test(scenario.name, { skip: scenario.needs && `Node.js lacks: ${scenario.needs}` }, () => play(scenario))
 }
 
@@ -240,7 +254,8 @@ test('using() throws `lost` if the lock was lost, but an error of the function f
   await gone('lose')
   await assert.rejects(patient.using('lose', { ttl: 300, wait: 20_000, renew: false }, () => sleep(400)), code('lost'))
   const own = connect()
-  await assert.rejects(own.using('lose', () => own.close()), code('closed'))
+  assert(await own.using('lose', (lock) => own.close().then(() => lock.held)))
+  await gone('lose')
 })
 
 test('using() renews and releases a lock that was downgraded', async () => {
@@ -679,6 +694,17 @@ test('a leader whose listener fails resigns, also if the listener comes late', a
     assert.equal(election.leads, false)
     await gone('fails')
   }
+})
+
+test('a process that survives the failure of its leader stands again', async () => {
+  const { stdout } = await run(`
+    process.on('uncaughtException', (error) => console.log(error.message))
+    let terms = 0
+    const election = connect().elect('again').on('elected', () => {
+      if (++terms === 1) throw new Error('at once')
+      return terms === 2 ? Promise.reject(new Error('later')) : election.resign()
+    })`)
+  assert.equal(stdout, 'at once\nlater\n')
 })
 
 test('a follower sees who leads', async () => {
