@@ -48,6 +48,7 @@ nav:
       - guides/leader.md
       - guides/database-row.md
       - guides/long-jobs.md
+      - guides/shutdown.md
       - guides/waiting.md
       - guides/read-write.md
       - guides/semaphores.md

@@ -1,5 +1,6 @@
 /* The C interface, task by task. docs/guides/c.md explains each part. */
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -43,6 +44,16 @@ static ql_code lead(ql_service *locks) {
     return code;
 }
 
+static volatile sig_atomic_t stopping;
+static void stop(int number) { stopping = number; }
+
+static ql_code ship_all(ql_service *locks, int orders) {
+    signal(SIGTERM, stop);
+    ql_code code = QL_OK;
+    while (orders-- > 0 && code == QL_OK && !stopping) code = ship(locks);
+    return code;
+}
+
 int main(void) {
     ql_error error;
     ql_service *locks = ql_open(NULL, NULL, &error);
@@ -52,7 +63,7 @@ int main(void) {
     }
     atexit(ql_close_all);
 
-    const int failed = ship(locks) != QL_OK || lead(locks) != QL_OK;
+    const int failed = ship_all(locks, 1) != QL_OK || lead(locks) != QL_OK;
     ql_service_free(locks);
     return failed;
 }

@@ -22,6 +22,7 @@ class CPlayer final : public ScenarioPlayer {
         add_election_steps();
         add_job_steps();
         add_table_steps();
+        add_work_steps();
     }
     ~CPlayer() override {
         for (const auto& [name, election] : elections_) ql_election_free(election);
@@ -236,9 +237,18 @@ class CPlayer final : public ScenarioPlayer {
             const std::string name = step["name"];
             elections_[step["as"]] =
                 ql_elect(service_, name.data(), name.size(), time(step, "ttl"));
+            failures_ = step.value("fails", 0);
             return "ok";
         };
         steps["event"] = [this](const Json& step) { return event(step); };
+        steps["terms"] = [this](const Json& step) -> Json {
+            int terms = 0;
+            while (event(step) == "elected" && ++terms <= failures_) {
+                EXPECT_EQ(ql_stand_again(elections_.at(step["election"])), 1);
+                EXPECT_EQ(event(step), "lost");
+            }
+            return terms;
+        };
         steps["resign"] = [this](const Json& step) {
             return outcome(ql_resign(elections_.at(step["election"])));
         };
@@ -291,6 +301,50 @@ class CPlayer final : public ScenarioPlayer {
         };
     }
 
+    /// Returns the call that ends the work.
+    std::function<ql_ticket*()> begin_work(const Json& step) {
+        const std::string name = step["name"];
+        ql_acquire_options all = options_of(step);
+        all.renew = 1;
+        if (step["kind"] == "job") {
+            const std::shared_ptr<ql_ticket> turn =
+                done(ql_once(service_, name.c_str(), 60000, &all));
+            EXPECT_EQ(ql_must_run(turn.get()), 1);
+            return [turn] { return ql_end_job(turn.get(), 1); };
+        }
+        if (step["kind"] == "mutex") {
+            const std::shared_ptr<ql_table> table(ql_table_new(service_), ql_table_free);
+            ql_lock_free(ql_take_lock(
+                done(ql_table_enter(table.get(), name.data(), name.size(), 0, &all)).get()));
+            return [table, name] {
+                return ql_table_leave(table.get(), name.data(), name.size(), 0, 0);
+            };
+        }
+        if (step["kind"] == "term") {
+            steps["elect"](step);
+            EXPECT_EQ(event({{"election", step["as"]}, {"within", 30000}}), "elected");
+            return [its = elections_.at(step["as"])] { return ql_resign(its); };
+        }
+        EXPECT_EQ(take(ql_acquire(service_, name.c_str(), &all), step), "ok");
+        ql_lock* const held = locks_.at(step["as"]);
+        EXPECT_EQ(ql_begin_block(held), QL_OK);
+        return [held] { return ql_end_block(held); };
+    }
+
+    void add_work_steps() {
+        steps["work"] = [this](const Json& step) -> Json {
+            work_[step["as"]] = begin_work(step);
+            return "ok";
+        };
+        steps["finish"] = [this](const Json& step) {
+            const Ticket ticket(work_.at(step["work"])(), ql_ticket_free);
+            ql_wait(ticket.get(), -1);  // Its service is freed.
+            return outcome(ticket);
+        };
+    }
+
+    int failures_ = 0;
+    std::map<std::string, std::function<ql_ticket*()>> work_;
     ql_service* service_ = nullptr;
     ql_table* table_ = nullptr;
     std::map<std::string, ql_lock*> locks_;

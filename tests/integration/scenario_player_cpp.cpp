@@ -79,8 +79,11 @@ class CppPlayer final : public ScenarioPlayer {
         add_election_steps();
         add_job_steps();
         add_table_steps();
+        add_work_steps();
     }
-    bool has(const std::string& feature) const override { return feature != "read_write_mutex"; }
+    bool has(const std::string& feature) const override {
+        return feature.empty() || feature == "names" || feature == "mutex";
+    }
 
   private:
     using Locks = std::vector<Lock>;
@@ -129,6 +132,8 @@ class CppPlayer final : public ScenarioPlayer {
         all.observer = metrics_;
         auto service = LockService::open(text(step, "uris"), all);
         if (!service) return outcome(service);
+        // Destroying a service waits for a leader's function.
+        if (!work_.empty() && work_.begin()->second.election) former_.emplace(*std::move(service_));
         service_.emplace(*std::move(service));
         named_.emplace(NamedLocks::over(*service_));
         return "ok";
@@ -336,14 +341,61 @@ class CppPlayer final : public ScenarioPlayer {
         };
     }
 
+    struct Work {
+        void run() {
+            begun.push(true);
+            (void)may_end.pop(std::chrono::minutes(1));
+        }
+        ScenarioQueue<bool> begun, may_end;
+        std::future<Json> result;
+        std::optional<Election> election;
+    };
+
+    Json call(const Json& step, Work& work) {
+        const std::string name = step["name"];
+        const Nanos ttl = time(step, "ttl");
+        if (step["kind"] == "job")
+            return outcome(
+                service_->once(name, std::chrono::minutes(1), [&] { work.run(); }, {.ttl = ttl}));
+        if (step["kind"] == "block")
+            return outcome(
+                service_->with_lock(name, {.ttl = ttl, .renew = true}, [&](Lock&) { work.run(); }));
+        Mutex mutex(*service_, name, {.ttl = ttl});
+        const std::scoped_lock guard(mutex);
+        work.run();
+        return mutex.held() ? "ok" : "lost";
+    }
+
+    void add_work_steps() {
+        steps["work"] = [this](const Json& step) -> Json {
+            Work& work = work_[step["as"]];
+            if (step["kind"] == "term") {
+                const ElectionOptions options{
+                    .ttl = time(step, "ttl"),
+                    .on_term = [&work](std::uint64_t, const std::stop_token&) { work.run(); }};
+                work.election.emplace(*service_, text(step, "name"), options);
+            } else {
+                work.result = std::async(std::launch::async,
+                                         [this, step, &work] { return call(step, work); });
+            }
+            return work.begun.pop(std::chrono::seconds(30)) ? "ok" : "it did not begin";
+        };
+        steps["finish"] = [this](const Json& step) {
+            Work& work = work_.at(step["work"]);
+            work.may_end.push(true);
+            return work.election ? Json("ok") : work.result.get();
+        };
+    }
+
     const std::shared_ptr<PrometheusMetrics> metrics_ = std::make_shared<PrometheusMetrics>();
-    std::optional<LockService> service_;
+    std::optional<LockService> service_, former_;
     std::optional<NamedLocks> named_;
     std::map<std::string, Locks> locks_;
     std::map<std::string, ScenarioQueue<std::pair<std::string, std::uint64_t>>> events_;
     std::map<std::string, Election> elections_;
     std::map<std::string, RecursiveMutex> mutexes_;
     std::map<int, MutexOwner> owners_;
+    std::map<std::string, Work> work_;
 };
 
 }  // namespace

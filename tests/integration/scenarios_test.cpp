@@ -132,7 +132,8 @@ class Scenarios : public ::testing::TestWithParam<const char*> {
         for (const json& scenario_json : file[list]) {
             SCOPED_TRACE(scenario_json["name"].get<std::string>());
             const std::string need = scenario_json.value("needs", json::array({""}))[0];
-            EXPECT_THAT(need, ::testing::AnyOf("", "names", "mutex", "read_write_mutex"))
+            EXPECT_THAT(need, ::testing::AnyOf("", "names", "mutex", "read_write_mutex", "lease",
+                                               "failing_leader"))
                 << "add a test for this feature";
             if (need == feature) Scenario(GetParam()).play(scenario_json);
         }
@@ -144,6 +145,8 @@ TEST_P(Scenarios, extended) { play_all("extended"); }
 TEST_P(Scenarios, names) { play_all("extended", "names"); }
 TEST_P(Scenarios, mutex) { play_all("extended", "mutex"); }
 TEST_P(Scenarios, read_write_mutex) { play_all("extended", "read_write_mutex"); }
+TEST_P(Scenarios, lease) { play_all("extended", "lease"); }
+TEST_P(Scenarios, failing_leader) { play_all("extended", "failing_leader"); }
 
 INSTANTIATE_TEST_SUITE_P(, Scenarios, ::testing::Values("cpp", "c"),
                          [](const auto& language) { return std::string(language.param); });
