@@ -447,13 +447,23 @@ class Election extends EventEmitter {
 
   /** Without a listener for `error`, the rejection stays unhandled. */
   async #fail(error) {
-    if (!this.#standsAgain()) await this.resign()
-    this.emit('error', error)
+    try {
+      if (!this.#standsAgain()) await this.resign()
+    } finally {
+      this.emit('error', error)
+    }
   }
 
-  /** A process that survives an unhandled error must not be left without its candidate. */
+  /** A process that survives an unhandled error, and has other work, must not be left without its candidate. */
   #standsAgain() {
-    return !this.#resigned && this.listenerCount('error') === 0 && native.standAgain(this.#handle)
+    if (this.#resigned || this.listenerCount('error') > 0 || !native.standAgain(this.#handle)) return false
+    this.#keepAlive.unref()
+    if (this.#term === null || this.#service.closed !== undefined) return true
+    native.electionEvent(this.#handle)
+    this.#endTerm()
+    done(this.#service, native.awaitElection(this.#service.handle, this.#handle)) // This releases the lock.
+    this.emit('lost')
+    return true
   }
 
   async #follow() {
@@ -489,6 +499,7 @@ class Election extends EventEmitter {
 
   #begin(number) {
     const { end: { signal }, work } = this.#term = { number, end: new AbortController(), work: [] }
+    this.#keepAlive.ref()
     const failed = (error) => this[EventEmitter.captureRejectionSymbol](error, 'elected', number, signal)
     this.#announce = () => {
       if (!native.leads(this.#handle) || this.listenerCount('elected') === 0) return

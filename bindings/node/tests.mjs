@@ -700,6 +700,7 @@ test('a process that survives the failure of its leader stands again', async () 
   const { stdout } = await run(`
     process.on('uncaughtException', (error) => console.log(error.message))
     let terms = 0
+    const server = setInterval(() => terms === 3 && clearInterval(server), 50)
     const election = connect().elect('again').on('elected', () => {
       if (++terms === 1) throw new Error('at once')
       return terms === 2 ? Promise.reject(new Error('later')) : election.resign()
