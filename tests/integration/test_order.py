@@ -121,7 +121,7 @@ def test_waiting_works_where_the_line_is_forbidden(tmp_path, kind):
         assert sorted(fleet.serve()) == [1, 2, 3]
 
 
-@pytest.mark.ci
+@pytest.mark.full
 @pytest.mark.parametrize("kind", ["lock", "slot"])
 def test_beside_a_released_client(tmp_path, kind):
     old = releases.command("0.5.2")

@@ -78,7 +78,7 @@ def test_a_long_quarantine_is_explained_and_can_be_ended(servers):
 
 @pytest.mark.ci
 def test_a_long_lock_keeps_the_last_release_out_through_a_rolling_restart(servers):
-    old = releases.command("0.5.2")
+    old = releases.command(releases.RECENT[-1])
     with job(servers, "--ttl", "1h", *BRIEF) as holder:
         for server in servers:
             restart(server)

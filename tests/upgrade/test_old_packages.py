@@ -8,9 +8,9 @@ import releases
 from packages import built
 from project import ROOT, output_of
 
-pytestmark = [pytest.mark.ci, pytest.mark.parametrize("version", releases.each_of("0.2.0", *releases.RECENT))]
+pytestmark = [pytest.mark.ci, pytest.mark.parametrize("version", releases.each_of("0.2.0", "0.5.2", *releases.RECENT))]
 
-# Tests that expect a result that was wrong: the name, and what is right.
+# Tests before 0.7.0 that expect a result that was wrong: the name, and what is right.
 CORRECTED = {
     "python": {f"test_owners.py::test_{name}": right for name, right in {
         "the_next_job_on_a_pool_thread_does_not_enter[rlock]": "an rlock() spans the jobs of an executor's thread",
@@ -25,6 +25,8 @@ CORRECTED_STEPS = {
     "locks.lock(name).acquire(), kept.acquire):": "locks.lock(name).acquire(), lambda: locks.rlock(name).acquire()):",
     "wait_until_free(locks, forgotten.name)": "threading.Event().wait(4); assert forgotten.locked()",
 }
+# Closing the service inside a block gave its lock to a second holder.
+CLOSED_IN_A_BLOCK = {"assert.rejects(own.using('lose', () => own.close()), code('closed'))": "own.using('lose', () => own.close())"}
 # Tests that need a TTL that is too long get one above today's limit: the old text, and the new one.
 LONGER_TTLS = {
     '"ttl": 90000,': '"ttl": 90000000,',
@@ -48,7 +50,7 @@ def old_bindings(version, directory):
     old = directory / "old/bindings"
     for path in (old / "scenarios.json", old / "node/tests.mjs", *old.glob("python/tests/test_*.py")):
         text = path.read_text()
-        for before, after in (CORRECTED_STEPS | LONGER_TTLS).items():
+        for before, after in (CLOSED_IN_A_BLOCK | ({} if version == "0.7.0" else CORRECTED_STEPS | LONGER_TTLS)).items():
             text = text.replace(before, after)
         path.write_text(text)
     return old
@@ -60,7 +62,7 @@ def test_python(version, directory):
     output_of(sys.executable, "-m", "pip", "--python", interpreter, "install", "--quiet", "--no-compile",
               "-c", ROOT / "tests/constraints.txt", "pytest", "anyio", "uvloop", "gevent", "pyuwsgi", built("python", directory))
     output_of(interpreter, "-m", "pytest", "-q", "-p", "no:cacheprovider",
-              *(f"--deselect=tests/{name}" for name in CORRECTED["python"]),
+              *(f"--deselect=tests/{name}" for name in CORRECTED["python"] if version != "0.7.0"),
               cwd=old_bindings(version, directory) / "python")
 
 
