@@ -43,6 +43,14 @@ def test_package_on_the_newest_long_term_release(sdk):
     assert f"on .NET {sdk.NEWEST[0].split('=')[1]}" in output_of(HERE / "test", "--newest")
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("runtime", [[], ["--newest"]], ids=["oldest", "newest"])
+def test_the_successor_of_a_stopped_host_starts_within_a_second(sdk, runtime):
+    printed = output_of(HERE / "test", *runtime, "StopTests.A_web_host")
+    gaps = [float(gap) for gap in re.findall(r"began (\S+) s after", printed)]
+    assert gaps and max(gaps) < 1, printed
+
+
 def new_web_project(sdk, directory, *sources):
     """Builds these sources as a user would, and returns the project's directory."""
     feed, project = directory / "feed", directory / "shop"
@@ -78,7 +86,7 @@ def test_a_trimmed_program_has_no_warnings_and_keeps_its_options(sdk, directory)
     with Server() as server:
         printed = sdk.dotnet(out / "shop.dll", f"ConnectionStrings:Redis={HOST}:{server.port}", "QuorumLock:Prefix=shop:")
         assert printed.split() == ["True", "succeeded", "redis"]
-        assert server.command("KEYS", "shop:*") != []
+        assert server.command("EXISTS", "shop:a") == 1
 
 
 @pytest.mark.full

@@ -22,12 +22,26 @@ public abstract class LeaderService : BackgroundService
 
     /// <summary>
     /// The leader's work. It is called for each term. If it returns early, this instance still leads. If it throws, another
-    /// instance leads, and the host treats the exception like that of any background service.
+    /// instance leads, and the host stops as after any failed background service, with the exit code 1. If the host ignores
+    /// such failures, this instance stands again after a pause.
     /// </summary>
     /// <param name="term">Has the fencing token.</param>
     /// <param name="cancellationToken">Cancelled when the term is lost, or the host stops.</param>
     protected abstract Task LeadAsync(LeaderTerm term, CancellationToken cancellationToken);
 
     /// <inheritdoc/>
-    protected sealed override Task ExecuteAsync(CancellationToken stoppingToken) => locks.Elect(name, LeadAsync, ttl, stoppingToken).Completion;
+    protected sealed override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        bool hostStops = locks.Host?.IgnoresFailures != true;
+        try
+        {
+            var endsOn = hostStops ? Election.EndsOn.FailedWork : Election.EndsOn.NoFailure;
+            await new Election(locks, name, LeadAsync, ttl, endsOn, stoppingToken).Ended.ConfigureAwait(false);
+        }
+        catch when (hostStops && Environment.ExitCode == 0)
+        {
+            Environment.ExitCode = 1; // The host would exit with 0, and its supervisor would not start it again.
+            throw;
+        }
+    }
 }

@@ -13,6 +13,8 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// </summary>
 public static class QuorumLockServiceCollectionExtensions
 {
+    private static readonly ServiceDescriptor OurLockService = ServiceDescriptor.Singleton<ILockService>(provider => provider.GetRequiredService<LockService>());
+
     /// <summary>Locks on the servers in <c>ConnectionStrings:Redis</c>: a connection string of StackExchange.Redis, or URIs.</summary>
     public static IServiceCollection AddRedisDistributedLock(this IServiceCollection services, Action<LockServiceOptions>? configure = null) =>
         Add(services, configure, (provider, options) => new LockService(ConfiguredServers(provider), options));
@@ -45,6 +47,8 @@ public static class QuorumLockServiceCollectionExtensions
         {
             var options = provider.GetRequiredService<IOptions<LockServiceOptions>>().Value;
             var service = open(provider, WithLogger(options, LoggerOf(provider)));
+            var behavior = provider.GetService<IOptions<HostOptions>>()?.Value.BackgroundServiceExceptionBehavior;
+            service.Host = new(() => IsDisposed(provider), behavior == BackgroundServiceExceptionBehavior.Ignore);
             provider.GetRequiredService<LockMeter>().Observe(service);
             return service;
         });
@@ -52,9 +56,22 @@ public static class QuorumLockServiceCollectionExtensions
         // One object for each scope, so that a request releases only its own locks. A singleton could not use a scoped service.
         var ofScopes = new ConditionalWeakTable<IServiceProvider, DistributedLockService>();
         services.AddTransient<IDistributedLockService>(scope => ofScopes.GetValue(scope, its => new(its.GetRequiredService<LockService>())));
-        var ours = ServiceDescriptor.Singleton<ILockService>(provider => provider.GetRequiredService<LockService>());
-        services.Add(ours);
-        return services.AddHostedService(provider => new Opener(services.LastOrDefault(IsLockService) == ours ? provider : null));
+        services.Add(OurLockService);
+        return services.AddHostedService(provider => new Opener(services.LastOrDefault(IsLockService) == OurLockService ? provider : null));
+    }
+
+    /// <summary>A container refuses all requests before it disposes of its services.</summary>
+    private static bool IsDisposed(IServiceProvider provider)
+    {
+        try
+        {
+            _ = provider.GetService(typeof(IServiceProvider));
+            return false;
+        }
+        catch (ObjectDisposedException)
+        {
+            return true;
+        }
     }
 
     private static bool IsLockService(ServiceDescriptor registered) => registered.ServiceType == typeof(ILockService);

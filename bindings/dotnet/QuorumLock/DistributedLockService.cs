@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
 using static QuorumLock.Arguments;
 using static QuorumLock.Native;
 
@@ -11,12 +9,9 @@ namespace QuorumLock;
 /// </summary>
 public sealed class DistributedLockService : IDistributedLockService
 {
-    private const int RememberedNames = 1000;
     private static readonly Parameters Names = new("resourceId", "expiryInSeconds");
-    // A release has only a name, so the caller's execution context remembers which attempt is its own.
-    private static readonly AsyncLocal<ImmutableDictionary<(ulong Table, string Name), Attempt>?> Attempts = new();
-    private static ulong lastNumber;
-    private readonly ulong number = Interlocked.Increment(ref lastNumber);
+    private static long lastNumber;
+    private readonly long number = Interlocked.Increment(ref lastNumber);
     private readonly LockService service;
     private readonly Lazy<TablePointer> table;
 
@@ -32,20 +27,20 @@ public sealed class DistributedLockService : IDistributedLockService
     {
         // Not async: such a method cannot change its caller's context.
         if (resourceId is null) return Task.FromException<bool>(new ArgumentNullException(nameof(resourceId)));
-        var known = Attempts.Value ?? ImmutableDictionary<(ulong, string), Attempt>.Empty;
-        if (known.Count >= 2 * RememberedNames) known = known.OrderByDescending(each => each.Value.Owner).Take(RememberedNames).ToImmutableDictionary();
-        var attempt = new Attempt(known.GetValueOrDefault((number, resourceId)));
-        Attempts.Value = known.SetItem((number, resourceId), attempt);
-        return TryAcquireAsync(attempt, resourceId, expiryInSeconds, cancellationToken);
+        return TryAcquireAsync(new Attempt(new(number, resourceId)), resourceId, expiryInSeconds, cancellationToken);
     }
 
     /// <inheritdoc/>
     public async Task<bool> ReleaseLockAsync(string resourceId, CancellationToken cancellationToken = default)
     {
         nuint length = Length(resourceId);
-        ulong? owner = Attempts.Value?.GetValueOrDefault((number, resourceId)) is { } attempt ? attempt.TakeOwner() : QL_ANY_OWNER;
-        // No lock has the owner 0, but the library still checks the name.
-        nint started = ql_table_release(table.Value, resourceId, length, owner ?? 0);
+        bool Holds(ulong owner)
+        {
+            using var its = ql_table_lock(table.Value, resourceId, length, owner);
+            return !its.IsInvalid && ql_held(its) == 1;
+        }
+
+        nint started = ql_table_release(table.Value, resourceId, length, Attempt.OwnerToRelease(new(number, resourceId), Holds));
         return await Ticket.AnswerAsync(Span.Release.WaitAsync(resourceId, started, CancellationToken.None), LockError.NotHeld, Names).ConfigureAwait(false);
     }
 
@@ -79,52 +74,14 @@ public sealed class DistributedLockService : IDistributedLockService
             nint started = ql_table_acquire(table.Value, resourceId, Length(resourceId), attempt.Owner, options);
             using var ticket = await Span.Acquire.WaitAsync(resourceId, started, cancellationToken).ConfigureAwait(false);
             using var taken = ticket.TakeLock(tries: true, Names);
-            won = taken is not null;
-            return won;
+            if (taken is null) return false;
+            ql_keep_until_expiry(taken);
+            return won = true;
         }
         finally
         {
             attempt.End(won);
             GC.KeepAlive(this);
-        }
-    }
-
-    /// <summary>One call of TryAcquireLockAsync, as the code that runs after it sees it.</summary>
-    private sealed class Attempt
-    {
-        private const int Won = 1, Over = 2; // Until then, the state is 0.
-        // Counts the locks of the same name that a helper method won afterwards, whose attempts its caller cannot see.
-        private readonly StrongBox<int> wonBelow = new();
-        private readonly StrongBox<int>? wonBelowEarlier;
-        private Attempt? earlier;
-        private int state;
-
-        public Attempt(Attempt? last)
-        {
-            wonBelowEarlier = last?.wonBelow;
-            earlier = last;
-            while (earlier?.state == Over) earlier = earlier.earlier;
-        }
-
-        public ulong Owner { get; } = Interlocked.Increment(ref lastNumber);
-
-        public void End(bool won)
-        {
-            if (won) earlier = null; // Its lock has expired.
-            if (won && wonBelowEarlier is not null) Interlocked.Increment(ref wonBelowEarlier.Value);
-            Volatile.Write(ref state, won ? Won : Over);
-        }
-
-        /// <summary>Whose lock a release means. Null: this caller has none, so it must not free another's.</summary>
-        public ulong? TakeOwner()
-        {
-            for (var each = this; each is not null; each = each.earlier)
-            {
-                if (Interlocked.CompareExchange(ref each.state, Over, Won) != Won) continue;
-                if (each.wonBelowEarlier is not null) Interlocked.Decrement(ref each.wonBelowEarlier.Value);
-                return each.Owner;
-            }
-            return Interlocked.Exchange(ref wonBelow.Value, 0) > 0 ? QL_ANY_OWNER : null;
         }
     }
 }

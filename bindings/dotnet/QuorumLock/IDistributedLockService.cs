@@ -8,7 +8,7 @@ namespace QuorumLock;
 /// </summary>
 public interface IDistributedLockService
 {
-    /// <summary>Acquires a lock until you release it or it expires. The lock is not renewed.</summary>
+    /// <summary>Acquires a lock until you release it or it expires, even if the program exits. The lock is not renewed.</summary>
     /// <param name="resourceId">The name of the lock: 1 to 4,096 bytes.</param>
     /// <param name="expiryInSeconds">The TTL: 1 second to 24 hours.</param>
     /// <param name="cancellationToken">Cancels the acquire. It has no effect on a lock that you hold.</param>

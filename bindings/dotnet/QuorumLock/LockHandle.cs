@@ -10,33 +10,35 @@ public sealed class LockHandle : ILockHandle
     private readonly LockPointer pointer;
     private readonly Lazy<CancellationToken> lost;
     private volatile LockPart[] parts;
+    private UnusedGrant? unused;
     private volatile bool hasReported;
     private int released;
     private int disposed;
 
-    internal LockHandle(LockService service, LockPointer pointer)
+    internal LockHandle(LockService service, LockPointer pointer, bool isLate = false)
     {
         (this.service, this.pointer) = (service, pointer);
         parts = ReadParts();
         lost = new(Watch);
         string name = Name;
-        pointer.Forgotten = () => service.Warn($"{name}: the handle was not disposed of, so the lock expires with its TTL; write `await using`");
+        pointer.Forgotten = () => service.Warn($"{name}: the handle was not disposed of, so the lock expires with its TTL; write `await using`, and end a wait with its own time or token");
+        unused = isLate ? new UnusedGrant(pointer) : null;
     }
 
     /// <summary>One for each name or permit, in the order of the names. The other properties are those of the first.</summary>
-    public IReadOnlyList<LockPart> Parts => parts;
+    public IReadOnlyList<LockPart> Parts => Used(parts);
 
     /// <summary>The name of the lock.</summary>
-    public string Name => parts[0].Name;
+    public string Name => Parts[0].Name;
 
     /// <summary>Every new holder gets a larger number than the one before. 0: there is none, as on Dapr.</summary>
-    public long FencingToken => parts[0].FencingToken;
+    public long FencingToken => Parts[0].FencingToken;
 
     /// <summary>The owner token, with which another process can extend or release the lock.</summary>
-    public string Token => parts[0].Token;
+    public string Token => Parts[0].Token;
 
     /// <summary>The slot of a semaphore, counted from 0. Null for an ordinary lock.</summary>
-    public int? Slot => parts[0].Slot;
+    public int? Slot => Parts[0].Slot;
 
     /// <summary>Whether you may act as the holder. It reads the clock, so ask before each step that needs the lock.</summary>
     public bool IsHeld => UnlessDisposed(ql_held) == 1;
@@ -47,10 +49,10 @@ public sealed class LockHandle : ILockHandle
     /// <summary>How many servers are known to have the lock.</summary>
     public int Votes => UnlessDisposed(ql_votes);
 
-    /// <summary>Cancelled when the lock is lost, even if all servers hang. Your own release does not cancel it, unless you first read it after disposing.</summary>
+    /// <summary>Cancelled when the lock is lost, even if all servers hang or the thread pool is starved. Your own release does not cancel it, unless you first read it after disposing.</summary>
     public CancellationToken LostToken => lost.Value;
 
-    private LockPointer Pointer => pointer.IsClosed ? throw new ObjectDisposedException(nameof(LockHandle)) : pointer;
+    private LockPointer Pointer => pointer.IsClosed ? throw new ObjectDisposedException(nameof(LockHandle)) : Used(pointer);
 
     /// <summary>Keeps the lock for <paramref name="ttl"/> from now. Never shortens it.</summary>
     /// <exception cref="LockException">The lock is lost, or too few servers replied.</exception>
@@ -125,9 +127,16 @@ public sealed class LockHandle : ILockHandle
     {
         await using (this.ConfigureAwait(false))
         {
+            if (ql_begin_block(Pointer) != LockError.Ok) throw new ObjectDisposedException(nameof(LockService));
             await work(this).ConfigureAwait(false);
             if (disposed == 0) await CompleteAsync().ConfigureAwait(false);
         }
+    }
+
+    private T Used<T>(T part)
+    {
+        if (unused is not null) Interlocked.Exchange(ref unused, null)?.Dispose();
+        return part;
     }
 
     /// <summary>A lock is released once, so disposing of it afterwards gets no span.</summary>
@@ -149,7 +158,7 @@ public sealed class LockHandle : ILockHandle
     {
         try
         {
-            return pointer.IsClosed ? default : call(pointer);
+            return pointer.IsClosed ? default : call(Used(pointer));
         }
         catch (ObjectDisposedException)
         {
@@ -172,15 +181,18 @@ public sealed class LockHandle : ILockHandle
         nint started = UnlessDisposed(ql_lost);
         if (started == 0) return new CancellationToken(canceled: true);
         var source = new CancellationTokenSource();
-        _ = WatchAsync(started, source);
+        // While this waits, the handle is not garbage: a program may keep only the token.
+        bool waits = Ticket.Defer(started, done =>
+        {
+            if (IsLoss(done)) _ = service.CancelAsync(source, Name);
+        });
+        if (!waits && IsLoss(Ticket.Wait(started))) source.Cancel();
         return source.Token;
     }
 
-    // While this waits, the handle is not garbage: a program may keep only the token.
-    private async Task WatchAsync(nint started, CancellationTokenSource source)
+    private static bool IsLoss(Ticket watch)
     {
-        using var ticket = await Ticket.WaitAsync(started).ConfigureAwait(false);
-        if (ticket.Code != LockError.Ok) service.Cancel(source, Name);
+        using (watch) return watch.Code != LockError.Ok;
     }
 }
 

@@ -116,7 +116,8 @@ public sealed partial class LockService
 
     private async ValueTask<LockHandle?> TakeAsync(string? name, nint started, bool tries, Parameters parameters, CancellationToken cancellationToken)
     {
+        long began = Environment.TickCount64;
         using var ticket = await Span.Acquire.WaitAsync(name, started, cancellationToken).ConfigureAwait(false);
-        return ticket.TakeLock(tries, parameters) is { } taken ? new LockHandle(this, taken) : null;
+        return ticket.TakeLock(tries, parameters) is { } taken ? new LockHandle(this, taken, Environment.TickCount64 - began >= UnusedGrant.LateInMilliseconds) : null;
     }
 }

@@ -28,7 +28,8 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
         native.password_requests = settings.PasswordProvider is null ? 0 : 1;
         service = ql_open(servers is null ? null : ConnectionString.ToUris(servers, settings), native, out var error);
         if (service.IsInvalid) throw LockException.Of(error, new Parameters(nameof(servers)));
-        new Thread(Serve) { IsBackground = true, Name = "QuorumLock" }.UnsafeStart();
+        nint ended = ql_await_closed(service); // Keeps the service's thread, events and passwords going for work that outlasts a close.
+        new Thread(() => Serve(ended)) { IsBackground = true, Name = "QuorumLock" }.UnsafeStart();
         if (Interlocked.Exchange(ref opened, 1) == 0) ReleaseAtExit();
     }
 
@@ -42,7 +43,13 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
 
     internal ServicePointer Pointer => disposed ? throw new ObjectDisposedException(nameof(LockService)) : service;
 
-    /// <summary>Releases all locks, and ends all open calls with an <see cref="ObjectDisposedException"/>.</summary>
+    /// <summary>Set if QuorumLock.Hosting has registered the service.</summary>
+    internal HostOfService? Host { get; set; }
+
+    /// <summary>
+    /// Ends all open calls with an <see cref="ObjectDisposedException"/>, and releases the locks of handles. It does not wait for
+    /// running work: a function that you passed to the service keeps its lock until it returns.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (BeginClose() is { } closing) EndClose(await Ticket.WaitAsync(closing).ConfigureAwait(false));
@@ -57,28 +64,19 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
     internal void Warn(string message) => Report(new LockEvent(LockEventKind.Warning, LockEventLevel.Warning, null, message));
 
     /// <summary>Runs the program's callbacks, whose exceptions have no caller to go to.</summary>
-    internal void Cancel(CancellationTokenSource source, string name)
-    {
-        try
-        {
-            source.Cancel();
-        }
-        catch (AggregateException failure)
-        {
-            Warn($"{name}: a callback of the cancellation token failed: {failure.InnerException}");
-        }
-    }
+    internal Task CancelAsync(CancellationTokenSource source, string name) =>
+        Canceller.CancelAsync(source, failure => Warn($"{name}: a callback of the cancellation token failed: {failure}"));
 
     // Unloading comes before ProcessExit, so ours is the last handler. The program's own may still finish work under a lock.
     private static void ReleaseAtExit() =>
-        AssemblyLoadContext.Default.Unloading += _ => AppDomain.CurrentDomain.ProcessExit += (_, _) => ql_close_all();
+        AssemblyLoadContext.Default.Unloading += _ => AppDomain.CurrentDomain.ProcessExit += (_, _) => ql_close_all_soon();
 
     private nint? BeginClose()
     {
         disposed = true;
         try
         {
-            return ql_close(service);
+            return Host?.IsClosing() == true ? ql_close_for_host(service) : ql_close(service);
         }
         catch (ObjectDisposedException)
         {
@@ -95,11 +93,12 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
     }
 
     /// <summary>The service's only managed thread. It runs none of the program's code.</summary>
-    private void Serve()
+    private void Serve(nint ended)
     {
         var events = settings.OnEvent is null ? Task.CompletedTask : Task.Run(ForwardEventsAsync);
         var passwords = settings.PasswordProvider is null ? Task.CompletedTask : Task.Run(SupplyPasswordsAsync);
         Ticket.Pump(service);
+        ql_ticket_free(ended);
         disposed = true;
         Task.WhenAll(events, passwords).ContinueWith(_ => service.Dispose(), TaskScheduler.Default);
     }
@@ -145,3 +144,8 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
         }
     }
 }
+
+/// <summary>What the service needs to know about its host. A released QuorumLock.Hosting must keep working with it.</summary>
+/// <param name="IsClosing">Whether the host is disposing of its services, so that the user has closed nothing.</param>
+/// <param name="IgnoresFailures">Whether the host keeps running after a background service has failed.</param>
+internal sealed record HostOfService(Func<bool> IsClosing, bool IgnoresFailures);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using static QuorumLock.Native;
 
@@ -39,10 +40,27 @@ internal readonly struct Ticket : IDisposable
         return new Ticket(pointer, CancellationToken.None);
     }
 
-    /// <summary>Completes the waits of a service until it is closed.</summary>
+    /// <summary>
+    /// Lets the service's own thread call <paramref name="then"/> when the operation is done, so that needs no thread of the
+    /// pool. It must not block or run the program's code. Returns false instead if the operation is done already.
+    /// </summary>
+    public static bool Defer(nint pointer, Action<Ticket> then)
+    {
+        GCHandle tag = default;
+        tag = GCHandle.Alloc(() =>
+        {
+            tag.Free();
+            then(new Ticket(pointer, CancellationToken.None));
+        });
+        if (ql_submit(Started(pointer), GCHandle.ToIntPtr(tag)) == 0) return true;
+        tag.Free();
+        return false;
+    }
+
+    /// <summary>Completes the waits of a service until it is closed and its work has ended.</summary>
     public static void Pump(ServicePointer service)
     {
-        while (ql_next_wait(service, -1, out nint tag) == LockError.Ok) ((TaskCompletionSource)GCHandle.FromIntPtr(tag).Target!).SetResult();
+        while (ql_next_wait(service, -1, out nint tag) == LockError.Ok) Complete(tag);
     }
 
     /// <summary>Throws unless the operation succeeds.</summary>
@@ -76,7 +94,18 @@ internal readonly struct Ticket : IDisposable
         return tries && Code == LockError.Contended ? null : throw Failure(Pointer, parameters ?? Parameters.Usual);
     }
 
+    public Exception Failure() => Failure(Pointer, Parameters.Usual);
+
     public void Dispose() => ql_ticket_free(Pointer);
+
+    // Apart from Pump(), whose frame would keep the last result alive, and with it a lock that nobody receives.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static void Complete(nint tag)
+    {
+        object? waiter = GCHandle.FromIntPtr(tag).Target;
+        if (waiter is TaskCompletionSource done) done.SetResult();
+        else ((Action)waiter!)();
+    }
 
     private static nint Started(nint pointer) => pointer != 0 ? pointer : throw new InsufficientMemoryException();
 

@@ -92,6 +92,54 @@ internal static class InterfaceTests
         await Task.WhenAll(Race("a", Directly, Directly), Race("b", InHelper, InHelper), Race("c", Directly, InHelper), Race("d", InHelper, Directly));
     }
 
+    public static async Task A_forgotten_release_costs_a_singleton_one_miss()
+    {
+        await using var service = Open();
+        var locks = new DistributedLockService(service);
+        async Task<bool> InHelper(int expiry) => await locks.TryAcquireLockAsync("a", expiry);
+        True(await InHelper(1));
+        await Until(() => IsFree(service, "a"));
+        True(await InHelper(1) && !await locks.ReleaseLockAsync("a"));
+        await Until(() => IsFree(service, "a"));
+        for (int i = 0; i < 3; i++) True(await InHelper(60) && await locks.ReleaseLockAsync("a"));
+    }
+
+    public static async Task Requests_that_overrun_in_a_row_leave_the_next_lock_of_a_singleton()
+    {
+        await using var service = Open();
+        DistributedLockService locks = new(service);
+        AsyncLocal<object> request = new();
+        async Task InHelper(int expiry)
+        {
+            while (!await locks.TryAcquireLockAsync("a", expiry)) await Task.Delay(50);
+        }
+
+        async Task<Func<Task<bool>>> Begin(int expiry)
+        {
+            TaskCompletionSource taken = new(), mayRelease = new();
+            var released = Task.Run(async () =>
+            {
+                request.Value = new();
+                await InHelper(expiry);
+                taken.SetResult();
+                await mayRelease.Task;
+                return await locks.ReleaseLockAsync("a");
+            });
+            await taken.Task;
+            return () =>
+            {
+                mayRelease.SetResult();
+                return released;
+            };
+        }
+
+        var first = await Begin(1);
+        var second = await Begin(1);
+        True(!await first());
+        var third = await Begin(60);
+        True(!await second() && !await IsFree(service, "a") && await third());
+    }
+
     public static async Task A_caller_without_the_lock_releases_nothing()
     {
         await using var service = Open();

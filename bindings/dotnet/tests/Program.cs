@@ -3,6 +3,7 @@ using Tests;
 
 // bindings/dotnet/test describes the arguments, and starts this program in the root of the project.
 if (args.FirstOrDefault() == "--child") return await ExitTests.Child(args[1], args[2]);
+if (args.FirstOrDefault() == "--instance") return await Instances.Run(args[1], args[2]);
 
 var all = args.FirstOrDefault() switch
 {
@@ -24,8 +25,8 @@ async ValueTask Run((string Name, Func<Task> Body) test, CancellationToken _)
     }
 }
 
-// Most tests wait. Those that load the machine run afterwards, so that they cost no other test its locks.
-var isHeavy = all.ToLookup(test => test.Item1.StartsWith(nameof(LoadTests), StringComparison.Ordinal) || test.Item1.StartsWith(nameof(ExitTests), StringComparison.Ordinal));
+// Most tests wait. Those that load the machine or look at the whole process run afterwards, so that they cost no other test its locks.
+var isHeavy = all.ToLookup(test => test.Item1.Split('.')[0] is nameof(LoadTests) or nameof(ExitTests) or nameof(AloneTests));
 await Parallel.ForEachAsync(isHeavy[false], new ParallelOptions { MaxDegreeOfParallelism = 3 }, Run);
 foreach (var test in isHeavy[true]) await Run(test, CancellationToken.None);
 Console.WriteLine($"{all.Length - failed} passed, {failed} failed, on .NET {Environment.Version}");

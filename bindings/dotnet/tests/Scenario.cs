@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using System.Threading.Channels;
@@ -10,6 +11,8 @@ internal sealed class Scenario
     private readonly Servers servers;
     private readonly Dictionary<string, LockHandle> held = new();
     private readonly Dictionary<string, (Election Election, Channel<string> Events)> elections = new();
+    private readonly ConcurrentDictionary<string, int> terms = new();
+    private readonly Dictionary<string, Func<Task>> finishers = new();
     private readonly List<LockService> opened = new();
     private IDistributedLockService named = null!;
     private JsonNode step = null!;
@@ -24,7 +27,7 @@ internal sealed class Scenario
     {
         var file = JsonNode.Parse(File.ReadAllText("bindings/scenarios.json"))!;
         return from scenario in file["scenarios"]!.AsArray().Concat(file["extended"]!.AsArray())
-               where scenario["needs"]?.AsArray().All(need => $"{need}" == "names") ?? true
+               where scenario["needs"]?.AsArray().All(need => $"{need}" is "names" or "failing_leader") ?? true
                select ($"scenario: {scenario["name"]}", new Func<Task>(() => Play(scenario)));
     }
 
@@ -111,6 +114,9 @@ internal sealed class Scenario
         "nodes" => await ReadyNodes(),
         "set_password" => await Done(Locks.SetPasswordAsync(Text("value"))),
         "metric" => await Done(Until(() => Locks.GetMetrics().Single(its => its.Name == Text("name")).Series.Sum(its => its.Value) >= (int)step["least"]!)),
+        "work" => await BeginWork(),
+        "finish" => await Done(finishers[Text("work")]()),
+        "terms" => await Terms(),
         "take" => await Take(),
         "drop" => OkOr("not_held", await named.ReleaseLockAsync(Text("name"))),
         _ => "no such step",
@@ -208,12 +214,45 @@ internal sealed class Scenario
         }
     }
 
+    private async Task<string> BeginWork()
+    {
+        TaskCompletionSource began = new(TaskCreationOptions.RunContinuationsAsynchronously), mayEnd = new();
+        Task Work()
+        {
+            began.SetResult();
+            return mayEnd.Task;
+        }
+
+        var call = Text("kind") switch
+        {
+            "block" => Locks.RunAsync(Text("name"), _ => Work(), new LockOptions { Ttl = Time("ttl") }),
+            "job" => Locks.RunOnceAsync(Text("name"), TimeSpan.FromHours(1), _ => Work(), new JobOptions { Ttl = Time("ttl") }),
+            _ => Locks.Elect(Text("name"), (_, _) => Work(), Time("ttl")).Completion,
+        };
+        finishers[Text("as")] = () =>
+        {
+            mayEnd.SetResult();
+            return call;
+        };
+        return await Done(await Task.WhenAny(began.Task, call));
+    }
+
+    private async Task<string> Terms()
+    {
+        int count = 0;
+        await Within(Time("within"), () => Task.FromResult((count = terms[Text("election")]) >= (int)step["expect"]!));
+        return $"{count}";
+    }
+
     private string Elect()
     {
+        var (name, fails) = (Text("as"), (int?)step["fails"] ?? 0);
+        terms[name] = 0;
         var events = Channel.CreateUnbounded<string>();
         long last = 0;
         async Task Lead(LeaderTerm term, CancellationToken ended)
         {
+            if (++terms[name] <= fails) throw new IOException();
             events.Writer.TryWrite(term.FencingToken > Interlocked.Exchange(ref last, term.FencingToken) ? "elected" : "an old term");
             await Cancellation(ended);
             // A process that resigns leads until its work has returned.

@@ -1,0 +1,209 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Logging;
+
+namespace Tests;
+
+/// <summary>Stops real processes as a deployment does.</summary>
+internal static class StopTests
+{
+    public static async Task A_web_host_keeps_the_locks_of_work_that_outlasts_its_shutdown()
+    {
+        await using var servers = await Servers.Start(3);
+        using var first = new Instance("web", servers);
+        await Until(() => Instances.Kinds.All(kind => first.Steps(kind).Any()));
+        using var second = new Instance("web", servers);
+        await Until(() => second.Steps("started").Any());
+        await first.Terminate();
+        // The work that ends by itself passes its lock on while the process still runs. The rest is cut off by the exit.
+        await Until(() => first.Steps("disposed").Any());
+        await Task.Delay(Instances.Ttl + TimeSpan.FromSeconds(1));
+        await first.Process.StandardInput.WriteLineAsync();
+        await Until(() => second.Steps("block").Any() && second.Steps("handle").Any() && second.Steps("term").Any());
+        await first.Process.StandardInput.WriteLineAsync();
+        Equal(0, await first.ExitCode());
+        await Until(() => second.Steps("endless").Any());
+        foreach (string kind in Instances.Kinds)
+        {
+            double gap = (second.Steps(kind).Min() - first.Steps(kind).Max()) / (double)Stopwatch.Frequency;
+            Console.WriteLine($"{kind}: the successor began {gap:0.00} s after the last step");
+            // The endless work has a TTL of an hour, so it has not simply expired.
+            True(gap > 0 && first.Steps(kind).Max() > first.Steps("disposed").Single(), $"{kind}: {gap} s");
+        }
+    }
+
+    public static async Task The_recipes_of_the_guide_finish_their_work_and_release_its_lock()
+    {
+        await using var servers = await Servers.Start(1);
+        await using var locks = Open(servers.Uris);
+        await Ready(locks);
+        foreach (string kind in new[] { "console", "worker" })
+        {
+            using var instance = new Instance(kind, servers);
+            await Until(() => instance.Steps("began").Any());
+            await instance.Terminate();
+            Equal(0, await instance.ExitCode());
+            True(instance.Steps("began").Count() == instance.Steps("ended").Count() && await IsFree(locks, "orders"), kind);
+        }
+    }
+
+    public static async Task A_claim_outlasts_the_exit_and_a_failed_leader_exits_with_1()
+    {
+        await using var servers = await Servers.Start(1);
+        await using var locks = Open(servers.Uris);
+        await Ready(locks);
+        using var instance = new Instance("failing", servers);
+        Equal(1, await instance.ExitCode());
+        True((await locks.InspectAsync("tick")).Remaining > TimeSpan.FromMinutes(10) && await IsFree(locks, "failing"));
+    }
+
+    private sealed class Instance : IDisposable
+    {
+        private readonly ConcurrentQueue<string[]> lines = new();
+
+        public Instance(string kind, Servers servers)
+        {
+            Process = Servers.Run(Environment.ProcessPath!, "--instance", kind, servers.Uris);
+            Process.OutputDataReceived += (_, line) => lines.Enqueue((line.Data ?? "").Split(' '));
+            Process.BeginOutputReadLine();
+        }
+
+        public Process Process { get; }
+
+        public IEnumerable<long> Steps(string kind) => lines.Where(line => line[0] == kind).Select(line => long.Parse(line[1]));
+
+        public Task Terminate() => Servers.OutputOf("sh", "-c", $"kill -TERM {Process.Id}");
+
+        public async Task<int> ExitCode()
+        {
+            await Process.WaitForExitAsync().WaitAsync(Patience);
+            return Process.ExitCode;
+        }
+
+        public void Dispose()
+        {
+            Process.Kill();
+            Process.Dispose();
+        }
+    }
+}
+
+/// <summary>The programs that these tests stop. They print each step with the time of the machine's monotonic clock.</summary>
+internal static class Instances
+{
+    public static readonly string[] Kinds = { "block", "handle", "term", "endless" };
+    public static readonly TimeSpan Ttl = TimeSpan.FromSeconds(4);
+    private static volatile bool mayEnd;
+
+    public static async Task<int> Run(string kind, string servers)
+    {
+        await (kind switch { "web" => Web(servers), "console" => ConsoleProgram(servers), "worker" => Worker(servers), _ => Failing(servers) });
+        return Environment.ExitCode;
+    }
+
+    public static async Task ProcessOrderAsync()
+    {
+        Print("began");
+        await Task.Delay(500);
+        Print("ended");
+    }
+
+    private static void Print(string step) => Console.WriteLine($"{step} {Stopwatch.GetTimestamp()}");
+
+    private static async Task Steps(string kind)
+    {
+        for (; !mayEnd || kind == "endless"; await Task.Delay(50)) Print(kind);
+    }
+
+    private static WebApplicationBuilder Builder(string servers)
+    {
+        var builder = WebApplication.CreateBuilder(new[] { $"ConnectionStrings:Redis={servers}", "urls=http://127.0.0.1:0" });
+        builder.Logging.ClearProviders();
+        builder.Services.AddRedisDistributedLock();
+        return builder;
+    }
+
+    private static async Task Web(string servers)
+    {
+        var builder = Builder(servers);
+        builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(0.5)).AddHostedService<Stubborn>();
+        var app = builder.Build();
+        app.MapGet("/block", (LockService locks) => locks.RunAsync("block", _ => Steps("block"), new LockOptions { Ttl = Ttl }));
+        app.MapGet("/endless", (ILockService locks) => locks.RunAsync("endless", _ => Steps("endless"), new LockOptions { Ttl = TimeSpan.FromHours(1) }));
+        app.MapGet("/handle", async (LockService locks) =>
+        {
+            await using var held = await locks.AcquireAsync("handle", new LockOptions { Ttl = Ttl });
+            await Steps("handle");
+        });
+        using var client = new HttpClient(new HttpClientHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
+        app.Lifetime.ApplicationStarted.Register(() =>
+        {
+            foreach (string path in new[] { "block", "endless", "handle" }) _ = client.GetAsync($"{app.Urls.First()}/{path}");
+            Print("started");
+        });
+        await app.RunAsync();
+        Print("disposed");
+        Console.ReadLine();
+        mayEnd = true;
+        Console.ReadLine();
+    }
+
+    private static async Task ConsoleProgram(string servers)
+    {
+        using var stopping = new CancellationTokenSource();
+        using var sigterm = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
+        {
+            signal.Cancel = true; // The program exits by itself.
+            stopping.Cancel();
+        });
+        await using var service = new LockService(servers);
+        try
+        {
+            while (true) await service.RunAsync("orders", _ => ProcessOrderAsync(), cancellationToken: stopping.Token);
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+        }
+    }
+
+    private static Task Worker(string servers)
+    {
+        var builder = Builder(servers);
+        builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(25));
+        builder.Services.AddHostedService<Orders>();
+        return builder.Build().RunAsync();
+    }
+
+    private static async Task Failing(string servers)
+    {
+        var builder = Builder(servers);
+        builder.Services.AddSingleton<Work>().AddHostedService<LifeTests.Failing>();
+        var app = builder.Build();
+        await Ready(app.Services.GetRequiredService<LockService>());
+        var locks = app.Services.GetRequiredService<IDistributedLockService>();
+        True(await locks.TryAcquireLockAsync("tick", 3600));
+        await app.RunAsync();
+        GC.KeepAlive(locks);
+    }
+
+    private sealed class Stubborn : LeaderService
+    {
+        public Stubborn(LockService locks) : base(locks, "term", Ttl) { }
+
+        protected override Task LeadAsync(LeaderTerm term, CancellationToken cancellationToken) => Steps("term");
+    }
+
+    private sealed class Orders : BackgroundService
+    {
+        private readonly LockService service;
+
+        public Orders(LockService service) => this.service = service;
+
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            while (true) await service.RunAsync("orders", _ => ProcessOrderAsync(), cancellationToken: stoppingToken);
+        }
+    }
+}
