@@ -135,6 +135,16 @@ JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlClose(JNIEnv *env, jclass type,
     return result;
 }
 
+JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlCloseForHost(JNIEnv *env, jclass type, jlong service) {
+    jlong result = (jlong)(intptr_t)ql_close_for_host((ql_service *)(intptr_t)service);
+    return result;
+}
+
+JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlAwaitClosed(JNIEnv *env, jclass type, jlong service) {
+    jlong result = (jlong)(intptr_t)ql_await_closed((ql_service *)(intptr_t)service);
+    return result;
+}
+
 JNIEXPORT void JNICALL Java_quorumlock_Native_qlServiceFree(JNIEnv *env, jclass type, jlong service) {
     ql_service_free((ql_service *)(intptr_t)service);
 }
@@ -374,6 +384,11 @@ JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlTerm(JNIEnv *env, jclass type, 
     return result;
 }
 
+JNIEXPORT jint JNICALL Java_quorumlock_Native_qlStandAgain(JNIEnv *env, jclass type, jlong election) {
+    jint result = (jint)ql_stand_again((ql_election *)(intptr_t)election);
+    return result;
+}
+
 JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlResign(JNIEnv *env, jclass type, jlong election) {
     jlong result = (jlong)(intptr_t)ql_resign((ql_election *)(intptr_t)election);
     return result;
@@ -564,6 +579,15 @@ JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlRelease(JNIEnv *env, jclass typ
     return result;
 }
 
+JNIEXPORT jint JNICALL Java_quorumlock_Native_qlBeginBlock(JNIEnv *env, jclass type, jlong lock) {
+    jint result = (jint)ql_begin_block((ql_lock *)(intptr_t)lock);
+    return result;
+}
+
+JNIEXPORT void JNICALL Java_quorumlock_Native_qlKeepUntilExpiry(JNIEnv *env, jclass type, jlong lock) {
+    ql_keep_until_expiry((ql_lock *)(intptr_t)lock);
+}
+
 JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlEndBlock(JNIEnv *env, jclass type, jlong lock) {
     jlong result = (jlong)(intptr_t)ql_end_block((ql_lock *)(intptr_t)lock);
     return result;
@@ -595,4 +619,8 @@ JNIEXPORT jobject JNICALL Java_quorumlock_Native_qlTryHandOver(JNIEnv *env, jcla
 
 JNIEXPORT void JNICALL Java_quorumlock_Native_qlLockFree(JNIEnv *env, jclass type, jlong lock) {
     ql_lock_free((ql_lock *)(intptr_t)lock);
+}
+
+JNIEXPORT void JNICALL Java_quorumlock_Native_qlLockAbandon(JNIEnv *env, jclass type, jlong lock) {
+    ql_lock_abandon((ql_lock *)(intptr_t)lock);
 }

@@ -4,35 +4,46 @@ import java.lang.System.Logger.Level;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongFunction;
 
 /** The native service, and the threads that serve it: its log and its password requests. */
 final class Connection {
     static final System.Logger LOG = System.getLogger("quorumlock");
     private static final List<Level> LEVELS = List.of(Level.DEBUG, Level.INFO, Level.WARNING, Level.ERROR);
+    private static final Duration PATIENCE = Duration.ofSeconds(1);
 
     final Tickets tickets;
     /** Has the holds of all mutexes. */
     final Pointer table;
     final Pointer service;
-    private final CompletableFuture<Void> logged;
+    /** For each hold of a mutex whose loss somebody has asked for. */
+    final Map<Object, LossWatch> watches = new ConcurrentHashMap<>();
+    final Set<Election> elections = ConcurrentHashMap.newKeySet();
+    /** The ticket of ql_await_closed(). */
+    private final Pointer workEnded;
+    private final CompletableFuture<Void> freed;
 
     Connection(byte[] uris, ServiceOptions options) {
         NativeLibrary.load();
         long address = Native.qlOpen(uris, options.numbers, options.texts);
         service = new Pointer(address);
         table = new Pointer(Native.qlTableNew(address));
+        workEnded = new Pointer(Native.qlAwaitClosed(address));
         tickets = new Tickets(address);
-        logged = follow("quorumlock-log", Native::qlAwaitEvent, this::logEvents);
+        CompletableFuture<Void> logged = follow("quorumlock-log", Native::qlAwaitEvent, this::logEvents);
+        freed = tickets.finished.thenRun(() -> free(logged));
         PasswordProvider provider = options.passwordProvider;
         if (provider != null) {
             follow("quorumlock-passwords", Native::qlAwaitPasswordRequest, () -> requestPassword(provider));
         }
     }
 
-    void close() {
-        Long ticket = service.use(Native::qlClose, null);
+    void close(LongFunction<Long> how) {
+        Long ticket = service.use(how, null);
         try {
             if (ticket != null) {
                 tickets.await(ticket, Results::check);
@@ -40,8 +51,16 @@ final class Connection {
         } catch (LockException some) {
             LOG.log(Level.WARNING, some.getMessage());
         }
-        tickets.finish();
-        Tickets.awaitUpTo(Duration.ofSeconds(1), logged); // A logger that blocks misses the last events.
+        Tickets.awaitUpTo(PATIENCE, CompletableFuture.allOf(
+                elections.stream().map(Election::resignedIfIdle).toArray(CompletableFuture<?>[]::new)));
+        if (workEnded.use(Native::qlResult, Native.QL_OK) != Native.QL_PENDING) {
+            freed.join();
+        }
+    }
+
+    private void free(CompletableFuture<Void> logged) {
+        Tickets.awaitUpTo(PATIENCE, logged); // A logger that blocks misses the last events.
+        workEnded.end(Native::qlTicketFree);
         table.end(Native::qlTableFree);
         service.end(Native::qlServiceFree);
     }

@@ -7,22 +7,32 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 
-/** A candidate in a leader election. At most one leads at a time. After a loss, it is a candidate again. */
+/**
+ * A candidate in a leader election. At most one leads at a time. After a loss, it is a candidate again.
+ *
+ * <p>If the listener throws or the servers refuse this process, it logs the error, gives up its term, and stands again after a growing
+ * pause. But if your program waits for such an error, the election ends with it. It does so while a thread is in
+ * {@link #awaitLeadership}, or if the listener overrides {@link Listener#failed}.
+ */
 public final class Election implements AutoCloseable {
     /** What a leader does. */
     @FunctionalInterface
     public interface Listener {
         /**
          * This process leads now. The method has a thread of its own, which is interrupted when the term ends. It may block or
-         * loop until then. Returning does not end the term, but throwing ends the whole election.
+         * loop until then. Returning does not end the term, but throwing does.
          */
         void elected(Election election, long term) throws Exception;
 
-        /** The term was lost. This process is a candidate again when both methods have returned. Resigning is not a loss. */
+        /**
+         * The term was lost, or given up because its work threw. This process is a candidate again when both methods have returned.
+         * Resigning is not a loss.
+         */
         default void lost() {}
 
-        /** This process no longer takes part: the servers refuse it, or the listener threw. By default it is logged. */
+        /** This process no longer takes part. If you override this, the first error ends the election, so exit or elect anew. */
         default void failed(Throwable error) {
             Connection.LOG.log(Level.ERROR, "this process has left an election", error);
         }
@@ -30,6 +40,7 @@ public final class Election implements AutoCloseable {
 
     private static final Duration PATIENCE = Duration.ofSeconds(10);
 
+    private final Connection connection;
     private final Tickets tickets;
     private final Pointer pointer;
     private final Listener listener;
@@ -41,11 +52,13 @@ public final class Election implements AutoCloseable {
     private volatile CompletableFuture<Void> change = new CompletableFuture<>();
     /** Completes at the next event, and when the election ends. */
     private volatile CompletableFuture<Boolean> next = new CompletableFuture<>();
+    private final AtomicInteger awaiting = new AtomicInteger();
     private volatile Thread leader;
-    private CompletableFuture<Void> work;
+    private volatile CompletableFuture<Void> work = CompletableFuture.completedFuture(null);
 
-    Election(Tickets tickets, long election, Listener listener) {
-        this.tickets = tickets;
+    Election(Connection connection, long election, Listener listener) {
+        this.connection = connection;
+        this.tickets = connection.tickets;
         this.pointer = new Pointer(election);
         this.listener = listener;
         try {
@@ -55,6 +68,7 @@ public final class Election implements AutoCloseable {
             Native.qlElectionFree(election);
             throw refused;
         }
+        connection.elections.add(this);
         follower.start();
     }
 
@@ -70,10 +84,19 @@ public final class Election implements AutoCloseable {
 
     /**
      * Waits until this process leads. Returns false after {@code wait}, or when the election or its service is closed. If the
-     * election has failed, it throws that error.
+     * election fails meanwhile or has ended with an error, it throws that error.
      */
     public boolean awaitLeadership(Duration wait) throws InterruptedException {
         long nanos = TimeUnit.NANOSECONDS.convert(Arguments.given("wait", wait));
+        awaiting.incrementAndGet();
+        try {
+            return awaitTerm(nanos);
+        } finally {
+            awaiting.decrementAndGet();
+        }
+    }
+
+    private boolean awaitTerm(long nanos) throws InterruptedException {
         long start = System.nanoTime();
         for (CompletableFuture<Void> changed = change; !isLeader(); changed = change) {
             if (ended.isDone()) {
@@ -106,36 +129,52 @@ public final class Election implements AutoCloseable {
         }
     }
 
+    /** After the service was closed: completes when this process has resigned, or at once if that would wait for running work. */
+    CompletableFuture<Void> resignedIfIdle() {
+        return work.isDone() && Thread.currentThread() != follower ? resigned : CompletableFuture.completedFuture(null);
+    }
+
     private void follow() {
-        try {
-            while (awaitEvent()) {
-                long[] term = new long[1];
-                int event = pointer.use(election -> Native.qlNextElectionEvent(election, term), 0);
-                if (event == Native.QL_ELECTED) {
-                    work = CompletableFuture.runAsync(() -> lead(term[0]), task -> {
-                        leader = Tickets.daemon("quorumlock-leader", task);
-                        leader.start();
-                    });
-                    signal();
-                } else if (event == Native.QL_TERM_LOST) {
-                    leader.interrupt();
-                    listener.lost();
-                    work.join();
-                }
+        while (!ended.isDone()) {
+            try {
+                followTerms();
+                end(null);
+            } catch (RuntimeException | Error error) {
+                fail(error instanceof CompletionException wrapper ? wrapper.getCause() : error);
             }
-            end(null);
-        } catch (RuntimeException | Error error) {
-            end(error instanceof CompletionException wrapper ? wrapper.getCause() : error);
-        }
-        if (work != null) {
-            leader.interrupt();
-            work.exceptionally(unlogged -> null).join();
+            stopWork();
         }
         tickets.await(pointer.use(Native::qlResign, 0L), Native::qlResult);
         pointer.end(Native::qlElectionFree);
+        connection.elections.remove(this);
         resigned.complete(null);
         if (ended.join() != null) {
             listener.failed(ended.join());
+        }
+    }
+
+    private void followTerms() {
+        while (awaitEvent()) {
+            long[] term = new long[1];
+            int event = pointer.use(election -> Native.qlNextElectionEvent(election, term), 0);
+            if (event == Native.QL_ELECTED) {
+                work = CompletableFuture.runAsync(() -> lead(term[0]), task -> {
+                    leader = Tickets.daemon("quorumlock-leader", task);
+                    leader.start();
+                });
+                signal();
+            } else if (event == Native.QL_TERM_LOST) {
+                leader.interrupt();
+                listener.lost();
+                work.join();
+            }
+        }
+    }
+
+    private void stopWork() {
+        if (leader != null) {
+            leader.interrupt();
+            work.exceptionally(unlogged -> null).join();
         }
     }
 
@@ -159,10 +198,26 @@ public final class Election implements AutoCloseable {
         } catch (Exception | Error error) {
             // After the term, the interrupt or a missing lock makes the work fail in many ways.
             if (isLeader()) {
-                end(error);
+                fail(error);
             } else if (!(error instanceof InterruptedException)) {
                 Connection.LOG.log(Level.WARNING, "a leader's work failed after its term", error);
             }
+        }
+    }
+
+    private void fail(Throwable error) {
+        if (awaiting.get() > 0 || handlesFailure() || pointer.use(Native::qlStandAgain, 0) == 0) {
+            end(error);
+        } else {
+            Connection.LOG.log(Level.ERROR, "a candidate has failed, and stands again after a pause", error);
+        }
+    }
+
+    private boolean handlesFailure() {
+        try {
+            return listener.getClass().getMethod("failed", Throwable.class).getDeclaringClass() != Listener.class;
+        } catch (NoSuchMethodException hidden) {
+            return false;
         }
     }
 

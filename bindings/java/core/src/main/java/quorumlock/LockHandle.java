@@ -6,6 +6,7 @@ import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.LongFunction;
 
@@ -14,7 +15,7 @@ import java.util.function.LongFunction;
  *
  * <p>A distributed lock can be lost. Check {@link #isHeld()} before each step that needs it, and send {@link #fence()} with your
  * writes. The blocking methods wait for one reply of the servers, and an interrupt does not end them. Garbage collection never
- * releases a lock.
+ * ends a lock that your code has received.
  */
 public final class LockHandle implements AutoCloseable {
     private static final Cleaner CLEANER = Cleaner.create();
@@ -22,26 +23,35 @@ public final class LockHandle implements AutoCloseable {
     private final Tickets tickets;
     private final Pointer pointer;
     private final Cleaner.Cleanable cleanable;
+    private final AtomicReference<LossWatch> watch = new AtomicReference<>();
     private volatile List<Part> parts;
 
     /** One of several names or permits. */
     private record Part(String name, String token, long fence, int slot) {}
 
-    LockHandle(Tickets tickets, long lock, boolean renewed) {
+    LockHandle(Tickets tickets, long lock, boolean renewed, Receipt receipt) {
         this.tickets = tickets;
         pointer = new Pointer(lock);
         parts = parts(lock);
-        cleanable = CLEANER.register(this, forget(tickets, pointer, renewed));
+        cleanable = CLEANER.register(this, forget(tickets, pointer, renewed, receipt));
     }
 
     /** The work under a forgotten lock may still run, so the lock stays as it is. Only its memory must be freed in the end. */
-    private static Runnable forget(Tickets tickets, Pointer pointer, boolean renewed) {
+    private static Runnable forget(Tickets tickets, Pointer pointer, boolean renewed, Receipt receipt) {
         return () -> pointer.end(lock -> {
             if (renewed && Native.qlHeld(lock) == 1) {
-                Connection.LOG.log(Level.WARNING, "the handle of the lock " + Native.qlResourceAt(lock, 0)
-                        + " was dropped without close(), so the lock stays held; use try-with-resources");
+                String handle = "the handle of the lock " + Native.qlResourceAt(lock, 0);
+                if (receipt.missed()) {
+                    Connection.LOG.log(Level.WARNING, handle + " reached no code, so the lock expires; use withLockAsync()");
+                    Native.qlLockAbandon(lock);
+                    return;
+                }
+                Connection.LOG.log(Level.WARNING, handle + " was dropped without close(), so the lock stays held; use try-with-resources");
             }
-            watch(tickets, Native.qlLost(lock), () -> Native.qlLockFree(lock));
+            tickets.async(() -> Native.qlLost(lock), ended -> {
+                Native.qlLockFree(lock);
+                return null;
+            });
         });
     }
 
@@ -105,24 +115,16 @@ public final class LockHandle implements AutoCloseable {
     /**
      * Completes when the lock is lost, even if all servers hang. It is cancelled if you give the lock up before that. So
      * {@code lock.lost().thenRun(Thread.currentThread()::interrupt)} interrupts your work only after a loss.
+     * Its stages run on the service's threads, so a busy common pool cannot delay them.
      */
     public CompletableFuture<Void> lost() {
-        return watch(tickets, use(Native::qlLost, 0L), () -> {});
-    }
-
-    /** `ticket` is that of ql_lost(), or 0 if the lock was given up. `ended` runs in any case. */
-    static CompletableFuture<Void> watch(Tickets tickets, long ticket, Runnable ended) {
-        CompletableFuture<Void> lost = new CompletableFuture<>();
-        if (ticket == 0) {
-            lost.cancel(false);
-            return lost;
+        if (!use(lock -> true, false)) {
+            return new LossWatch(tickets).follow(0, () -> {}).future();
         }
-        tickets.async(() -> ticket, done -> {
-            boolean givenUp = Native.qlResult(done) == Native.QL_OK;
-            ended.run();
-            return givenUp ? lost.cancel(false) : lost.complete(null);
-        });
-        return lost;
+        if (watch.get() == null && watch.compareAndSet(null, new LossWatch(tickets))) {
+            watch.get().follow(use(Native::qlLost, 0L), () -> {});
+        }
+        return watch.get().future();
     }
 
     /** Keeps the lock for {@code ttl} from now. It never shortens it. A renewed lock does not need this. */
@@ -169,6 +171,29 @@ public final class LockHandle implements AutoCloseable {
     /** The asynchronous form of {@link #releaseAfter}. */
     public CompletableFuture<Void> releaseAfterAsync(Duration delay) {
         return tickets.async(() -> startReleasingAfter(delay), this::givenUp);
+    }
+
+    /**
+     * Says that work runs under this lock until you give it up. {@link LockService#close()} then leaves it held and renewed.
+     *
+     * @throws LockException CLOSED if the service is closed, so the work must not start
+     */
+    public void beginWork() {
+        Integer code = use(Native::qlBeginBlock, null);
+        if (code == null) {
+            throw notHeld();
+        }
+        if (code != Native.QL_OK) {
+            throw new LockException(ErrorCode.CLOSED, name() + ": the service is closed");
+        }
+    }
+
+    /** From now on, neither closing the service nor exiting releases this lock. It expires, unless you release it yourself. */
+    public void keepUntilExpiry() {
+        use(lock -> {
+            Native.qlKeepUntilExpiry(lock);
+            return null;
+        }, null);
     }
 
     /** Gives the lock up without releasing it. It expires with its TTL, unless its token releases it. */

@@ -30,6 +30,14 @@ public final class LockOptions {
         return copy;
     }
 
+    /** A copy for a lock that expires after this time. */
+    LockOptions lease(Duration lease) {
+        LockOptions copy = copy().ttl(lease).renew(false);
+        copy.numbers[Native.ACQUIRE_RENEW_EVERY] = 0;
+        copy.numbers[Native.ACQUIRE_MAX_HOLD] = 0;
+        return copy;
+    }
+
     long[] waiting(Duration wait) {
         long[] all = numbers.clone();
         all[Native.ACQUIRE_WAIT] = Arguments.time("wait", wait);

@@ -1,11 +1,16 @@
 package quorumlock;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.function.Function;
 import java.util.function.LongFunction;
 import java.util.function.LongUnaryOperator;
+import java.util.function.ToLongBiFunction;
 
 /**
  * The connections to the servers. Open one for your application, and share it between all threads.
@@ -61,9 +66,33 @@ public final class LockService implements AutoCloseable {
         return acquireAsync(name, wait, new LockOptions());
     }
 
-    /** The same with options. Cancelling this very future, or its {@code orTimeout()}, ends the wait and leaves no lock behind. */
+    /**
+     * The same with options. Cancelling this very future, or its {@code orTimeout()}, ends the wait and leaves no lock behind. Nor does
+     * a lock stay that arrives after the stages on this future have timed out. But a timeout also skips a later stage that would close
+     * the handle, so prefer {@link #withLockAsync}.
+     */
     public CompletableFuture<LockHandle> acquireAsync(String name, Duration wait, LockOptions options) {
-        return tickets.async(() -> start(name, wait, options), handle(options), LockHandle::free);
+        return offer(wait, options, (rest, own) -> start(name, rest, own), this::handle, Function.identity());
+    }
+
+    /**
+     * Acquires a lock, calls {@code work}, and releases the lock when the stage that it returned completes. The result is that of the
+     * work. If the work succeeds although the lock was lost, the result is the error LOST.
+     *
+     * <p>Cancelling the result, or its {@code orTimeout()}, ends the wait. Work that has begun keeps its lock. So put a timeout on the
+     * result, and not on the work's own stage, which it would complete while the work still runs.
+     */
+    public <T> CompletableFuture<T> withLockAsync(String name, Duration wait, Function<LockHandle, ? extends CompletionStage<T>> work) {
+        return withLockAsync(name, wait, new LockOptions(), work);
+    }
+
+    /** The same with options. */
+    public <T> CompletableFuture<T> withLockAsync(String name, Duration wait, LockOptions options,
+            Function<LockHandle, ? extends CompletionStage<T>> work) {
+        return Block.run(tickets.async(() -> {
+            Arguments.given("work", work);
+            return start(name, wait, options);
+        }, handle(options), LockHandle::free), work);
     }
 
     /** Asks the servers once. The result is empty if the lock is taken. An outage is an exception. */
@@ -73,7 +102,7 @@ public final class LockService implements AutoCloseable {
 
     /** The same with options. */
     public Optional<LockHandle> tryAcquire(String name, LockOptions options) {
-        return tickets.await(start(name, Duration.ZERO, options), unlessTaken(options));
+        return tickets.await(start(name, Duration.ZERO, options), unlessTaken(options, new Receipt()));
     }
 
     /** The asynchronous form of {@link #tryAcquire(String)}. */
@@ -83,7 +112,7 @@ public final class LockService implements AutoCloseable {
 
     /** The same with options. */
     public CompletableFuture<Optional<LockHandle>> tryAcquireAsync(String name, LockOptions options) {
-        return tickets.async(() -> start(name, Duration.ZERO, options), unlessTaken(options), lock -> lock.ifPresent(LockHandle::free));
+        return offer(Duration.ZERO, options, (rest, own) -> start(name, rest, own), this::unlessTaken, lock -> lock.orElse(null));
     }
 
     /** Acquires 1 to 100 locks, all or none, as one handle. Callers that name them in another order don't deadlock. */
@@ -93,7 +122,8 @@ public final class LockService implements AutoCloseable {
 
     /** The asynchronous form of {@link #acquireAll}. */
     public CompletableFuture<LockHandle> acquireAllAsync(List<String> names, Duration wait, LockOptions options) {
-        return tickets.async(() -> startAll(names, wait, options), handle(options), LockHandle::free);
+        List<String> all = names == null ? null : new ArrayList<>(names);
+        return offer(wait, options, (rest, own) -> startAll(all, rest, own), this::handle, Function.identity());
     }
 
     /** Takes over the lock of {@link LockHandle#handOver()}. Only the TTL and the options of renewal apply. */
@@ -135,7 +165,7 @@ public final class LockService implements AutoCloseable {
 
     private Election elect(String name, long ttl, Election.Listener listener) {
         Arguments.given("listener", listener);
-        return new Election(tickets, service.start(it -> Native.qlElect(it, name(name), ttl)), listener);
+        return new Election(connection, service.start(it -> Native.qlElect(it, name(name), ttl)), listener);
     }
 
     /** Finds out who leads, without taking part. Given the {@code previous} result, it waits for a change. At first, pass null. */
@@ -162,7 +192,7 @@ public final class LockService implements AutoCloseable {
             if (Native.qlMustRun(turn) == 0) {
                 return Results.run(turn, false);
             }
-            LockHandle lock = new LockHandle(tickets, Native.qlJobLock(turn), false);
+            LockHandle lock = new LockHandle(tickets, Native.qlJobLock(turn), false, new Receipt());
             try {
                 job.run(lock);
             } catch (Exception | Error failure) {
@@ -228,12 +258,21 @@ public final class LockService implements AutoCloseable {
     }
 
     /**
-     * Releases all locks, fails all open operations with CLOSED, and stops the service's threads. Exiting releases the locks too. It
-     * waits for no work under a lock, so close handles and elections first.
+     * Releases the locks of handles, and fails open and new operations with CLOSED. Running work keeps its lock, which is renewed until
+     * the work ends: a mutex, a job, a leader's code, or the work of {@link #withLockAsync}. This method does not wait for that work.
+     * The service's threads stop after it.
      */
     @Override
     public void close() {
-        connection.close();
+        connection.close(Native::qlClose);
+    }
+
+    /**
+     * Like {@link #close()}, but handles stay held and usable too, until you close them or the process exits. This is for a framework
+     * that destroys the service while its pools may still run your code. The Spring Boot starter calls it for you.
+     */
+    public void closeForHost() {
+        connection.close(Native::qlCloseForHost);
     }
 
     private <T> T call(LongUnaryOperator operation, LongFunction<T> read) {
@@ -251,18 +290,30 @@ public final class LockService implements AutoCloseable {
         return service.start(it -> Native.qlAcquireAll(it, all, numbers, options.texts));
     }
 
+    private <T> CompletableFuture<T> offer(Duration wait, LockOptions options, ToLongBiFunction<Duration, LockOptions> start,
+            BiFunction<LockOptions, Receipt, LongFunction<T>> read, Function<T, LockHandle> lockIn) {
+        LockOptions own = options == null ? null : options.copy();
+        return new Offer<>(tickets, wait, (rest, receipt) -> tickets.async(() -> start.applyAsLong(rest, own), read.apply(own, receipt),
+                late -> Optional.ofNullable(lockIn.apply(late)).ifPresent(LockHandle::free)), lockIn).future;
+    }
+
     private LongFunction<LockHandle> handle(LockOptions options) {
+        return handle(options, new Receipt());
+    }
+
+    private LongFunction<LockHandle> handle(LockOptions options, Receipt receipt) {
         return ticket -> {
             long lock = Native.qlTakeLock(ticket);
             if (lock == 0) {
                 Results.check(ticket);
             }
-            return new LockHandle(tickets, lock, options.numbers[Native.ACQUIRE_RENEW] != Native.QL_RENEW_OFF);
+            return new LockHandle(tickets, lock, options.numbers[Native.ACQUIRE_RENEW] != Native.QL_RENEW_OFF, receipt);
         };
     }
 
-    private LongFunction<Optional<LockHandle>> unlessTaken(LockOptions options) {
-        return ticket -> Native.qlResult(ticket) == Native.QL_CONTENDED ? Optional.empty() : Optional.of(handle(options).apply(ticket));
+    private LongFunction<Optional<LockHandle>> unlessTaken(LockOptions options, Receipt receipt) {
+        LongFunction<LockHandle> handle = handle(options, receipt);
+        return ticket -> Native.qlResult(ticket) == Native.QL_CONTENDED ? Optional.empty() : Optional.of(handle.apply(ticket));
     }
 
     private static byte[] name(String name) {

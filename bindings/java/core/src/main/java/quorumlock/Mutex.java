@@ -2,6 +2,7 @@ package quorumlock;
 
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -15,8 +16,9 @@ import java.util.concurrent.locks.Lock;
  * <p>Unlike a local lock, it can be lost. A loss ends all of the thread's holds: the last {@link #unlock()} that is still due
  * throws a {@link LockException} with the code LOST. So does each attempt to lock it again before that. Once
  * {@link #isHeldByCurrentThread()} or {@link #getHoldCount()} has shown the loss, the thread need not unlock, and can lock it anew.
+ * Nor need it unlock a lock without renewal that has expired.
  */
-public final class Mutex implements Lock {
+public class Mutex implements Lock {
     private static final Duration FOREVER = ChronoUnit.FOREVER.getDuration();
     /** The servers order the holders, but Java's memory model cannot see that. Each lock and unlock updates this. */
     private static final AtomicInteger ORDER = new AtomicInteger();
@@ -35,6 +37,11 @@ public final class Mutex implements Lock {
         this.shared = (int) options.numbers[Native.ACQUIRE_SHARED];
     }
 
+    /** For an adapter that adds an interface of a framework. */
+    protected Mutex(Mutex same) {
+        this(same.connection, same.name, same.options);
+    }
+
     /**
      * Waits until this thread has the lock, also while the servers are down.
      *
@@ -43,10 +50,16 @@ public final class Mutex implements Lock {
      */
     @Override
     public void lock() {
-        boolean locked = false;
-        while (!locked) {
-            locked = connection.tickets.await(enter(FOREVER), ticket -> entered(ticket, true));
-        }
+        lockWith(options);
+    }
+
+    /**
+     * Like {@link #lock()}, but the lock is not renewed: it expires after {@code ttl}. If this thread has it already, it lasts at
+     * least that long from now.
+     */
+    public void lockFor(Duration ttl) {
+        lockWith(options.lease(ttl));
+        extendIfNested(ttl);
     }
 
     /** Like {@link #lock()}, but an interrupt ends the wait. */
@@ -54,7 +67,7 @@ public final class Mutex implements Lock {
     public void lockInterruptibly() throws InterruptedException {
         boolean locked = false;
         while (!locked) {
-            locked = connection.tickets.awaitInterruptibly(() -> enter(FOREVER), ticket -> entered(ticket, true));
+            locked = connection.tickets.awaitInterruptibly(() -> enter(FOREVER, options), ticket -> entered(ticket, true));
         }
     }
 
@@ -65,21 +78,31 @@ public final class Mutex implements Lock {
      */
     @Override
     public boolean tryLock() {
-        return connection.tickets.await(enter(Duration.ZERO), ticket -> entered(ticket, false));
+        return connection.tickets.await(enter(Duration.ZERO, options), ticket -> entered(ticket, false));
     }
 
     /** Like {@link #tryLock()}, but waits while the lock is taken. */
     @Override
     public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
         Duration wait = Duration.ofNanos(Math.max(0, Arguments.given("unit", unit).toNanos(time)));
-        return connection.tickets.awaitInterruptibly(() -> enter(wait), ticket -> entered(ticket, false));
+        return connection.tickets.awaitInterruptibly(() -> enter(wait, options), ticket -> entered(ticket, false));
+    }
+
+    /** Like {@link #lockFor}, but returns false if the lock is still taken after {@code wait}. */
+    public boolean tryLockFor(Duration wait, Duration ttl) throws InterruptedException {
+        Duration limit = Arguments.given("wait", wait).isNegative() ? Duration.ZERO : wait;
+        boolean locked = connection.tickets.awaitInterruptibly(() -> enter(limit, options.lease(ttl)), ticket -> entered(ticket, false));
+        if (locked) {
+            extendIfNested(ttl);
+        }
+        return locked;
     }
 
     /**
      * Ends one hold. The last one releases the lock, and waits for the servers.
      *
      * @throws IllegalMonitorStateException if this thread has not locked it
-     * @throws LockException LOST if another client may have held the lock meanwhile, or CLOSED if the service was closed
+     * @throws LockException LOST if another client may have held the lock meanwhile
      */
     @Override
     public void unlock() {
@@ -126,7 +149,17 @@ public final class Mutex implements Lock {
     /** Completes when this thread's lock is lost. See {@link LockHandle#lost()}. The thread must have locked it. */
     public CompletableFuture<Void> lost() {
         long lock = lockedLock();
-        return LockHandle.watch(connection.tickets, Native.qlLost(lock), () -> Native.qlLockFree(lock));
+        Object hold = List.of(name, owner(), Native.qlTokenAt(lock, 0));
+        LossWatch fresh = new LossWatch(connection.tickets);
+        LossWatch known = connection.watches.putIfAbsent(hold, fresh);
+        if (known != null) {
+            Native.qlLockFree(lock);
+            return known.future();
+        }
+        return fresh.follow(Native.qlLost(lock), () -> {
+            connection.watches.remove(hold);
+            Native.qlLockFree(lock);
+        }).future();
     }
 
     @Override
@@ -134,8 +167,31 @@ public final class Mutex implements Lock {
         return "Mutex[" + name + (shared == 1 ? ", for readers]" : "]");
     }
 
-    private long enter(Duration wait) {
-        return connection.table.start(table -> Native.qlTableEnter(table, bytes, owner(), options.waiting(wait), options.texts));
+    private void lockWith(LockOptions how) {
+        boolean locked = false;
+        while (!locked) {
+            locked = connection.tickets.await(enter(FOREVER, how), ticket -> entered(ticket, true));
+        }
+    }
+
+    private void extendIfNested(Duration ttl) {
+        if (connection.table.use(table -> Native.qlTableCount(table, bytes, owner(), 0) + Native.qlTableCount(table, bytes, owner(), 1),
+                0L) < 2) {
+            return;
+        }
+        long lock = lockedLock();
+        try {
+            connection.tickets.await(Native.qlExtend(lock, Arguments.time("ttl", ttl)), Results::check);
+        } catch (RuntimeException failure) {
+            unlock();
+            throw failure;
+        } finally {
+            Native.qlLockFree(lock);
+        }
+    }
+
+    private long enter(Duration wait, LockOptions how) {
+        return connection.table.start(table -> Native.qlTableEnter(table, bytes, owner(), how.waiting(wait), how.texts));
     }
 
     private boolean entered(long ticket, boolean insists) {

@@ -7,6 +7,7 @@ final class Native {
     static final int QL_ZERO_INT = -2147483648;
     static final int QL_RENEW_OFF = -2147483648;
     static final int QL_RENEW_IF_POSSIBLE = -2147483647;
+    static final int QL_PENDING = -1;
     static final int QL_OK = 0;
     static final int QL_CONTENDED = 1;
     static final int QL_TIMED_OUT = 3;
@@ -52,6 +53,10 @@ final class Native {
     static final int ACQUIRE_PARALLEL = 11;
     static final int ACQUIRE_PERMITS = 12;
     static final int ACQUIRE_OPTIONS = 13;
+    static final String OPTION_NAMES = String.join("",
+            "max_ttl|node_timeout|connect_timeout|min_validity|drain_timeout|fence_retention|retry_delay|",
+            "retry_delay_max|drift_factor|max_backlog|restart_guard|client_name|password_requests|",
+            "renew_every|max_hold|no_fence|run_key");
 
     private Native() {}
 
@@ -68,6 +73,8 @@ final class Native {
     record History(RunRecord lastSuccess, RunRecord lastFailure, int overdue, int failing) {}
     static native long qlOpen(byte[] uris, long[] numbers, byte[][] texts);
     static native long qlClose(long service);
+    static native long qlCloseForHost(long service);
+    static native long qlAwaitClosed(long service);
     static native void qlServiceFree(long service);
     static native String qlArgumentOf(long ticket);
     static native int qlNextEvent(long service, Event[] event);
@@ -101,6 +108,7 @@ final class Native {
     static native int qlNextElectionEvent(long election, long[] term);
     static native int qlLeads(long election);
     static native long qlTerm(long election);
+    static native int qlStandAgain(long election);
     static native long qlResign(long election);
     static native void qlElectionFree(long election);
     static native long qlTableNew(long service);
@@ -134,10 +142,13 @@ final class Native {
     static native long qlExtend(long lock, long ttl);
     static native long qlDowngrade(long lock);
     static native long qlRelease(long lock);
+    static native int qlBeginBlock(long lock);
+    static native void qlKeepUntilExpiry(long lock);
     static native long qlEndBlock(long lock);
     static native long qlReleaseAfter(long lock, long delay);
     static native long qlLost(long lock);
     static native int qlTryDetach(long lock);
     static native String qlTryHandOver(long lock);
     static native void qlLockFree(long lock);
+    static native void qlLockAbandon(long lock);
 }

@@ -17,6 +17,9 @@ import java.util.stream.Stream;
 
 /** Reads a ticket that is done. Each reader throws if the operation has failed. */
 final class Results {
+    /** An option, as the library's messages spell it. */
+    private static final Pattern OPTION = Pattern.compile("\\b(renew\\.every|renew\\.max_hold|" + Native.OPTION_NAMES + ")\\b");
+
     private Results() {}
 
     static Void check(long ticket) {
@@ -38,8 +41,13 @@ final class Results {
         if (code != Native.QL_INVALID_ARGUMENT) {
             throw new LockException(ErrorCode.values()[code - 1], message);
         }
-        String parameter = Pattern.compile("_(.)").matcher(argument).replaceAll(found -> found.group(1).toUpperCase(Locale.ROOT));
-        throw new IllegalArgumentException(message.contains(parameter) ? message : parameter + ": " + message);
+        String parameter = camelCase(argument);
+        String text = OPTION.matcher(message).replaceAll(found -> camelCase(found.group().replace('.', '_').replace("renew_max", "max")));
+        throw new IllegalArgumentException(text.contains(parameter) ? text : parameter + ": " + text);
+    }
+
+    private static String camelCase(String name) {
+        return Pattern.compile("_(.)").matcher(name).replaceAll(found -> found.group(1).toUpperCase(Locale.ROOT));
     }
 
     static Inspection inspection(long ticket) {

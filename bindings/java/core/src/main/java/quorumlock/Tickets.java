@@ -5,6 +5,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -26,10 +28,13 @@ final class Tickets {
     /** It has no limit, because the report of a loss must not wait for a callback that blocks. */
     private final ThreadPoolExecutor threads = new ThreadPoolExecutor(0, Integer.MAX_VALUE, 10, TimeUnit.SECONDS,
             new SynchronousQueue<>(), task -> daemon("quorumlock-callback", task), (late, pool) -> late.run());
-    private final CompletableFuture<Void> drained;
+    private final ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(0, task -> daemon("quorumlock-timer", task));
+    /** Completes when the service is closed and its work has ended. It may then be freed, and every new ticket is done at once. */
+    final CompletableFuture<Void> finished;
 
     Tickets(long service) {
-        drained = start("quorumlock-tickets", () -> {
+        timer.setKeepAliveTime(1, TimeUnit.SECONDS);
+        finished = start("quorumlock-tickets", () -> {
             long[] tag = new long[1];
             while (Native.qlNextWait(service, -1, tag) == Native.QL_OK) {
                 CompletableFuture<Void> done = waiting.remove(tag[0]);
@@ -37,6 +42,8 @@ final class Tickets {
                     done.complete(null);
                 }
             }
+            threads.shutdown();
+            timer.shutdown();
         });
     }
 
@@ -72,10 +79,14 @@ final class Tickets {
         threads.execute(task);
     }
 
-    /** Call this after ql_close(). Afterwards the service may be freed, and every new ticket is done at once. */
-    void finish() {
-        drained.join();
-        threads.shutdown();
+    /** The task must not block. Returns false if the service has finished. */
+    boolean later(Duration delay, Runnable task) {
+        try {
+            timer.schedule(task, delay.toNanos(), TimeUnit.NANOSECONDS);
+            return true;
+        } catch (RejectedExecutionException finished) {
+            return false;
+        }
     }
 
     /** An interrupt does not end the wait, and stays set. */

@@ -55,10 +55,11 @@ class JvmTest extends WithServers {
         assertThat(run(THIS_JDK, way.split(" ")[0])).contains("held in the hook: true").endsWith("exit code " + way.split(" ")[1]);
         assertThat(locks.inspect("held").holder()).isEmpty();
         assertThat(locks.inspect("kept").holder()).isPresent();
+        assertThat(locks.inspect("claimed").holder()).isPresent();
     }
 
     @Test
-    void theClassLoaderIsCollectedAfterClose() throws Exception {
+    void theClassLoaderIsCollectedWhenTheWorkOfAClosedServiceHasEnded() throws Exception {
         assertThat(run(THIS_JDK, "unload")).endsWith("unloaded\nexit code 0");
     }
 

@@ -67,6 +67,9 @@ class LockServiceTest extends WithServers {
         assertNames("uris", () -> LockService.open("nonsense://"));
         assertNames("driftFactor", () -> LockService.open("memory:", new ServiceOptions().driftFactor(Double.NaN)));
         assertNames("maxBacklog", () -> LockService.open("memory:", new ServiceOptions().maxBacklog(0)));
+        assertThatThrownBy(() -> LockService.open("memory:", new ServiceOptions().retryDelayMax(forever)))
+                .hasMessageStartingWith("retryDelayMax is");
+        assertThatThrownBy(() -> locks.tryAcquire("a", new LockOptions().renewEvery(forever))).hasMessageContaining("renewEvery is");
         locks.acquire("a", forever).close();
     }
 
@@ -197,13 +200,58 @@ class LockServiceTest extends WithServers {
     }
 
     @Test
-    void aLeaderThatThrowsResigns() throws Exception {
-        Election election = locks.elect("e", (same, term) -> {
-            throw new IOException("disk full");
+    void aListenerThatHandlesFailuresEndsTheElectionWithItsError() throws Exception {
+        CompletableFuture<Throwable> failed = new CompletableFuture<>();
+        Election election = locks.elect("e", new Election.Listener() {
+            @Override
+            public void elected(Election same, long term) throws IOException {
+                throw new IOException("disk full");
+            }
+
+            @Override
+            public void failed(Throwable error) {
+                failed.complete(error);
+            }
         });
-        Servers.until(() -> logged.stream().anyMatch(line -> line.contains("left an election")));
+        assertThat(failed.get()).hasMessage("disk full");
         assertThatThrownBy(() -> election.awaitLeadership(LONG)).hasRootCauseMessage("disk full");
         locks.acquire("e", LONG).close();
+    }
+
+    @Test
+    void aRefusedCandidateStandsAgainUnlessTheProgramWaitsForIt() throws Exception {
+        for (int server = 0; server < 3; server++) {
+            servers.command(server, "CONFIG", "SET", "requirepass", "right");
+        }
+        try (LockService refused = LockService.open(servers.uris())) {
+            Election unattended = refused.elect("e", (same, term) -> {});
+            assertFails(ErrorCode.REJECTED_BY_SERVER, () -> refused.elect("other", (same, term) -> {}).awaitLeadership(LONG));
+            Servers.until(() -> logged.stream().anyMatch(line -> line.contains("stands again")));
+            refused.setPassword("right");
+            Servers.until(unattended::isLeader);
+        }
+    }
+
+    @Test
+    void closingReleasesTheTermOfAnIdleLeaderBeforeItReturns() throws Exception {
+        CompletableFuture<Thread> leader = new CompletableFuture<>();
+        locks.elect("e", (same, term) -> leader.complete(Thread.currentThread()));
+        leader.get().join();
+        locks.close();
+        assertThat(servers.count("e")).isLessThan(2);
+    }
+
+    @Test
+    void closingForAHostLeavesHandlesHeldAndUsable() throws Exception {
+        LockHandle lock = locks.acquire("a", LONG, new LockOptions().ttl(Duration.ofSeconds(3)));
+        locks.closeForHost();
+        assertFails(ErrorCode.CLOSED, () -> locks.tryAcquire("b"));
+        try (LockService other = servers.open()) {
+            assertFails(ErrorCode.CONTENDED, () -> other.acquire("a", Duration.ofSeconds(4)));
+            lock.extend(LONG);
+            lock.close();
+            assertThat(other.inspect("a").holder()).isEmpty();
+        }
     }
 
     @Test

@@ -161,13 +161,30 @@ class MutexTest extends WithServers {
     }
 
     @Test
-    void closingTheServiceEndsWaitsAndHolds() throws Exception {
+    void closingTheServiceEndsWaitsButNoHolds() throws Exception {
         Mutex mutex = locks.mutex("m");
         mutex.lock();
         Future<?> waiter = threads.submit(mutex::lock);
         locks.close();
         assertThatThrownBy(waiter::get).cause().hasFieldOrPropertyWithValue("code", ErrorCode.CLOSED);
-        assertThat(mutex.isHeldByCurrentThread()).isFalse();
-        assertFails(ErrorCode.CLOSED, mutex::unlock);
+        assertThat(mutex.tryLock()).isTrue();
+        mutex.unlock();
+        assertThat(mutex.isHeldByCurrentThread()).isTrue();
+        mutex.unlock();
+        assertThat(servers.count("m")).isLessThan(2);
+        assertFails(ErrorCode.CLOSED, mutex::lock);
+    }
+
+    @Test
+    void aLockWithATtlOfItsOwnExpiresAndANestedOneExtendsIt() throws Exception {
+        Mutex mutex = locks.mutex("m", new LockOptions().maxHold(LONG));
+        mutex.lockFor(Duration.ofSeconds(2));
+        mutex.lost().get();
+        assertThat(mutex.tryLockFor(LONG, Duration.ofSeconds(20))).isTrue();
+        assertThat(threads.submit(() -> mutex.tryLockFor(Duration.ofSeconds(-1), LONG)).get()).isFalse();
+        mutex.lockFor(Duration.ofHours(1));
+        assertThat(locks.inspect("m").remaining().orElseThrow()).isGreaterThan(Duration.ofMinutes(50));
+        assertThatThrownBy(() -> mutex.lockFor(Duration.ofDays(2))).hasMessageContaining("ttl");
+        assertThat(mutex.getHoldCount()).isEqualTo(2);
     }
 }

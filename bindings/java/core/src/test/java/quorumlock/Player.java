@@ -18,11 +18,15 @@ import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -37,6 +41,7 @@ final class Player implements AutoCloseable {
     private final Map<String, LockHandle> locks = new HashMap<>();
     private final Map<String, Candidate> candidates = new HashMap<>();
     private final Map<Integer, ExecutorService> owners = new HashMap<>();
+    private final Map<String, Work> works = new HashMap<>();
     private LockService service;
 
     Player(Servers servers, boolean async) {
@@ -44,9 +49,12 @@ final class Player implements AutoCloseable {
         this.async = async;
     }
 
+    private record Work(CompletableFuture<Void> mayEnd, Future<?> result) {}
+
     private static final class Candidate implements Election.Listener {
         final BlockingQueue<String> events = new LinkedBlockingQueue<>();
         final AtomicLong lastTerm = new AtomicLong();
+        final AtomicInteger terms = new AtomicInteger();
         Election election;
 
         @Override
@@ -66,7 +74,7 @@ final class Player implements AutoCloseable {
     }
 
     private static String code(Throwable error) {
-        if (error instanceof ExecutionException || error instanceof InvocationTargetException) {
+        if (error instanceof ExecutionException || error instanceof CompletionException || error instanceof InvocationTargetException) {
             return code(error.getCause());
         } else if (error instanceof LockException failure) {
             return failure.code().name().toLowerCase(Locale.ROOT);
@@ -120,6 +128,12 @@ final class Player implements AutoCloseable {
             case "break" -> service.breakLock(name, lock.token(), step.get("by").asText());
             case "set_password" -> service.setPassword(step.get("value").asText());
             case "elect" -> elect(step, name);
+            case "work" -> work(step, name);
+            case "finish" -> {
+                Work work = works.get(step.get("work").asText());
+                work.mayEnd().complete(null);
+                work.result().get();
+            }
             case "resign" -> candidate.election.close();
             case "metric" -> Servers.until(() -> service.metrics().stream().filter(metric -> metric.name().equals(name))
                     .flatMap(metric -> metric.series().stream()).mapToDouble(Metric.Series::value).sum() >= step.get("least").asInt());
@@ -142,6 +156,10 @@ final class Player implements AutoCloseable {
             case "history" -> service.jobHistory(step.get("job").asText()).runs().stream().map(JobHistory.Entry::outcome).toList();
             case "leads" -> candidate.election.awaitLeadership(time(step, "within")) ? "yes" : "no";
             case "event" -> Objects.requireNonNullElse(candidate.events.poll(step.get("within").asLong(), TimeUnit.MILLISECONDS), "none");
+            case "terms" -> {
+                Servers.until(() -> candidate.terms.get() >= step.get("expect").asInt());
+                yield candidate.terms.get();
+            }
             case "leader" -> service.observeLeader(name, null).holder().isPresent();
             case "nodes" -> {
                 Servers.until(() -> service.nodes().stream().filter(Node::ready).count() == step.get("expect").asInt());
@@ -205,8 +223,55 @@ final class Player implements AutoCloseable {
 
     private void elect(JsonNode step, String name) {
         Candidate candidate = new Candidate();
-        candidate.election = step.has("ttl") ? service.elect(name, time(step, "ttl"), candidate) : service.elect(name, candidate);
+        Election.Listener listener = !step.has("fails") ? candidate : (election, term) -> {
+            if (candidate.terms.incrementAndGet() <= step.get("fails").asInt()) {
+                throw new IOException("the database is away");
+            }
+        };
+        candidate.election = step.has("ttl") ? service.elect(name, time(step, "ttl"), listener) : service.elect(name, listener);
         candidates.put(step.get("as").asText(), candidate);
+    }
+
+    private void work(JsonNode step, String name) throws Exception {
+        LockService own = service;
+        CompletableFuture<Void> began = new CompletableFuture<>();
+        CompletableFuture<Void> mayEnd = new CompletableFuture<>();
+        Runnable work = () -> {
+            began.complete(null);
+            mayEnd.join();
+        };
+        FutureTask<Void> result = new FutureTask<>(() -> {
+            switch (step.get("kind").asText()) {
+                case "block" -> block(own, name, options(step), work);
+                case "job" -> own.once(name, Duration.ofHours(1), filled(new JobOptions(), step), lock -> work.run());
+                case "term" -> {
+                    Election election = own.elect(name, time(step, "ttl"), (same, term) -> work.run());
+                    mayEnd.join();
+                    election.close();
+                }
+                default -> {
+                    own.mutex(name, options(step)).lock();
+                    work.run();
+                    own.mutex(name).unlock();
+                }
+            }
+            return null;
+        });
+        works.put(step.get("as").asText(), new Work(mayEnd, result));
+        new Thread(result).start();
+        began.get(Servers.LONG.toSeconds(), TimeUnit.SECONDS);
+    }
+
+    private void block(LockService own, String name, LockOptions options, Runnable work) throws Exception {
+        if (async) {
+            own.withLockAsync(name, Servers.LONG, options, lock -> CompletableFuture.runAsync(work, task -> new Thread(task).start()))
+                    .get();
+            return;
+        }
+        try (LockHandle lock = own.acquire(name, Servers.LONG, options)) {
+            lock.beginWork();
+            work.run();
+        }
     }
 
     private String once(JsonNode step) throws Exception {
@@ -264,6 +329,7 @@ final class Player implements AutoCloseable {
 
     @Override
     public void close() {
+        works.values().forEach(work -> work.mayEnd().complete(null));
         owners.values().forEach(ExecutorService::shutdownNow);
         services.forEach(LockService::close);
     }

@@ -51,11 +51,14 @@ public final class Program {
     }
 
     public static void use(String uris) throws Exception {
-        try (LockService locks = open(uris); LockHandle lock = locks.acquireAsync("a", LONG).get()) {
+        LockService locks = open(uris);
+        Mutex mutex = locks.mutex("m");
+        try (locks; LockHandle lock = locks.acquireAsync("a", LONG).get()) {
             lock.lost();
-            locks.mutex("m").lock();
+            mutex.lock();
             locks.elect("e", (election, term) -> Thread.sleep(LONG.toMillis())).awaitLeadership(LONG);
         }
+        mutex.unlock();
     }
 
     private static void unload(String uris) throws Exception {
@@ -111,6 +114,7 @@ public final class Program {
     private static void exitUnderLoad(LockService locks, String how) throws Exception {
         LockHandle lock = locks.acquire("held", LONG, new LockOptions().ttl(Duration.ofMinutes(10)));
         locks.acquire("kept", LONG).releaseAfter(Duration.ofMinutes(10));
+        locks.acquire("claimed", LONG, new LockOptions().ttl(Duration.ofMinutes(10)).renew(false)).keepUntilExpiry();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             LockSupport.parkNanos(200_000_000);
             System.out.println("held in the hook: " + lock.isHeld());
