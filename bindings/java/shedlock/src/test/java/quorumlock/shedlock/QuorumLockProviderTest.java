@@ -6,20 +6,28 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import com.sun.net.httpserver.HttpServer;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.Scanner;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.FutureTask;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.test.support.AbstractExtensibleLockProviderIntegrationTest;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import quorumlock.LockService;
 import quorumlock.RestartGuard;
 import quorumlock.ServiceOptions;
@@ -132,7 +140,7 @@ class QuorumLockProviderTest extends AbstractExtensibleLockProviderIntegrationTe
     }
 
     @Test
-    void theStrictGuardLeavesALockForAsLongAsItCan() throws Exception {
+    void lockAtLeastForHoldsAboveTheMaxTtlOfTheStrictGuard() throws Exception {
         ServiceOptions strict = new ServiceOptions().restartGuard(RestartGuard.STRICT).maxTtl(Duration.ofSeconds(10));
         try (LockService own = open(uris.split(",")[0] + "/1", strict); QuorumLockProvider provider = new QuorumLockProvider(own, "")) {
             runTasks(provider);
@@ -143,6 +151,88 @@ class QuorumLockProviderTest extends AbstractExtensibleLockProviderIntegrationTe
         try (LockService other = open(uris.split(",")[0] + "/1")) {
             assertThat(List.of("finished", "running")).allSatisfy(name -> assertThat(other.inspect(name).holder()).isPresent());
         }
+    }
+
+    private static String command(String uri, String line) throws Exception {
+        try (Socket socket = new Socket("127.0.0.1", Integer.parseInt(uri.replaceAll(".*:", "")))) {
+            socket.getOutputStream().write((line + "\r\n").getBytes(UTF_8));
+            return new Scanner(socket.getInputStream(), UTF_8).nextLine();
+        }
+    }
+
+    /** For 2 s, the only server stalls, or drops all connections and refuses new ones. */
+    private static void strike(String uri, boolean stall) throws Exception {
+        if (stall) {
+            assertThat(command(uri, "CLIENT PAUSE 2000")).isEqualTo("+OK");
+            return;
+        }
+        Socket last = new Socket("127.0.0.1", Integer.parseInt(uri.replaceAll(".*:", "")));
+        last.getOutputStream().write("CONFIG SET maxclients 1\r\nCLIENT KILL TYPE normal\r\n".getBytes(UTF_8));
+        assertThat(last.getInputStream().read()).isEqualTo('+');
+        new Thread(new FutureTask<>(() -> {
+            try (last) {
+                Thread.sleep(2000);
+                last.getOutputStream().write("CONFIG SET maxclients 1000\r\nQUIT\r\n".getBytes(UTF_8));
+                return last.getInputStream().readAllBytes();
+            }
+        })).start();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void acquiringExtendingAndUnlockingOutlastAnOutage(boolean stall) throws Exception {
+        String uri = uris.split(",")[2];
+        try (LockService own = open(uri); LockService other = open(uri)) {
+            strike(uri, stall);
+            List<CompletableFuture<Optional<SimpleLock>>> instances = Stream.of(own, other).map(service -> CompletableFuture.supplyAsync(
+                    () -> new QuorumLockProvider(service, "").lock(lockConfig("nightly", Duration.ofMinutes(5), Duration.ZERO)),
+                    task -> new Thread(task).start())).toList();
+            List<SimpleLock> winners = instances.stream().flatMap(instance -> instance.join().stream()).toList();
+            assertThat(winners).hasSize(1);
+            strike(uri, stall);
+            SimpleLock extended = winners.get(0).extend(Duration.ofHours(1), Duration.ZERO).orElseThrow();
+            assertThat(Long.parseLong(command(uri, "TTL nightly").substring(1))).isGreaterThan(3000);
+            strike(uri, stall);
+            extended.unlock();
+        }
+        assertThat(command(uri, "EXISTS nightly")).isEqualTo(":0");
+    }
+
+    @Test
+    void aRenewingProviderKeepsTheLockForAsLongAsTheTaskRuns() {
+        SimpleLock lock = new QuorumLockProvider(locks).renewing().lock(lockConfig("long", Duration.ofSeconds(3), Duration.ZERO))
+                .orElseThrow();
+        sleepFor(Duration.ofSeconds(4));
+        assertLocked("long");
+        lock.unlock();
+        assertUnlocked("long");
+    }
+
+    @Test
+    void timesAboveTheLongestTtlAreCoveredInSteps() throws Exception {
+        SimpleLock weekly = getLockProvider().lock(lockConfig("weekly", Duration.ofDays(7), Duration.ZERO)).orElseThrow();
+        assertThat(locks.inspect("job-lock:default:weekly").remaining().orElseThrow()).isGreaterThan(Duration.ofHours(23));
+        weekly.extend(Duration.ofDays(30), Duration.ZERO).orElseThrow().unlock();
+        assertUnlocked("weekly");
+
+        QuorumLockProvider provider = new QuorumLockProvider(locks, QuorumLockProvider.DEFAULT_PREFIX, false, Duration.ofSeconds(3));
+        long start = System.nanoTime();
+        provider.lock(lockConfig("runs", Duration.ofSeconds(5), Duration.ZERO)).orElseThrow();
+        provider.lock(lockConfig("ended", Duration.ofHours(1), Duration.ofSeconds(5))).orElseThrow().unlock();
+        until(() -> Stream.of("runs", "ended").anyMatch(name -> locks.inspect("job-lock:default:" + name).holder().isEmpty()));
+        assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(4900));
+        until(() -> Stream.of("runs", "ended").allMatch(name -> locks.inspect("job-lock:default:" + name).holder().isEmpty()));
+    }
+
+    @Test
+    void aTaskCanExtendAndUnlockAfterEverythingWasClosed() throws Exception {
+        SimpleLock lock;
+        try (LockService own = open(uris); QuorumLockProvider provider = new QuorumLockProvider(own)) {
+            lock = provider.lock(lockConfig("late", Duration.ofHours(1), Duration.ZERO)).orElseThrow();
+        }
+        assertLocked("late");
+        lock.extend(Duration.ofHours(2), Duration.ZERO).orElseThrow().unlock();
+        assertUnlocked("late");
     }
 
     private static void runTasks(QuorumLockProvider provider) {
