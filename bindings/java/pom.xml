@@ -30,6 +30,8 @@
     <boot.version>3.5.16</boot.version>
     <boot4.version>4.2.0</boot4.version>
     <integration.version>6.5.10</integration.version>
+    <!-- The registry is compiled against Spring Integration 7, and also runs with version 6. -->
+    <integration7.version>7.2.0</integration7.version>
     <micrometer.version>1.15.12</micrometer.version>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>

@@ -8,15 +8,17 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 import urllib.error
 import urllib.request
 from pathlib import Path
 
 import pytest
 from cache import CACHE
+from maven import JAVA, compiled, jars
 from other_servers import from_conda
 from project import BUILD, ROOT, lacks, output_of, until
-from redis_servers import HOST, Servers, free_port
+from redis_servers import HOST, Server, Servers, free_port
 
 NATIVES = BUILD / "bindings/jni"
 # Spring Boot, and the ShedLock that goes with it.
@@ -79,7 +81,7 @@ class Instance:
         self.port, self.log = free_port(), log
         with log.open("w") as output:
             self.process = subprocess.Popen(
-                ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-jar", jar, f"--server.port={self.port}",
+                [*JAVA, "-jar", jar, f"--server.port={self.port}",
                  f"--server.address={HOST}"],
                 stdout=output, stderr=output, env={**os.environ, "QUORUMLOCK_NODES": servers.nodes})
 
@@ -152,3 +154,97 @@ def test_three_instances_run_each_tick_once_and_have_one_leader(repository, tmp_
         servers[1].kill()
         servers[2].kill()
         until(lambda: second.actuator("health")["status"] == "DOWN" and not leaders())
+
+
+def program(name, repository, directory, boot, shedlock):
+    """The command that starts a program of the directory `java`."""
+    ours = [str(jar) for jar in repository.rglob("*.jar") if not jar.stem.endswith(("-sources", "-javadoc"))]
+    path = ":".join([*ours, jars(f"org.springframework.boot:spring-boot-starter-integration:{boot}",
+                                 f"org.springframework.boot:spring-boot-starter-data-redis:{boot}",
+                                 f"net.javacrumbs.shedlock:shedlock-spring:{shedlock}")])
+    classes = compiled([Path(__file__).parent / f"java/{name}.java"], path, directory / "classes")
+    return [*JAVA, "-cp", f"{classes}:{path}", f"{name.lower()}.{name}"]
+
+
+@contextlib.contextmanager
+def started(command, directory, servers):
+    directory.mkdir()
+    with (directory / "log").open("w") as log, subprocess.Popen(command, cwd=directory, stdout=log, stderr=log,
+                                                                env={**os.environ, "QUORUMLOCK_NODES": servers.nodes}) as process:
+        try:
+            until(lambda: process.poll() is not None or "Started Deployed" in (directory / "log").read_text(), 600)
+            assert process.poll() is None, (directory / "log").read_text()
+            yield process
+        finally:
+            process.kill()
+
+
+def steps(directory):
+    """For each kind of lock, the seconds at which the instance has worked under it."""
+    found = {}
+    for kind, at in re.findall(r"works (\w+) (\d+)\n", (directory / "log").read_text()):
+        found.setdefault(kind, []).append(int(at) / 1000)
+    return found
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("way", ["the pools wait", "own beans", "the exit stops the work"])
+@pytest.mark.parametrize(("boot", "shedlock"), VERSIONS)
+def test_a_successor_starts_when_the_work_of_a_stopped_instance_ends(repository, tmp_path, boot, shedlock, way):
+    waits = way != "the exit stops the work"
+    command = [*program("Deployed", repository, tmp_path, boot, shedlock), "--quorumlock.max-ttl=4s", f"--own-beans={way == 'own beans'}",
+               f"--patience={120 if waits else 6}", "--spring.lifecycle.timeout-per-shutdown-phase=1s",
+               f"--spring.task.scheduling.shutdown.await-termination={waits}",
+               f"--spring.task.scheduling.shutdown.await-termination-period={120 if waits else 0}s"]
+    old, new = tmp_path / "old", tmp_path / "new"
+    with Servers(3) as servers, started(command, old, servers) as first:
+        until(lambda: len(steps(old)) == 3)
+        with started(command, new, servers):
+            first.terminate()
+            if waits:
+                time.sleep(6)  # Longer than the TTL.
+                (old / "stop").touch()
+            first.wait(120)
+            until(lambda: len(steps(new)) == 3)
+    gaps = {kind: round(steps(new)[kind][0] - times[-1], 3) for kind, times in steps(old).items()}
+    print(gaps)
+    assert all(0 < gap < 1 for gap in gaps.values()), gaps
+
+
+@pytest.mark.full
+def test_the_registry_has_the_types_of_spring_integration_7(repository, tmp_path):
+    with Server() as server:
+        assert "minutes true 10 20" in output_of(*program("Typed", repository, tmp_path, *VERSIONS[1]), f"--quorumlock.nodes={server.uri}")
+
+
+def properties(prefix, **values):
+    return [f"--{prefix}.{name.replace('_', '.')}={value}" for name, value in values.items()]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("boot", "shedlock"), VERSIONS)
+def test_one_property_shares_the_server_of_spring_data(repository, tmp_path, boot, shedlock):
+    command = [*program("Sharing", repository, tmp_path, boot, shedlock), "--quorumlock.use-spring-data-redis=true"]
+    command.insert(1, f"-Djava.io.tmpdir={tmp_path}")
+    certificate, key, store = tmp_path / "certificate.pem", tmp_path / "key.pem", tmp_path / "own.p12"
+    output_of("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=test",
+              "-addext", f"subjectAltName=IP:{HOST}", "-keyout", key, "-out", certificate)
+    output_of("openssl", "pkcs12", "-export", "-in", certificate, "-inkey", key, "-passout", "pass:secret", "-out", store)
+    bundles = [*properties("spring.ssl.bundle.pem.text", keystore_certificate=certificate, truststore_certificate=certificate),
+               f"--spring.ssl.bundle.pem.text.keystore.private-key={key}",
+               *properties("spring.ssl.bundle.jks.binary", keystore_location=store, keystore_password="secret", truststore_location=store,
+                           truststore_password="secret")]
+    for bundle in ("text", "binary"):
+        with Server("--tls-auth-clients", "yes", "--tls-ca-cert-file", certificate, "--user", "app", "on", ">p@ss,+%", "~*", "&*", "+@all",
+                    tls=(certificate, key)) as server:
+            output_of(*command, *bundles, *properties("spring.data.redis", host=HOST, port=server.port, database=2, username="app",
+                                                      password="p@ss,+%", ssl_bundle=bundle))
+            assert server.command("EVAL", "redis.call('SELECT', 2) return redis.call('EXISTS', 'shared')", 0) == 1
+    assert not list(tmp_path.glob("quorumlock*"))
+
+    configuration = tmp_path / "sentinel.conf"
+    with Server() as primary:
+        configuration.write_text(f"sentinel monitor main {HOST} {primary.port} 1\nrequirepass own&only\n")
+        with Server(configuration, "--sentinel") as sentinel:
+            output_of(*command, *properties("spring.data.redis.sentinel", master="main", nodes=f"{HOST}:{sentinel.port}", password="own&only"))
+        assert primary.command("EXISTS", "shared") == 1

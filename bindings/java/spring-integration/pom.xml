@@ -21,7 +21,7 @@
     <dependency>
       <groupId>org.springframework.integration</groupId>
       <artifactId>spring-integration-core</artifactId>
-      <version>${integration.version}</version>
+      <version>${integration7.version}</version>
       <scope>provided</scope>
     </dependency>
   </dependencies>

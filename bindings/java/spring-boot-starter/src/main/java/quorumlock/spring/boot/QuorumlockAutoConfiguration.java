@@ -2,17 +2,20 @@ package quorumlock.spring.boot;
 
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.lang.System.Logger.Level;
-import java.util.Optional;
+import java.time.Duration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.context.properties.ConfigurationPropertiesBindHandlerAdvisor;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.env.Environment;
 import org.springframework.integration.support.locks.LockRegistry;
 import quorumlock.LockOptions;
 import quorumlock.LockService;
@@ -29,16 +32,44 @@ import quorumlock.spring.integration.QuorumLockRegistry;
 @ConditionalOnProperty(name = "quorumlock.enabled", matchIfMissing = true)
 @EnableConfigurationProperties(QuorumlockProperties.class)
 public class QuorumlockAutoConfiguration {
+    private static final System.Logger LOG = System.getLogger("quorumlock");
+
+    @Bean
+    static HostShutdown quorumlockShutdown() {
+        return new HostShutdown();
+    }
+
+    @Bean
+    static ConfigurationPropertiesBindHandlerAdvisor quorumlockSpellings(Environment environment) {
+        return handler -> new Spellings(handler, environment);
+    }
+
     @Bean
     @ConditionalOnMissingBean
-    LockService quorumlockService(QuorumlockProperties properties, ObjectProvider<PasswordProvider> passwords) {
+    LockService quorumlockService(QuorumlockProperties properties, ObjectProvider<PasswordProvider> passwords, ApplicationContext context) {
+        String uris = String.join(",", properties.getNodes());
+        ServiceOptions options = new ServiceOptions();
         if (properties.getNodes().isEmpty()) {
-            throw new InvalidConfigurationPropertyValueException("quorumlock.nodes", "",
-                    "List the servers, such as redis://a,redis://b,redis://c. In a test, memory: needs no server.");
+            if (!properties.isUseSpringDataRedis()) {
+                throw new InvalidConfigurationPropertyValueException("quorumlock.nodes", "",
+                        "List the servers, such as redis://a,redis://b,redis://c, or set quorumlock.use-spring-data-redis=true."
+                                + " In a test, memory: needs no server.");
+            }
+            SpringDataRedis redis = new SpringDataRedis(context);
+            uris = redis.uri();
+            options = redis.options();
+        } else if (properties.isUseSpringDataRedis()) {
+            LOG.log(Level.WARNING, "quorumlock.nodes is set, so quorumlock.use-spring-data-redis has no effect");
         }
-        ServiceOptions options = properties.options().debug(System.getLogger("quorumlock").isLoggable(Level.TRACE));
         passwords.ifAvailable(options::passwordProvider);
-        return LockService.open(String.join(",", properties.getNodes()), options);
+        try {
+            return LockService.open(uris, properties.applyTo(options).debug(LOG.isLoggable(Level.TRACE)));
+        } catch (IllegalArgumentException error) {
+            String message = Spellings.inProperties(error.getMessage());
+            // With the error as its cause, Spring's report would end with Java's spelling.
+            throw new IllegalArgumentException(
+                    properties.getNodes().isEmpty() ? message.replaceFirst("^quorumlock.nodes", "spring.data.redis") : message);
+        }
     }
 
     @Configuration(proxyBeanMethods = false)
@@ -47,7 +78,8 @@ public class QuorumlockAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean
         LockProvider quorumlockProvider(LockService locks, QuorumlockProperties properties) {
-            return new QuorumLockProvider(locks, properties.getShedlockPrefix());
+            QuorumLockProvider provider = new QuorumLockProvider(locks, properties.getShedlockPrefix());
+            return properties.isShedlockRenew() ? provider.renewing() : provider;
         }
     }
 
@@ -55,11 +87,14 @@ public class QuorumlockAutoConfiguration {
     @ConditionalOnClass(LockRegistry.class)
     static class Integration {
         @Bean
-        @ConditionalOnMissingBean
-        LockRegistry quorumlockRegistry(LockService locks, QuorumlockProperties properties) {
-            LockOptions options = new LockOptions();
-            Optional.ofNullable(properties.getRegistryTtl()).ifPresent(options::ttl);
-            return new QuorumLockRegistry(locks, "", options);
+        @ConditionalOnMissingBean(LockRegistry.class)
+        QuorumLockRegistry quorumlockRegistry(LockService locks, QuorumlockProperties properties) {
+            Duration ttl = properties.getRegistryTtl();
+            // The library would refuse it only at the first lock.
+            if (ttl != null && (ttl.compareTo(Duration.ofMillis(10)) < 0 || ttl.compareTo(Duration.ofHours(24)) > 0)) {
+                throw new InvalidConfigurationPropertyValueException("quorumlock.registry-ttl", ttl, "It must be 10 ms to 24 h.");
+            }
+            return new QuorumLockRegistry(locks, "", ttl == null ? new LockOptions() : new LockOptions().ttl(ttl));
         }
     }
 

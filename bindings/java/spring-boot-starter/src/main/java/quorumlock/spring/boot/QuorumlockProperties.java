@@ -10,8 +10,17 @@ import quorumlock.ServiceOptions;
 /** The properties that begin with "quorumlock". */
 @ConfigurationProperties("quorumlock")
 public class QuorumlockProperties {
+    /** Whether the starter adds its beans. */
+    private boolean enabled = true;
+
     /** The URIs of the servers. The environment variable QUORUMLOCK_NODES sets them too. */
     private List<String> nodes = List.of();
+
+    /** Whether to use the server of "spring.data.redis.*", with its SSL bundle, unless the nodes are set. It has one vote. */
+    private boolean useSpringDataRedis;
+
+    /** Whether ShedLock's LockProvider renews a lock for as long as its task runs. */
+    private boolean shedlockRenew;
 
     /** What ShedLock's LockProvider puts before each name. */
     private String shedlockPrefix = "job-lock:default:";
@@ -19,12 +28,36 @@ public class QuorumlockProperties {
     /** How long a dead process keeps the locks of the LockRegistry, and so its leadership. Default: 30 s. */
     private Duration registryTtl;
 
+    public boolean isEnabled() {
+        return enabled;
+    }
+
+    public void setEnabled(boolean enabled) {
+        this.enabled = enabled;
+    }
+
     public List<String> getNodes() {
         return nodes;
     }
 
     public void setNodes(List<String> nodes) {
         this.nodes = nodes;
+    }
+
+    public boolean isUseSpringDataRedis() {
+        return useSpringDataRedis;
+    }
+
+    public void setUseSpringDataRedis(boolean useSpringDataRedis) {
+        this.useSpringDataRedis = useSpringDataRedis;
+    }
+
+    public boolean isShedlockRenew() {
+        return shedlockRenew;
+    }
+
+    public void setShedlockRenew(boolean shedlockRenew) {
+        this.shedlockRenew = shedlockRenew;
     }
 
     public String getShedlockPrefix() {
@@ -209,8 +242,7 @@ public class QuorumlockProperties {
         this.prefix = prefix;
     }
 
-    ServiceOptions options() {
-        ServiceOptions options = new ServiceOptions();
+    ServiceOptions applyTo(ServiceOptions options) {
         Optional.ofNullable(maxTtl).ifPresent(options::maxTtl);
         Optional.ofNullable(nodeTimeout).ifPresent(options::nodeTimeout);
         Optional.ofNullable(connectTimeout).ifPresent(options::connectTimeout);

@@ -1,16 +1,23 @@
 package quorumlock.spring.integration;
 
+import org.springframework.integration.support.locks.ExpirableLockRegistry;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.util.Assert;
+import org.springframework.util.ClassUtils;
 import quorumlock.LockOptions;
 import quorumlock.LockService;
 import quorumlock.Mutex;
 
 /**
  * Spring Integration's locks, also for its {@code LockRegistryLeaderInitiator}. Each lock is a {@link Mutex}: it is re-entrant, and
- * renewed until it is unlocked. The registry keeps nothing, so it needs no expiry.
+ * renewed until it is unlocked. With Spring Integration 7, this is a {@code LockRegistry<DistributedLock>}, and a lock that you give a TTL
+ * of its own expires after that time.
  */
-public final class QuorumLockRegistry implements LockRegistry {
+@SuppressWarnings("rawtypes") // The interfaces have no type parameter in version 6.
+public final class QuorumLockRegistry implements LockRegistry, ExpirableLockRegistry {
+    private static final boolean HAS_DISTRIBUTED_LOCK = ClassUtils.isPresent(
+            "org.springframework.integration.support.locks.DistributedLock", QuorumLockRegistry.class.getClassLoader());
+
     private final LockService locks;
     private final String prefix;
     private final LockOptions options;
@@ -34,6 +41,11 @@ public final class QuorumLockRegistry implements LockRegistry {
     @Override
     public Mutex obtain(Object lockKey) {
         Assert.notNull(lockKey, "lockKey must not be null");
-        return locks.mutex(prefix + lockKey, options);
+        Mutex mutex = locks.mutex(prefix + lockKey, options);
+        return HAS_DISTRIBUTED_LOCK ? DistributedMutex.of(mutex) : mutex;
     }
+
+    /** Has no effect, because the registry does not keep the locks that it returns. */
+    @Override
+    public void expireUnusedOlderThan(long age) {}
 }
