@@ -71,8 +71,9 @@ public class Deployed {
     ApplicationRunner others(ThreadPoolTaskExecutor pool, LockService locks, LockRegistry registry) {
         return arguments -> {
             pool.submit(() -> {
-                registry.executeLocked("mutex", () -> work("mutex"));
-                return null;
+                registry.obtain("mutex").lock();
+                work("mutex");
+                registry.obtain("mutex").unlock();
             });
             pool.submit(() -> {
                 try (LockHandle lock = locks.acquire("handle", Duration.ofHours(1))) {
