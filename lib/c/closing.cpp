@@ -10,7 +10,6 @@
 #include "lib/c/awaiters.h"
 #include "lib/c/service.h"
 #include "lib/env/per_process.h"
-#include "lib/service/handles/lingering.h"
 #include "lib/service/handles/service_ref.h"
 
 using namespace quorumlock;
@@ -88,7 +87,7 @@ void close_all_services(Closing::Kind kind) noexcept try {
         for (ql_service* const service : open->all)
             closing.push_back(close_service(*service, kind));
     }
-    detail::end_lingering({kind});
+    detail::ServiceRef::end_lingering({kind});
     for (ql_ticket* const ticket : closing) {
         if (ticket != nullptr) ql_wait(ticket, -1);
         ql_ticket_free(ticket);

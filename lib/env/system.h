@@ -1,7 +1,10 @@
 // What the library needs from the operating system, besides the loop and its sockets.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <cstring>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -31,6 +34,19 @@ void warn_on_stderr(std::string_view text);
 /// Detach it only while it cannot end. Otherwise MinGW reuses its record too early, and the next
 /// thread never runs.
 std::thread start_thread(const char* name, std::function<void()> run);
+
+/// No two living threads have the same number.
+inline std::uint64_t thread_number() noexcept {
+    const std::thread::id id = std::this_thread::get_id();
+    std::uint64_t number = 0;
+    static_assert(sizeof id <= sizeof number);
+    std::memcpy(&number, &id, sizeof id);
+    return number;
+}
+/// The same in four bytes, for where a rare collision does little harm. It is never 0.
+inline std::uint32_t thread_tag() noexcept {
+    return std::max(1U, static_cast<std::uint32_t>(thread_number() ^ (thread_number() >> 32)));
+}
 
 inline void yield() noexcept { std::this_thread::yield(); }
 

@@ -5,10 +5,8 @@
 #include <algorithm>
 #include <atomic>
 #include <condition_variable>
-#include <functional>
 #include <memory>
 #include <mutex>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -157,7 +155,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
     }
 
     detail::LockTable::Holder caller() const noexcept {
-        return {name_, std::hash<std::thread::id>()(std::this_thread::get_id())};
+        return {name_, detail::ServiceRef::thread_number()};
     }
 
     /// unlock() does not say which kind of hold ends, so all count as the outermost one's kind.

@@ -3,8 +3,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
-#include <thread>
 
 #include <quorumlock/time.h>
 
@@ -18,12 +16,6 @@ enum class Use : std::uint8_t {
     closed,        ///< It was a bare handle when the service closed, so no work may begin.
 };
 
-/// Identifies the calling thread in four bytes. It is never 0.
-inline std::uint32_t thread_tag() noexcept {
-    const std::uint64_t hash = std::hash<std::thread::id>()(std::this_thread::get_id());
-    return static_cast<std::uint32_t>(hash ^ (hash >> 31)) | 1U;
-}
-
 struct Closing {
     enum class Kind : std::uint8_t {
         by_user,        ///< Releases bare handles. The service lingers for the other locks.
@@ -36,7 +28,8 @@ struct Closing {
     bool may_linger() const noexcept { return kind <= Kind::by_host; }
 
     Kind kind = Kind::by_user;
-    std::uint32_t exiting = 0;  ///< at_exit: the work of the thread with this tag has ended.
+    std::uint32_t exiting =
+        0;  ///< at_exit: the work of the thread with this env::thread_tag() has ended.
 };
 
 /// By then a process that has begun to exit is gone.

@@ -30,7 +30,7 @@ def recipe(page, language):
 
 
 def compiled(source, place, *options):
-    output_of("g++", "-std=c++20", f"-I{ROOT}/include", f"-I{place}", *options, source, "-x", "none", "-o", place / source.stem,
+    output_of("g++", "-std=c++20", f"-I{ROOT}/include", *options, source, "-x", "none", "-o", place / source.stem,
               BUILD / "libquorumlock.a", "-Wl,-S", "-pthread",
               *output_of("pkg-config", "--libs", "libuv", "hiredis", "openssl").split())
     return place / source.stem
@@ -43,8 +43,9 @@ def place(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def cpp(place):
-    (place / "recipe.inc").write_text(recipe("docs/guides/shutdown.md", "cpp"))
-    return [compiled(HOSTS / "host.cpp", place)]
+    text = (HOSTS / "host.cpp").read_text()
+    (place / "host.cpp").write_text(text.replace("// The test puts the recipe of the manual here.", recipe("docs/guides/shutdown.md", "cpp")))
+    return [compiled(place / "host.cpp", place)]
 
 
 @pytest.fixture(scope="module")

@@ -96,6 +96,7 @@ FRONT_FILES = {
     "lib/base/error.cpp",
     "lib/base/unread.cpp",
     "lib/service/handles/lease.h",
+    "lib/service/handles/lingering.cpp",
     "lib/service/handles/lock_service.cpp",
     "lib/recipes/named_locks.cpp",
     "lib/service/handles/node_loop.cpp",

@@ -188,7 +188,7 @@ class Lease : public ListHook<Lease> {
     bool lacks_votes = false;      ///< Some nodes had not granted it when it was won (rule H3).
     bool is_term = false;          ///< It was granted to a candidate of an election.
     bool is_looked_after = false;  ///< It was granted, and the loop has not seen its end.
-    std::atomic<std::uint32_t> worker{0};  ///< The thread_tag() of the thread that began the work.
+    std::atomic<std::uint32_t> worker{0};  ///< The tag of the thread that began the work.
     Instant held_since = Instant::max();   ///< max(): the observer does not count it as held.
     Instant kept_until{};  ///< If set, an undo leaves it on the nodes until then (rule R8).
 

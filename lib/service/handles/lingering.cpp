@@ -18,7 +18,7 @@ struct Lingering {
 
 /// Runs after the program's exit handlers and static destructors, which may wait for its work.
 [[gnu::destructor(102)]] void end_lingering_at_exit() {
-    end_lingering({Closing::Kind::at_exit, thread_tag()});
+    end_lingering({Closing::Kind::at_exit, env::thread_tag()});
 }
 
 }  // namespace

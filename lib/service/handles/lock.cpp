@@ -6,6 +6,7 @@
 #include <quorumlock/lock.h>
 
 #include "lib/base/text.h"
+#include "lib/env/system.h"
 #include "lib/service/handles/service_state.h"
 
 namespace quorumlock {
@@ -192,7 +193,7 @@ bool detail::Core::set_use(const Lock& lock, Use use) noexcept {
         open = set_use(*claim, use) && open;
         lease->claim = claim.release();
     }
-    lease->worker.store(thread_tag(), std::memory_order_relaxed);
+    lease->worker.store(env::thread_tag(), std::memory_order_relaxed);
     return open && lease->settle_use(use) != Use::closed;
 }
 

@@ -2,6 +2,7 @@
 
 #include "lib/env/system.h"
 #include "lib/protocol/quorum.h"
+#include "lib/service/handles/lingering.h"
 #include "lib/service/handles/service_state.h"
 
 namespace quorumlock::detail {
@@ -15,7 +16,7 @@ bool ServiceRef::forked() const noexcept { return state_->runner().forked(); }
 bool ServiceRef::on_callback_thread() const noexcept {
     return state_->runner().on_callback_thread();
 }
-bool ServiceRef::is_closed() const noexcept { return state_->core().is_closed(); }
+bool ServiceRef::is_closed() const noexcept { return state_->is_closed(); }
 const std::string& ServiceRef::process() const noexcept {
     return state_->core().settings().process;
 }
@@ -28,6 +29,8 @@ AcquireOptions ServiceRef::bounded(AcquireOptions options) noexcept {
     options.renew = bounded_renewal(options.renew);
     return options;
 }
+
+std::uint64_t ServiceRef::thread_number() noexcept { return env::thread_number(); }
 
 void ServiceRef::warn(std::string_view text) { env::warn_on_stderr(text); }
 
@@ -98,6 +101,8 @@ Operation<MarkReplies> ServiceRef::ask_marks(MarkRequest request) const {
 Operation<void> ServiceRef::close(const Closing& how) const {
     return ServiceState::close(state_, how);
 }
+
+void ServiceRef::end_lingering(const Closing& how) noexcept { detail::end_lingering(how); }
 
 void ServiceRef::when_closed(std::function<void()> function) const {
     state_->when_closed(std::move(function));

@@ -56,6 +56,8 @@ class ServiceRef {
 
     /// Replaces the times that mean "forever" with those that the service uses for it.
     static AcquireOptions bounded(AcquireOptions options) noexcept;
+    /// No two living threads have the same number.
+    static std::uint64_t thread_number() noexcept;
     /// Writes a mistake of the program to stderr. Any thread.
     static void warn(std::string_view text);
 
@@ -78,6 +80,8 @@ class ServiceRef {
     Operation<MarkReplies> ask_marks(MarkRequest request) const;
 
     Operation<void> close(const Closing& how) const;
+    /// The same for each service of this process that is closed, but whose work runs. It blocks.
+    static void end_lingering(const Closing& how) noexcept;
     /// Calls `function` on the callback thread when the service is closed and its work has ended.
     void when_closed(std::function<void()> function) const;
 

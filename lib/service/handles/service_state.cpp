@@ -91,7 +91,7 @@ std::stop_token ServiceState::lost_token(Lease& lease) {
     if (!runner_->forked()) {  // See stats(). A child holds no locks.
         const std::lock_guard lock(lost_mutex_);
         // If the lock is lost after this look, on_lost() finds the notice.
-        const bool is_ended_term = lease.is_term && core_.is_closed();
+        const bool is_ended_term = lease.is_term && closed_;
         if (const Hold hold = lease.hold();
             hold != Hold::lost && hold != Hold::closed && !is_ended_term) {
             if (!lease.loss_notice) lease.loss_notice = std::make_unique<LossNotice>();
@@ -150,9 +150,10 @@ void ServiceState::call_provider(std::size_t node, std::uint64_t call) {
 
 // ---- the end ----
 
-void ServiceState::on_lingering() {
+void ServiceState::on_lingering(bool lingers) {
+    lingers_ = lingers;
     // Nobody turns another kind of loop while the process exits.
-    if (loop_runner_ != nullptr && !loop_runner_->in_callers_loop())
+    if (lingers && loop_runner_ != nullptr && !loop_runner_->in_callers_loop())
         add_lingering(shared_from_this());
 }
 
@@ -199,16 +200,16 @@ void ServiceState::shut_down(std::shared_ptr<ServiceState> self) {
     if (loop->in_callers_loop()) return closing.then([self](Result<void>) {});
     // Also in a callback, which may have called exit(). Nothing else would release the locks then.
     handle_of(closing)->wait_for_loop();
-    if (core.lingers()) {
+    if (self->lingers_) {
         loop->await_callbacks();  // They may end the work, as those of an election do.
         // A user's own node may rely on objects that are destroyed next.
         closing =
             close(self, {self->node_loop_ ? Closing::Kind::under_work : Closing::Kind::by_user});
         handle_of(closing)->wait_for_loop();
     }
-    const bool lingers = core.lingers();
+    const bool lingers = self->lingers_;
     if (lingers) {
-        core.mute();
+        self->post([&core] { core.mute(); });
         loop->await_callbacks();
     }
     self->provider_threads_.wait(kProviderLimit);

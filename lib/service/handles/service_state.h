@@ -96,6 +96,7 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     /// Gives two leases one such token, in place of any that they had.
     void share_lost_token(Lease& one, Lease& other);
     ServiceStats stats();
+    bool is_closed() const noexcept { return closed_; }
 
     static Operation<void> close(std::shared_ptr<ServiceState> self, const Closing& how) {
         return start<void>(std::move(self), Verb::close,
@@ -117,7 +118,8 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     void on_start(OperationState& operation) override { core_.start(operation); }
     void on_cancel(OperationState& operation) override { core_.cancel(operation); }
     void on_timer(OperationState& operation) override { core_.on_operation_timer(operation); }
-    void on_lingering() override;
+    void on_closed() override { closed_ = true; }
+    void on_lingering(bool lingers) override;
     void on_nodes_closed() override;
     void finish_close();
     bool on_lost(Lease& lease) override;
@@ -133,6 +135,8 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     std::shared_ptr<NodeLoop> node_loop_;
     std::atomic<std::size_t> live_leases_{0};
     std::atomic<std::size_t> pooled_bytes_{0};  ///< Of leases and rounds.
+    std::atomic<bool> closed_{false};
+    std::atomic<bool> lingers_{false};
     Core core_;
     const std::shared_ptr<PasswordProvider> provider_;  ///< A call may outlive the service.
     env::SideThreads provider_threads_;

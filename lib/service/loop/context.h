@@ -2,7 +2,6 @@
 // phase. It calls none of these parts.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -27,8 +26,10 @@ class ServiceState;
 /// What the loop needs from the thread-safe part of the service.
 class Front {
   public:
-    /// The service is closed, but continues for the locks of running work.
-    virtual void on_lingering() = 0;
+    /// New calls get `closed`. It is called before any lock is affected.
+    virtual void on_closed() = 0;
+    /// Says whether the closed service still looks after the locks of running work.
+    virtual void on_lingering(bool lingers) = 0;
     /// The nodes are closed. Call Core::finish_close() when everything else is.
     virtual void on_nodes_closed() = 0;
     /// The lock is lost. Stops the tokens of Lock::lost().
@@ -71,7 +72,7 @@ class Context {
     bool running() const noexcept { return phase == ServicePhase::running; }
 
     ServicePhase phase = ServicePhase::connecting;  ///< Only Core changes it.
-    std::atomic<bool> muted{false};                 ///< The user's functions are not called.
+    bool muted = false;                             ///< The user's functions are not called.
 
   private:
     env::Env& env_;

@@ -151,7 +151,7 @@ void Core::on_phase_timer() {
         if (quorum_seen_ || now >= end) return run();
         phase_end_ = std::min(end, now + settings_.options.connect_timeout);  // Rule N22
         env_.arm(phase_timer_, phase_end_);
-    } else if (is_closed() && context_.phase != Phase::closed) {
+    } else if (closed_ && context_.phase != Phase::closed) {
         consider_closed();
     }
 }
@@ -182,7 +182,7 @@ void Core::start(OperationState& operation) {
     operation.deadline = operation.started + operation.wait;
     if (operation.verb == Verb::close) {
         start_close(operation.closing);
-    } else if (is_closed() && !(lingers() && is_for_work(operation))) {
+    } else if (closed_ && !(lingers_ && is_for_work(operation))) {
         operations_.fail(operation, closed());
     } else if (operation.verb == Verb::set_password) {
         passwords_.start(operation);
@@ -280,7 +280,7 @@ void Core::on_granted(OperationState& operation, Lease& lease) {
 void Core::start_close(const Closing& how) {
     if (context_.phase == Phase::closing) return;
     if (context_.phase == Phase::closed) return finish_close();
-    if (!closed_.exchange(true) || !how.may_linger()) close_locks(how);
+    if (!closed_ || !how.may_linger()) close_locks(how);
     if (!drain_) drain_.emplace(settings_.options.drain_timeout, env_.event_now());
     drain_->on_written(env_.now());
     consider_closed();
@@ -288,21 +288,23 @@ void Core::start_close(const Closing& how) {
 
 /// Rule R6. Ends all calls and locks, except those of the work that the service lingers for.
 void Core::close_locks(const Closing& how) {
+    closed_ = true;
+    context_.front().on_closed();
     const Phase before = std::exchange(context_.phase, Phase::closing);
     adopter_.close();
     late_servers_.stop();
     passwords_.close();
-    const bool lingers = held_.linger(how, phase_timer_);
+    lingers_ = held_.linger(how, phase_timer_);
     operations_.each([&](OperationState& operation) {
-        if (operation.verb != Verb::close && !(lingers && is_for_work(operation)))
+        if (operation.verb != Verb::close && !(lingers_ && is_for_work(operation)))
             end_for_close(operation);
     });
     held_.close(how);
     acquirer_.close();
-    lingers_ = lingers;
-    if (lingers) {
+    context_.front().on_lingering(lingers_);
+    if (lingers_) {
         context_.phase = before;
-        return context_.front().on_lingering();
+        return;
     }
     restarts_.close();
     password_requests_.close();
@@ -356,13 +358,13 @@ void Core::end_for_close(OperationState& operation) {
 }
 
 void Core::consider_closed() {
-    if (lingers() && !has_work()) {
+    if (lingers_ && !has_work()) {
         close_locks({Closing::Kind::under_work});
         drain_.emplace(settings_.options.drain_timeout, env_.event_now());
     }
     if (drain_ && await_releases()) return;
     drain_.reset();
-    if (lingers()) {
+    if (lingers_) {
         finish_close();
         if (!held_.lingers()) env_.arm(phase_timer_, env_.event_now() + kDrainStep);
         return;

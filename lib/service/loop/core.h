@@ -3,7 +3,6 @@
 // Nothing blocks.
 #pragma once
 
-#include <atomic>
 #include <memory>
 #include <optional>
 #include <span>
@@ -52,7 +51,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     }
 
     /// No operation is open, and the service is not closed.
-    bool idle() const noexcept { return operations_.empty() && !is_closed(); }
+    bool idle() const noexcept { return operations_.empty() && !closed_; }
 
     const nodes::Node& node(int i) const noexcept { return context_.node(i); }
 
@@ -60,13 +59,6 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     int node_count() const noexcept { return context_.node_count(); }
     const std::vector<std::string>& labels() const noexcept { return context_.labels(); }
     const Settings& settings() const noexcept { return settings_; }
-    /// New calls get `closed`.
-    bool is_closed() const noexcept { return closed_.load(std::memory_order_acquire); }
-    /// It is closed, but still looks after the locks of running work.
-    bool lingers() const noexcept { return lingers_.load(std::memory_order_acquire); }
-    /// From now on, no observer, on_warning or password provider is called.
-    void mute() noexcept;
-    bool is_muted() const noexcept { return context_.muted; }
     /// Null if there is no observer.
     Observations* observations() noexcept { return context_.observations(); }
     /// Renewals of the lock stop at `end` at the latest.
@@ -90,6 +82,9 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
 
     /// The LockService is being destroyed. Call it before the close starts.
     void on_destroyed() { held_.warn_of_held(); }
+    /// From now on, no observer, on_warning or password provider is called.
+    void mute() noexcept;
+    bool is_muted() const noexcept { return context_.muted; }
     void finish_close();
     /// Memory ran out during some work on the loop, which may be half done. Closes the service.
     void on_out_of_memory();
@@ -148,8 +143,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     std::optional<Drain> drain_;  ///< Set while a close waits for the servers.
     std::optional<Error> left_behind_;
     bool out_of_memory_ = false;
-    std::atomic<bool> closed_{false};
-    std::atomic<bool> lingers_{false};
+    bool closed_ = false;   ///< New calls get `closed`.
+    bool lingers_ = false;  ///< It is closed, but still looks after the locks of running work.
 };
 
 }  // namespace quorumlock::detail

@@ -40,9 +40,7 @@ int main(int /*argc*/, char** argv) {
     const std::string way = argv[1];
     [[maybe_unused]] LockService& locks = service.emplace(LockService::open().value());
     if (way == "recipe") {
-#if __has_include("recipe.inc")
-#include "recipe.inc"
-#endif
+        // The test puts the recipe of the manual here.
         return 0;
     }
     (void)std::signal(SIGTERM, [](int) { terminated = true; });

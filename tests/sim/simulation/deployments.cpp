@@ -124,7 +124,7 @@ class Deployments final : private FaultEvents {
             .locks()
             .acquire(kName, {.ttl = Nanos(kTtl), .wait = Nanos(kMinute), .renew = true})
             .then([this, &its](Result<Lock> lock) {
-                if (over_ || !lock) return;
+                if (!lock || over_) return;
                 its.block = *std::move(lock);
                 begin(its);
             });
@@ -134,7 +134,7 @@ class Deployments final : private FaultEvents {
         detail::begin_job(service(its.process).locks(), kName, Nanos(kMinute),
                           {.ttl = Nanos(kTtl), .again = true})
             .then([this, &its](Result<detail::JobTurn> turn) {
-                if (over_ || !turn) return;
+                if (!turn || over_) return;
                 its.job.emplace(*std::move(turn));
                 begin(its);
             });

@@ -13,6 +13,7 @@
 #include <quorumlock/handover.h>
 #include <quorumlock/named_locks.h>
 
+#include "lib/env/system.h"
 #include "lib/recipes/candidacy.h"
 #include "lib/service/handles/service_ref.h"
 #include "tests/support/service_world.h"
@@ -82,7 +83,7 @@ TEST(Work, of_another_thread_gets_a_moment_at_the_exit) {
         WorkWorld world;
         const Lock bare = world.take("bare", detail::Use::handle);
         const Lock block = world.take("block", detail::Use::work);
-        ASSERT_TRUE(world.close(WorkWorld::Kind::at_exit, is_ours ? detail::thread_tag() : 0));
+        ASSERT_TRUE(world.close(WorkWorld::Kind::at_exit, is_ours ? env::thread_tag() : 0));
         EXPECT_FALSE(block.held());
         EXPECT_EQ(world.holding("bare"), 0);
         world.env.advance(400ms);

@@ -420,8 +420,7 @@ void HeldLocks::close(const Closing& how) {
         lease->next_extension = nullptr;
         const Hold was = lease->hold();
         const bool works = was != Hold::let_go && lease->use() == Use::work;
-        const bool stays = was == Hold::detached ||
-                           (was == Hold::held && how.kind == Kind::out_of_memory) ||
+        const bool stays = (was == Hold::held && how.kind == Kind::out_of_memory) ||
                            (was != Hold::let_go && lease->use() == Use::until_expiry) ||
                            (works && how.kind != Kind::now && how.kind != Kind::at_exit);
         const bool needs_grace = works && was == Hold::held && how.kind == Kind::at_exit &&
