@@ -3,6 +3,7 @@
 #include "lib/nodes/memory_node.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
+#include "lib/nodes/redis/endpoints/auto_node.h"
 #include "lib/nodes/redis/redis_node.h"
 
 #if QUORUMLOCK_DAPR
@@ -25,6 +26,7 @@ std::unique_ptr<Node> make_node(NodeUri uri, const NodeOptions& options, env::En
 #if QUORUMLOCK_DAPR
     if (uri.is_dapr()) return std::make_unique<DaprNode>(std::move(uri), options, env);
 #endif
+    if (uri.automatic) return std::make_unique<AutoNode>(std::move(uri), options, env);
     if (uri.is_cluster()) return std::make_unique<ClusterNode>(std::move(uri), options, env);
     return std::make_unique<RedisNode>(std::move(uri), options, env);
 }

@@ -27,9 +27,11 @@ constexpr Scheme kSchemes[] = {
     {"redis", Kind::redis_tcp, 6379, "host[:port][/db]", "name, password_file, password_env"},
     {"redis+cluster", Kind::redis_tcp, 6379, "host,host,host",
      "name, password_file, password_env, map"},
+    {"redis+auto", Kind::redis_tcp, 6379, "host,host[/db]",
+     "name, password_file, password_env, map"},
     {"redis+sentinel", Kind::redis_tcp, 26379, "host,host,host/NAME",
-     "name, password_file, password_env, sentinel_user, sentinel_password_file, "
-     "sentinel_password_env, map"},
+     "name, password_file, password_env, sentinel_user, sentinel_password, "
+     "sentinel_password_file, sentinel_password_env, map"},
     {"unix", Kind::redis_unix, 6379,
      "/path; the user goes in ?user=, the password in ?password_file= or ?password_env=",
      "db, user, name, password_file, password_env"},
@@ -41,7 +43,7 @@ constexpr Scheme kSchemes[] = {
 constexpr const char* kTlsKeys = "ca, cert, key, verify, sni, ca_env";
 constexpr const char* kKnownSchemes =
     "; write redis://host[:port][/db], rediss:// (TLS), unix:///path, redis+sentinel://, "
-    "redis+cluster://, dapr://host:port/store or memory:";
+    "redis+cluster://, redis+auto://, dapr://host:port/store or memory:";
 
 Error invalid(const std::string& why) { return {Errc::invalid_argument, "node URI: " + why}; }
 
@@ -217,6 +219,11 @@ class UriParser {
             take_host(host);
             uri_.seeds.push_back({std::exchange(uri_.host, {}), uri_.port});
         }
+        uri_.automatic = known_->name == "redis+auto";
+        if (uri_.automatic) {
+            if (uri_.seeds.size() == 1) uri_.host = uri_.seeds[0].host;
+            return take_database("the database (after the '/')", decoded("the database", path));
+        }
         if (known_->name == "redis+cluster") {
             return need(path.empty() || path == "0",
                         "nothing may follow the hosts: a cluster has only one database");
@@ -328,7 +335,8 @@ class UriParser {
                  "the query key " + key + " is given twice");
             const std::string value = decoded(key, pair.after);
             need(!value.empty(), key + " is empty");
-            need(!has_control(value) || key == "password", key + " contains a control character");
+            need(!has_control(value) || key.ends_with("password"),
+                 key + " contains a control character");
             need(!key.ends_with("_env") || !cut(value, '=').found,
                  key + " is not the name of an environment variable");
             check_expanded(own_key, value);
@@ -384,6 +392,7 @@ class UriParser {
         if (key == "password_file" || key == "token_file") uri_.password_file = value;
         if (key == "password_env" || key == "token_env") uri_.password_env = value;
         if (key == "sentinel_user") uri_.sentinel_user = value;
+        if (key == "sentinel_password") uri_.sentinel_password = value;
         if (key == "sentinel_password_file") uri_.sentinel_password_file = value;
         if (key == "sentinel_password_env") uri_.sentinel_password_env = value;
         if (key == "ca") uri_.tls->ca = value;
@@ -440,6 +449,9 @@ class UriParser {
         need(secrets <= 1, uri_.is_dapr() ? "both token_file and token_env; give one of them"
                                           : "more than one of a password in the URI, password_file "
                                             "and password_env; give one of them");
+        need(uri_.sentinel_password.empty() ||
+                 (uri_.sentinel_password_file.empty() && uri_.sentinel_password_env.empty()),
+             "sentinel_password beside its file or variable; give one of them");
         if (!uri_.tls) return;
         if (!checks_name_ && uri_.tls->verify == Verify::full) uri_.tls->verify = Verify::chain;
         need(uri_.tls->ca.empty() || uri_.tls->ca_env.empty(),
@@ -479,6 +491,8 @@ std::string NodeUri::address() const {
     if (kind == Kind::memory) return "memory";
     if (by_sentinel()) return primary;
     if (is_cluster()) return "cluster " + seeds[0].text();
+    if (locates_primary())
+        return seeds[0].text() + " and " + std::to_string(seeds.size() - 1) + " more";
     return is_dapr() ? place() + "/" + store : place();
 }
 
@@ -495,6 +509,7 @@ HostAndPort NodeUri::reachable(HostAndPort announced) const {
 std::string NodeUri::identity() const {
     if (kind == Kind::memory) return label == address() ? "" : "memory:" + label;
     if (is_dapr()) return "dapr:" + address();
+    if (automatic) return "tcp:" + seeds[0].host + ":" + std::to_string(seeds[0].port);
     if (!seeds.empty()) return address() + " of " + seeds[0].host;
     // Without the database, because all databases of a server fail together.
     return kind == Kind::redis_unix ? "unix:" + path : "tcp:" + host + ":" + std::to_string(port);

@@ -34,10 +34,11 @@ struct AddressMapping {
 /// dapr://[host[:port]]/store?name=&token_file=&token_env=&independent=
 /// dapr+unix:///path?store=&name=&token_file=&token_env=&independent=
 /// redis+sentinel://[user[:password]@]host[:port],.../NAME[/db]?name=&password_file=&password_env=
-///     &sentinel_user=&sentinel_password_file=&sentinel_password_env=&map=
+///     &sentinel_user=&sentinel_password=&sentinel_password_file=&sentinel_password_env=&map=
 /// redis+cluster://[user[:password]@]host[:port],...?name=&password_file=&password_env=&map=
+/// redis+auto://[user[:password]@]host[:port],...[/db]?name=&password_file=&password_env=&map=
 ///
-/// rediss://, rediss+sentinel:// and rediss+cluster:// use TLS. They also accept
+/// Schemes that begin with rediss use TLS. They also accept
 /// ca=&ca_env=&cert=&key=&verify=full|ca|none&sni=
 ///
 /// uri_forms.h has the forms of other clients.
@@ -48,11 +49,12 @@ struct NodeUri {
     /// environment defines it.
     std::string host;
     std::uint16_t port = 6379;
-    /// Sentinels or members of a cluster, which know the server's address. Empty: it is host and
-    /// port.
+    /// Sentinels, members of a cluster or endpoints, which lead to the server. Empty: it is host
+    /// and port.
     std::vector<HostAndPort> seeds;
-    std::string primary;  ///< The primary's name, if the seeds are Sentinels.
-    std::string sentinel_user, sentinel_password_file, sentinel_password_env;
+    std::string primary;     ///< The primary's name, if the seeds are Sentinels.
+    bool automatic = false;  ///< redis+auto: the seeds are endpoints of an unknown kind.
+    std::string sentinel_user, sentinel_password, sentinel_password_file, sentinel_password_env;
     std::vector<AddressMapping> map;
     bool in_cluster = false;  ///< A cluster member, as ClusterNode asks it.
     std::string path;         ///< unix only
@@ -74,7 +76,11 @@ struct NodeUri {
 
     bool is_dapr() const noexcept { return kind == Kind::dapr_tcp || kind == Kind::dapr_unix; }
     bool by_sentinel() const noexcept { return !primary.empty(); }
-    bool is_cluster() const noexcept { return !seeds.empty() && primary.empty(); }
+    bool is_cluster() const noexcept { return !seeds.empty() && primary.empty() && !automatic; }
+    /// Several servers are asked which one is the primary.
+    bool locates_primary() const noexcept {
+        return by_sentinel() || (automatic && seeds.size() > 1);
+    }
     bool has_password() const noexcept {
         return !(password.empty() && password_file.empty() && password_env.empty() &&
                  new_password->empty());
@@ -84,7 +90,7 @@ struct NodeUri {
     /// "host:port", "[v6]:port" or the path.
     std::string place() const { return path.empty() ? HostAndPort{host, port}.text() : path; }
     /// Like place(), followed by "/store" for Dapr. With seeds, it is the name of the primary, or
-    /// "cluster host:port" of the first seed.
+    /// names the first seed: "cluster host:port", "host:port and 2 more".
     std::string address() const;
     /// Equal for URIs that certainly mean the same node. Empty if they cannot be compared.
     std::string identity() const;

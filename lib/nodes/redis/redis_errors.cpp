@@ -104,7 +104,8 @@ constexpr Row kRows[] = {
     {"ERR invalid DB index",
      {E::database, C::rejected, true, "check the database number of the node URI"}},
     {"ERR SELECT is not allowed in cluster mode",
-     {E::database, C::rejected, true, "write redis+cluster:// instead of redis://"}},
+     {E::database, C::rejected, true,
+      "a cluster has only database 0; write redis+cluster:// instead of redis://"}},
 };
 
 constexpr ErrorMeaning kOther{};

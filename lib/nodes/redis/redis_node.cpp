@@ -31,9 +31,7 @@ constexpr Nanos kLongestSilenceOfName = seconds(5);
 constexpr const char* kUnguarded =
     " in INFO, so strict would miss a restart or failover. Allow INFO or use another server, or "
     "accept the risk: set restart_guard (--restart-guard) to auto";
-const Cause kLostReplica{
-    CauseClass::broken,
-    "has lost a replica, so the Sentinels are asked whether it is still the primary"};
+const Cause kLostReplica{CauseClass::broken, "has lost a replica, which may have been promoted"};
 const Cause kWasFrozen{CauseClass::broken, "this process was paused, so it connects again"};
 const Cause kWasReplica{CauseClass::busy, "was a replica meanwhile, and may have lost its locks"};
 const Cause kOtherProcess{CauseClass::busy, "has restarted or was replaced behind a proxy"};
@@ -157,9 +155,9 @@ void RedisNode::on_ready(Former former) {
     if (std::exchange(reopening_, false) && idle_for_ >= kSteady)
         silence_.note_idle_limit(idle_for_);
     sender_.on_ready();
-    silence_.start(connector_.uri().by_sentinel() ? kLongestSilenceOfPrimary
-                   : session().by_name()          ? kLongestSilenceOfName
-                                                  : kLongestSilence,
+    silence_.start(connector_.uri().locates_primary() ? kLongestSilenceOfPrimary
+                   : session().by_name()              ? kLongestSilenceOfName
+                                                      : kLongestSilence,
                    connector_.round_trip());
     undos_.on_ready(now, former);
     send_undos();  // Rule N6: before any new acquire
@@ -514,10 +512,10 @@ void RedisNode::on_error_reply(std::string_view text) {
     // The password or the role has changed, so a new handshake is needed. A primary without its
     // replicas may be cut off, and its name or the Sentinels may lead to a new primary by now.
     const bool cut_off = meaning.what == ServerError::no_replicas &&
-                         (connector_.uri().by_sentinel() || session().by_name()) &&
+                         (connector_.uri().locates_primary() || session().by_name()) &&
                          env_.event_now() - ready_since_ >= kSteady;
     if (unguarded || meaning.what == ServerError::noauth || meaning.what == ServerError::readonly ||
-        cut_off) {
+        cut_off || (meaning.what == ServerError::moved && connector_.report_cluster())) {
         lose(refusal_.cause);
     }
 }

@@ -71,6 +71,11 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     Ticket ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) override {
         return ask_by({}, ask, to, tag);
     }
+    /// For AutoNode. See RedisConnector.
+    void report_cluster_by(env::Timer& alarm) noexcept { connector_.report_cluster_by(alarm); }
+    bool has_questions() const noexcept {
+        return !pipeline_.empty() || !held_.empty() || unsent_.size() > 0;
+    }
     /// For a cluster member. See RedisConnector.
     void expect_cluster(const ClusterIds& ids) noexcept { connector_.expect_cluster(ids); }
     void set_named(bool named) { connector_.set_named(named); }

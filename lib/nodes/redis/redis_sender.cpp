@@ -170,7 +170,7 @@ void RedisSender::ask_history() {
     const Nanos pause = now - last_asked();
     if (pause <= kHistoryLasts || connector_.server().replication_id.empty()) return;
     asked_at_ = now;
-    const bool full = pause > kReplicaCountLasts && connector_.uri().by_sentinel();
+    const bool full = pause > kReplicaCountLasts && connector_.uri().locates_primary();
     keep_house(requests::History{full});
 }
 

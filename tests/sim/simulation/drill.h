@@ -25,6 +25,8 @@ Outcome run_restart_drill(std::uint64_t seed, bool telling);
 Outcome run_address_drill(std::uint64_t seed, bool telling);
 /// Rules N17, N18, N20 and N22 (drill_connections.cpp).
 Outcome run_connection_drill(std::uint64_t seed, bool telling);
+/// Rules G2, N12 and N13 (drill_endpoints.cpp).
+Outcome run_endpoint_drill(std::uint64_t seed, bool telling);
 /// Rules G8, F10 and F11 (drill_one_server.cpp).
 Outcome run_one_server_drill(std::uint64_t seed, bool telling);
 
@@ -46,6 +48,8 @@ class Drill {
     /// by a program that has seen nothing yet.
     void contend(int process, Nanos ttl);
     bool holds(int process);
+    /// How often kContested has been granted.
+    int grants() const { return outcome_.grants; }
 
     /// Lets a random time pass.
     void pass(Time least, Time most);

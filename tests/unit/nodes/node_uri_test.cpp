@@ -116,7 +116,7 @@ TEST(NodeUri, the_same_server_has_the_same_identity) {
 TEST(NodeUri, the_whole_text_is_checked_first) {
     const std::string known =
         "write redis://host[:port][/db], rediss:// (TLS), unix:///path, "
-        "redis+sentinel://, redis+cluster://, dapr://host:port/store or memory:";
+        "redis+sentinel://, redis+cluster://, redis+auto://, dapr://host:port/store or memory:";
     EXPECT_EQ(refused(""), "invalid_argument: node URI: it is empty; " + known);
     EXPECT_EQ(refused("redis://" + std::string(4089, 'h')),
               "invalid_argument: node URI: it has 4097 bytes, more than 4096");
@@ -349,6 +349,29 @@ TEST(NodeUri, sentinels_and_the_name_of_their_primary) {
     EXPECT_THAT(refused("redis+sentinel://a,,b/main"), ::testing::HasSubstr("host is missing"));
     EXPECT_THAT(refused("redis+sentinel://u:secret@a:x/main"),
                 ::testing::Not(::testing::HasSubstr("secret")));
+}
+
+TEST(NodeUri, sentinels_with_a_password_of_their_own) {
+    EXPECT_EQ(parsed("redis+sentinel://a/main?sentinel_password=a%26b").sentinel_password, "a&b");
+    EXPECT_THAT(refused("redis+sentinel://a/main?sentinel_password=secret&sentinel_password_env=P"),
+                ::testing::AllOf(::testing::HasSubstr("give one of them"),
+                                 ::testing::Not(::testing::HasSubstr("secret"))));
+}
+
+TEST(NodeUri, endpoints_of_an_unknown_kind) {
+    const auto several = parsed("rediss+auto://me:pw@A,[::1]:7,c:8/3");
+    EXPECT_EQ(places(several), "a|6379 ::1|7 c|8 ");
+    EXPECT_TRUE(several.locates_primary());
+    EXPECT_FALSE(several.is_cluster());
+    EXPECT_TRUE(several.tls);
+    EXPECT_EQ(several.database, 3);
+    EXPECT_EQ(several.label, "a:6379 and 2 more");
+    const auto one = parsed("redis+auto://a:7?db=2");
+    EXPECT_FALSE(one.locates_primary());
+    EXPECT_EQ(one.label, "a:7");
+    EXPECT_EQ(one.identity(), parsed("redis://a:7").identity());
+    EXPECT_THAT(refused("redis+auto://a,,b"), ::testing::HasSubstr("host is missing"));
+    EXPECT_THAT(refused("redis+auto://a,b/main"), ::testing::HasSubstr("the database"));
 }
 
 TEST(NodeUri, members_of_a_cluster) {

@@ -75,6 +75,7 @@ constexpr const char* kFooter =
     "  rediss://... for TLS, with ?ca=&cert=&key=&verify=&sni=\n"
     "  unix:///path?db=\n"
     "  redis+sentinel://host,host,host/NAME and redis+cluster://host,host,host\n"
+    "  redis+auto://host,host for a server, a primary with its replicas, or a cluster\n"
     "  memory: for trials within one process\n"
     "  Add ?name=LABEL to choose the name that messages show.\n"
     "They come from --nodes, else from QUORUMLOCK_NODES, else from the configuration file.\n"

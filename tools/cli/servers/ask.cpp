@@ -175,6 +175,7 @@ Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
                                         const DoctorQuestions& questions) {
     auto uris = parse_nodes(settings.nodes);
     if (!uris) return std::move(uris).error();
+    find_clusters(*uris, settings.service.connect_timeout);
     Checkups checkups;
     if (auto opened = checkups.open(); !opened) return std::move(opened).error();
 

@@ -177,8 +177,9 @@ class ClusterRecordScan final : private nodes::SeedQuestion::Events {
 
 Result<std::vector<NodeReport>> scan_for_records(const Settings& settings, bool every_scope,
                                                  const OnRecord& on_record) {
-    const auto uris = parse_nodes(settings.nodes);
+    auto uris = parse_nodes(settings.nodes);
     if (!uris) return uris.error();
+    find_clusters(*uris, settings.service.connect_timeout);
     for (const nodes::NodeUri& uri : *uris) {
         if (!uri.is_dapr()) continue;
         return Error(Errc::unsupported, uri.label + ": a Dapr sidecar keeps no records of jobs");

@@ -131,6 +131,7 @@ LockSearches::~LockSearches() = default;
 Result<void> LockSearches::start(const std::vector<std::string>& uris, env::Env& env) {
     auto parsed = searchable_servers(uris);
     if (!parsed) return std::move(parsed).error();
+    find_clusters(*parsed, state_->options.time_limit);
     state_->options.nodes = parsed->size();
     for (std::size_t i = 0; i < parsed->size(); ++i) {
         state_->searches.push_back(std::make_unique<NodeSearch>(

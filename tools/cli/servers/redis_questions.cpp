@@ -54,6 +54,8 @@ RedisQuestions::RedisQuestions(NodeUri uri, Nanos time_limit, env::Env& env, Que
       session_(uri_, limit_, env, *this) {
     SeedQuestion::Events& seeds = *this;
     if (uri_.by_sentinel()) sentinels_.emplace(uri_, primary_question(uri_), limit_, env, seeds);
+    PrimaryWatch::Events& watcher = *this;
+    if (uri_.automatic) endpoints_.emplace(uri_, limit_, env, watcher);
 }
 
 void RedisQuestions::start() {
@@ -63,6 +65,8 @@ void RedisQuestions::start() {
         env_.arm(alarm_, env_.event_now());
     } else if (sentinels_) {
         sentinels_->ask();
+    } else if (endpoints_) {
+        endpoints_->locate();
     } else {
         session_.connect();
     }
@@ -71,6 +75,7 @@ void RedisQuestions::start() {
 void RedisQuestions::stop() {
     env_.disarm(alarm_);
     if (sentinels_) sentinels_->stop();
+    if (endpoints_) endpoints_->stop();
     session_.drop();
 }
 
@@ -90,6 +95,17 @@ bool RedisQuestions::on_seed_reply(const resp::Value& reply, const NodeUri&) {
     if (!take_primary(reply, uri_)) return false;
     session_.connect();
     return true;
+}
+
+void RedisQuestions::on_primary(const HostAndPort& place) {
+    endpoints_->stop();
+    uri_.host = place.host;
+    uri_.port = place.port;
+    session_.connect();
+}
+
+void RedisQuestions::on_cluster() {
+    fail({CauseClass::busy, "is a cluster that did not reply at first; run the command again"});
 }
 
 void RedisQuestions::on_connected() {

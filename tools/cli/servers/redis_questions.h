@@ -15,6 +15,7 @@
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/connecting/redis_session.h"
 #include "lib/nodes/redis/connecting/seed_question.h"
+#include "lib/nodes/redis/endpoints/endpoint_watch.h"
 
 namespace quorumlock::nodes {
 
@@ -42,10 +43,12 @@ class QuestionEvents {
     ~QuestionEvents() = default;
 };
 
-class RedisQuestions final : private SessionEvents, private SeedQuestion::Events {
+class RedisQuestions final : private SessionEvents,
+                             private SeedQuestion::Events,
+                             private PrimaryWatch::Events {
   public:
-    /// `time_limit` applies to connecting, and then to each answer. If Sentinels know the server,
-    /// they are asked first.
+    /// `time_limit` applies to connecting, and then to each answer. If Sentinels or endpoints lead
+    /// to the server, they are asked first.
     RedisQuestions(NodeUri uri, Nanos time_limit, env::Env& env, QuestionEvents& events);
 
     /// Connects and logs in. Events come later.
@@ -68,6 +71,9 @@ class RedisQuestions final : private SessionEvents, private SeedQuestion::Events
     void on_disconnected(const Cause& cause) override;
     bool on_seed_reply(const resp::Value& reply, const NodeUri& seed) override;
     void on_no_seed(const Cause& cause) override { fail(cause); }
+    void on_primary(const HostAndPort& place) override;
+    void on_no_primary(const Cause& cause) override { fail(cause); }
+    void on_cluster() override;
     void on_alarm();
     void fail(const Cause& cause);
 
@@ -77,6 +83,7 @@ class RedisQuestions final : private SessionEvents, private SeedQuestion::Events
     QuestionEvents& events_;
     RedisSession session_;
     std::optional<SeedQuestion> sentinels_;
+    std::optional<EndpointWatch> endpoints_;
     env::TimerOf<&RedisQuestions::on_alarm> alarm_{*this};
     std::string out_;
     std::size_t asked_ = 0, answered_ = 0;  ///< Of this batch.

@@ -1,11 +1,15 @@
 #include "tools/cli/servers/uris.h"
 
+#include <algorithm>
 #include <cctype>
+#include <list>
 #include <set>
 #include <utility>
 
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/endpoints/endpoint_watch.h"
 #include "lib/nodes/uri_forms.h"
+#include "tools/cli/common/own_loop.h"
 
 namespace quorumlock::cli {
 namespace {
@@ -18,7 +22,42 @@ std::string why_not(const nodes::NodeUri& uri) {
     return "";
 }
 
+/// Asks the endpoints of one redis+auto:// URI, and notes there if they are a cluster.
+struct ClusterQuestion final : nodes::PrimaryWatch::Events {
+    ClusterQuestion(nodes::NodeUri& its, Nanos limit, OwnLoop& on, int& count)
+        : uri(its), loop(on), open(count), watch(uri, limit, loop.env(), *this) {
+        ++open;
+        watch.locate();
+    }
+    void on_cluster() override {
+        uri.automatic = false;
+        end();
+    }
+    void on_primary(const HostAndPort& /*place*/) override { end(); }
+    void on_no_primary(const Cause& /*cause*/) override { end(); }
+    void end() {
+        watch.stop();
+        if (--open == 0) loop.end();
+    }
+
+    nodes::NodeUri& uri;
+    OwnLoop& loop;
+    int& open;
+    nodes::EndpointWatch watch;
+};
+
 }  // namespace
+
+void find_clusters(std::vector<nodes::NodeUri>& uris, Nanos limit) {
+    OwnLoop loop;
+    if (std::ranges::none_of(uris, &nodes::NodeUri::automatic) || !loop.open()) return;
+    int open = 0;
+    std::list<ClusterQuestion> questions;
+    for (nodes::NodeUri& uri : uris) {
+        if (uri.automatic) questions.emplace_back(uri, limit, loop, open);
+    }
+    loop.run();
+}
 
 Result<std::vector<nodes::NodeUri>> parse_nodes(const std::vector<std::string>& texts) {
     if (texts.size() > limits::kMaxNodes) {

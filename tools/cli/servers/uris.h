@@ -17,6 +17,9 @@ namespace quorumlock::cli {
 Result<std::vector<nodes::NodeUri>> parse_nodes(const std::vector<std::string>& texts);
 /// The same for servers whose keys can be searched. More errors: unsupported, duplicate_node.
 Result<std::vector<nodes::NodeUri>> searchable_servers(const std::vector<std::string>& texts);
+/// Turns each redis+auto:// URI whose endpoints are a cluster into that cluster's URI. It blocks
+/// while it asks them, and `limit` bounds each step.
+void find_clusters(std::vector<nodes::NodeUri>& uris, Nanos limit);
 
 /// Checks the files and variables that the URIs name, so that nobody waits for a node that cannot
 /// work. Leaves out URIs that are not valid. Errors: invalid_argument.

@@ -9,7 +9,9 @@
 #include "lib/base/check.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/connecting/address_advice.h"
+#include "lib/nodes/redis/endpoints/endpoint_watch.h"
 #include "lib/nodes/redis/redis_errors.h"
+#include "lib/nodes/redis/sentinel/sentinel_watch.h"
 #include "lib/resp/writer.h"
 
 namespace quorumlock::nodes {
@@ -25,6 +27,7 @@ constexpr Nanos kOthersMayTake = milliseconds(100);
 constexpr Nanos kLoadedJustNow = milliseconds(500);
 
 std::string being_replaced(const NodeUri& uri) {
+    if (!uri.by_sentinel()) return "another endpoint claims to be the primary";
     return "the Sentinels are replacing the primary " + uri.primary;
 }
 
@@ -41,16 +44,20 @@ RedisConnector::RedisConnector(NodeUri uri, const NodeOptions& options, env::Env
       rejected_backoff_(seconds(1), seconds(10)) {
     if (!uri_.in_cluster) promotion_key_ = promotion_key(options);
     if (!uri_.in_cluster) record_key_ = options.record_key;
+    PrimaryWatch::Events& self = *this;
     if (uri_.by_sentinel()) {
-        SentinelWatch::Events& self = *this;
-        sentinels_ = std::make_unique<SentinelWatch>(uri_, options.connect_timeout, env, self);
+        watch_ = std::make_unique<SentinelWatch>(uri_, options.connect_timeout, env, self);
+    } else if (uri_.locates_primary()) {
+        watch_ = std::make_unique<EndpointWatch>(uri_, options.connect_timeout, env, self);
     }
     expect_first_answer();
 }
 
 void RedisConnector::expect_first_answer() {
-    if (sentinels_ && uri_.host.empty()) {
-        cause_ = {CauseClass::unreachable, "no Sentinel has answered yet"};
+    if (watch_ && uri_.host.empty()) {
+        cause_ = {CauseClass::unreachable, uri_.by_sentinel()
+                                               ? "no Sentinel has answered yet"
+                                               : "no endpoint has answered as the primary yet"};
         return;
     }
     cause_ = {CauseClass::unreachable, "has not answered yet" + session_.place()};
@@ -95,7 +102,7 @@ void RedisConnector::start_over() {
     if (phase_ == Phase::fresh || phase_ >= Phase::ready) return;
     others_.reset();
     session_.drop();
-    if (sentinels_) sentinels_->stop();
+    if (watch_) watch_->stop();
     rejected_backoff_.reset();
     wait_for_next_attempt(true);
 }
@@ -109,7 +116,7 @@ void RedisConnector::close() {
     name_.stop();
     phase_ = Phase::closed;
     others_.reset();
-    if (sentinels_) sentinels_->stop();
+    if (watch_) watch_->stop();
     env_.disarm(alarm_);
     session_.drop();
     cause_ = {CauseClass::closed, "the service is closed"};
@@ -123,6 +130,7 @@ void RedisConnector::start_attempt() {
         cause_ = {CauseClass::unreachable, "is no longer a primary of the cluster"};
         return events_.on_attempt_failed(cause_);
     }
+    if (cluster_met_ != nullptr && cluster_met_->armed()) return on_cluster();
     const std::optional<Cause> refusal = events_.on_connecting();
     if (!refusal) return await_password();  // Rule N22
     if (std::exchange(awaits_password_, false) && cause_.text == kAwaitsPassword)
@@ -131,8 +139,8 @@ void RedisConnector::start_attempt() {
     if (refusal->kind != CauseClass::none) return end_attempt();
     Cause why;
     if (!session_.read_password(why)) return address_failed(std::move(why));
-    phase_ = sentinels_ ? Phase::locating : Phase::connecting;
-    if (sentinels_) return sentinels_->locate();
+    phase_ = watch_ ? Phase::locating : Phase::connecting;
+    if (watch_) return watch_->locate();
     session_.connect();
 }
 
@@ -176,6 +184,7 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
     }
     server_ = handshake_.server();
     if (progress == RedisHandshake::Progress::failed) {
+        if (server_.in_cluster && uri_.automatic) return on_cluster();
         if (server_.role == "replica") former_.note_replica(server_);
         if (handshake_.cause().kind == CauseClass::busy) loading_at_ = env_.event_now();
         return address_failed(handshake_.cause());
@@ -193,9 +202,9 @@ void RedisConnector::on_time(const resp::Value& reply) {
 }
 
 void RedisConnector::confirm_primary() {
-    if (!sentinels_ || !sentinels_->may_be_outdated(server_.replicas)) return ask_other_addresses();
+    if (!watch_ || !watch_->may_be_outdated(server_.replicas)) return ask_other_addresses();
     phase_ = Phase::confirming;  // within the handshake's time limit
-    sentinels_->locate();
+    watch_->locate();
 }
 
 /// Rule G2. The limit includes some round trips, for distant servers.
@@ -347,8 +356,22 @@ void RedisConnector::become_ready(Former former) {
 void RedisConnector::on_no_primary(const Cause& cause) {
     if (phase_ != Phase::locating && phase_ != Phase::confirming) return;
     session_.drop();
-    attempt_cause_ = {cause.kind,
-                      "no Sentinel says where the primary " + uri_.primary + " is: " + cause.text};
+    attempt_cause_ = cause;
+    if (uri_.by_sentinel())
+        attempt_cause_.text.insert(0,
+                                   "no Sentinel says where the primary " + uri_.primary + " is: ");
+    end_attempt();
+}
+
+bool RedisConnector::report_cluster() {
+    if (cluster_met_ != nullptr) env_.arm(*cluster_met_, env_.event_now());
+    return cluster_met_ != nullptr;
+}
+
+void RedisConnector::on_cluster() {
+    report_cluster();
+    session_.drop();
+    attempt_cause_ = {CauseClass::busy, "is a cluster, whose primaries are not known yet"};
     end_attempt();
 }
 
@@ -474,18 +497,18 @@ bool RedisConnector::stayed_primary(std::string_view info) {
 
 /// Rule N12
 bool RedisConnector::lost_a_replica(std::string_view info) {
-    if (!sentinels_) return false;
+    if (!watch_) return false;
     const std::int64_t replicas = info_number(info, "connected_slaves", 0);
     const bool fewer = std::exchange(server_.replicas, replicas) > replicas;
     const std::optional<std::int64_t> departures = replica_departures(info);
     const bool left = departures && server_.departures && departures != server_.departures;
     if (!fewer && !left) return false;
-    sentinels_->suspect_failover();
+    watch_->suspect_failover();
     return true;
 }
 
 void RedisConnector::excuse_failover(Cause& cause) const {
-    const bool moves = sentinels_ || uri_.in_cluster || (session_.by_name() && former_.known());
+    const bool moves = watch_ || uri_.in_cluster || (session_.by_name() && former_.known());
     if (moves && cause.kind == CauseClass::not_primary) cause.kind = CauseClass::busy;
 }
 
@@ -499,7 +522,7 @@ Cause RedisConnector::bad_reply() const {
 std::string RedisConnector::remarks() const {
     std::string all = server_.note;
     add_remark(all, kill_note_);
-    if (sentinels_) add_remark(all, sentinels_->remark());
+    if (watch_) add_remark(all, watch_->remark());
     return all;
 }
 

@@ -1,9 +1,9 @@
 // Goes from no connection to one that is ready for lock commands, and tries again until it has one.
 // Rules N1, N6, G1, G2 and G9. An attempt has these steps:
 //
-//  1. Find the address: ask the Sentinels, look up the name.
-//  2. Connect, and read the server's identity in the handshake. If it lacks a replica, ask the
-//     Sentinels again.
+//  1. Find the address: ask the Sentinels or the endpoints, look up the name.
+//  2. Connect, and read the server's identity in the handshake. If it lacks a replica, ask
+//     them again.
 //  3. Check that the name's other addresses lead to the same server.
 //  4. Find out whether and when the server was promoted.
 //  5. Ask the owner whether the server may vote.
@@ -25,9 +25,9 @@
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/connecting/name_watch.h"
 #include "lib/nodes/redis/connecting/other_addresses.h"
+#include "lib/nodes/redis/connecting/primary_watch.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/connecting/redis_session.h"
-#include "lib/nodes/redis/sentinel/sentinel_watch.h"
 #include "lib/nodes/undo_list.h"
 
 namespace quorumlock::nodes {
@@ -62,14 +62,14 @@ class ConnectorEvents {
     virtual void on_heard() = 0;
     virtual void on_reply(const resp::Value& reply) = 0;
     virtual void on_broken(const Cause& cause) = 0;
-    /// Like on_broken(), but the Sentinels are replacing the server, or its name has moved.
+    /// Like on_broken(), but the server is being replaced, or its name has moved.
     virtual void on_deposed(const Cause& cause) = 0;
 
   protected:
     ~ConnectorEvents() = default;
 };
 
-class RedisConnector final : private SessionEvents, private SentinelWatch::Events {
+class RedisConnector final : private SessionEvents, private PrimaryWatch::Events {
   public:
     /// `options`, `env` and `events` must outlive the connector.
     RedisConnector(NodeUri uri, const NodeOptions& options, env::Env& env, ConnectorEvents& events);
@@ -91,7 +91,7 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     bool closed() const noexcept { return phase_ == Phase::closed; }
     /// Why it is not ready: from the last attempt or the lost connection.
     const Cause& cause() const noexcept { return cause_; }
-    /// With Sentinels, host and port are those that they report.
+    /// With Sentinels or several endpoints, host and port are those of the located primary.
     const NodeUri& uri() const noexcept { return uri_; }
     RedisSession& session() noexcept { return session_; }
     const RedisSession& session() const noexcept { return session_; }
@@ -107,6 +107,11 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     /// Problems that do not keep the server from voting.
     std::string remarks() const;
 
+    /// If the server turns out to be a member of a cluster, `alarm` is armed. No attempt is made
+    /// while it is.
+    void report_cluster_by(env::Timer& alarm) noexcept { cluster_met_ = &alarm; }
+    /// Arms that alarm. Returns false if there is none.
+    bool report_cluster();
     /// See RedisHandshake::expect_cluster().
     void expect_cluster(const ClusterIds& ids) noexcept { handshake_.expect_cluster(ids); }
     /// Says whether the cluster names this address. If it does not, an open connection stays, but
@@ -135,11 +140,11 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     /// Takes INFO replication of a primary. Returns false if it was a replica since the handshake,
     /// or may be another process that cannot be told from the first.
     bool stayed_primary(std::string_view info);
-    /// Takes the same. Returns true if Sentinels may have promoted one of its replicas.
+    /// Takes the same. Returns true if one of its replicas may have been promoted.
     bool lost_a_replica(std::string_view info);
     /// The server is asked for a vote.
     void on_vote() {
-        if (sentinels_) sentinels_->on_vote();
+        if (watch_) watch_->on_vote();
     }
     /// The server no longer allows INFO on this connection.
     void forget_history() { server_.replication_id.clear(); }
@@ -153,10 +158,10 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     enum class Phase : std::uint8_t {
         fresh,
         waiting,      ///< for the next attempt
-        locating,     ///< step 1: the Sentinels
+        locating,     ///< step 1: the Sentinels or the endpoints
         connecting,   ///< step 1: the name, and the connect
         handshaking,  ///< steps 2 and 3
-        confirming,   ///< step 2: the Sentinels again
+        confirming,   ///< step 2: those again
         timing,       ///< step 2: the clock of Redis 6.0
         examining,    ///< step 4: whether
         dating,       ///< step 4: when
@@ -187,6 +192,7 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     // How it fails.
     void on_no_primary(const Cause& cause) override;
     void on_failover_pending() override;
+    void on_cluster() override;
     void on_primary_deposed() override;
     void on_name_moved();
     void on_disconnected(const Cause& cause) override;
@@ -209,7 +215,8 @@ class RedisConnector final : private SessionEvents, private SentinelWatch::Event
     Cause attempt_cause_;  ///< The most informative error of this attempt's addresses.
 
     RedisSession session_;
-    std::unique_ptr<SentinelWatch> sentinels_;  ///< Null if the URI names the server itself.
+    std::unique_ptr<PrimaryWatch> watch_;  ///< Null if the URI names the server itself.
+    env::Timer* cluster_met_ = nullptr;
     std::optional<Instant> failover_since_;
     RedisHandshake handshake_;
     ServerInfo server_;

@@ -59,14 +59,24 @@ std::string replica_now(std::string_view info) {
            one_line(info_field(info, "master_port")) + "; replicas never vote (name the primary)";
 }
 
-std::string wrong_mode(std::string_view info, std::string_view place) {
-    std::string_view mode = info_field(info, "redis_mode");
-    if (mode.empty()) mode = info_field(info, "server_mode");  // Valkey
-    const std::string at(place);
+namespace {
+
+std::string_view mode_in(std::string_view info) {
+    const std::string_view mode = info_field(info, "redis_mode");
+    return mode.empty() ? info_field(info, "server_mode") : mode;  // Valkey
+}
+
+}  // namespace
+
+bool is_cluster_member(std::string_view info) {
     // Since 1.37, Envoy calls any server behind it a cluster. A real member reports its role.
-    if (mode == "cluster" && !info_field(info, "role").empty())
-        return "is a member of a cluster: write redis+cluster://" + at;
-    if (mode == "sentinel") {
+    return mode_in(info) == "cluster" && !info_field(info, "role").empty();
+}
+
+std::string wrong_mode(std::string_view info, std::string_view place) {
+    const std::string at(place);
+    if (is_cluster_member(info)) return "is a member of a cluster: write redis+cluster://" + at;
+    if (mode_in(info) == "sentinel") {
         return "is a Sentinel: write redis+sentinel://" + at + "/NAME, with the primary's name";
     }
     return {};
@@ -133,7 +143,7 @@ std::string RedisHandshake::begin(const NodeUri& uri, std::string_view password,
     if (!client_name.empty()) say(Part::set_name, {"CLIENT", "SETNAME", client_name});
     say(Part::client_id, {"CLIENT", "ID"});
     say(Part::info_server, {"INFO", "server"});
-    if (uri.by_sentinel()) {
+    if (uri.locates_primary()) {
         say(Part::info_replication, {"INFO"});  // Rule N12. Redis 6.2 takes one section, or all.
     } else {
         say(Part::info_replication, {"INFO", "replication"});
@@ -256,6 +266,7 @@ bool RedisHandshake::take_replication(std::string_view info) {
 }
 
 bool RedisHandshake::has_right_mode(std::string_view info) {
+    server_.in_cluster = is_cluster_member(info);
     const std::string wrong = wrong_mode(info, place_);
     return wrong.empty() || in_cluster_ || fail(CauseClass::not_primary, wrong);
 }

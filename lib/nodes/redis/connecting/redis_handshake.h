@@ -47,6 +47,9 @@ std::optional<std::int64_t> replica_departures(std::string_view info);
 /// INFO replication: an error message if this is a replica. Empty: it is a primary.
 std::string replica_now(std::string_view info);
 
+/// Takes INFO server and replication.
+bool is_cluster_member(std::string_view info);
+
 /// INFO server and replication: an error message if this is a Sentinel or a member of a cluster,
 /// with the URI that would work. `place` is its host and port. Empty: it is a plain server.
 std::string wrong_mode(std::string_view info, std::string_view place);
@@ -66,6 +69,7 @@ struct ServerInfo {
     std::string run_id;          ///< Likewise.
     std::int64_t client_id = 0;  ///< Of this connection. 0: not known, so it cannot be killed.
     std::string replication_id;  ///< Changes with a promotion or a first replica. Empty: not known.
+    bool in_cluster = false;     ///< See is_cluster_member().
     bool shows_promotions = false;  ///< It reports master_replid and master_replid2.
     bool has_history = false;       ///< See was_replica().
     bool was_replica = false;  ///< Likewise, unless rule G8 has found that it only loaded a file.

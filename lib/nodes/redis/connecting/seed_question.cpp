@@ -119,6 +119,7 @@ NodeUri seed_access(const NodeUri& uri) {
     seed.map = uri.map;
     if (uri.by_sentinel()) {
         seed.user = uri.sentinel_user;
+        seed.password = uri.sentinel_password;
         seed.password_file = uri.sentinel_password_file;
         seed.password_env = uri.sentinel_password_env;
     } else {

@@ -13,43 +13,27 @@
 
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/connecting/primary_watch.h"
 #include "lib/nodes/redis/sentinel/sentinel_link.h"
 #include "lib/nodes/redis/sentinel/sentinel_roster.h"
 
 namespace quorumlock::nodes {
 
-class SentinelWatch final : private SentinelLink::Events {
+class SentinelWatch final : public PrimaryWatch, private SentinelLink::Events {
   public:
-    class Events {
-      public:
-        // One of these three answers locate().
-        virtual void on_primary(const HostAndPort& place) = 0;
-        virtual void on_failover_pending() = 0;
-        virtual void on_no_primary(const Cause& cause) = 0;
-        /// The primary that was located last is being replaced.
-        virtual void on_primary_deposed() = 0;
-
-      protected:
-        ~Events() = default;
-    };
+    using Events = PrimaryWatch::Events;
 
     /// `limit` bounds each step with each Sentinel. The references must outlive the watch.
     SentinelWatch(const NodeUri& uri, Nanos limit, env::Env& env, Events& events);
 
-    /// Asks all Sentinels. The answer comes later.
-    void locate();
-    /// No event follows.
-    void stop();
-
-    /// There is a sign that a failover has begun.
-    void suspect_failover();
-    /// The primary is asked for a vote. Sentinels that announce nothing are polled faster then.
-    void on_vote();
-    /// Returns true if a failover may have begun unannounced since locate(), given that the primary
-    /// has this many replicas now.
-    bool may_be_outdated(std::int64_t replicas) const;
-    /// What it means that the Sentinels forbid a command. Empty: they don't.
-    std::string remark() const;
+    void locate() override;
+    void stop() override;
+    void suspect_failover() override;
+    /// Sentinels that announce nothing are polled faster then.
+    void on_vote() override;
+    bool may_be_outdated(std::int64_t replicas) const override;
+    /// What it means that the Sentinels forbid a command.
+    std::string remark() const override;
 
   private:
     void on_sentinel_reply(SentinelLink& link, bool differs) override;

@@ -1,0 +1,207 @@
+#include "lib/nodes/redis/endpoints/endpoint_watch.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "lib/nodes/redis/connecting/redis_handshake.h"
+#include "lib/nodes/redis/connecting/seed_question.h"
+#include "lib/nodes/redis/redis_errors.h"
+#include "lib/resp/writer.h"
+
+namespace quorumlock::nodes {
+
+namespace {
+
+constexpr Nanos kEndpointPoll = std::chrono::seconds(1);
+constexpr const char* kCluster = "a cluster";
+constexpr const char* kReplica = "is a replica";
+
+}  // namespace
+
+EndpointWatch::EndpointWatch(const NodeUri& uri, Nanos limit, env::Env& env, Events& events)
+    : limit_(limit), env_(env), events_(events) {
+    for (const HostAndPort& place : uri.seeds) {
+        NodeUri access = seed_access(uri);
+        access.host = place.host;
+        access.port = place.port;
+        access.label = access.place();
+        links_.emplace_back(*this, std::move(access));
+    }
+}
+
+void EndpointWatch::stop() {
+    locating_ = false;
+    trusted_.clear();
+    env_.disarm(moment_);
+    for (Link& link : links_) link.stop();
+}
+
+/// On new connections, because an endpoint's name may lead to another server by now.
+void EndpointWatch::locate() {
+    locating_ = true;
+    trusted_.clear();
+    asked_at_ = env_.event_now();
+    env_.disarm(moment_);
+    for (Link& link : links_) {
+        link.awaited = true;
+        if (!link.late || link.phase == Link::Phase::off) link.connect();
+    }
+}
+
+void EndpointWatch::on_answer(Link& link) {
+    link.awaited = false;
+    env_.arm(link.alarm, env_.event_now() + kEndpointPoll);
+    if (!locating_) {
+        if (trusted_.empty() || rival_of(trusted_) == nullptr) return;
+        trusted_.clear();  // Rule G2
+        return events_.on_primary_deposed();
+    }
+    const Link* const found = fresh_claimant();
+    const auto awaited = [found](auto& each) { return each.awaited && !(found && each.late); };
+    if (std::ranges::none_of(links_, awaited)) return decide();
+    if (found == nullptr || moment_.armed()) return;
+    // Rule N13. A silent endpoint may be a second primary, unless it can be one of the replicas.
+    const bool explained =
+        found->claim == kCluster ||
+        info_number(found->info, "connected_slaves", 0) + 1 >= std::ssize(links_);
+    const Instant soon = env_.event_now() + kSeedMoment;
+    env_.arm(moment_, explained ? soon : std::max(soon, asked_at_ + limit_ / 2));
+}
+
+const EndpointWatch::Link* EndpointWatch::fresh_claimant() const {
+    const auto found = std::ranges::find_if(
+        links_, [](const Link& link) { return !link.awaited && !link.claim.empty(); });
+    return found != links_.end() ? &*found : nullptr;
+}
+
+/// A claim stands until its endpoint takes it back, or its connection fails.
+const EndpointWatch::Link* EndpointWatch::rival_of(const std::string& claim) const {
+    const auto found = std::ranges::find_if(
+        links_, [&claim](const Link& link) { return !link.claim.empty() && link.claim != claim; });
+    return found != links_.end() ? &*found : nullptr;
+}
+
+void EndpointWatch::decide() {
+    locating_ = false;
+    env_.disarm(moment_);
+    for (Link& link : links_) link.late = link.late || link.awaited;
+    const Link* const found = fresh_claimant();
+    if (found == nullptr) {
+        Cause all;
+        for (const Link& link : links_) {
+            if (link.cause.kind == CauseClass::rejected || all.kind == CauseClass::none)
+                all.kind = link.cause.kind;
+            add_remark(all.text, link.access.label + ": " + link.cause.text);
+        }
+        return events_.on_no_primary({all.kind, "no endpoint is a primary: " + all.text});
+    }
+    if (const Link* const rival = rival_of(found->claim)) {  // Rule G2
+        return events_.on_no_primary(
+            {CauseClass::busy,
+             found->access.label + " and " + rival->access.label +
+                 " both claim to be the primary, so neither has the vote. Make one a replica, or "
+                 "give each independent server a URI of its own"});
+    }
+    if (found->claim == kCluster) return events_.on_cluster();
+    trusted_ = found->claim;
+    // Rule N12: a replica may have been promoted between its reply and that of the primary.
+    replicas_ = std::max<std::int64_t>(info_number(found->info, "connected_slaves", 0),
+                                       std::ranges::count_if(links_, [](const Link& link) {
+                                           return link.cause.text == kReplica;
+                                       }));
+    events_.on_primary({found->access.host, found->access.port});
+}
+
+// ---- one endpoint ----
+
+EndpointWatch::Link::Link(EndpointWatch& owner, NodeUri with)
+    : all(owner), access(std::move(with)), session(access, owner.limit_, owner.env_, *this) {}
+
+void EndpointWatch::Link::connect() {
+    all.env_.disarm(alarm);
+    phase = Phase::login;
+    Cause unread;  // The owner has read the password too, and reports that.
+    (void)session.read_password(unread);
+    session.connect();
+}
+
+void EndpointWatch::Link::stop() {
+    phase = Phase::off;
+    claim.clear();
+    all.env_.disarm(alarm);
+    session.drop();
+}
+
+void EndpointWatch::Link::on_connected() {
+    std::string bytes;
+    phase = append_auth(bytes, access, session.password()) ? Phase::login : Phase::info;
+    ask(std::move(bytes));
+}
+
+void EndpointWatch::Link::ask(std::string bytes) {
+    info.clear();
+    infos_due = 2;
+    resp::append_command(bytes, {"INFO", "server"});
+    resp::append_command(bytes, {"INFO", "replication"});
+    all.env_.arm(alarm, all.env_.event_now() + all.limit_);
+    session.greet(bytes);
+}
+
+void EndpointWatch::Link::on_reply(const resp::Value& reply) {
+    if (phase == Phase::slots) return judge(reply.type == resp::Type::array && reply.size > 0);
+    const bool refused = reply.type == resp::Type::error;
+    if (phase == Phase::idle ||
+        (refused && (phase == Phase::login || !classify(reply.text).forbidden())))
+        return fail(cause_of(reply.text));
+    if (std::exchange(phase, Phase::info) == Phase::login) return;
+    if (!refused) info.append(reply.text).append("\n");
+    if (--infos_due > 0) return;
+    // One endpoint without a role is used as it is, because it may be a proxy for a cluster.
+    if (!info_field(info, "role").empty() || all.links_.size() == 1) return judge(false);
+    phase = Phase::slots;
+    session.write(resp::command({"CLUSTER", "SLOTS"}));
+}
+
+void EndpointWatch::Link::judge(bool has_slots) {
+    const std::string run_id(run_id_in(info));
+    if (session.guessed() && run_id != last_run_id)  // Rule N17
+        return fail({CauseClass::unreachable, "another server has its last address"});
+    last_run_id = run_id;
+    phase = Phase::idle;
+    late = false;
+    cause = {CauseClass::not_primary, wrong_mode(info, access.label)};
+    if (cause.text.empty() && !replica_now(info).empty()) cause = {CauseClass::busy, kReplica};
+    claim = has_slots || is_cluster_member(info) ? std::string(kCluster)
+            : !cause.text.empty()                ? ""
+            : run_id.empty()                     ? access.label
+                                                 : run_id;
+    const bool recognizable = session.by_name() && !run_id.empty() && claim == run_id;
+    access.last_address = recognizable ? session.address() : "";
+    all.on_answer(*this);
+}
+
+void EndpointWatch::Link::on_disconnected(const Cause& why) {
+    all.env_.disarm(alarm);
+    if (!session.unheard() && phase != Phase::login) return fail(why);
+    if (!session.try_next()) fail(why);
+}
+
+/// While no primary is trusted, the owner's calls of locate() take the place of polls.
+void EndpointWatch::Link::on_alarm() {
+    if (phase != Phase::off && phase != Phase::idle)
+        return fail({CauseClass::unresponsive, "no answer"});
+    if (all.trusted_.empty() && !all.locating_) return;
+    if (phase == Phase::off) return connect();
+    phase = Phase::info;
+    ask({});
+}
+
+void EndpointWatch::Link::fail(Cause why) {
+    cause = std::move(why);
+    if (session.guessed() && phase != Phase::idle) access.last_address.clear();
+    stop();
+    all.on_answer(*this);
+}
+
+}  // namespace quorumlock::nodes

@@ -1,0 +1,73 @@
+// Asks the endpoints of a redis+auto:// URI what they are. Each primary among them would grant the
+// same lock, so one is trusted only while no other claims that role. Rules G2 and N13.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+
+#include "lib/env/env.h"
+#include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/connecting/primary_watch.h"
+#include "lib/nodes/redis/connecting/redis_session.h"
+
+namespace quorumlock::nodes {
+
+class EndpointWatch final : public PrimaryWatch {
+  public:
+    /// `limit` bounds each step with each endpoint. `env` and `events` must outlive the watch.
+    EndpointWatch(const NodeUri& uri, Nanos limit, env::Env& env, Events& events);
+
+    void locate() override;
+    void stop() override;
+    bool may_be_outdated(std::int64_t replicas) const override {
+        return trusted_.empty() || replicas < replicas_;
+    }
+
+  private:
+    /// The connection to one endpoint.
+    struct Link final : SessionEvents {
+        Link(EndpointWatch& owner, NodeUri with);
+        void connect();
+        void ask(std::string bytes);
+        void stop();
+        void on_connected() override;
+        void on_reply(const resp::Value& reply) override;
+        void judge(bool has_slots);
+        void on_disconnected(const Cause& why) override;
+        void on_alarm();
+        void fail(Cause why);
+
+        EndpointWatch& all;
+        NodeUri access;
+        RedisSession session;
+        env::TimerOf<&Link::on_alarm> alarm{*this};
+        enum class Phase : std::uint8_t { off, login, info, slots, idle } phase = Phase::off;
+        /// The primary that it says it is, or kCluster. Empty: neither, and `cause` says why.
+        std::string claim;
+        Cause cause;
+        std::string info;  ///< The replies to INFO.
+        int infos_due = 0;
+        std::string last_run_id;  ///< Of the server at NodeUri::last_address.
+        bool awaited = false;     ///< It has not answered locate() yet.
+        bool late = false;        ///< It has kept locate() waiting, and has not replied since.
+    };
+
+    void on_answer(Link& link);
+    const Link* fresh_claimant() const;
+    const Link* rival_of(const std::string& claim) const;
+    void decide();
+
+    const Nanos limit_;
+    env::Env& env_;
+    Events& events_;
+    std::deque<Link> links_;
+    env::TimerOf<&EndpointWatch::decide> moment_{*this};
+    bool locating_ = false;
+    Instant asked_at_{};
+    std::string trusted_;        ///< The claim of the located primary. Empty: it is deposed.
+    std::int64_t replicas_ = 0;  ///< How many that primary should have.
+};
+
+}  // namespace quorumlock::nodes
