@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/encoding.h"
+#include "lib/base/line_end.h"
 #include "lib/env/system.h"
 #include "lib/nodes/uri_forms.h"
 
@@ -496,6 +497,11 @@ std::string NodeUri::address() const {
     return is_dapr() ? place() + "/" + store : place();
 }
 
+void NodeUri::set_password(std::string_view given) const {
+    *new_password = without_line_end(given);
+    other_form->assign(given == *new_password ? "" : given);
+}
+
 HostAndPort NodeUri::reachable(HostAndPort announced) const {
     for (const std::uint16_t its_port : {announced.port, std::uint16_t{0}}) {
         const auto found = std::ranges::find(map, HostAndPort{lower(announced.host), its_port},
@@ -599,6 +605,7 @@ std::optional<Error> check_secrets(const NodeUri& uri) {
 }
 
 std::string remark_about_password(const NodeUri& uri, std::string_view password) {
+    if (!uri.other_form->empty()) return "it was tried with and without its line end";
     if (password.find('\0') != password.npos) {
         return "the password has NUL bytes: save its file as UTF-8";
     }

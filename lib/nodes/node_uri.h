@@ -71,6 +71,8 @@ struct NodeUri {
     // What changes while a node is open.
     /// Unless it is empty, it replaces the password. All copies of the URI share it.
     std::shared_ptr<std::string> new_password = std::make_shared<std::string>();
+    /// A new password that came with a line end has two forms. This is the one that is not in use.
+    std::shared_ptr<std::string> other_form = std::make_shared<std::string>();
     /// Where `host` last led to a server that can be recognized. May be empty. Rule N17.
     std::string last_address;
 
@@ -85,6 +87,8 @@ struct NodeUri {
         return !(password.empty() && password_file.empty() && password_env.empty() &&
                  new_password->empty());
     }
+    /// Sets new_password, first without its line end.
+    void set_password(std::string_view given) const;
     /// Applies `map`.
     HostAndPort reachable(HostAndPort announced) const;
     /// "host:port", "[v6]:port" or the path.

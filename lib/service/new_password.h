@@ -10,6 +10,8 @@
 #include <quorumlock/error.h>
 #include <quorumlock/time.h>
 
+#include "lib/base/line_end.h"
+
 namespace quorumlock::detail {
 
 /// The arguments of LockService::set_password().
@@ -23,7 +25,7 @@ inline constexpr Nanos kProviderLimit = std::chrono::seconds(10);
 
 inline std::optional<Error> check_password(std::string_view password) {
     constexpr std::size_t kMaxBytes = 16384;  // Redis takes no more before a login.
-    if (!password.empty() && password.size() <= kMaxBytes) return std::nullopt;
+    if (!without_line_end(password).empty() && password.size() <= kMaxBytes) return std::nullopt;
     return Error(Errc::invalid_argument, "password must have 1 .. 16384 bytes");
 }
 

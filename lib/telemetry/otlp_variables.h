@@ -15,6 +15,7 @@
 
 #include <quorumlock/time.h>
 
+#include "lib/base/line_end.h"
 #include "lib/base/text.h"
 #include "lib/env/env.h"
 
@@ -28,7 +29,9 @@ class OtlpVariables {
     OtlpVariables(env::Env& env, std::vector<std::string>& warnings)
         : env_(env), warnings_(warnings) {}
 
-    std::string text(const std::string& name) { return env_.variable(name).bytes; }
+    std::string text(const std::string& name) {
+        return without_line_end(env_.variable(name).bytes);
+    }
 
     /// Returns one of `supported`, or an empty text.
     std::string word(const std::string& name, Words supported) {

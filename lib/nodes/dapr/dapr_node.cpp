@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/line_end.h"
 
 namespace quorumlock::nodes {
 
@@ -19,8 +20,9 @@ constexpr Nanos kLeastLimit = milliseconds(500);
 Cause complete_dapr_uri(NodeUri& uri, env::Env& env) {
     if (uri.kind != NodeUri::Kind::dapr_tcp || uri.port != 0) return {};
     const bool named = !uri.label.empty() && uri.label != uri.address();
-    std::string endpoint = uri.host.empty() ? env.variable("DAPR_HTTP_ENDPOINT").bytes : "";
-    const std::string port = env.variable("DAPR_HTTP_PORT").bytes;
+    std::string endpoint =
+        uri.host.empty() ? without_line_end(env.variable("DAPR_HTTP_ENDPOINT").bytes) : "";
+    const std::string port = without_line_end(env.variable("DAPR_HTTP_PORT").bytes);
     HostAndPort place{uri.host.empty() ? "127.0.0.1" : uri.host, 3500};
     std::string wrong;
     if (!endpoint.empty()) {
@@ -104,7 +106,7 @@ void DaprNode::start_attempt() {
     if (why.kind != CauseClass::none || !read_secret(uri_, env_, token_, why)) {
         return attempt_failed(std::move(why));
     }
-    if (token_.empty()) token_ = env_.variable("DAPR_API_TOKEN").bytes;
+    if (token_.empty()) token_ = without_line_end(env_.variable("DAPR_API_TOKEN").bytes);
     if (has_control(token_)) {  // A line break would end the header and begin another one.
         return attempt_failed({CauseClass::rejected, "the API token contains a control character"});
     }

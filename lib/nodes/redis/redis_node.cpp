@@ -132,17 +132,18 @@ void RedisNode::update_record(std::span<const RecordEntry> entries) {
 
 /// Rule N20
 void RedisNode::set_password(std::string_view password) {
-    connector_.uri().new_password->assign(password);
+    connector_.uri().set_password(password);
     login_result_.reset();
     replace_after_freeze();
     if (!connector_.ready()) return connector_.start_over();
+    if (Cause unread; session().read_password(unread)) log_in();
+}
+
+void RedisNode::log_in() {
     std::string command;
-    Cause unread;
-    if (session().read_password(unread) &&
-        append_auth(command, connector_.uri(), session().password())) {
-        ++open_logins_;
-        sender_.log_in(command);
-    }
+    if (!append_auth(command, connector_.uri(), session().password())) return;
+    ++open_logins_;
+    sender_.log_in(command);
 }
 
 void RedisNode::on_ready(Former former) {
@@ -434,6 +435,7 @@ void RedisNode::on_reply_to(requests::LogIn, const resp::Value& reply) {
     if (reply.type != Type::status && reply.type != Type::error) return on_bad_reply();
     finish({});
     if (--open_logins_ > 0) return;
+    if (reply.type == Type::error && session().take_other_form()) return log_in();
     login_result_ = reply.type == Type::error ? cause_of(reply.text) : Cause{};
     // Each provider has its own words for a bad token.
     if (reply.type == Type::error && classify(reply.text).what == ServerError::other)

@@ -124,6 +124,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void on_deposed(const Cause& cause) override { replace_connection(cause); }
     void replace_connection(const Cause& cause);
     void replace_after_freeze();
+    void log_in();
     void lose(Cause cause);
     void drop_housekeeping();
     void on_alarm();

@@ -8,6 +8,7 @@
 #include <quorumlock/detail/late_use.h>
 #include <quorumlock/lock_service.h>
 
+#include "lib/base/line_end.h"
 #include "lib/base/text.h"
 #include "lib/env/loop_runner.h"
 #include "lib/env/system.h"
@@ -69,7 +70,7 @@ Result<std::vector<nodes::NodeUri>> parse_uris(const std::vector<std::string>& u
 /// Adds the host and the process to the label, so that nobody has to write them there.
 std::optional<Error> complete_label(std::string& label) {
     const std::string source = label.empty() ? "QUORUMLOCK_LABEL" : "label";
-    if (label.empty()) label = env::read_variable(source).bytes;
+    if (label.empty()) label = without_line_end(env::read_variable(source).bytes);
     if (label.empty()) return std::nullopt;
     if (label.size() > kMostLabel || printable(label) != label) {
         return Error(Errc::invalid_argument,
@@ -137,6 +138,8 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
     if (uris.empty() && options.nodes.empty()) {
         uris = detail::split_uris(env::read_variable("QUORUMLOCK_NODES").bytes);
     }
+    for (std::string* text : {&options.label, &options.prefix, &options.client_name})
+        *text = without_line_end(*text);
     auto checked = detail::check_options(options);
     if (!checked) return std::move(checked).error();
     if (auto error = complete_label(options.label)) return *std::move(error);

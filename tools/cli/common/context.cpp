@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "lib/base/line_end.h"
 #include "lib/base/text.h"
 #include "tools/cli/cluster/server.h"
 #include "tools/cli/common/config.h"
@@ -42,7 +43,7 @@ Result<void> add_all(const std::map<std::string, std::string>& given, const std:
     for (const auto& [name, text] : given) {
         const ServiceOption* option = find_service_option(name);
         if (option == nullptr) return invalid(prefix + name + ": there is no such option");
-        all[option] = {prefix + name, text};
+        all[option] = {prefix + name, without_line_end(text)};
     }
     return {};
 }
@@ -103,7 +104,8 @@ std::string_view advice_about(const Error& error) {
 /// Empty if there is none.
 std::string choose_config_file(const Context& context) {
     if (!context.config_file.empty()) return context.config_file;
-    if (const char* environment = std::getenv("QUORUMLOCK_CONFIG")) return environment;
+    if (const char* environment = std::getenv("QUORUMLOCK_CONFIG"))
+        return without_line_end(environment);
     const bool exists = ::access(context.default_config_file.c_str(), F_OK) == 0;
     return exists ? context.default_config_file : "";
 }
@@ -131,7 +133,7 @@ Result<Settings> Context::settings() const {
     if (!applied) return std::move(applied).error();
     // The service takes an empty label from the variable.
     const char* label = std::getenv("QUORUMLOCK_LABEL");
-    if (label != nullptr && *label != '\0' && !service_flags.contains("label")) {
+    if (label != nullptr && !without_line_end(label).empty() && !service_flags.contains("label")) {
         settings.service.label.clear();
     }
     // An empty one only makes sense to override the file.

@@ -427,7 +427,7 @@ void ClusterNode::reconnect() {
     }
 }
 void ClusterNode::set_password(std::string_view password) {
-    uri_.new_password->assign(password);
+    uri_.set_password(password);
     for (const Member& member : members_) member.node->set_password(password);
     if (mapped_) return;
     awaits_password_ = false;

@@ -46,7 +46,19 @@ RedisSession::RedisSession(const NodeUri& uri, Nanos limit, env::Env& env, Sessi
 
 RedisSession::~RedisSession() = default;
 
-bool RedisSession::read_password(Cause& why) { return read_secret(uri_, env_, password_, why); }
+bool RedisSession::read_password(Cause& why) {
+    has_other_form_ = !uri_.other_form->empty();
+    return read_secret(uri_, env_, password_, why);
+}
+
+/// Rule N20
+bool RedisSession::take_other_form() {
+    if (!std::exchange(has_other_form_, false) || uri_.other_form->empty()) return false;
+    // Another connection may have changed the form already.
+    if (password_ == *uri_.new_password) uri_.new_password->swap(*uri_.other_form);
+    password_ = *uri_.new_password;
+    return true;
+}
 
 void RedisSession::connect(const std::string& only) {
     drop();
@@ -98,6 +110,7 @@ void RedisSession::on_open() {
     settle();
     ++number_;
     heard_before_ = heard_;
+    replied_ = false;
     reader_ = std::make_unique<resp::Reader>();
     events_.on_connected();
 }
@@ -120,8 +133,10 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
                 {CauseClass::broken, "not understood: " + one_line(reader_->error())});
         }
         const resp::Value& reply = reader_->value();
+        const bool logs_in = !std::exchange(replied_, true);
         if (reply.type == resp::Type::error &&
             classify(reply.text).what == ServerError::bad_credentials) {
+            if (logs_in && take_other_form()) return connect();
             std::string explained(reply.text);
             add_remark(explained, remark_about_password(uri_, password_));
             events_.on_reply({.type = resp::Type::error, .text = explained});

@@ -37,6 +37,9 @@ class RedisSession final : private DialerEvents {
 
     /// Reads the current password. Returns false if it cannot be read, and sets `why`.
     bool read_password(Cause& why);
+    /// The server has refused the password. If that came with a line end, the line end may be part
+    /// of it. Returns true, once for each read_password(), if password() is the other form now.
+    bool take_other_form();
     /// Looks up the name and connects to one of its addresses, or only to the given one.
     void connect(const std::string& only = {});
     /// Connects to the next address. Returns false if there is none.
@@ -104,6 +107,8 @@ class RedisSession final : private DialerEvents {
     Dialer dialer_;
     std::unique_ptr<resp::Reader> reader_;
     bool greeting_ = false;
+    bool has_other_form_ = false;
+    bool replied_ = false;  ///< On this connection.
     std::string password_;
     std::string heard_from_;  ///< The last host and port that have replied.
     std::uint64_t number_ = 0;

@@ -136,6 +136,7 @@ bool share_password(const NodeUri& uri, NodeUri& seed) {
     seed.password_file = uri.password_file;
     seed.password_env = uri.password_env;
     seed.new_password = uri.new_password;
+    seed.other_form = uri.other_form;
     return seed.has_password();
 }
 
