@@ -159,6 +159,15 @@ def test_several_endpoints_are_one_set_up(run_tests, kind, option):
 
 
 @pytest.mark.ci
+def test_sentinels_have_a_login_of_their_own(run_tests, directory):
+    with Server("--requirepass", "data") as primary:
+        (directory / "sentinel.conf").write_text(f"sentinel monitor main {HOST} {primary.port} 1\nsentinel auth-pass main data\n"
+                                                 "user default off\nuser watch on >a&b &* +@all\n")
+        with Server(directory / "sentinel.conf", "--sentinel") as sentinel:
+            run_tests("--redis", f"{HOST}:{sentinel.port},serviceName=main,password=data,sentinelUser=watch,sentinelPassword=a&b")
+
+
+@pytest.mark.ci
 def test_tls(run_tests, directory):
     certificate, key = directory / "server.pem", directory / "server.key"
     output_of("openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", "/CN=redis",

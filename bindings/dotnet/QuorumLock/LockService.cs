@@ -22,11 +22,11 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
     /// <param name="options">The service copies them.</param>
     public LockService(string? servers = null, LockServiceOptions? options = null)
     {
-        settings = options is null ? new() : options with { };
+        settings = ConnectionString.WithTimeLimits(options, servers);
         var native = settings.ToNative();
         if (settings.OnEvent is not null) native.events = settings.Debug ? ql_event_mode.EventsDebug : ql_event_mode.EventsQueue;
         native.password_requests = settings.PasswordProvider is null ? 0 : 1;
-        service = ql_open(servers is null ? null : ConnectionString.ToUris(servers, settings), native, out var error);
+        service = ql_open(servers is null ? null : ConnectionString.ToUris(servers), native, out var error);
         if (service.IsInvalid) throw LockException.Of(error, new Parameters(nameof(servers)));
         nint ended = ql_await_closed(service); // Keeps the service's thread, events and passwords going for work that outlasts a close.
         new Thread(() => Serve(ended)) { IsBackground = true, Name = "QuorumLock" }.UnsafeStart();
@@ -37,7 +37,12 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
     /// <param name="servers">For each server a URI, or a connection string of StackExchange.Redis.</param>
     /// <param name="options">The service copies them.</param>
     public LockService(IEnumerable<string> servers, LockServiceOptions? options = null)
-        : this(string.Join(',', (servers ?? throw new ArgumentNullException(nameof(servers))).Select(each => ConnectionString.ToUris(each, options))), options)
+        : this(options, (servers ?? throw new ArgumentNullException(nameof(servers))).ToArray())
+    {
+    }
+
+    private LockService(LockServiceOptions? options, string[] servers)
+        : this(string.Join(',', servers.Select(ConnectionString.ToUris)), ConnectionString.WithTimeLimits(options, servers))
     {
     }
 
