@@ -42,6 +42,8 @@ struct ServerIdentity {
     std::string_view eviction_policy{};  ///< Its maxmemory-policy. Empty if not known.
     /// It was loading its data until a moment ago, however long ago it started.
     bool was_loading = false;
+    /// A proxy may pass its commands to another database than the URI's. The service warns of it.
+    bool unsure_of_database = false;
 };
 
 QUORUMLOCK_OLD_NAMES_BEGIN

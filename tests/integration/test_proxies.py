@@ -43,3 +43,27 @@ def test_a_proxy_that_hides_failovers_gives_locks_with_a_warning_and_strict_refu
         strict = run("run", "job", "--restart-guard", "strict", "--", "true")
         assert strict.returncode == 69
         assert "strict would miss a restart or failover" in strict.stderr
+
+
+@pytest.mark.parametrize("database", [0, 3])
+@pytest.mark.parametrize("options", [[], ["--no-fence"]], ids=["fence", "plain"])
+def test_another_programs_select_does_not_move_a_waiter_to_another_database(database, options):
+    with Server() as server, Proxy(server.port, summarises=False) as proxy:
+        command = [COMMAND, "--nodes", f"{proxy.uri}/{database}"]
+        output_of(*command, "acquire", "job", "--ttl", "1m", "--wait", "1m", *options)
+        before = proxy.handshakes
+        with subprocess.Popen([*command, "run", "job", "--quiet", "--wait", "2s", *options, "--", "true"]) as waiter:
+            until(lambda: proxy.handshakes > before)
+            output_of("redis-cli", "-u", proxy.uri, "SELECT", "5")
+            assert waiter.wait() == 75
+        assert "db5:" not in output_of("redis-cli", "-u", proxy.uri, "INFO", "keyspace")
+
+
+def test_doctor_says_that_a_proxy_may_forget_the_database():
+    with Server() as server, Proxy(server.port, summarises=False) as proxy:
+        def doctor(uri):
+            return subprocess.run([COMMAND, "--nodes", uri, "doctor", "--json"], text=True, capture_output=True, check=False).stdout
+
+        assert "may forget the database" in doctor(f"{proxy.uri}/3")
+        assert "may forget the database" not in doctor(proxy.uri)
+        assert "may forget the database" not in doctor(f"redis://127.0.0.1:{server.port}/3")

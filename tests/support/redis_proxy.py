@@ -1,4 +1,4 @@
-"""A stand-in for Envoy's Redis proxy. It keeps a client connected when the server goes away."""
+"""A stand-in for Envoy's Redis proxy. It keeps a client connected when the server goes away, and shares SELECT."""
 
 from __future__ import annotations
 
@@ -9,6 +9,8 @@ import threading
 from typing import IO
 
 from redis_servers import HOST, free_port
+
+_FIRST_DATABASE = b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n"
 
 
 def _frame(stream: IO[bytes]) -> bytes:
@@ -34,6 +36,7 @@ class _Session(socketserver.StreamRequestHandler):
     disable_nagle_algorithm = True
     server: Proxy
     upstream: IO[bytes] | None = None
+    selected = _FIRST_DATABASE
 
     def handle(self) -> None:
         with contextlib.suppress(OSError):
@@ -45,12 +48,14 @@ class _Session(socketserver.StreamRequestHandler):
         if self.upstream:
             with contextlib.suppress(OSError):
                 self.upstream.close()
-        self.upstream = None
+        self.upstream, self.selected = None, _FIRST_DATABASE
 
     def reply_to(self, command: bytes) -> bytes:
         name = command.split(b"\r\n")[2].upper()
         if name in (b"CLIENT", b"SUBSCRIBE"):
             return b"-ERR unknown command '%s'\r\n" % name
+        if name == b"SELECT":
+            self.server.select = command
         # Envoy has noticed a closed connection before the next command. Here that takes a try.
         for _ in range(2):
             try:
@@ -67,6 +72,12 @@ class _Session(socketserver.StreamRequestHandler):
             with socket.create_connection((HOST, self.server.upstream_port)) as connection:
                 self.upstream = connection.makefile("rwb")  # type: ignore[assignment]
         assert self.upstream
+        # Each client gets the last SELECT of any client, as on a shared connection.
+        if self.selected != self.server.select:
+            self.selected = self.server.select
+            self.upstream.write(self.selected)
+            self.upstream.flush()
+            _frame(self.upstream)
         self.upstream.write(command)
         self.upstream.flush()
         return _frame(self.upstream)
@@ -82,6 +93,7 @@ class Proxy(socketserver.ThreadingTCPServer):
         super().__init__((HOST, free_port()), _Session)
         self.upstream_port, self.summarises = upstream_port, summarises
         self.handshakes = 0
+        self.select = _FIRST_DATABASE
         self.uri = f"redis://{HOST}:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 

@@ -31,6 +31,9 @@ constexpr Nanos kLongestSilenceOfName = seconds(5);
 constexpr const char* kUnguarded =
     " in INFO, so strict would miss a restart or failover. Allow INFO or use another server, or "
     "accept the risk: set restart_guard (--restart-guard) to auto";
+constexpr const char* kUnsureOfDatabase =
+    "seems to be behind a proxy, which may forget the database, and refuses SELECT in a script, so "
+    "strict refuses it. Allow EVAL and SELECT, or use database 0 with a prefix";
 const Cause kLostReplica{CauseClass::broken, "has lost a replica, which may have been promoted"};
 const Cause kWasFrozen{CauseClass::broken, "this process was paused, so it connects again"};
 const Cause kWasReplica{CauseClass::busy, "was a replica meanwhile, and may have lost its locks"};
@@ -75,6 +78,11 @@ Verdict RedisNode::on_candidate(const Candidate& candidate) {
         return {.refused = {CauseClass::rejected,
                             "does not report " + std::string(identity.hidden) + kUnguarded}};
     }
+    // Rule G9. Where SELECT is refused, nobody can have left database 0.
+    identity.unsure_of_database =
+        server.may_be_pooled && !server.pins_database && connector_.uri().database != 0;
+    if (options_.refuses_unguarded && identity.unsure_of_database)
+        return {.refused = {CauseClass::rejected, kUnsureOfDatabase}};
     clock_.set(server, connector_.round_trip());
     if (server.wall_us > 0) identity.clock_ahead = clock_.ahead();
     commands_->count_from(

@@ -108,7 +108,7 @@ requests::Any RedisSender::choose_acquire(const Ask& ask) {
 /// ASKING, the script that follows a miss would be redirected.
 requests::Any RedisSender::choose_release(const Ask& ask) {
     const requests::Release script{by_text()};
-    if (writes_notes_ || ask.token->shared() || asked_for_import_) return script;
+    if (writes_notes_ || ask.token->shared() || asked_for_import_ || wire_.database) return script;
     if (!deletion_ && connector_.ready() && connector_.server().deletes_if_equal) {
         deletion_ = Deletion::script;  // until the reply
         keep_house(requests::FindDeletion{ask.resource});
@@ -250,6 +250,7 @@ void RedisSender::encode(Outstanding& entry) {
         }
     };
     std::visit(encode_one, entry.request);
+    wire_.finish();
     entry.end = written_ + wire_.first_size();
     write(wire_.bytes());
 }
@@ -267,6 +268,8 @@ void RedisSender::write(std::string_view bytes) {
 /// more. None of them was sent before.
 void RedisSender::on_ready() {
     shares_ = lines_up_ = false;
+    wire_.database.reset();
+    if (connector_.server().pins_database) wire_.database = connector_.uri().database;
     written_ = session().accepted();
     const std::string bytes = std::exchange(waiting_, {});
     std::size_t from = 0;

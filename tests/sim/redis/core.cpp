@@ -125,7 +125,9 @@ void RedisCore::execute(Client& client, const Words& words) {
         return ReplyWriter(client.output)
             .error("ERR unknown command '" + std::string(words.front()) + "'");
     }
+    client.database = state.shared_database.value_or(client.database);
     answer(client, row, words);
+    if (state.shared_database) state.shared_database = client.database;
     tracking.command_ends(client);
     // CLIENT CACHING applies to the next command that is not a CLIENT command.
     if (row == nullptr || !row->name.starts_with("client|")) client.tracking.caching = false;

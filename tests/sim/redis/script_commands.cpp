@@ -54,6 +54,7 @@ class ScriptRun final : public ScriptHost {
 
   private:
     bool declares_keys_of(const CommandRow& row, const Words& words) const {
+        if (row.name == "select") return true;
         const bool several = row.name == "del" || row.keys == KeyWords::all;
         const std::size_t end = several ? words.size() : std::min<std::size_t>(words.size(), 2);
         for (std::size_t i = 1; i < end; ++i) {

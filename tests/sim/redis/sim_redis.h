@@ -104,7 +104,9 @@ struct SimRedisState {
     ConditionalDelete conditional_delete = ConditionalDelete::none;
     Proxy proxy = Proxy::none;
     bool upstream_down = false;  ///< The proxy replies to every command with an error.
-    std::string password;        ///< empty: no password needed
+    /// The proxy has one connection to the server, so all its clients are in this database.
+    std::optional<int> shared_database;
+    std::string password;  ///< empty: no password needed
     std::size_t max_clients = 10000;
     int replicas = 0;                      ///< connected_slaves in INFO
     int syncs = 0;                         ///< sync_full in INFO

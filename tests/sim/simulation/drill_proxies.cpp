@@ -1,5 +1,6 @@
 // Each of three servers is behind a proxy that keeps its clients connected. Two of them restart or
-// fail over without their data, while the holder is cut off and puts nothing back.
+// fail over without their data, while the holder is cut off and puts nothing back. Before that,
+// the proxies turn to another database.
 #include "tests/sim/simulation/drill_proxies.h"
 
 #include <chrono>
@@ -24,6 +25,7 @@ Outcome run_proxy_drill(std::uint64_t seed, bool telling) {
     for (NodePlan& node : plan.nodes) {
         node.server.proxy = proxy;
         node.server.proxy_fails = random.chance(1, 2);
+        node.server.database = random.chance(1, 2) ? 3 : 0;
     }
     for (ProcessPlan& process : plan.processes) {
         process.options.max_ttl = kTtl;
@@ -31,10 +33,18 @@ Outcome run_proxy_drill(std::uint64_t seed, bool telling) {
     }
 
     Drill drill(plan, telling);
+    const auto select_for_all = [&](int database) {
+        for (int node = 0; node < kServers && proxy != Proxy::transparent; ++node)
+            drill.server(node).redis().state.shared_database = database;
+    };
+    select_for_all(0);
     drill.hold(0, Drill::kContested, {.ttl = kTtl});
     drill.pass(200 * kMilli, kSecond);
     for (int process = 1; process < kProcesses; ++process) drill.contend(process, kTtl);
     drill.pass(200 * kMilli, kSecond);
+    drill.announce("the proxies reconnect, or another program selects its database");
+    select_for_all(drill.luck.chance(1, 2) ? 0 : 5);
+    drill.pass(kSecond, 2 * kSecond);
     drill.announce("process 0 is cut off");
     for (int node = 0; node < kServers; ++node) drill.stage.network.path(0, node).blocked = {1, 1};
     const int spared = drill.luck.number(0, kServers - 1);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/nodes/redis/database_pin.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/resp/writer.h"
 
@@ -39,6 +40,14 @@ bool is_ask(const std::vector<std::string_view>& words) {
     return words.size() != (shared ? 6 : 5);
 }
 
+/// The checkers see a command as it would be sent without a proxy.
+std::vector<std::string_view> without_pin(std::vector<std::string_view> words) {
+    words[1].remove_prefix(words[1].find(nodes::kAfterDatabase) + nodes::kAfterDatabase.size());
+    if (words[1] != nodes::kOneCommand) return words;
+    std::swap(words[3], words[4]);
+    return {words.begin() + 3, words.end()};
+}
+
 /// Whether this is exactly one complete reply, on one line.
 bool is_single_reply(std::string_view reply) { return reply.find('\n') + 1 == reply.size(); }
 
@@ -60,7 +69,9 @@ SimServer::SimServer(World& world, std::uint64_t seed, int index, const ServerTr
 
 // ---- events for the checkers ----
 
-void SimServer::on_command(ClientId, const std::vector<std::string_view>& words) {
+void SimServer::on_command(ClientId by, const std::vector<std::string_view>& words) {
+    if (words.size() > 3 && words[1].starts_with(nodes::kBeforeDatabase))
+        return on_command(by, without_pin(words));
     // Four SCRIPT commands end the handshake.
     if (serving_ != nullptr && !serving_->handshake_done && words[0] == "SCRIPT") {
         serving_->handshake_done = ++serving_->scripts == 4;

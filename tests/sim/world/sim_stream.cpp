@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/nodes/redis/database_pin.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "tests/sim/world/sim_network.h"
 #include "tests/sim/world/sim_process.h"
@@ -34,6 +35,8 @@ bool is_ask(std::string_view bytes) {
     if (!begins_round(bytes)) return false;
     std::string_view script = bytes;
     for (int line = 0; line < 4; ++line) script.remove_prefix(script.find('\n') + 1);
+    if (script.starts_with(nodes::kBeforeDatabase))
+        script.remove_prefix(script.find(nodes::kAfterDatabase) + nodes::kAfterDatabase.size());
     if (script.find("\r\nleave\r\n") != script.npos) return false;  // It is like an undo.
     if (script.starts_with(nodes::kRecordScript)) return false;
     if (script.starts_with(nodes::kFindDeleteScript)) return false;

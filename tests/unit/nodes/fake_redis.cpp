@@ -144,8 +144,9 @@ void FakeRedis::handle(std::size_t index, const std::vector<std::string>& words)
 
 bool FakeRedis::handshake(Session& session, const std::string& line, std::string& reply) {
     const auto begins = [&](std::string_view start) { return line.starts_with(start); };
+    const bool selects = begins("EVAL " + std::string(nodes::kSelectScript));
     const bool known = begins("AUTH") || begins("SELECT") || begins("CLIENT SETNAME") ||
-                       begins("CLIENT ID") || begins("INFO") || begins("SCRIPT LOAD");
+                       begins("CLIENT ID") || begins("INFO") || begins("SCRIPT LOAD") || selects;
     if (!known) return false;
     for (const auto& [start, other] : instead) {
         if (!begins(start)) continue;
@@ -170,6 +171,8 @@ bool FakeRedis::handshake(Session& session, const std::string& line, std::string
         reply = bulk("# Stats\r\n" + stats + "# Replication\r\n" + replication);
     } else if (line == "INFO replication") {
         reply = bulk("# Replication\r\n" + replication);
+    } else if (selects) {
+        reply = "-ERR SELECT is not allowed from a script\r\n";
     } else if (begins("SCRIPT LOAD")) {
         const Script* const script = find_script(line.substr(12));
         QL_CHECK(script != nullptr);

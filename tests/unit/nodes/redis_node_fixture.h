@@ -98,7 +98,7 @@ class RedisNodeTest : public ::testing::Test, public AnswerEvents, public NodeEv
         EXPECT_EQ(index, 3);
         identities.push_back({std::string(identity.run_id), identity.started, identity.restarted,
                               identity.replaced, identity.clock_ahead, identity.replaced_at,
-                              identity.again});
+                              identity.again, identity.unsure_of_database});
         return admission;
     }
     std::vector<Heard> take_heard() { return std::exchange(heard, {}); }
@@ -125,6 +125,7 @@ class RedisNodeTest : public ::testing::Test, public AnswerEvents, public NodeEv
         std::optional<Nanos> clock_ahead;
         Instant replaced_at;
         bool again;
+        bool unsure_of_database;
     };
     std::vector<Handshake> identities;
     Admission admission;         ///< The reply to a handshake.

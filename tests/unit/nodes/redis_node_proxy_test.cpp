@@ -139,5 +139,29 @@ TEST_F(RedisNodeProxy, a_cluster_without_a_role_is_a_proxy_that_strict_refuses) 
     expect_no_vote();
 }
 
+TEST_F(RedisNodeProxy, strict_refuses_a_database_that_no_script_can_select) {
+    refuse_client();
+    redis.server_lines = "uptime_in_seconds:9999\r\n";
+    redis.replication = primary("one");
+    uri.database = 3;
+    open();
+    EXPECT_TRUE(node->ready());
+    EXPECT_TRUE(identities.back().unsure_of_database);
+    options.refuses_unguarded = true;
+    open();
+    EXPECT_THAT(cause(), HasSubstr("may forget the database"));
+    redis.instead["EVAL"] = "$-1\r\n";
+    open();
+    EXPECT_TRUE(node->ready());
+    EXPECT_FALSE(identities.back().unsure_of_database);
+}
+
+TEST_F(RedisNodeProxy, a_lost_server_is_not_taken_for_one_that_cannot_select) {
+    refuse_client();
+    redis.instead["EVAL"] = "-upstream failure\r\n";
+    open();
+    EXPECT_FALSE(node->ready());
+}
+
 }  // namespace
 }  // namespace quorumlock::nodes

@@ -29,6 +29,7 @@ class ServerJudge {
             return say("role", Severity::error, std::move(wrong));
         }
         address();
+        database();
         keys();
         lock();
         if (facts_.info.empty()) return;  // judge_rights() reports that
@@ -71,6 +72,25 @@ class ServerJudge {
             "leads to " + std::to_string(facts_.primaries) +
                 " independent servers, and each of them grants the same lock",
             "name each server by a name or address of its own, without a load balancer");
+    }
+
+    void database() {
+        const std::string& no_id =
+            facts_.refused[static_cast<std::size_t>(nodes::Right::client_id)];
+        const bool by_proxy = (!no_id.empty() && !no_id.starts_with("NOPERM")) ||
+                              (!facts_.info.empty() && info("role").empty());
+        if (!by_proxy || !facts_.scripts_select) return;
+        const bool refused =
+            !*facts_.scripts_select && terms_.service.restart_guard == RestartGuard::strict;
+        say("database", refused ? Severity::error : Severity::warning,
+            std::string("seems to be behind a proxy, which may forget the database or share it "
+                        "between its clients: ") +
+                (*facts_.scripts_select
+                     ? "our commands select it themselves, but other programs, and quorumlock "
+                       "before 0.8.0, may get the wrong one"
+                     : "SELECT is refused in a script, so a lock may have two holders") +
+                (refused ? ", and strict refuses this server" : ""),
+            "use database 0, with --prefix");
     }
 
     /// If a certificate is refused or expired, the connection fails, and reach says why.

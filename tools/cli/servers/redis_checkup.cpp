@@ -109,6 +109,8 @@ void RedisCheckup::ask(Question question, std::initializer_list<std::string_view
 void RedisCheckup::ask_first() {
     if (const int database = questions_.uri().database; database != 0) {
         ask({Part::select}, {"SELECT", resp::Decimal(database).view()});
+        ask({Part::select_in_script},
+            {"EVAL", kSelectScript, "0", "-", resp::Decimal(database).view()});
     }
     ask({Part::right, Right::client_setname}, {"CLIENT", "SETNAME", options_.client_name});
     ask({Part::right, Right::info}, {"INFO"});
@@ -202,6 +204,9 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
     switch (question.part) {
         case Part::select:
             facts_.select_refused = words;
+            break;
+        case Part::select_in_script:
+            facts_.scripts_select = !refused;
             break;
         case Part::right:
             take_right(question.right, reply);

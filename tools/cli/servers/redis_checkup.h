@@ -58,6 +58,7 @@ class RedisCheckup final : private QuestionEvents {
   private:
     enum class Part : std::uint8_t {
         select,
+        select_in_script,
         right,  ///< Question::right says which.
         resource,
         counter,  ///< The counter of that resource.

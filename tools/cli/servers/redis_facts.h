@@ -87,6 +87,8 @@ struct RedisFacts {
     std::string select_refused;     ///< The same for the URI's database.
     Cause writes_refused;           ///< OOM, MISCONF and the like: no lock is granted.
     bool resource_foreign = false;  ///< Another program uses the key of CheckupOptions::resource.
+    /// Whether a script may select the URI's database. nullopt: that is database 0.
+    std::optional<bool> scripts_select;
     std::optional<ClockSample> first_clock, last_clock;
     std::size_t scanned = 0;     ///< Keys that were checked.
     bool scan_complete = false;  ///< All keys were checked.

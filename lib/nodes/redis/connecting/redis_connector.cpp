@@ -189,7 +189,7 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
         if (handshake_.cause().kind == CauseClass::busy) loading_at_ = env_.event_now();
         return address_failed(handshake_.cause());
     }
-    if (!server_.before_6_2) return confirm_primary();
+    if (!server_.before_6_2) return try_select();
     phase_ = Phase::timing;  // within the handshake's time limit
     session_.write(resp::command({"TIME"}));
 }
@@ -197,6 +197,25 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
 /// The INFO of Redis 6.0 lacks the clock. If TIME is refused, the clock is hidden.
 void RedisConnector::on_time(const resp::Value& reply) {
     server_.wall_us = time_in(reply);
+    phase_ = Phase::handshaking;
+    try_select();
+}
+
+/// Rule G9. The handshake may have read the record from another database.
+void RedisConnector::try_select() {
+    if (!server_.may_be_pooled || uri_.in_cluster) return confirm_primary();
+    phase_ = Phase::selecting;  // within the handshake's time limit
+    session_.write(
+        resp::command({"EVAL", kSelectScript, server_.record ? "1" : "0",
+                       server_.record ? record_key_ : "-", resp::Decimal(uri_.database).view()}));
+}
+
+void RedisConnector::on_select(const resp::Value& reply) {
+    server_.pins_database = reply.type == Type::string || reply.type == Type::nil;
+    if (server_.pins_database && server_.record) server_.record = std::string(reply.text);
+    const bool is_refusal = reply.text.starts_with("ERR") || classify(reply.text).forbidden();
+    // A proxy that has just lost its server says nothing about the script.
+    if (reply.type == Type::error && !is_refusal) return address_failed(cause_of(reply.text));
     phase_ = Phase::handshaking;
     confirm_primary();
 }
@@ -451,6 +470,7 @@ void RedisConnector::on_reply(const resp::Value& reply) {
     if (phase_ == Phase::ready) return events_.on_reply(reply);
     if (phase_ == Phase::settling) return on_kill_reply(reply);
     if (phase_ == Phase::timing) return on_time(reply);
+    if (phase_ == Phase::selecting) return on_select(reply);
     if (phase_ == Phase::examining) return on_statistics(reply);
     if (phase_ == Phase::dating) return on_promotion_reply(reply);
     on_handshake_reply(reply);

@@ -163,6 +163,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
         handshaking,  ///< steps 2 and 3
         confirming,   ///< step 2: those again
         timing,       ///< step 2: the clock of Redis 6.0
+        selecting,    ///< step 2: the database behind a proxy
         examining,    ///< step 4: whether
         dating,       ///< step 4: when
         settling,     ///< step 6
@@ -177,6 +178,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void on_connected() override;
     void on_handshake_reply(const resp::Value& reply);
     void on_time(const resp::Value& reply);
+    void try_select();
+    void on_select(const resp::Value& reply);
     void confirm_primary();
     void ask_other_addresses();
     void on_others_known();

@@ -187,6 +187,7 @@ bool RedisHandshake::take_error(Part part, std::string_view text) {
     if (part == Part::load_script) {  // Rule N9
         server_.loads_scripts = false;
     } else if (part == Part::client_id) {  // Rule N6: undos are repeated instead.
+        server_.may_be_pooled = meaning.what != ServerError::noperm;  // A server has that ACL.
         add_remark(server_.note,
                    "CLIENT ID is refused, so after a broken connection a lock may be left for up "
                    "to its TTL: " +
@@ -248,6 +249,7 @@ bool RedisHandshake::take_server(std::string_view info) {
 bool RedisHandshake::take_replication(std::string_view info) {
     if (!has_right_mode(server_section_ + "\n" + std::string(info))) return false;
     server_.role = one_line(info_field(info, "role"));
+    if (server_.role.empty()) server_.may_be_pooled = true;
     server_.replication_id = one_line(info_field(info, "master_replid"));
     server_.was_replica = server_.has_history = was_replica(info);
     const std::int64_t history_end = info_number(info, "second_repl_offset", 0);

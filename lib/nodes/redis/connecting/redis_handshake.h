@@ -84,6 +84,8 @@ struct ServerInfo {
     bool loads_scripts = true;            ///< False: SCRIPT LOAD is refused, so scripts go by EVAL.
     bool before_6_2 = false;              ///< See is_before_6_2().
     bool deletes_if_equal = false;        ///< By its version, it has DELEX or DELIFEQ.
+    bool may_be_pooled = false;           ///< A proxy may share its connection to the server.
+    bool pins_database = false;           ///< So each command selects the database in a script.
     std::optional<std::string> record{};  ///< The restart record. Null: it cannot be read.
     std::string note;                     ///< A problem that does not keep the server from voting.
 };

@@ -11,6 +11,7 @@
 
 #include "lib/base/small_bytes.h"
 #include "lib/env/lasting.h"
+#include "lib/nodes/redis/database_pin.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/nodes/redis/server_clock.h"
@@ -52,7 +53,14 @@ class Wire {
     }
     template <class... Words>
     void script(bool by_text, std::string_view text, std::string_view sha, const Words&... words) {
+        by_text = by_text || database;
         command(by_text ? "EVAL" : "EVALSHA", by_text ? text : sha, words...);
+    }
+    /// Call it after the request's last command.
+    void finish() {
+        if (!database) return;
+        bytes_.assign(pin_database(bytes_, *database, pinned_));
+        first_size_ = bytes_.size();
     }
 
     /// Begins the first command, if its length is not fixed. That many calls of word() follow.
@@ -87,9 +95,10 @@ class Wire {
 
     const RedisCommands& commands;
     const ServerClock& clock;
+    std::optional<int> database;  ///< If set, a request has one command, which selects it.
 
   private:
-    std::string bytes_, room_, value_, counter_, bell_;
+    std::string bytes_, room_, pinned_, value_, counter_, bell_;
     std::size_t first_size_ = 0;
 };
 

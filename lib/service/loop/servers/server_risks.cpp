@@ -21,6 +21,12 @@ std::vector<std::string> risks_of(const std::string& label, const nodes::ServerI
                         " If its clock is behind afterwards, a fencing token may be too small." +
                         eviction + " To accept this, set restart_guard (--restart-guard) to off");
     }
+    if (server.unsure_of_database) {
+        risks.push_back(label +
+                        " seems to be behind a proxy, which may forget the database or share it "
+                        "between its clients, and refuses SELECT in a script. A lock may then have "
+                        "two holders. Allow EVAL and SELECT, or use database 0 with a prefix");
+    }
     return risks;
 }
 
