@@ -71,6 +71,8 @@ struct Answer {
     Instant until{};  ///< read_mark, `refused`: Mark::until.
     [[deprecated("use subscribed")]] bool armed = false;
     LineAnswer line{};
+    /// `failed`: it was not sent, because too many commands wait for a server that does reply.
+    bool backlogged = false;
 
     bool reports_change() const noexcept { return subscribed || armed; }
 };
@@ -126,9 +128,10 @@ struct Ask {
     Token former{};
     LineAsk line{};
     /// survey: the locks whose names are `resource` and a number below this. `note` names their
-    /// line. The answer is `granted`: `text` has a '1' for each lock that is taken and a '0' for
-    /// each other, `value` counts the line's members, and `line.ahead` is the most permits that
-    /// one of the first few wants, unless it has fewer slots.
+    /// line. The answer is `granted`: `text` has a '0' for each lock that is free. For each
+    /// other it has a '1', or another character that follows from the token. `value` counts the
+    /// line's members, and `line.ahead` is the most permits that one of the first few wants, unless
+    /// it has fewer slots.
     /// With `wake`, `note` instead has a '1' for each lock whose next change the node should
     /// report. If it sets Answer::subscribed, `value` is the ms until the first of these expires,
     /// or -1.

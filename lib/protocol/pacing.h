@@ -40,6 +40,8 @@ class AskWindow {
     bool full() const noexcept { return asking_ >= size_; }
     /// The window has shrunk, so more queues ask than should.
     bool overfull() const noexcept { return asking_ > size_; }
+    /// So many ask that further ones can wait for room in the nodes' backlogs without starving.
+    bool is_busy() const noexcept { return asking_ >= kNarrowest; }
     void enter() noexcept { ++asking_; }
     void leave() noexcept { --asking_; }
     void on_result(bool decided) noexcept {

@@ -7,6 +7,7 @@
 #include <quorumlock/options.h>
 
 #include "lib/base/bounds.h"
+#include "lib/protocol/split.h"
 
 namespace quorumlock::detail {
 
@@ -105,6 +106,15 @@ std::string holder_text(const RoundReport& report) {
         if (noted && (!holder || noted->held_for > holder->held_for)) holder = std::move(noted);
     }
     return holder ? text_of(*holder) : readers ? "readers" : "";
+}
+
+/// Rule R9. The round may have ended before the replies that would show whether anybody holds it.
+bool servers_disagree(const RoundReport& report) {
+    protocol::Tally tally{static_cast<int>(report.replies.size()), report.votes};
+    std::ranges::transform(report.replies, tally.parties.begin(), &NodeReply::party);
+    const NodeSet named = tally.votes.no.minus(tally.refused_for(protocol::kUnnamedParty));
+    return tally.standing() != protocol::Standing::held &&
+           !(tally.votes.yes | named.minus(tally.refused_for(tally.leader()))).empty();
 }
 
 std::string of(int some, std::size_t all) {
@@ -209,6 +219,12 @@ std::string expiry_text(std::optional<Nanos> left) {
     return left ? "; it expires in " + short_duration(*left) + " unless it is extended" : "";
 }
 
+std::string leftover_advice(std::string_view what, std::string_view name) {
+    return "; the servers disagree about " + std::string(what) +
+           ". If nobody holds it, quorumlock break " + printable(std::string(name)) +
+           " removes its keys";
+}
+
 Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
                     const RoundReport& report) {
     // Refusals may decide the round just before nodes that are not connected answer `failed`.
@@ -226,6 +242,7 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
         if (report.held_here)
             text = "this program has the lock already, and a lock cannot be acquired twice";
         text += expiry_text(left);
+        if (!report.held_here && servers_disagree(report)) text += leftover_advice("it", "NAME");
         const bool writer_waits = std::ranges::any_of(report.replies, [](const NodeReply& reply) {
             return reply.refused() && reply.note == kWriterWaits;
         });
@@ -269,12 +286,9 @@ Error split_error(const RoundReport& report, bool waited) {
                        of(report.votes.no.size(), report.labels.size()) + " prevent a majority";
     if (const auto left = holder_remaining(report)) {
         text += "; if these clients are gone, try again in " + short_duration(*left);
-        if (*left > std::chrono::minutes(1)) {
-            text +=
-                ". To remove their keys, wait for the lock for max_ttl and 10 s, or use quorumlock "
-                "break";
-        }
     }
+    text +=
+        ". To remove keys without a holder, use quorumlock break; nodes --wait-ready finds them";
     if (waited) return {Errc::timed_out, "the wait ended; " + text, lines(report)};
     return {Errc::no_quorum, "no quorum: " + text, lines(report)};
 }
@@ -303,7 +317,9 @@ Error release_error(protocol::ReleaseDecision decision, const RoundReport& repor
             lines(report)};
     }
     Error error = no_quorum("released", report.votes.yes.size(), report);
-    std::string rest = "; the other nodes free the lock when it expires";
+    std::string rest =
+        "; the release is repeated while this program runs. Otherwise the other nodes free the "
+        "lock when it expires";
     if (ttl > Nanos{0}) {
         rest += ", at the latest " + short_duration(ttl) + " after they are back";
     }

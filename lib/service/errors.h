@@ -78,6 +78,8 @@ struct RoundReport {
 
 /// "; its lease ends in 12 s unless it is extended". Empty if the time is not known.
 std::string expiry_text(std::optional<Nanos> left);
+/// The remedy if keys without a holder may block `what`, whose key is `name`. Rule R9.
+std::string leftover_advice(std::string_view what, std::string_view name);
 
 Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
                     const RoundReport& report);

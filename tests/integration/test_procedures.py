@@ -111,14 +111,17 @@ def test_a_server_that_no_holder_knows_and_a_key_without_a_holder(site):
         site.succeed("quorumlock nodes --wait-ready --timeout 2m")
         site.servers.pop()
         site.servers[0].type(f"SET orders:report '{'a' * 32} note' EX 3600")
-        refused = site.run("quorumlock nodes --wait-ready --timeout 2s")
-        assert refused.returncode != 0
-        site.succeed(re.search("quorumlock break orders:report", refused.stderr)[0] + " --yes")
+        remedy = f"quorumlock break orders:report --token {'a' * 32}"
+        assert remedy in site.run("quorumlock nodes --wait-ready --timeout 2s").stderr
+        token = site.succeed("quorumlock acquire orders:report --ttl 1h --only-token").strip()
+        assert remedy in site.run("quorumlock nodes --wait-ready --timeout 2s").stderr
+        site.succeed(remedy + " --yes")
+        site.succeed(f"quorumlock release orders:report {token}")
         site.servers[0].type(f"SET another:programs:hash {'a' * 32} EX 3600")
         site.succeed("quorumlock nodes --wait-ready --timeout 1m")
 
 
-def test_a_waiter_removes_the_keys_that_two_restarts_have_left(empty):
+def test_the_errors_lead_to_the_removal_of_the_keys_that_two_restarts_have_left(empty):
     empty.servers = [ExampleServer(empty) for _ in range(3)]
     for server in empty.servers[:2]:
         token = empty.succeed("quorumlock acquire report --ttl 1h --wait 1m --only-token").strip()
@@ -128,7 +131,9 @@ def test_a_waiter_removes_the_keys_that_two_restarts_have_left(empty):
         server.start()
         until(lambda: empty.run("quorumlock nodes").returncode == 0 or time.sleep(1))
     assert "quorumlock break" in empty.run("quorumlock run report -- true").stderr
-    empty.succeed("quorumlock run report --wait 1m -- true")
+    listed = empty.run("quorumlock break report --yes").stderr
+    empty.succeed(f"quorumlock break report --yes --token {re.search('[0-9a-f]{32}', listed)[0]}")
+    empty.succeed("quorumlock run report -- true")
 
 
 def test_make_a_user_and_rotate_its_password(site):

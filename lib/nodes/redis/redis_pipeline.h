@@ -178,8 +178,9 @@ class UnsentQuestions {
             questions_[number - first_].to = nullptr;
             const auto why = static_cast<std::size_t>(question.why);
             if (!std::exchange(described_[why], true)) describe(question.why, causes_[why]);
-            question.to->on_answer(question.tag,
-                                   {.vote = NodeVote::failed, .cause = &causes_[why]});
+            question.to->on_answer(question.tag, {.vote = NodeVote::failed,
+                                                  .cause = &causes_[why],
+                                                  .backlogged = question.why == Unasked::backlog});
         }
         if (end <= first_) return;
         questions_.erase(questions_.begin(),

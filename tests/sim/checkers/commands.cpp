@@ -158,12 +158,6 @@ void Commands::read_script(SimServer& server, Link& link, std::int64_t written,
     const int process = link.process().index();
     const bool own = attempt->process == process && attempt->service == link.service;
     if (words.size() == 5) {
-        // Rule R9: any client may release an old token that a majority lacks.
-        int lacking = 0;
-        for (int i = 0; (!own || attempt->detached) && i < ledger_.nodes(); ++i)
-            lacking += ledger_.there(*attempt, i) ? 0 : 1;
-        if (lacking > ledger_.nodes() / 2 && world_.now() - attempt->first_read >= 3 * kSecond)
-            attempt->released_by |= 1U << process;
         if (!own && (attempt->released_by >> process & 1U) == 0) {
             verdict_.report("commands", link.process().name() + " releases token " +
                                             attempt->name() +

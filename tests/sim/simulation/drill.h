@@ -21,6 +21,8 @@ Outcome run_drill(std::uint64_t seed, bool telling);
 Outcome run_failover_drill(std::uint64_t seed, bool telling);
 /// Rules G3 and G4 (drill_restarts.cpp).
 Outcome run_restart_drill(std::uint64_t seed, bool telling);
+/// Rules R9 and B1 (drill_outages.cpp).
+Outcome run_outage_drill(std::uint64_t seed, bool telling);
 /// Rules N14 to N16 (drill_addresses.cpp).
 Outcome run_address_drill(std::uint64_t seed, bool telling);
 /// Rules N17, N18, N20 and N22 (drill_connections.cpp).

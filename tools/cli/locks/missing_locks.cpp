@@ -4,6 +4,8 @@
 #include <chrono>
 #include <string_view>
 
+#include <quorumlock/token.h>
+
 #include "lib/base/text.h"
 #include "tools/cli/common/own_loop.h"
 #include "tools/cli/servers/lock_searches.h"
@@ -118,18 +120,20 @@ std::optional<std::vector<NodeReport>> MissingLocks::look(const Settings& settin
         for (std::size_t node = 0; node < lock.keys.size(); ++node) {
             const nodes::LockKey& key = lock.keys[node];
             if (key.token() == token) continue;
-            if (!token.empty() && !may_be_added(found, lock, node)) {
+            const bool in_the_way = !token.empty() && key.end && *key.end > long_after &&
+                                    (Token::parse(key.token()) || key.token() == kReaders.view());
+            if (in_the_way || (token.empty() && is_leftover(name, lock, node, long_after))) {
+                report(node, std::string(key.token()) + name,
+                       "has a key of the lock " + printable(name, 100) + " for " +
+                           rough_duration(*key.end - lock.seen) +
+                           " more, which no majority has; if no program holds that key, remove "
+                           "it with: quorumlock break " +
+                           printable(name, 100) + " --token " + one_line(key.token()));
+            } else if (!token.empty() && !may_be_added(found, lock, node)) {
                 report(node, token + name,
                        "lacks the lock " + printable(name, 100) +
                            ", whose holder has not put it back; if no program holds it, release it "
                            "or wait until it expires");
-            } else if (token.empty() && is_leftover(name, lock, node, long_after)) {
-                report(node, std::string(key.token()) + name,
-                       "has a key of the lock " + printable(name, 100) + " for " +
-                           rough_duration(*key.end - lock.seen) +
-                           " more, which no majority has; if no program holds that lock, remove "
-                           "the key with: quorumlock break " +
-                           printable(name, 100));
             }
         }
     }

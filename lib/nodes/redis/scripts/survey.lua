@@ -4,17 +4,23 @@
 -- KEYS[2]  and following: the slots, and then optionally the line
 -- ARGV[1]  the number of slots, or 0
 --
--- Replies {a '1' or '0' for each slot, the line's length or -1, the permits that a try leaves free}.
+-- Replies {a mark for each slot, the line's length or -1, the permits that a try leaves free}. A free
+-- slot has '0'. Different tokens usually have different marks.
 --#include members
 --#include slots
 
 local slots = {unpack(KEYS, 2, ARGV[1] + 1)}
 local line = KEYS[#slots + 2]
 
+local function mark_of(value)
+    if failed(value) or #value < 32 then return '1' end
+    return string.char(49 + (17 * string.byte(value, 31) + string.byte(value, 32)) % 77)
+end
+
 local values, taken = slots[1] and read_all(slots), {}
 for i, slot in ipairs(slots) do
-    local present = values and values[i] or not values and redis.call('PTTL', slot) ~= -2
-    taken[i] = present and '1' or '0'
+    local value = values and values[i] or not values and redis.pcall('GET', slot)
+    taken[i] = value and mark_of(value) or '0'
 end
 
 if not line then return {table.concat(taken), -1, 0} end

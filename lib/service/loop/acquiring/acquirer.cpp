@@ -289,7 +289,8 @@ void Acquirer::report_to_queue(Attempt& attempt) {
     }
     const RoundReport report = attempt.report();
     const protocol::Tally tally = attempt.tally();
-    const bool unproven = !tally.votes.open.empty() && !tally.only_unnamed() &&
+    const bool cut = attempt.cut_by_caller();
+    const bool unproven = (!tally.votes.open.empty() || cut) && !tally.only_unnamed() &&
                           tally.standing() == protocol::Standing::unsure;
     // The first refusals may decide the round. The nodes that have not answered yet will subscribe
     // too, although their answers are ignored.
@@ -314,8 +315,10 @@ void Acquirer::report_to_queue(Attempt& attempt) {
     attempts_.abandon(operation);  // A retry's ACQUIRE comes after the undo on each connection.
     const std::optional<Error>& last = operation.waiter.queue->last_error;
     // Split votes for one slot say nothing about the others.
-    const bool vague = error.code() == Errc::timed_out ||
+    // Nor does a full backlog say anything about the lock.
+    const bool vague = error.code() == Errc::timed_out || (why.no_quorum && lines_.congested()) ||
                        (unproven && last && last->code() == Errc::timed_out) ||
+                       (unproven && cut && last && last->code() == Errc::contended) ||
                        (operation.slots > 1 && why.refused && error.code() != Errc::contended);
     queues_.on_refused(operation, why, std::move(error), vague);
 }

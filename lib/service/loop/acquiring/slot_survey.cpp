@@ -9,8 +9,15 @@
 
 namespace quorumlock::detail {
 
+namespace {
+
+constexpr char kMixed = '\0';
+
+}  // namespace
+
 void SlotSurvey::start(const nodes::Ask& ask, Nanos time_limit, bool for_tries) {
     taken_.assign(static_cast<std::size_t>(ask.slots), {});
+    marks_.assign(taken_.size(), '0');
     sight_ = {.taken = taken_};
     watches_ = ask.wake;
     for_tries_ = for_tries;
@@ -32,6 +39,7 @@ void SlotSurvey::stop() {
     context_.env().disarm(timer_);
     context_.env().unpost(task_);
     unable_ = 0;
+    doubtful_ = -1;
     for (std::size_t i = 0; i < questions_.size(); ++i) {
         if (questions_[i] != 0)
             context_.nodes()[i]->give_up(std::exchange(questions_[i], 0), false);
@@ -57,7 +65,10 @@ void SlotSurvey::on_answer(std::uint32_t node, const nodes::Answer& answer) {
     }
     sight_.answered.add(index);
     for (std::size_t slot = 0; slot < taken_.size(); ++slot) {
-        if (answer.text[slot] != '0') taken_[slot].add(index);
+        const char mark = answer.text[slot];
+        if (mark == '0') continue;
+        marks_[slot] = taken_[slot].empty() || marks_[slot] == mark ? mark : kMixed;
+        taken_[slot].add(index);
     }
     if (answer.subscribed) sight_.subscribed.add(index);
     if (watches_ && answer.subscribed && answer.value >= 0) {
@@ -71,8 +82,20 @@ void SlotSurvey::on_answer(std::uint32_t node, const nodes::Answer& answer) {
     if (is_over()) finish();
 }
 
+int SlotSurvey::find_doubtful() const noexcept {
+    const int needed = protocol::quorum(context_.node_count());
+    for (std::size_t slot = 0; slot < taken_.size() && sight_.answered.size() >= needed; ++slot) {
+        const bool is_free = sight_.answered.minus(taken_[slot]).size() >= needed;
+        const bool is_held = taken_[slot].size() >= needed && marks_[slot] != kMixed;
+        if (!is_free && !is_held) return static_cast<int>(slot);
+    }
+    return -1;
+}
+
 void SlotSurvey::finish() {
+    const int slot = watches_ ? doubtful_ : find_doubtful();
     stop();
+    doubtful_ = slot;
     // A minority may have missed a departure.
     if (reserving_ <= sight_.answered.size() / 2) sight_.first_permits = 0;
     events_.on_surveyed(sight_, line_);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include <quorumlock/node.h>
@@ -30,16 +31,21 @@ class SlotSurvey final : private nodes::AnswerEvents {
     /// `for_tries`: it lasts until a quorum agrees whether a waiter needs several slots.
     void start(const nodes::Ask& ask, Nanos time_limit, bool for_tries);
     void stop();
+    /// A slot that the last survey has shown neither free nor with one holder, or -1. Rule R9.
+    int doubtful() const noexcept { return doubtful_; }
 
   private:
     void on_answer(std::uint32_t node, const nodes::Answer& answer) override;
     bool is_over() const noexcept;
     void finish();
+    int find_doubtful() const noexcept;
 
     Context& context_;
     Events& events_;
     std::vector<nodes::Ticket> questions_;
     std::vector<NodeSet> taken_;
+    std::string marks_;  ///< By slot: the mark of its keys, or kMixed if they differ.
+    int doubtful_ = -1;
     protocol::Sight sight_;
     bool watches_ = false, for_tries_ = false, line_ = false;
     int unable_ = 0;     ///< Nodes that have no survey.

@@ -6,6 +6,7 @@
 #include "lib/service/errors.h"
 #include "lib/service/handles/operation_state.h"
 #include "lib/service/loop/acquiring/wait_queue.h"
+#include "lib/service/slot_name.h"
 
 namespace quorumlock::detail {
 
@@ -27,6 +28,15 @@ Error slots_error(const OperationState& operation, const Error* one, bool kept, 
     return {Errc::contended, text, one->nodes(), one->holder_remaining(), here};
 }
 
+Error with_doubtful_slot(const Error& error, const OperationState& operation, int slot) {
+    if (slot < 0) return error;
+    std::string text =
+        error.message().substr(0, error.message().rfind(leftover_advice("it", "NAME")));
+    text += leftover_advice("slot " + std::to_string(slot), slot_name(operation.semaphore, slot));
+    return {error.code(), std::move(text), error.nodes(), error.holder_remaining(),
+            error.held_here()};
+}
+
 }  // namespace
 
 Error others_first_error() {
@@ -36,13 +46,15 @@ Error others_first_error() {
 /// Rule A9: the caller gets the error of the last round that asked all nodes.
 Error wait_error(const WaitQueue& queue, const OperationState& operation) {
     const Error* const last = queue.last_error ? &*queue.last_error : nullptr;
-    if (last != nullptr && (queue.slots == 0 || last->code() != Errc::contended)) return *last;
+    if (last != nullptr && (queue.slots == 0 || last->code() != Errc::contended))
+        return with_doubtful_slot(*last, operation, queue.survey.doubtful());
     const protocol::KeyStates& keys = queue.plan.keys();
     const bool met_others =
         queue.place.entered() || (queue.slots > 0 && keys.mine() == keys.size());
     if (queue.slots > 0 && (last != nullptr || met_others || !queue.plan.blind())) {
         const bool here = keys.mine() > 0 || (last != nullptr && last->held_here());
-        return slots_error(operation, last, queue.slots > 1 && keys.has_free(), here);
+        const Error error = slots_error(operation, last, queue.slots > 1 && keys.has_free(), here);
+        return with_doubtful_slot(error, operation, queue.survey.doubtful());
     }
     if (queue.slots > 0) return {Errc::timed_out, "the wait ended before a quorum had answered"};
     if (met_others) return others_first_error();

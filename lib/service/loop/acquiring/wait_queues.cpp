@@ -107,7 +107,8 @@ void WaitQueues::give_up(OperationState& operation) {
 
 /// `admitted`: the window has room for this queue. May drop the queue.
 void WaitQueues::advance(WaitQueue& queue, bool admitted) {
-    if (!context_.running() || std::exchange(queue.advancing, true)) return;
+    if (!context_.running() || queue.advancing || postpone(queue)) return;
+    queue.advancing = true;
     Action action = queue.plan.next(scene_of(queue, admitted));
     for (; action.step > WaitStep::await_room; action = queue.plan.next(scene_of(queue, admitted)))
         perform(queue, action);
@@ -220,6 +221,17 @@ void WaitQueues::announce(const WaitQueue& queue, Nanos time) {
 
 // ---- the window (rule W6) ----
 
+bool WaitQueues::fills_backlogs() const noexcept { return window_.is_busy() && lines_.congested(); }
+
+/// Rule B1, also for a last try. Returns true if the queue must wait until another has left the
+/// window.
+bool WaitQueues::postpone(WaitQueue& queue) {
+    if (queue.in_window || queue.waiters.empty() || !queue.tries.empty() || !fills_backlogs())
+        return false;
+    if (!applicants_.has(queue.applicant)) applicants_.push_back(queue.applicant);
+    return true;
+}
+
 void WaitQueues::end_asking(WaitQueue& queue, bool decided) {
     window_.on_result(decided);
     if (!queue.plan.busy() && (decided || window_.overfull())) leave_window(queue);
@@ -231,7 +243,7 @@ void WaitQueues::leave_window(WaitQueue& queue) {
 }
 
 void WaitQueues::admit_applicants() {
-    while (!applicants_.empty() && !window_.full()) {
+    while (!applicants_.empty() && !window_.full() && !fills_backlogs()) {
         WaitQueue& queue = applicants_.first()->queue;
         applicants_.remove(queue.applicant);
         advance(queue, true);

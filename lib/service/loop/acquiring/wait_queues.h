@@ -92,6 +92,8 @@ class WaitQueues final : private WaitQueue::Events {
     bool refusal_ends_wait(const OperationState& operation);
     void give_up(OperationState& operation);
 
+    bool fills_backlogs() const noexcept;
+    bool postpone(WaitQueue& queue);
     void end_asking(WaitQueue& queue, bool decided);
     void leave_window(WaitQueue& queue);
     void admit_applicants();

@@ -135,8 +135,6 @@ void Restorer::on_extended(Job job, const nodes::Answer& answer) {
     if ((vote == NodeVote::refused || vote == NodeVote::absent) && context_.node_count() == 1) {
         return events_->on_taken_over(*job.lease);
     }
-    if (vote == NodeVote::refused && job.pause == kMaxRestorePause)
-        rounds_.leftovers().suspect(job.lease->resource());  // Rule R9
     // Rule G1: a quarantined server answers `failed` where it lacks the key.
     const bool lost = answer.cause != nullptr && answer.cause->kind == CauseClass::quarantined;
     if (vote != NodeVote::absent && !lost) return try_later(job);

@@ -32,6 +32,8 @@ constexpr NodeVote counted(NodeVote vote) {
 /// How long a refused attempt waits for more answers if the refusals name no holder: this time, or
 /// twice the time that it has taken so far (rule V1).
 constexpr Nanos kWaitForOwnVote = std::chrono::milliseconds(20);
+/// A client of version 0.7.0 may remove a key that a majority has lacked for this long.
+constexpr Nanos kGrantLasts = std::chrono::seconds(3);
 
 }  // namespace
 
@@ -168,6 +170,7 @@ RoundReport Round::report(const Votes& votes) {
 }
 
 void Round::observe(int node, Step step, const nodes::Answer& answer, Instant now) {
+    if (answer.backlogged) return;  // Rule B1: the server has not failed, and was not asked.
     if (step == Step::acquire) voters_.observations->on_acquire_answer(node, answer);
     NodeAnswerEvent event;
     event.duration = now - reply(node).asked_at;
@@ -216,10 +219,16 @@ void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     Lease& lease = *lease_;
     const int node = static_cast<int>(tag);
     const Instant now = env_.event_now();
-    const auto vote = record(node, answer, now);
+    NodeVote vote = record(node, answer, now);
     if (reply(node).step == Step::raise) {
         apply(machine_.on_raise(node, answer.vote == NodeVote::granted, now));
         return end_if_over(lease);
+    }
+    if (vote == NodeVote::granted && is_overdue()) {
+        vote = reply(node).vote = NodeVote::unknown;
+        // With this kind of cause, a try asks again (rule A10).
+        reply(node).cause = {CauseClass::broken,
+                             "this process was paused, so the reply is too old"};
     }
     if (vote == NodeVote::refused || vote == NodeVote::failed) lease.may_hold.remove(node);
     if (one_first_) {
@@ -259,7 +268,6 @@ void Attempt::apply(AcquireDecision decision) {
     }
     if (decision == AcquireDecision::contended && awaits_proof()) return;
     decided_ = true;
-    if (decision == AcquireDecision::contended) look_for_leftovers();
     if (decision != AcquireDecision::acquired) return events_->on_not_acquired(*this);
     lease_->note_round(started_, lease_->ttl, voters_.settings.trusted(lease_->ttl));
     lease_->grant(machine_.validity_end(), machine_.fence());
@@ -274,13 +282,11 @@ protocol::Tally Attempt::tally() const {
     return tally;
 }
 
-/// Rule R9
-void Attempt::look_for_leftovers() {
-    const auto is_long = [this](const NodeReply& each) {
-        return each.refused() && voters_.leftovers.is_long(each.value);
-    };
-    if (std::ranges::any_of(replies_, is_long) && tally().standing() != protocol::Standing::held)
-        voters_.leftovers.suspect(lease_->resource());
+/// Rule R9. This process was paused, for so long that an earlier grant may have been removed.
+bool Attempt::is_overdue() const {
+    if (decided_ || voters_.count() < 3) return false;
+    const Instant now = env_.now();  // The pause may have begun within this turn of the loop.
+    return now >= started_ + kGrantLasts && now > timer_.when() && now < machine_.validity_end();
 }
 
 /// Rule V1. The attempt has failed, but the open nodes may show whether anybody has the lock.

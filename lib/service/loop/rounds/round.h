@@ -125,7 +125,7 @@ class Attempt final : public Round {
     void on_time_limit() override;
     void apply(protocol::AcquireDecision decision);
     bool awaits_proof();
-    void look_for_leftovers();
+    bool is_overdue() const;
     void raise();
     void end() override;
 
@@ -262,7 +262,6 @@ class Rounds {
     Instant last_heard() const noexcept { return voters_.last_heard; }
     void on_node_changed(int index) { voters_.on_node_changed(index); }
     PendingSwaps& swaps() noexcept { return voters_.swaps; }
-    Leftovers& leftovers() noexcept { return voters_.leftovers; }
     std::string_view note(const Lease& lease) { return voters_.note(lease.noted_at); }
     std::size_t pooled_bytes() const noexcept {
         return attempts_.bytes() + extensions_.bytes() + releases_.bytes();

@@ -17,7 +17,6 @@ Voters::Voters(const Context& context)
       observations(context.observations()),
       labels(context.labels()),
       trips(settings, nodes.size()),
-      leftovers(context),
       swaps(context) {}
 
 /// A node measures its handshake, and the probe that ends a silence.

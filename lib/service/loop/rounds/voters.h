@@ -13,7 +13,6 @@
 
 #include "lib/base/node_set.h"
 #include "lib/env/env.h"
-#include "lib/service/loop/rounds/leftovers.h"
 #include "lib/service/loop/rounds/pending_swaps.h"
 #include "lib/service/loop/rounds/round_trips.h"
 #include "lib/service/settings.h"
@@ -42,7 +41,6 @@ class Voters {
     Observations* const observations;
     const std::vector<std::string>& labels;
     RoundTrips trips;
-    Leftovers leftovers;
     PendingSwaps swaps;
     Instant last_heard{};  ///< When a node last voted, or became ready.
     std::size_t open_renewals = 0;
