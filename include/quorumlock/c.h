@@ -692,7 +692,7 @@ ql_ticket *ql_end_block(ql_lock *lock);
  * shorter or longer than its TTL. Once the ticket is done, this holds even if the process exits.
  * The lock's token no longer releases it. A delay of 0 or less is ql_release().
  *
- * QL_NOT_HELD: it was gone before. QL_NO_QUORUM: it expires after `delay` or with its TTL. After
+ * QL_NOT_HELD: it was gone before. QL_NO_QUORUM: it is repeated until the service closes. After
  * these you still hold it: QL_UNSUPPORTED (Dapr), and QL_INVALID_ARGUMENT, which QL_GUARD_STRICT
  * also returns for more than max_ttl. */
 ql_ticket *ql_release_after(ql_lock *lock, int64_t delay);

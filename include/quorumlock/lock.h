@@ -109,14 +109,14 @@ class Lock {
     /// is done.
     ///
     /// Errors: `not_held` if the lock was gone already; `no_quorum` if too few nodes replied. The
-    /// lock then ends on the others when its ttl ends.
+    /// release is then repeated until the service closes.
     Operation<void> release();
     /// Gives the lock up now, and lets the nodes keep it for `delay` from now: up to 24 h, which
     /// may be shorter or longer than its TTL. Once the operation is done, that holds even if this
     /// process exits. token() no longer releases it. A `delay` of zero or less is release().
     ///
     /// Errors: `not_held` if the lock was gone already; `no_quorum` if too few nodes replied, so it
-    /// expires after `delay` or with its TTL. After these you still hold it: `unsupported` (Dapr),
+    /// is repeated until the service closes. After these you still hold it: `unsupported` (Dapr),
     /// and `invalid_argument`, which RestartGuard::strict also returns for more than max_ttl.
     Operation<void> release_after(Nanos delay);
 
