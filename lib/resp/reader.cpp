@@ -1,3 +1,5 @@
+// The hiredis that runs may be the program's, and of another version than our header. So this uses
+// only the fields that 0.14 and 1.x share: `type` of a task, and those of a reader up to `len`.
 #include "lib/resp/reader.h"
 
 #include <hiredis/read.h>
@@ -55,87 +57,127 @@ bool announces_too_much(std::string_view bytes) {
            parse_number<std::uint64_t>(bytes.substr(0, end)).value_or(0) > kMaxReplyBytes;
 }
 
+template <class... Arguments>
+using Create = void* (*)(const redisReadTask*, Arguments...);
+
+/// redisReplyObjectFunctions in hiredis 0.14.
+struct Functions0 {
+    Create<char*, std::size_t> text = nullptr;
+    Create<int> array = nullptr;
+    Create<long long> integer = nullptr;
+    Create<> nil = nullptr;
+    std::array<void*, 3> unused{};  ///< As long as in 1.x.
+};
+
+/// The same in 1.x.
+struct Functions1 {
+    Create<char*, std::size_t> text = nullptr;
+    Create<std::size_t> array = nullptr;
+    Create<long long> integer = nullptr;
+    Create<double, char*, std::size_t> real = nullptr;
+    Create<> nil = nullptr;
+    Create<int> boolean = nullptr;
+    void* unused = nullptr;
+};
+
+redisReader* new_parser(void* functions) {
+    redisReader* const parser =
+        redisReaderCreateWithFunctions(static_cast<redisReplyObjectFunctions*>(functions));
+    if (parser == nullptr) throw std::bad_alloc();
+    return parser;
+}
+
+/// hiredis has no function that returns its version. Only 0.14 finds `nil` in this table.
+bool runs_hiredis_0() {
+    static char found = 0;
+    Functions0 functions{.nil = [](const redisReadTask*) -> void* { return &found; }};
+    redisReader* const parser = new_parser(&functions);
+    void* reply = nullptr;
+    redisReaderFeed(parser, "$-1\r\n", 5);
+    redisReaderGetReply(parser, &reply);
+    redisReaderFree(parser);
+    if (reply == nullptr) throw std::bad_alloc();
+    return reply == &found;
+}
+
+/// The reader for which hiredis is parsing.
+thread_local Reader* parsing_reader = nullptr;
+
 }  // namespace
 
 /// hiredis calls these for each part of a reply. A null result stops it.
 struct Reader::Callbacks {
-    static void* refuse(const redisReadTask* task, const char* why) noexcept {
-        static_cast<Reader*>(task->privdata)->refusal_ = why;
+    static void* refuse(const char* why) noexcept {
+        parsing_reader->refusal_ = why;
         return nullptr;
     }
 
-    static void* add(const redisReadTask* task, Type type, std::int64_t integer = 0,
-                     std::string_view text = {}, std::size_t elements = 0) noexcept {
-        auto* const reader = static_cast<Reader*>(task->privdata);
+    static void* add(Type type, std::int64_t integer = 0, std::string_view text = {},
+                     std::size_t elements = 0) noexcept {
+        Reader& reader = *parsing_reader;
         try {
-            if (!text.empty()) reader->texts_.append(text);
-            if (task->parent != nullptr) {
-                reader->parts_.emplace_back(type, integer, text.size() + elements);
+            if (!text.empty()) reader.texts_.append(text);
+            if (reader.depth_ > 0) {
+                reader.parts_.emplace_back(type, integer, text.size() + elements);
+                --reader.missing_[reader.depth_ - 1];
             } else {
-                reader->value_ = {
-                    type, integer, {reader->texts_.data(), text.size()}, {}, elements};
+                reader.value_ = {type, integer, {reader.texts_.data(), text.size()}, {}, elements};
             }
         } catch (const std::bad_alloc&) {
-            return refuse(task, "out of memory");
+            return refuse("out of memory");
         }
-        return reader;
+        if (elements > 0) reader.missing_[reader.depth_++] = elements;
+        while (reader.depth_ > 0 && reader.missing_[reader.depth_ - 1] == 0) --reader.depth_;
+        return &reader;
     }
 
     static void* on_text(const redisReadTask* task, char* text, std::size_t size) noexcept {
         const std::string_view view(text, size);
-        if (task->type == REDIS_REPLY_STATUS) return add(task, Type::status, 0, view);
-        if (task->type == REDIS_REPLY_ERROR) return add(task, Type::error, 0, view);
-        if (task->type != REDIS_REPLY_STRING) return refuse(task, kNotResp2);
+        if (task->type == REDIS_REPLY_STATUS) return add(Type::status, 0, view);
+        if (task->type == REDIS_REPLY_ERROR) return add(Type::error, 0, view);
+        if (task->type != REDIS_REPLY_STRING) return refuse(kNotResp2);
         // hiredis has waited for two more bytes, but does not look at them.
         if (std::string_view(text + size, 2) != "\r\n") {
-            return refuse(task, "not a Redis reply: a string ends without its line end");
+            return refuse("not a Redis reply: a string ends without its line end");
         }
-        return add(task, Type::string, 0, view);
+        return add(Type::string, 0, view);
     }
 
-    /// `Count` is int in hiredis 0.14, and size_t since 1.0.
     template <class Count>
     static void* on_array(const redisReadTask* task, Count count) noexcept {
-        if (task->type != REDIS_REPLY_ARRAY) return refuse(task, kNotResp2);
+        if (task->type != REDIS_REPLY_ARRAY) return refuse(kNotResp2);
         const auto size = static_cast<std::size_t>(count);
-        if (size > kMaxReplyBytes) return refuse(task, kTooLarge);
-        int depth = 0;
-        for (const redisReadTask* at = task; at != nullptr; at = at->parent) ++depth;
-        if (depth > kMaxDepth) return refuse(task, "the reply nests arrays more than 7 deep");
-        return add(task, Type::array, 0, {}, size);
+        if (size > kMaxReplyBytes) return refuse(kTooLarge);
+        if (parsing_reader->depth_ == kMaxDepth) {
+            return refuse("the reply nests arrays more than 7 deep");
+        }
+        return add(Type::array, 0, {}, size);
     }
 
-    static void* on_integer(const redisReadTask* task, long long number) noexcept {
-        return add(task, Type::integer, number);
+    static void* on_integer(const redisReadTask*, long long number) noexcept {
+        return add(Type::integer, number);
     }
 
     static void* on_nil(const redisReadTask* task) noexcept {
         const bool resp2 = task->type == REDIS_REPLY_STRING || task->type == REDIS_REPLY_ARRAY;
-        return resp2 ? add(task, Type::nil) : refuse(task, kNotResp2);
+        return resp2 ? add(Type::nil) : refuse(kNotResp2);
     }
 
-    static redisReplyObjectFunctions* table() {
-        static redisReplyObjectFunctions functions = [] {
-            redisReplyObjectFunctions all{};
-            all.createString = on_text;
-            all.createArray = on_array;
-            all.createInteger = on_integer;
-            all.createNil = on_nil;
-#ifdef REDIS_REPLY_DOUBLE  // Since 1.0. Without a function, hiredis would skip such a part.
-            all.createDouble = [](const redisReadTask* task, double, char*, std::size_t) {
-                return refuse(task, kNotResp2);
-            };
-            all.createBool = [](const redisReadTask* task, int) { return refuse(task, kNotResp2); };
-#endif
-            return all;
-        }();
-        return &functions;
+    /// Without a function, hiredis would skip such a part.
+    template <class... Arguments>
+    static void* on_resp3(const redisReadTask*, Arguments...) noexcept {
+        return refuse(kNotResp2);
+    }
+
+    static void* table() {
+        static Functions0 for_0{on_text, on_array, on_integer, on_nil};
+        static Functions1 for_1{on_text, on_array, on_integer, on_resp3, on_nil, on_resp3};
+        static const bool runs_0 = runs_hiredis_0();
+        return runs_0 ? static_cast<void*>(&for_0) : &for_1;
     }
 };
 
-Reader::Reader() : parser_(redisReaderCreateWithFunctions(Callbacks::table()), redisReaderFree) {
-    if (!parser_) throw std::bad_alloc();
-    parser_->privdata = this;
+Reader::Reader() : parser_(new_parser(Callbacks::table()), redisReaderFree) {
     // hiredis would grow its buffer during the first hundreds of replies. This line grows it now.
     const std::string line = "+" + std::string(kSlice / 2, ' ') + "\r\n";
     feed(line.data(), line.size());
@@ -168,6 +210,7 @@ Reader::Next Reader::next() {
     }
     for (;; pass_on(kSlice)) {
         void* reply = nullptr;
+        parsing_reader = this;
         if (redisReaderGetReply(parser_.get(), &reply) != REDIS_OK) {
             if (refusal_ != nullptr) return fail(refusal_);
             if (parser_->err == REDIS_ERR_OOM) return fail("out of memory");

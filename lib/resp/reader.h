@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -76,7 +77,9 @@ class Reader {
     std::vector<Part> parts_;  ///< Its elements at all depths, in the order of their arrival.
     std::string texts_;        ///< Its text, or those of the parts, one after the other.
     std::vector<Value> values_;
-    const char* refusal_ = nullptr;  ///< Why a callback has stopped hiredis.
+    std::array<std::size_t, kMaxDepth> missing_{};  ///< Elements of each array that is still open.
+    std::size_t depth_ = 0;                         ///< How many arrays are open.
+    const char* refusal_ = nullptr;                 ///< Why a callback has stopped hiredis.
     std::string error_;
 };
 
