@@ -1,5 +1,7 @@
 #include "lib/telemetry/otlp_text.h"
 
+// The linker must not merge our inline functions with those of a program's nlohmann-json.
+#define nlohmann quorumlock_json
 #include <nlohmann/json.hpp>
 
 #include "lib/base/text.h"

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+// The linker must not merge our inline functions with those of a program's nlohmann-json.
+#define nlohmann quorumlock_json
 #include <nlohmann/json.hpp>
 #include <optional>
 
