@@ -7,11 +7,12 @@ project(quorumlock VERSION ${version} LANGUAGES CXX
 # The library alone needs hiredis, libuv and OpenSSL. Each of these needs nlohmann-json as well.
 option(QUORUMLOCK_DAPR "Locks through Dapr sidecars (dapr://)" ON)
 option(QUORUMLOCK_TELEMETRY "Spans to an OpenTelemetry collector (OtlpExporter)" ON)
+option(QUORUMLOCK_SELF_CONTAINED "Shared libraries that contain and hide hiredis, libuv and OpenSSL" OFF)
 # Whoever leaves one out wants a small library, and not what is built around it.
 # Other systems than Linux get only the library.
 string(COMPARE EQUAL "${CMAKE_SYSTEM_NAME}" Linux on_linux)
 set(all_of_it ${PROJECT_IS_TOP_LEVEL})
-if(NOT QUORUMLOCK_DAPR OR NOT QUORUMLOCK_TELEMETRY OR NOT on_linux)
+if(NOT QUORUMLOCK_DAPR OR NOT QUORUMLOCK_TELEMETRY OR NOT on_linux OR QUORUMLOCK_SELF_CONTAINED)
     set(all_of_it OFF)
 endif()
 option(QUORUMLOCK_TESTS "Build the tests" ${all_of_it})
@@ -41,6 +42,18 @@ endforeach()
 if(QUORUMLOCK_TESTS AND NOT QUORUMLOCK_DAPR)
     message(FATAL_ERROR "The tests need QUORUMLOCK_DAPR. To build without that, add -DQUORUMLOCK_TESTS=OFF")
 endif()
+if(QUORUMLOCK_SELF_CONTAINED)
+    if(NOT on_linux)
+        message(FATAL_ERROR "QUORUMLOCK_SELF_CONTAINED needs Linux. For other systems, tools/package --all makes such a C library.")
+    endif()
+    foreach(part TESTS TOOLS BINDINGS BENCHMARKS EXAMPLES)
+        if(QUORUMLOCK_${part})
+            message(FATAL_ERROR "QUORUMLOCK_SELF_CONTAINED builds only the library. Use a new build directory, "
+                                "or add -DQUORUMLOCK_${part}=OFF")
+        endif()
+    endforeach()
+    set(BUILD_SHARED_LIBS ON)
+endif()
 
 if(MSVC)
     message(FATAL_ERROR "On Windows, quorumlock needs MinGW. Other compilers can use the C interface of quorumlock.dll, "
@@ -48,6 +61,7 @@ if(MSVC)
 endif()
 
 include(GNUInstallDirs)
+include(cmake/standard_library.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/target_options.cmake)
 
@@ -77,7 +91,7 @@ else()
     set(other_systems "linux[.]|windows/")
 endif()
 list(FILTER lib_sources EXCLUDE REGEX "/lib/env/os/(${other_systems})")
-add_library(quorumlock ${library_kind} ${lib_sources})
+add_library(quorumlock ${library_kind} ${lib_sources} ${quorumlock_contained_sources})
 if(QUORUMLOCK_UNITY)
     # A folder is one unit, so that what runs together is compiled together.
     foreach(source IN LISTS lib_sources)
@@ -149,7 +163,19 @@ if(NOT APPLE AND library_type STREQUAL "SHARED_LIBRARY")
 endif()
 add_library(quorumlock_c INTERFACE)
 add_library(quorumlock::c ALIAS quorumlock_c)
-target_link_libraries(quorumlock_c INTERFACE ${c_library})
+# LINK_ONLY keeps the options for C++ away from such a program.
+target_link_libraries(quorumlock_c INTERFACE $<LINK_ONLY:${c_library}> Threads::Threads)
+target_include_directories(quorumlock_c INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
+                                                  $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+if(library_type STREQUAL "STATIC_LIBRARY")
+    # A project without C++ links with the C compiler.
+    foreach(runtime IN LISTS quorumlock_cxx_runtime)
+        target_link_libraries(quorumlock INTERFACE $<$<NOT:$<LINK_LANGUAGE:CXX>>:${runtime}>)
+    endforeach()
+endif()
+if(c_library STREQUAL "quorumlock" AND NOT PROJECT_IS_TOP_LEVEL)
+    include(cmake/quorumlockCxxUsers.cmake)
+endif()
 set_target_properties(quorumlock_c PROPERTIES EXPORT_NAME c)
 
 if(QUORUMLOCK_TOOLS)

@@ -1,4 +1,4 @@
-// libuv's own copies of three variables of the C library. See package/archives.cmake.
+// libuv's own copies of three variables of the C library. See cmake/contained.cmake.
 #include <netinet/in.h>
 
 #include <cstdio>

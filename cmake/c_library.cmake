@@ -4,7 +4,8 @@ add_library(quorumlock_c_shared SHARED $<TARGET_OBJECTS:quorumlock>)
 quorumlock_library_options(quorumlock_c_shared)
 target_link_options(quorumlock_c_shared PRIVATE LINKER:--version-script=${c_exports} LINKER:-z,nodelete)
 set_target_properties(quorumlock_c_shared PROPERTIES OUTPUT_NAME quorumlock-c SOVERSION 1 EXPORT_NAME c_shared
-                      INTERFACE_COMPILE_FEATURES "" LINKER_LANGUAGE CXX LINK_DEPENDS ${c_exports})
+                      INTERFACE_COMPILE_FEATURES "" INTERFACE_COMPILE_OPTIONS ""
+                      LINKER_LANGUAGE CXX LINK_DEPENDS ${c_exports})
 
 # A C program may also have linked the C++ library of a release. Each such soname gets an empty library that loads
 # the stable one. A symbolic link would not do, because ldconfig lists a file under its own soname.

@@ -1,10 +1,10 @@
 # What the library needs. A project that embeds us keeps its own copies: we link the targets that it
 # has made, and look for a package only where there is none.
+#
+# Sets quorumlock_dependencies, and the two variables at the top of contained.cmake.
 find_package(Threads REQUIRED)
-if(NOT TARGET OpenSSL::SSL OR NOT TARGET OpenSSL::Crypto)
-    find_package(OpenSSL REQUIRED COMPONENTS SSL Crypto)
-endif()
 find_package(PkgConfig QUIET)
+include(${CMAKE_CURRENT_LIST_DIR}/contained.cmake)
 
 function(quorumlock_first_target result)
     foreach(name IN LISTS ARGN)
@@ -62,7 +62,7 @@ macro(quorumlock_ask_pkg_config)
 endmacro()
 
 # hiredis's source tree has no directory hiredis/. So <hiredis/read.h> would find the system's header,
-# whose structs may differ from those of the target. This writes a header that leads to the right one.
+# or none. This writes a header that leads to the right one.
 function(quorumlock_forward_hiredis_header header)
     get_target_property(directories ${QUORUMLOCK_HIREDIS_TARGET} INTERFACE_INCLUDE_DIRECTORIES)
     string(REGEX REPLACE "[$]<BUILD_INTERFACE:([^>]*)>" "\\1" directories "${directories}")
@@ -75,9 +75,26 @@ function(quorumlock_forward_hiredis_header header)
     file(REMOVE ${header})
 endfunction()
 
-quorumlock_find(libuv 1.44 SHARED libuv::uv uv libuv::libuv STATIC libuv::uv_a uv_a)
-quorumlock_find(hiredis 0.14 SHARED hiredis::hiredis hiredis STATIC hiredis::hiredis_static hiredis_static)
-quorumlock_forward_hiredis_header(${PROJECT_BINARY_DIR}/generated/hiredis/read.h)
+set(hiredis_header ${PROJECT_BINARY_DIR}/generated/hiredis/read.h)
+if(QUORUMLOCK_SELF_CONTAINED)
+    quorumlock_contain_all()
+    file(REMOVE ${hiredis_header})
+else()
+    if(NOT TARGET OpenSSL::SSL OR NOT TARGET OpenSSL::Crypto)
+        find_package(OpenSSL REQUIRED COMPONENTS SSL Crypto)
+    endif()
+    quorumlock_find(libuv 1.44 SHARED libuv::uv uv libuv::libuv STATIC libuv::uv_a uv_a)
+    quorumlock_find(hiredis 0.14 SHARED hiredis::hiredis hiredis STATIC hiredis::hiredis_static hiredis_static)
+    quorumlock_contain_hiredis(${hiredis_header})
+    if(quorumlock_hiredis_object)
+        quorumlock_headers_of(quorumlock_hiredis_headers ${QUORUMLOCK_HIREDIS_TARGET})
+        set(quorumlock_dependencies $<BUILD_INTERFACE:quorumlock_hiredis_headers>)
+    else()
+        quorumlock_forward_hiredis_header(${hiredis_header})
+        set(quorumlock_dependencies ${QUORUMLOCK_HIREDIS_TARGET})
+    endif()
+    list(APPEND quorumlock_dependencies ${QUORUMLOCK_LIBUV_TARGET} OpenSSL::SSL OpenSSL::Crypto)
+endif()
 
 if((QUORUMLOCK_DAPR OR QUORUMLOCK_TELEMETRY) AND NOT TARGET nlohmann_json::nlohmann_json)
     if(TARGET nlohmann_json)

@@ -38,6 +38,29 @@ if(TARGET quorumlock_cli)
             COMPONENT command OPTIONAL)
 endif()
 
+if(QUORUMLOCK_SELF_CONTAINED)
+    include(${PROJECT_SOURCE_DIR}/bindings/package/licenses.cmake)
+    install(DIRECTORY ${licenses} DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT library)
+endif()
+
+# With these, detail/standard.h reports a program that uses the other C++ standard library.
+set(with_libcxx 0)
+if(quorumlock_libcxx)
+    set(with_libcxx 1)
+endif()
+set(cxx_flags)
+if(PROJECT_IS_TOP_LEVEL)  # A parent has ways to choose one that we don't see.
+    target_compile_definitions(quorumlock INTERFACE $<INSTALL_INTERFACE:QUORUMLOCK_WITH_LIBCXX=${with_libcxx}>)
+    set(cxx_flags " -DQUORUMLOCK_WITH_LIBCXX=${with_libcxx}")
+endif()
+if(quorumlock_libcxx AND quorumlock_libcxx LESS 20)
+    string(APPEND cxx_flags " -fexperimental-library")
+endif()
+
+set(contains_hiredis_parser 0)
+if(quorumlock_hiredis_object)
+    set(contains_hiredis_parser 1)
+endif()
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/quorumlock)
 install(EXPORT quorumlockTargets NAMESPACE quorumlock:: DESTINATION ${package_dir})
 configure_package_config_file(
@@ -46,16 +69,23 @@ configure_package_config_file(
 write_basic_package_version_file(
     ${CMAKE_CURRENT_BINARY_DIR}/quorumlockConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quorumlockConfig.cmake
-              ${CMAKE_CURRENT_BINARY_DIR}/quorumlockConfigVersion.cmake
+              ${CMAKE_CURRENT_BINARY_DIR}/quorumlockConfigVersion.cmake cmake/quorumlockCxxUsers.cmake
         DESTINATION ${package_dir})
 
 # A static archive needs its dependencies at every link, so they are not private there: then
 # `pkg-config --libs quorumlock` is enough without --static.
-set(pc_dependencies "hiredis libuv libssl libcrypto")
+set(pc_dependencies "libuv libssl libcrypto")
+if(NOT contains_hiredis_parser)
+    string(PREPEND pc_dependencies "hiredis ")
+endif()
+set(pc_requires)
+set(pc_cxx)
 if(library_type STREQUAL "STATIC_LIBRARY")
     set(pc_requires "Requires: ${pc_dependencies}")
-    set(pc_cxx " -lstdc++ -lm")  # for programs in C
-else()
+    foreach(runtime IN LISTS quorumlock_cxx_runtime CMAKE_DL_LIBS)  # for programs in C
+        string(APPEND pc_cxx " -l${runtime}")
+    endforeach()
+elseif(NOT QUORUMLOCK_SELF_CONTAINED)
     set(pc_requires "Requires.private: ${pc_dependencies}")
 endif()
 if(WIN32)
@@ -69,6 +99,10 @@ foreach(pc_name IN ITEMS quorumlock quorumlock-c)
     set(pc_library ${pc_name})
     if(c_library STREQUAL "quorumlock")
         set(pc_library quorumlock)
+    endif()
+    set(pc_flags)
+    if(pc_name STREQUAL "quorumlock")
+        set(pc_flags "${cxx_flags}")
     endif()
     configure_file(cmake/quorumlock.pc.in ${CMAKE_CURRENT_BINARY_DIR}/${pc_name}.pc @ONLY)
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${pc_name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)

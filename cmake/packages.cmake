@@ -23,7 +23,7 @@ set(CPACK_COMPONENT_LIBRARY_DESCRIPTION "distributed lock over a quorum of Redis
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libquorumlock-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-    "${library_package} (= ${PROJECT_VERSION}-1), libhiredis-dev, libuv1-dev, libssl-dev")
+    "${library_package} (= ${PROJECT_VERSION}-1), libuv1-dev, libssl-dev")
 set(CPACK_COMPONENT_DEVELOPMENT_DESCRIPTION "distributed lock over a quorum of Redis servers - headers
  Headers for C++ and C, with files for CMake and pkg-config.")
 set(CPACK_DEBIAN_COMMAND_PACKAGE_NAME quorumlock)
@@ -50,19 +50,20 @@ foreach(old IN LISTS old_sonames)
 endforeach()
 list(JOIN old_packages ", " CPACK_DEBIAN_LIBRARY_PACKAGE_REPLACES)
 
-# hiredis, libuv and OpenSSL are shared libraries here. These are compiled in.
+# libuv and OpenSSL are shared libraries here. These are compiled in.
 set(licenses ${CMAKE_CURRENT_BINARY_DIR}/bindings/licenses)
-install(FILES ${licenses}/LICENSE.nlohmann-json
+install(FILES ${licenses}/LICENSE.nlohmann-json ${licenses}/LICENSE.hiredis
         DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/${library_package} COMPONENT library OPTIONAL)
-install(FILES ${licenses}/LICENSE.nlohmann-json ${licenses}/LICENSE.CLI11 ${licenses}/LICENSE.uPlot
+install(FILES ${licenses}/LICENSE.nlohmann-json ${licenses}/LICENSE.hiredis ${licenses}/LICENSE.CLI11 ${licenses}/LICENSE.uPlot
         DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/quorumlock COMPONENT command OPTIONAL)
 
 # What each Debian package has to have.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/copyright
 "Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/
 Upstream-Name: quorumlock
-Comment: The library and the command contain nlohmann-json (MIT). The command also contains
- CLI11 (BSD-3-Clause) and uPlot (MIT). Their licenses are in the LICENSE.* files of those packages.
+Comment: The library and the command contain nlohmann-json (MIT) and the parser of hiredis (BSD-3-Clause).
+ The command also contains CLI11 (BSD-3-Clause) and uPlot (MIT).
+ Their licenses are in the LICENSE.* files of those packages.
 
 Files: *
 Copyright: 2026 the quorumlock authors

@@ -126,13 +126,18 @@ function(quorumlock_library_options target)
         target_include_directories(${target} BEFORE PRIVATE ${PROJECT_BINARY_DIR}/generated ${PROJECT_SOURCE_DIR})
     endif()
     target_compile_features(${target} PUBLIC cxx_std_20)
+    target_compile_options(${target} PUBLIC ${quorumlock_stop_token_option})
     target_include_directories(${target} PUBLIC
         $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
         $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
     target_include_directories(${target} PRIVATE ${PROJECT_BINARY_DIR}/generated)
     target_link_libraries(${target}
         PUBLIC Threads::Threads
-        PRIVATE ${QUORUMLOCK_HIREDIS_TARGET} ${QUORUMLOCK_LIBUV_TARGET} OpenSSL::SSL OpenSSL::Crypto)
+        PRIVATE ${quorumlock_dependencies} ${CMAKE_DL_LIBS})
+    get_target_property(type ${target} TYPE)
+    if(quorumlock_hiredis_object AND NOT type STREQUAL "OBJECT_LIBRARY")
+        target_sources(${target} PRIVATE ${quorumlock_hiredis_object})
+    endif()
     if(WIN32)
         target_compile_definitions(${target} PRIVATE _WIN32_WINNT=0x0A00 WIN32_LEAN_AND_MEAN NOGDI)
         target_link_libraries(${target} PRIVATE ${quorumlock_windows_libraries})

@@ -7,6 +7,8 @@
 //   if (election.leads()) schedule_next_job();
 #pragma once
 
+#include <quorumlock/detail/standard.h>
+
 #include <chrono>
 #include <cstdint>
 #include <functional>

@@ -6,6 +6,8 @@
 //   lock->release().get();
 #pragma once
 
+#include <quorumlock/detail/standard.h>
+
 #include <cstdint>
 #include <stop_token>
 #include <string>

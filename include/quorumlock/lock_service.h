@@ -7,6 +7,8 @@
 //   if (!lock) return fail(lock.error());
 #pragma once
 
+#include <quorumlock/detail/standard.h>
+
 #include <concepts>
 #include <functional>
 #include <memory>

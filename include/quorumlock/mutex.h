@@ -6,6 +6,8 @@
 //   if (orders.held()) write_order(orders.fence());
 #pragma once
 
+#include <quorumlock/detail/standard.h>
+
 #include <chrono>
 #include <cstdint>
 #include <memory>

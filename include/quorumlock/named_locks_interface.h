@@ -6,6 +6,8 @@
 //   }
 #pragma once
 
+#include <quorumlock/detail/standard.h>
+
 #include <chrono>
 #include <concepts>
 #include <functional>

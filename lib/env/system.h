@@ -25,6 +25,10 @@ FileContent read_small_file(const std::string& path, std::size_t limit = kSmallF
 /// Reads an environment variable. If it is not set, `why` says so. An empty one is ok.
 FileContent read_variable(const std::string& name);
 
+/// The program or shared library whose code is at this address. Empty where the system cannot say,
+/// as in a static program.
+std::string file_with_code(const void* address);
+
 /// Writes "quorumlock: warning: " and the text as one line, unless stderr is full or closed.
 void warn_on_stderr(std::string_view text);
 

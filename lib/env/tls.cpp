@@ -15,6 +15,7 @@
 #include <openssl/x509.h>
 
 #include "lib/base/encoding.h"
+#include "lib/env/conflicts.h"
 #include "lib/env/openssl_use.h"
 #include "lib/env/os/files.h"
 #include "lib/env/system.h"
@@ -300,6 +301,7 @@ std::chrono::seconds since_1970(const std::tm& utc) {
 }  // namespace
 
 std::string check_tls(const TlsOptions& options) {
+    if (std::string conflict = openssl_conflict(); !conflict.empty()) return conflict;
     const OpensslUse use;
     if (!use) return kOpensslIsGone;
     TlsFiles files;

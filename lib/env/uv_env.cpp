@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/env/conflicts.h"
 #include "lib/env/http_client.h"
 #include "lib/env/os/os.h"
 #include "lib/env/socket.h"
@@ -45,6 +46,9 @@ UvEnv& env_of(void* data) { return *static_cast<UvEnv*>(data); }
 }  // namespace
 
 Result<std::unique_ptr<UvEnv>> UvEnv::create(uv_loop_s* loop, TurnEvents& events) {
+    if (std::string conflict = libuv_conflict(loop); !conflict.empty()) {
+        return Error(Errc::invalid_argument, std::move(conflict));
+    }
     std::unique_ptr<UvEnv> env(new UvEnv(events));
     if (const int error = env->open(loop); error != 0) {
         return Error(Errc::no_quorum, "cannot open an event loop: " + error_text(error));

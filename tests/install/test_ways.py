@@ -170,8 +170,9 @@ def test_missing_system_packages() -> None:
 def test_deb_command() -> None:
     usr = unpack("quorumlock_*.deb")
     check_command(usr / "bin/quorumlock")
-    assert "libhiredis" in run("dpkg-deb", "--field", package("quorumlock_*.deb"), "Depends")
+    assert "libuv1" in run("dpkg-deb", "--field", package("quorumlock_*.deb"), "Depends")
     assert (usr / "share/doc/quorumlock/LICENSE.CLI11").exists()
+    assert (usr / "share/doc/quorumlock/LICENSE.hiredis").exists()
 
 
 def test_deb_find_package() -> None:

@@ -52,11 +52,11 @@ TOP_LAYERS = ("service", "recipes", "testing", "c")
 FOREIGN = [
     (r"uv\.h|uv/", ("lib/env/", "tests/support/", "tests/unit/env/", "tests/unit/service/",
                     "tests/conformance/", "tests/integration/", "examples/", "benchmarks/",
-                    "bindings/node/")),
+                    "bindings/node/", "tests/install/")),
     (r"openssl/", ("lib/env/", "tests/support/", "tests/unit/env/", "tests/unit/nodes/",
-                   "tests/sim/")),
+                   "tests/sim/", "tests/install/")),
     (r"lua|lauxlib|lualib", ("tests/sim/",)),
-    (r"hiredis", ("lib/resp/", "examples/fence_redis_key.cpp", "tests/unit/resp/")),
+    (r"hiredis", ("lib/resp/", "examples/fence_redis_key.cpp", "tests/unit/resp/", "tests/install/")),
     (r"nlohmann/", ("lib/nodes/dapr/", "lib/telemetry/otlp", "tools/", "tests/")),
     (r"curl/", ("benchmarks/",)),
 ]
@@ -116,7 +116,7 @@ FRONT_FILES = {
 
 # Pages whose C++ is taken from the examples, so that it is compiled and run.
 SNIPPET_PAGES = {"README.md", "docs/start/first-lock.md", "docs/reference/cpp.md",
-                 *(f"docs/guides/{name}.md" for name in ("database-row", "hand-over", "leader", "long-jobs", "own-node",
+                 *(f"docs/guides/{name}.md" for name in ("c", "database-row", "hand-over", "leader", "long-jobs", "own-node",
                                                          "patterns", "read-write", "run-once", "semaphores", "several",
                                                          "testing", "waiting"))}
 

@@ -1,6 +1,8 @@
 // How asio.h carries a result from the service's callback thread to an Asio executor.
 #pragma once
 
+#include <quorumlock/detail/standard.h>
+
 #if !defined(QUORUMLOCK_BOOST_ASIO) && !defined(QUORUMLOCK_STANDALONE_ASIO)
 #if defined(BOOST_ASIO_DETAIL_CONFIG_HPP)
 #define QUORUMLOCK_BOOST_ASIO

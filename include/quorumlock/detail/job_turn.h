@@ -2,6 +2,8 @@
 // `quorumlock run` are built on them.
 #pragma once
 
+#include <quorumlock/detail/standard.h>
+
 #include <memory>
 #include <optional>
 #include <stop_token>

@@ -5,6 +5,8 @@
 // the token twice.
 #pragma once
 
+#include <quorumlock/detail/standard.h>
+
 #include <chrono>
 #include <stop_token>
 

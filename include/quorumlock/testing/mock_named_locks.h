@@ -4,6 +4,8 @@
 //   EXPECT_CALL(locks, try_acquire("orders:42", _, _)).WillOnce(Contended());
 #pragma once
 
+#include <quorumlock/detail/standard.h>
+
 #include <memory>
 #include <stop_token>
 #include <string>

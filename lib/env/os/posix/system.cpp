@@ -1,5 +1,6 @@
 #include "lib/env/system.h"
 
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
@@ -88,6 +89,12 @@ FileContent read_variable(const std::string& name) {
         return {.ok = false, .bytes = {}, .why = "it is not set"};
     }
     return {.ok = true, .bytes = value, .why = {}};
+}
+
+std::string file_with_code(const void* address) {
+    Dl_info info{};
+    if (dladdr(address, &info) == 0 || info.dli_fname == nullptr) return {};
+    return *info.dli_fname != '\0' ? info.dli_fname : "the program";
 }
 
 void warn_on_stderr(std::string_view text) {

@@ -67,6 +67,9 @@ FileContent read_variable(const std::string& name) {
     return {.ok = true, .bytes = std::move(value), .why = {}};
 }
 
+/// The address of an imported function is that of a stub in the importer.
+std::string file_with_code(const void*) { return {}; }
+
 /// Windows cannot say whether a write would block, so another thread takes that risk.
 void warn_on_stderr(std::string_view text) {
     static std::atomic<int> unwritten{0};
