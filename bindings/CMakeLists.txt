@@ -38,7 +38,14 @@ function(quorumlock_loadable target file exports)
     set_target_properties(${target} PROPERTIES PREFIX "" OUTPUT_NAME ${name} SUFFIX ${suffix} LINK_DEPENDS ${exports})
     if(WIN32)
         target_link_options(${target} PRIVATE LINKER:--export-all-symbols LINKER:--version-script=${exports})
-    elseif(NOT APPLE)
+    elseif(APPLE)
+        # A linked program asks for this name. The packages rename the file to it.
+        get_target_property(type ${target} TYPE)
+        if(type STREQUAL "SHARED_LIBRARY")
+            set_target_properties(${target} PROPERTIES NO_SONAME ON)
+            target_link_options(${target} PRIVATE LINKER:-install_name,@rpath/${name}.dylib)
+        endif()
+    else()
         # nodelete: Node.js unloads an addon when the last worker that uses it ends. A thread of ours may
         # still look up a host name then.
         target_link_options(${target} PRIVATE LINKER:-z,nodelete LINKER:--version-script=${exports})

@@ -7,7 +7,7 @@ import pytest
 from c_interface import FUNCTIONS
 from conftest import PACKAGES
 
-LOAD_DYLIB, SYMTAB, CODE_SIGNATURE = 0xC, 0x2, 0x1D
+LOAD_DYLIB, ID_DYLIB, SYMTAB, CODE_SIGNATURE = 0xC, 0xD, 0x2, 0x1D
 TWO_LEVEL = 0x80
 
 
@@ -33,6 +33,7 @@ def test_the_library_is_complete_and_signed(package, file, entry):
     library = zipfile.ZipFile(archive).read(file)
     commands = list(load_commands(library))
     assert {text_at(command, 24) for kind, command in commands if kind == LOAD_DYLIB} == {"/usr/lib/libSystem.B.dylib"}
+    assert text_at(dict(commands)[ID_DYLIB], 24) == "@rpath/" + file.rpartition("/")[2]
     assert CODE_SIGNATURE in dict(commands)  # macOS on arm64 loads nothing without one.
 
     table, count, names = struct.unpack_from("<3I", dict(commands)[SYMTAB], 8)

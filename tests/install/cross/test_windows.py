@@ -88,6 +88,10 @@ def test_the_dll_needs_only_windows_and_exports_only_the_c_interface(dll):
     assert set(re.findall(r"(?m)^\t\[ *\d+\] (\w+)$", listing)) == FUNCTIONS
 
 
+def test_visual_cpp_gets_the_names_of_all_functions(dll):
+    assert set(dll.with_suffix(".def").read_text().split("EXPORTS")[1].split()) == FUNCTIONS
+
+
 def test_memory(remote):
     with Client(remote, "memory:") as client:
         assert [client.acquire("r", **{"as": name}) for name in "ab"] == ["ok", "contended"]
