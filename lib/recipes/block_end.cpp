@@ -8,7 +8,9 @@
 namespace quorumlock::detail {
 
 BlockEnd::BlockEnd(const Lock& lock) noexcept
-    : given_up_(ServiceRef::was_given_up(lock)), held_(lock.held()) {}
+    : given_up_(ServiceRef::was_given_up(lock)),
+      held_(lock.held()),
+      lost_(ServiceRef::was_lost(lock)) {}
 
 Result<void> BlockEnd::verdict(const Result<void>& released) const {
     if (given_up_) return {};
@@ -16,7 +18,7 @@ Result<void> BlockEnd::verdict(const Result<void>& released) const {
     const Error& why = released.error();
     // Rule R7: servers that don't reply now take nothing from the time for which it was valid.
     if (held_ && why.code() != Errc::not_held) return {};
-    return why.code() == Errc::closed ? why : lost_in_block_error(why.nodes());
+    return why.code() == Errc::closed && !lost_ ? why : lost_in_block_error(why.nodes());
 }
 
 Error lost_in_block_error(std::vector<NodeReport> nodes) {

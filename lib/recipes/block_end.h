@@ -20,6 +20,7 @@ class BlockEnd {
   private:
     bool given_up_;
     bool held_;
+    bool lost_;
 };
 
 /// Returns the error `lost` of that verdict. `nodes`: what the servers said at the release.

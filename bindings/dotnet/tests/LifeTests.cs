@@ -36,7 +36,7 @@ internal static class LifeTests
         await using LockService service = Open(servers.Uris, log), other = Open(servers.Uris);
         await Ready(other);
         bool hasHeard = false;
-        await Throws<Exception>(() => service.RunAsync("a", async held =>
+        var failure = await Throws<LockException>(() => service.RunAsync("a", async held =>
         {
             service.Dispose();
             await held.ExtendAsync(TimeSpan.FromSeconds(3));
@@ -44,7 +44,7 @@ internal static class LifeTests
             await Cancellation(held.LostToken).WaitAsync(Patience);
             hasHeard = true;
         }, Short));
-        True(hasHeard);
+        True(hasHeard && failure.Code == LockError.Lost);
         await Until(() => log.Any(what => what.Kind == LockEventKind.Lost));
     }
 

@@ -197,6 +197,10 @@ bool detail::Core::set_use(const Lock& lock, Use use) noexcept {
     return open && lease->settle_use(use) != Use::closed;
 }
 
+bool detail::Core::was_lost(const Lock& lock) noexcept {
+    return lock.lease_ != nullptr && lock.lease_->hold() == Hold::lost;
+}
+
 bool detail::Core::was_given_up(const Lock& lock) noexcept {
     return has_no_lock(lock.lease_) || lock.lease_->hold() == Hold::let_go;
 }

@@ -138,6 +138,8 @@ void ServiceRef::keep_on_nodes(const Lock& lock) noexcept { Core::keep_on_nodes(
 
 bool ServiceRef::set_use(const Lock& lock, Use use) noexcept { return Core::set_use(lock, use); }
 
+bool ServiceRef::was_lost(const Lock& lock) noexcept { return Core::was_lost(lock); }
+
 bool ServiceRef::was_given_up(const Lock& lock) noexcept { return Core::was_given_up(lock); }
 
 }  // namespace quorumlock::detail

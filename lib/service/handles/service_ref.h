@@ -117,6 +117,8 @@ class ServiceRef {
     static void keep_on_nodes(const Lock& lock) noexcept;
     /// Says what the program does with the lock. Returns false if closing has released it before.
     static bool set_use(const Lock& lock, Use use) noexcept;
+    /// Returns true if the service has found the lock lost, and not because it was closed.
+    static bool was_lost(const Lock& lock) noexcept;
     /// Returns true if its holder has released, detached or moved the lock.
     static bool was_given_up(const Lock& lock) noexcept;
 

@@ -77,6 +77,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     static bool set_use(const Lock& lock, Use use) noexcept;
     /// The lock was released because its service was closed.
     static bool was_closed(const Lock& lock) noexcept;
+    static bool was_lost(const Lock& lock) noexcept;
     /// Its holder has released, detached or moved the lock.
     static bool was_given_up(const Lock& lock) noexcept;
 

@@ -63,7 +63,7 @@ TEST(Work, that_loses_its_lock_after_a_close_is_notified) {
     world.scripted.forget("block");
     world.env.advance(10s);
     EXPECT_TRUE(lost.stop_requested());
-    EXPECT_FALSE(world.after(0s, detail::end_block(block)));
+    EXPECT_EQ(world.after(0s, detail::end_block(block)).error().code(), Errc::lost);
     EXPECT_FALSE(world.nodes[0]->ready()) << "nothing is left to linger for";
 }
 

@@ -426,7 +426,7 @@ void HeldLocks::close(const Closing& how) {
         const bool needs_grace = works && was == Hold::held && how.kind == Kind::at_exit &&
                                  (how.exiting == 0 || lease->worker != how.exiting);
         lose(*lease, Hold::closed);
-        lease->settle(Hold::closed);  // if it was lost before
+        if (!works) lease->settle(Hold::closed);  // If it was lost before. Work must hear of that.
         if (stays || lease->hold() == Hold::detached) {
             rounds_.forget(*lease);
         } else {
