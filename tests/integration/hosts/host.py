@@ -38,8 +38,9 @@ def serve():
 
     @contextlib.asynccontextmanager
     async def lifespan(_):
-        async with locks:
-            yield
+        yield
+        await locks.aclose()
+        await locks.await_closed()
 
     app = fastapi.FastAPI(lifespan=lifespan)
 
@@ -55,7 +56,6 @@ def serve():
         port = server.servers[0].sockets[0].getsockname()[1]
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}/").close()
 
-    signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     threading.Thread(target=request).start()
     server.run()
 

@@ -496,6 +496,14 @@ class LockService(_c.Unique):
     async def aclose(self) -> None:
         await self._aask(_c.close)
 
+    def wait_closed(self) -> None:
+        """Blocks until the service is closed, and the work that still had a lock has ended. Don't
+        call it in that work."""
+        self._ask(_c.await_closed)
+
+    async def await_closed(self) -> None:
+        await self._aask(_c.await_closed)
+
     def __enter__(self) -> LockService:
         return self
 
