@@ -33,11 +33,11 @@ public final class LockHandle implements AutoCloseable {
         this.tickets = tickets;
         pointer = new Pointer(lock);
         parts = parts(lock);
-        cleanable = CLEANER.register(this, forget(tickets, pointer, renewed, receipt));
+        cleanable = CLEANER.register(this, forget(tickets, pointer, renewed, receipt, watch));
     }
 
     /** The work under a forgotten lock may still run, so the lock stays as it is. Only its memory must be freed in the end. */
-    private static Runnable forget(Tickets tickets, Pointer pointer, boolean renewed, Receipt receipt) {
+    private static Runnable forget(Tickets tickets, Pointer pointer, boolean renewed, Receipt receipt, AtomicReference<LossWatch> watch) {
         return () -> pointer.end(lock -> {
             if (renewed && Native.qlHeld(lock) == 1) {
                 String handle = "the handle of the lock " + Native.qlResourceAt(lock, 0);
@@ -48,10 +48,9 @@ public final class LockHandle implements AutoCloseable {
                 }
                 Connection.LOG.log(Level.WARNING, handle + " was dropped without close(), so the lock stays held; use try-with-resources");
             }
-            tickets.async(() -> Native.qlLost(lock), ended -> {
-                Native.qlLockFree(lock);
-                return null;
-            });
+            // With a second ticket, freeing could overtake the report of the loss, and cancel it.
+            LossWatch own = watch.get() != null ? watch.get() : new LossWatch(tickets).follow(Native.qlLost(lock), () -> {});
+            own.future().whenComplete((lost, givenUp) -> Native.qlLockFree(lock));
         });
     }
 

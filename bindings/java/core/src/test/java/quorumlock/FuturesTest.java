@@ -172,6 +172,16 @@ class FuturesTest extends WithServers {
     }
 
     @Test
+    void theLossOfAForgottenHandleIsStillALoss() throws Exception {
+        List<CompletableFuture<Void>> losses = new ArrayList<>();
+        for (int i = 0; i < 50; i++) {
+            losses.add(locks.acquire("a" + i, LONG, new LockOptions().ttl(Duration.ofSeconds(2)).renew(false)).lost());
+        }
+        System.gc();
+        assertThat(losses).allSatisfy(loss -> assertThat(loss).succeedsWithin(LONG));
+    }
+
+    @Test
     void aLossIsReportedWhileTheCommonPoolIsStarved() throws Exception {
         CountDownLatch heard = new CountDownLatch(2);
         for (int i = 0; i < 4 * ForkJoinPool.getCommonPoolParallelism(); i++) {

@@ -227,9 +227,13 @@ class QuorumLockProviderTest extends AbstractExtensibleLockProviderIntegrationTe
     @Test
     void aTaskCanExtendAndUnlockAfterEverythingWasClosed() throws Exception {
         SimpleLock lock;
+        SimpleLock slow;
         try (LockService own = open(uris); QuorumLockProvider provider = new QuorumLockProvider(own)) {
             lock = provider.lock(lockConfig("late", Duration.ofHours(1), Duration.ZERO)).orElseThrow();
+            slow = provider.lock(lockConfig("slow", Duration.ofHours(1), Duration.ofMinutes(10))).orElseThrow();
         }
+        slow.unlock();
+        assertThat(locks.inspect("job-lock:default:slow").remaining().orElseThrow().toMinutes()).isBetween(5L, 10L);
         assertLocked("late");
         lock.extend(Duration.ofHours(2), Duration.ZERO).orElseThrow().unlock();
         assertUnlocked("late");
