@@ -51,6 +51,4 @@ def test_its_calls_exist_and_it_sees_the_same(library, tmp_path):
         left = [name for name in ("mutex", "open", "unlocked", "finished", "running") if servers[0].command("EXISTS", name)]
     assert output.splitlines() == ["taken [a, b] true", "contended true", "held true", "given up true", "failed disk full", "leads true",
                                    "holds true 2", "ran true", "ran false", "free after close true"]
-    assert left in (["finished"], ["finished", "running"])
-    if "running" not in left:
-        pytest.xfail("ql_keep_until_expiry() has no effect after ql_begin_block(), so an exit releases the lock of a closed provider")
+    assert left == ["finished", "running"]

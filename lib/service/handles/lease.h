@@ -78,10 +78,13 @@ class Lease : public ListHook<Lease> {
 
     Use use() const noexcept { return use_.load(); }
     /// Changes the use of a bare handle, and returns the use that the lock then has. The first call
-    /// wins, so either the work begins or the closing service releases the lock.
+    /// wins, so either the work begins or the closing service releases the lock. Work may
+    /// still become `until_expiry`.
     Use settle_use(Use wanted) noexcept {
         Use known = Use::handle;
-        return use_.compare_exchange_strong(known, wanted) ? wanted : known;
+        if (use_.compare_exchange_strong(known, wanted)) return wanted;
+        const bool outlasts = known == Use::work && wanted == Use::until_expiry;
+        return outlasts && use_.compare_exchange_strong(known, wanted) ? wanted : known;
     }
 
     /// Of an adopted lock, otherwise null. The handle owns it. Rule P3.

@@ -98,6 +98,7 @@ TEST(Work, no_close_and_no_exit_releases_a_lock_that_is_kept_until_its_expiry) {
     for (const Kind first : {Kind::by_user, Kind::by_host, Kind::at_exit}) {
         WorkWorld world;
         Lock tick = world.try_acquire("tick", 5min).value();
+        if (first == Kind::by_host) (void)detail::begin_block(tick);
         detail::ServiceRef::set_use(tick, detail::Use::until_expiry);
         ASSERT_TRUE(world.close(first));
         ASSERT_TRUE(world.close(Kind::now));
