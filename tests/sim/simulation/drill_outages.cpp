@@ -104,10 +104,14 @@ struct FailureCount final : Observer {
     void on_node_answer(const NodeAnswerEvent& event) override {
         if (event.vote == NodeVote::failed || event.vote == NodeVote::unknown) cause = event.cause;
     }
+    void on_acquire(const AcquireEvent& event) override {
+        if (!event.error && event.attempts > 1) ++repeated;
+    }
     std::string cause;
+    int repeated = 0;  ///< Grants that needed a second attempt.
 };
 
-/// Rules B1 and W6. The waiters begin together and end together, and their locks stay taken.
+/// Rules B1 and W6. One burst is for free locks. In the next, the waiters give up together.
 Outcome run_burst_drill(std::uint64_t seed, bool telling) {
     constexpr int kWaiters = 200;
     Plan plan = Drill::draw_plan(seed, 3, 1);
@@ -117,6 +121,15 @@ Outcome run_burst_drill(std::uint64_t seed, bool telling) {
     Drill drill(plan, telling);
     LockService& locks = open_service(drill, 0);
     drill.pass(kSecond, kSecond);
+    std::vector<Operation<Lock>> free_locks;
+    for (int i = 0; i < kWaiters; ++i)
+        free_locks.push_back(
+            locks.acquire("f" + std::to_string(i), {.wait = std::chrono::seconds(2)}));
+    drill.pass(3 * kSecond, 3 * kSecond);
+    for (Operation<Lock>& each : free_locks) each.then([](const Result<Lock>&) {});
+    free_locks.clear();
+    drill.pass(kSecond, kSecond);
+    if (failures->repeated > 0) drill.verdict.report("answers", "a burst has not waited for room");
     int contended = 0;
     for (int i = 0; i < kWaiters; ++i) {
         const std::string name = "r" + std::to_string(i);
