@@ -126,7 +126,11 @@ Outcome run_burst_drill(std::uint64_t seed, bool telling) {
         free_locks.push_back(
             locks.acquire("f" + std::to_string(i), {.wait = std::chrono::seconds(2)}));
     drill.pass(3 * kSecond, 3 * kSecond);
-    for (Operation<Lock>& each : free_locks) each.then([](const Result<Lock>&) {});
+    for (Operation<Lock>& each : free_locks) {
+        each.then([&drill](const Result<Lock>& lock) {
+            if (!lock) drill.verdict.report("progress", lock.error().to_string());
+        });
+    }
     free_locks.clear();
     drill.pass(kSecond, kSecond);
     if (failures->repeated > 0) drill.verdict.report("answers", "a burst has not waited for room");

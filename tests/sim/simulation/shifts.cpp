@@ -33,7 +33,7 @@ class Shifts final : private FaultEvents {
         pass(kSecond);
         keep_without_faults();
         keep_through_an_outage();
-        if (plan_.nodes.size() == 3 && luck_.chance(1, 2)) {
+        if (plan_.nodes.size() == 3 && plan_.faults.empty()) {
             keep_through_restarts();
             return finish();
         }
@@ -70,6 +70,7 @@ class Shifts final : private FaultEvents {
         std::erase_if(plan.faults, [](const Fault& fault) {
             return fault.kind == FaultKind::wall_back || fault.kind == FaultKind::password_changed;
         });
+        if (plan.nodes.size() == 3 && random.chance(1, 2)) plan.faults.clear();  // It has restarts.
         for (Fault& fault : plan.faults) fault.start += kFaultsFrom;
         return plan;
     }
@@ -122,7 +123,7 @@ class Shifts final : private FaultEvents {
         pass(outage);
         for (const auto& server : stage_.servers)
             frozen ? server->thaw() : server->start_again(true);
-        pass(delay + 3 * kSecond);
+        pass(delay + 7 * kSecond);  // The longest pause between two attempts to connect is 6.25 s.
         // Rule R6: closing does not wait for a minority.
         const std::ptrdiff_t may_stay = exits ? (std::ssize(plan_.nodes) - 1) / 2 : 0;
         for (const std::string& name : kept_names_) {
