@@ -79,6 +79,40 @@ def test_an_outage_that_never_ends_is_shown_and_does_not_spin(options):
     assert (run["outages"][-1]["ended"], run["outages"][-1]["recovery_seconds"]) == (False, None)
 
 
+def test_a_server_that_was_away_is_named_with_its_state(tmp_path):
+    with Servers(3) as servers:
+        def restart():
+            servers[0].kill()
+            time.sleep(0.5)
+            servers[0].start()
+
+        run, _ = bench_with_fault(servers, ["--rate", "100", "--seconds", "5"], restart)
+    server = run["servers"][0]
+    assert re.match(r"was down for [\d.]+ m?s and quarantined for [\d.]+ m?s", server["verdict"])
+    assert 2 < server["down_seconds"] + server["quarantined_seconds"] < run["seconds"] + 0.5
+    (tmp_path / "run").write_text(json.dumps(run))
+    assert f"in NEW, the server {server['node']} was down" in compare(tmp_path / "run", tmp_path / "run").stdout
+
+
+def test_a_stall_in_a_part_of_a_run_is_not_noise(tmp_path):
+    with Servers(1) as servers:
+        def stall():
+            servers[0].freeze()
+            time.sleep(0.45)
+            servers[0].resume()
+
+        run, _ = bench_with_fault(servers, ["--rate", "200", "--seconds", "3", "--node-timeout", "5s"], stall)
+    (tmp_path / "stalled").write_text(json.dumps(run))
+    slices = run["acquire"]["slices"]
+    calmest = min(slices, key=lambda row: row[4])
+    run["acquire"]["slices"] = [[row[0], *calmest[1:]] for row in slices]
+    (tmp_path / "calm").write_text(json.dumps(run))
+    for files, words in ((("calm", "stalled"), r"times .*(slower|SLOWER)"), (("stalled", "calm"), r"1/\d+ .*faster")):
+        text = compare(*(tmp_path / name for name in files)).stdout
+        assert re.search(r"^acquire, p99 .*" + words, text, re.MULTILINE), text
+        assert not re.search(r"\d{4} %", text)
+
+
 @pytest.fixture
 def save(tmp_path):
     """Saves the same run under a name, after a change."""
@@ -90,6 +124,19 @@ def save(tmp_path):
         (tmp_path / name).write_text(json.dumps(run))
         return tmp_path / name
     return saved
+
+
+def test_no_option_overwrites_a_file_of_another_kind(save, tmp_path):
+    run = save("run")
+    content = run.read_text()
+    bench = ["bench", "--nodes", "memory:", "--cycles", "10"]
+    for number, (before, after) in enumerate([
+            (["bench", "compare", "--html"], [save("a"), save("b")]), ([*bench, "--html"], []), ([*bench, "--hdr"], []),
+            (["run", "x", "--nodes", "memory:", "--exit-code-file"], ["--", "true"])]):
+        ended = subprocess.run([COMMAND, *before, run, *after], capture_output=True, text=True, check=False)
+        assert (ended.returncode, "would overwrite" in ended.stderr, run.read_text()) == (64, True, content)
+        for _ in range(2):
+            output_of(COMMAND, *before, tmp_path / f"own{number}", *after)
 
 
 def test_errors_fail_the_gate(save):

@@ -130,9 +130,12 @@ ServerRecord record_of(const std::string& name, const std::vector<int>& seconds 
 TEST(Verdict, names_the_server_that_is_clearly_worse) {
     std::vector servers{record_of("a"), record_of("b", {2, 5, 7}, 48 * kMs), record_of("c")};
     servers[0].unanswered = 7;
-    EXPECT_THAT(judge_servers(servers),
-                ElementsAre("questions without an answer: 7",
-                            "stalls: it alone was slow 3 times, for up to 48 ms", ""));
+    EXPECT_THAT(
+        judge_servers(servers),
+        ElementsAre("failed 7 requests", "stalls: it alone was slow 3 times, for up to 48 ms", ""));
+    servers[0].down = 1000 * kMs;
+    servers[0].quarantined = 62'000 * kMs;
+    EXPECT_EQ(judge_servers(servers)[0], "was down for 1.0 s and quarantined for 62 s");
     servers[1] = record_of("b", {8}, 51 * kMs);
     EXPECT_EQ(judge_servers(servers)[1], "stalls: it alone was slow once, for 51 ms");
     servers[1] = record_of("b", {}, 0, 60 * kMs);

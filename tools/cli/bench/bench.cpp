@@ -25,6 +25,7 @@
 #include "tools/cli/common/context.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/common/own_file.h"
 #include "tools/cli/common/random_id.h"
 #include "tools/cli/common/signals.h"
 #include "tools/cli/verbs.h"
@@ -321,6 +322,10 @@ int run_bench(const Context& context, BenchFlags flags) {
     const auto max_p99 = parse_duration("--max-p99", flags.max_p99, {Nanos{0}, limits::kMaxWait});
     if (!max_p99) return context.fail("bench", max_p99.error());
     plan.max_p99 = *max_p99;
+    for (const auto& own : {check_overwrite("--html", flags.html, OwnFile::report),
+                            check_overwrite("--hdr", flags.hdr, OwnFile::hdr_log)}) {
+        if (!own) return context.fail("bench", own.error());
+    }
     ResultFile html(flags.html), hdr(flags.hdr);
     if (auto good = html.check("--html"); !good) return context.fail("bench", good.error());
     if (auto good = hdr.check("--hdr"); !good) return context.fail("bench", good.error());

@@ -8,6 +8,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "tools/cli/common/output.h"
+
 namespace quorumlock::cli {
 
 namespace {
@@ -82,6 +84,11 @@ void read_outcomes(const ordered_json& document, SavedRun& run) {
     }
     for (const ordered_json& step : document.value("steps", ordered_json::array())) {
         run.sweep.emplace_back(amount(step.at("rate")), amount(step.at("p99_us")));
+    }
+    for (const ordered_json& server : document.value("servers", ordered_json::array())) {
+        const std::string verdict = server.is_object() ? server.value("verdict", "") : "";
+        if (!verdict.empty())
+            run.flagged_servers.push_back(one_line(server.value("node", "") + " " + verdict));
     }
     if (!document.contains("outcomes")) return;
     run.succeeded.resize(run.acquire.size());

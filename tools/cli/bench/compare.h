@@ -33,6 +33,7 @@ struct SavedRun {
     std::uint64_t errors = 0;
     std::optional<double> unavailable_seconds{};     ///< Versions before 0.7.0 don't record it.
     std::vector<std::pair<double, double>> sweep{};  ///< Each step's rate, and its p99 in us.
+    std::vector<std::string> flagged_servers{};      ///< Each with its verdict.
 
     /// Returns invalid_argument if the document is not a run, or the run is too short. The message
     /// begins with `name`.
@@ -47,7 +48,10 @@ struct Difference {
     double change = 0;
     double least = 0, most = 0;  ///< The 98 % confidence interval of the change.
 
-    bool is_noise() const noexcept { return least <= 0 && most >= 0; }
+    bool is_certain() const noexcept { return least > 0 || most < 0; }
+    /// One value is at least twice the other. An outage in a part of a run can cause that.
+    bool is_large() const noexcept { return change >= 1 || change <= -0.5; }
+    bool is_noise() const noexcept { return !is_certain() && !is_large(); }
     /// Below 0: perhaps it is not slower at all.
     double slower_by_at_least() const noexcept { return is_rate ? -most : least; }
 };

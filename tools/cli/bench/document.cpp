@@ -87,6 +87,8 @@ ordered_json servers_json(BenchRecord& record, const std::vector<std::string>& u
         object["kind"] = server.kind;
         object["version"] = server.version;
         object["verdict"] = verdicts[i];
+        object["down_seconds"] = to_us(server.down) / 1e6;
+        object["quarantined_seconds"] = to_us(server.quarantined) / 1e6;
         object["unanswered"] = server.unanswered;
         object["unanswered_at"] = ordered_json::array();  // The starts of these slices.
         for (const auto& [begin, latencies] : server.failures.even_slices(run)) {

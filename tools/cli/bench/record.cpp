@@ -75,6 +75,8 @@ void BenchRecord::merge(BenchRecord& other) {
         servers[i].answers.merge(other.servers[i].answers.slices());
         servers[i].failures.merge(other.servers[i].failures.slices());
         servers[i].unanswered += other.servers[i].unanswered;
+        servers[i].down = std::max(servers[i].down, other.servers[i].down);
+        servers[i].quarantined = std::max(servers[i].quarantined, other.servers[i].quarantined);
     }
 }
 
@@ -88,7 +90,8 @@ std::string BenchRecord::to_bytes() {
     for (ServerRecord& server : servers) {
         all["servers"].push_back({server.name, server.kind, server.version, server.unanswered,
                                   slices_json(server.answers.slices()),
-                                  slices_json(server.failures.slices())});
+                                  slices_json(server.failures.slices()), server.down,
+                                  server.quarantined});
     }
     std::string bytes;
     json::to_msgpack(all, bytes);
@@ -108,6 +111,8 @@ BenchRecord BenchRecord::from_bytes(const std::string& bytes) {
             record.servers.emplace_back(ServerRecord{each[0], each[1], each[2], {}, each[3]});
         server.answers.merge(slices_of(each[4]));
         server.failures.merge(slices_of(each[5]));
+        server.down = each[6];
+        server.quarantined = each[7];
     }
     return record;
 }

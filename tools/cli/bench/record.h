@@ -24,9 +24,10 @@ struct CycleTimes {
 
 struct ServerRecord {
     std::string name, kind, version;
-    Timeline answers;              ///< From each question to its answer.
-    std::uint64_t unanswered = 0;  ///< Questions that failed or were given up.
-    Timeline failures{};           ///< When they did.
+    Timeline answers;                         ///< From each question to its answer.
+    std::uint64_t unanswered = 0;             ///< Questions that failed or were given up.
+    Timeline failures{};                      ///< When they did.
+    std::uint64_t down = 0, quarantined = 0;  ///< For how many nanoseconds.
 };
 
 /// One step of --rate A..B.

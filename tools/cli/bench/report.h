@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tools/cli/bench/histogram.h"
+#include "tools/cli/bench/latency_text.h"
 
 namespace quorumlock::cli {
 
@@ -91,19 +92,19 @@ struct BenchReport {
     void print_text(std::FILE* out) const {
         std::fprintf(out,
                      "%s: %llu cycles in %.2f s, %.0f cycles/s\n"
-                     "latency of one cycle: p50 %.1f us, p99 %.1f us, p99.9 %.1f us, max %.1f us\n"
-                     "cpu of this process:  %.2f us per cycle; memory %ld KiB; errors %llu\n",
-                     mode.c_str(), number(cycles), seconds, throughput(), us(latency, 0.5),
-                     us(latency, 0.99), us(latency, 0.999), us(latency.max()), cpu_us_per_cycle(),
+                     "latency of one cycle: %s\n"
+                     "cpu of this process:  %s per cycle; memory %ld KiB; errors %llu\n",
+                     mode.c_str(), number(cycles), seconds, throughput(),
+                     percentiles(latency).c_str(),
+                     latency_text(static_cast<std::uint64_t>(cpu_us_per_cycle() * 1e3)).c_str(),
                      rss_kib, number(errors));
         if (contended) {
             std::fprintf(
                 out,
-                "wait for the lock:    p50 %.1f us, p99 %.1f us, p99.9 %.1f us, max %.1f us\n"
+                "wait for the lock:    %s\n"
                 "fairness:             the process with the fewest locks got %.2f of the mean\n"
                 "commands:             %.2f per node and acquisition\n",
-                us(wait, 0.5), us(wait, 0.99), us(wait, 0.999), us(wait.max()), fair_share_min,
-                commands_per_node_per_acquisition());
+                percentiles(wait).c_str(), fair_share_min, commands_per_node_per_acquisition());
             if (!shares.empty()) print_shares(out, "share of each process: ", ", ", "\n");
         }
         if (held > 0) {
@@ -120,6 +121,11 @@ struct BenchReport {
             std::fprintf(out, "%s%.2f", i == 0 ? "" : between, shares[i]);
         }
         std::fputs(end, out);
+    }
+    static std::string percentiles(const LatencyHistogram& of) {
+        return "p50 " + latency_text(of.quantile(0.5)) + ", p99 " +
+               latency_text(of.quantile(0.99)) + ", p99.9 " + latency_text(of.quantile(0.999)) +
+               ", max " + latency_text(of.max());
     }
     static unsigned long long number(std::uint64_t value) { return value; }
     static double us(std::uint64_t nanos) { return static_cast<double>(nanos) / 1e3; }

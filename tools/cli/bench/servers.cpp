@@ -1,5 +1,6 @@
 #include "tools/cli/bench/servers.h"
 
+#include <algorithm>
 #include <deque>
 #include <utility>
 
@@ -80,7 +81,7 @@ class ServerWatch::TimedNode final : public nodes::Node {
             // Rule F9: the server has replied, but the lock was released before it could count.
             const bool uncounted = answer.vote == NodeVote::unknown && answer.cause != nullptr &&
                                    answer.cause->kind == CauseClass::busy;
-            node.begin_batch(asked, uncounted ? NodeVote::granted : answer.vote);
+            node.begin_batch(asked, uncounted ? NodeVote::granted : answer.vote, answer.cause);
             to->on_answer(tag, answer);
         }
 
@@ -105,15 +106,28 @@ class ServerWatch::TimedNode final : public nodes::Node {
         question.on_answer(0, {.vote = NodeVote::unknown});
     }
 
-    void begin_batch(std::int64_t asked, NodeVote vote) {
+    void begin_batch(std::int64_t asked, NodeVote vote, const Cause* cause) {
         end_batch();
         const std::int64_t from = watch_.from_.load(std::memory_order_relaxed);
         if (asked < from || asked >= watch_.until_.load(std::memory_order_relaxed)) return;
         if (vote >= NodeVote::failed) {
             ++record_.unanswered;
             record_.failures.add(now() - from, 0);
+            count_absence(asked, cause != nullptr ? cause->kind : CauseClass::unresponsive);
         }
+        failing_ = vote >= NodeVote::failed;
         if (vote != NodeVote::failed) batch_ = {asked, now(), 1};
+    }
+
+    /// A server is away from one failed question to the next.
+    void count_absence(std::int64_t asked, CauseClass why) {
+        const std::int64_t since = failing_ ? failed_at_ : std::max(asked, failed_at_);
+        failed_at_ = now();
+        const auto time = static_cast<std::uint64_t>(failed_at_ - since);
+        if (why == CauseClass::quarantined) record_.quarantined += time;
+        if (why == CauseClass::unreachable || why == CauseClass::unresponsive ||
+            why == CauseClass::broken)
+            record_.down += time;
     }
 
     void end_batch() {
@@ -129,6 +143,8 @@ class ServerWatch::TimedNode final : public nodes::Node {
     std::deque<Question> questions_;
     Question* free_ = nullptr;
     Batch batch_;
+    bool failing_ = false;  ///< The last question has failed.
+    std::int64_t failed_at_ = 0;
 };
 
 std::unique_ptr<nodes::Node> ServerWatch::watch(std::unique_ptr<nodes::Node> node, env::Env& env) {

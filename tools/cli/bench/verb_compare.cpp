@@ -18,6 +18,7 @@
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/json_file.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/common/own_file.h"
 #include "tools/cli/common/table.h"
 
 namespace quorumlock::cli {
@@ -53,10 +54,32 @@ Result<RunFile> read_run(const std::string& path) {
     return RunFile{one_line(path), one_line(path), std::move(*document), std::move(*run)};
 }
 
+/// "+11.9 %", or for a large change "574 times" or "1/574".
 std::string change_text(double share) {
     char text[32];
-    std::snprintf(text, sizeof text, std::abs(share) < 1 ? "%+.1f" : "%+.0f", share * 100);
+    const double factor = 1 + share;
+    if (factor >= 2) {
+        std::snprintf(text, sizeof text, factor < 9.95 ? "%.1f times" : "%.0f times", factor);
+    } else if (factor > 0 && factor <= 0.1) {
+        std::snprintf(text, sizeof text, "1/%.0f", 1 / factor);
+    } else {
+        std::snprintf(text, sizeof text, "%+.1f %%", share * 100);
+    }
     return text;
+}
+
+std::string interval_text(const Difference& difference) {
+    return change_text(difference.least) + " to " + change_text(difference.most);
+}
+
+const char* verdict_on(const Difference& difference, double threshold) {
+    const double slower = difference.slower_by_at_least();
+    if (difference.is_certain())
+        return slower > threshold ? "SLOWER" : slower > 0 ? "slower" : "faster";
+    if (difference.is_large())
+        return (difference.change > 0) != difference.is_rate ? "slower at times"
+                                                             : "faster at times";
+    return difference.most > 1 || difference.least < -0.5 ? "uncertain" : "within the noise";
 }
 
 std::vector<std::string> row_for(const Difference& difference, double threshold) {
@@ -64,23 +87,16 @@ std::vector<std::string> row_for(const Difference& difference, double threshold)
         return difference.is_rate ? std::to_string(std::llround(value))
                                   : latency_text(static_cast<std::uint64_t>(value));
     };
-    const double slower = difference.slower_by_at_least();
-    return {difference.what,
-            text(difference.before),
-            text(difference.after),
-            change_text(difference.change) + " %",
-            change_text(difference.least) + " to " + change_text(difference.most) + " %",
-            difference.is_noise() ? (difference.most > 1 ? "uncertain" : "within the noise")
-            : slower > threshold  ? "SLOWER"
-            : slower > 0          ? "slower"
-                                  : "faster"};
+    return {difference.what,           text(difference.before),
+            text(difference.after),    change_text(difference.change),
+            interval_text(difference), verdict_on(difference, threshold)};
 }
 
-ordered_json difference_json(const Difference& difference) {
-    return {{"what", difference.what},       {"before", difference.before},
-            {"after", difference.after},     {"change", difference.change},
-            {"least", difference.least},     {"most", difference.most},
-            {"noise", difference.is_noise()}};
+ordered_json difference_json(const Difference& difference, double threshold) {
+    return {{"what", difference.what},        {"before", difference.before},
+            {"after", difference.after},      {"change", difference.change},
+            {"least", difference.least},      {"most", difference.most},
+            {"noise", difference.is_noise()}, {"verdict", verdict_on(difference, threshold)}};
 }
 
 std::string unavailable_text(const SavedRun& run) {
@@ -106,7 +122,7 @@ Judgement judge(const RunFile& before, const RunFile& after, double percent,
     for (const Difference& difference : compare_runs(before.run, after.run)) {
         slower = slower || difference.slower_by_at_least() > percent / 100;
         rows.push_back(row_for(difference, percent / 100));
-        object["differences"].push_back(difference_json(difference));
+        object["differences"].push_back(difference_json(difference, percent / 100));
     }
     object["slower"] = slower;
     if (failed || before.run.errors > 0) {
@@ -129,6 +145,10 @@ Judgement judge(const RunFile& before, const RunFile& after, double percent,
     }
     if (!failed && after.run.unavailable_seconds > 0) {
         text.append("warning: ").append(after.name) += " had an outage, but no cycle failed\n";
+    }
+    for (const RunFile* file : {&before, &after}) {
+        for (const std::string& server : file->run.flagged_servers)
+            text.append("warning: in ").append(file->name).append(", the server " + server) += '\n';
     }
     if (before.run.errors > 0) {
         text.append("warning: ").append(before.name) += " had errors, so it is a poor baseline\n";
@@ -154,7 +174,8 @@ ordered_json overview_json(const RunFile& file) {
                         {"acquire_p99_us", us(0.99)},
                         {"acquire_p999_us", us(0.999)},
                         {"acquire_max_us", us(1)},
-                        {"errors", file.run.errors}};
+                        {"errors", file.run.errors},
+                        {"flagged_servers", file.run.flagged_servers}};
     if (file.run.unavailable_seconds) object["unavailable_seconds"] = *file.run.unavailable_seconds;
     return object;
 }
@@ -201,6 +222,8 @@ int run_compare(const Context& context, CompareFlags flags) {
         if (!file) return context.fail(kCompare, file.error());
         files.push_back(std::move(*file));
     }
+    if (auto own = check_overwrite("--html", flags.html, OwnFile::report); !own)
+        return context.fail(kCompare, own.error());
     const bool two = files.size() == 2;
     if (two) {
         files[0].name = "OLD";

@@ -1,7 +1,6 @@
 #include "tools/cli/bench/verdict.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <map>
 
 #include "tools/cli/common/output.h"
@@ -62,22 +61,21 @@ std::vector<Stalls> find_stalls(std::vector<ServerRecord>& servers,
     return stalls;
 }
 
-}  // namespace
-
-std::string latency_text(std::uint64_t nanos) {
-    double value = static_cast<double>(nanos) / 1e3;
-    const char* unit = "us";
-    if (value >= 999.5e3) {
-        value /= 1e6;
-        unit = "s";
-    } else if (value >= 999.5) {
-        value /= 1e3;
-        unit = "ms";
+/// "was down for 1.0 s and quarantined for 4.9 s". Empty if it answered all requests.
+std::string absence_text(const ServerRecord& server) {
+    std::string text;
+    for (const auto& [state, nanos] :
+         {std::pair{"down", server.down}, {"quarantined", server.quarantined}}) {
+        if (nanos == 0) continue;
+        text.append(text.empty() ? "was " : " and ").append(state).append(" for ");
+        text += latency_text(nanos);
     }
-    char text[32];
-    std::snprintf(text, sizeof text, value < 9.95 ? "%.1f %s" : "%.0f %s", value, unit);
-    return text;
+    if (!text.empty() || server.unanswered == 0) return text;
+    return "failed " + std::to_string(server.unanswered) +
+           (server.unanswered == 1 ? " request" : " requests");
 }
+
+}  // namespace
 
 std::string servers_text(BenchRecord& record) {
     std::vector<ServerRecord>& servers = record.servers;
@@ -117,10 +115,8 @@ std::vector<std::string> judge_servers(std::vector<ServerRecord>& servers,
                                          : std::to_string(stalls[i].count) + " times, for up to " +
                                                latency_text(stalls[i].longest));
         }
-        if (servers[i].unanswered > 0) {
-            if (!text.empty()) text += "; ";
-            text += "questions without an answer: " + std::to_string(servers[i].unanswered);
-        }
+        const std::string absence = absence_text(servers[i]);
+        if (!absence.empty()) text.insert(0, text.empty() ? absence : absence + "; ");
         verdicts.push_back(std::move(text));
     }
     return verdicts;

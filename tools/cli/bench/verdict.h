@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/cli/bench/latency_text.h"
 #include "tools/cli/bench/record.h"
 
 namespace quorumlock::cli {
@@ -17,8 +18,5 @@ std::vector<std::string> judge_servers(std::vector<ServerRecord>& servers,
 
 /// A line for each server, with its verdict.
 std::string servers_text(BenchRecord& record);
-
-/// Two digits and a unit: "85 us", "1.2 ms".
-std::string latency_text(std::uint64_t nanos);
 
 }  // namespace quorumlock::cli

@@ -11,6 +11,7 @@
 #include "lib/base/text.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/common/own_file.h"
 #include "tools/cli/run/lead_options.h"
 #include "tools/cli/run/once_per.h"
 #include "tools/cli/run/processes.h"
@@ -138,6 +139,8 @@ Result<RunPlan> plan_run(const Context& context, const RunFlags& flags) {
     if (auto good = plan_stopping(context, flags, plan); !good) return std::move(good).error();
     if (auto good = plan_min_hold(flags, plan); !good) return std::move(good).error();
     if (!flags.exit_code_file.empty()) {
+        auto own = check_overwrite("--exit-code-file", flags.exit_code_file, OwnFile::exit_code);
+        if (!own) return std::move(own).error();
         constexpr int kFlags = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC;
         plan.exit_code_file = Descriptor(::open(flags.exit_code_file.c_str(), kFlags, 0666));
         if (plan.exit_code_file.get() < 0) {
@@ -160,7 +163,8 @@ void empty_exit_code_file(const std::vector<std::string>& arguments) {
         if (option.before != kOption) continue;
         const bool follows = i + 1 < arguments.size() && !arguments[i + 1].starts_with("--");
         if (!option.found && !follows) continue;
-        (void)::truncate((option.found ? std::string(option.after) : arguments[i + 1]).c_str(), 0);
+        const std::string path = option.found ? std::string(option.after) : arguments[i + 1];
+        if (check_overwrite({}, path, OwnFile::exit_code)) (void)::truncate(path.c_str(), 0);
     }
 }
 
