@@ -216,6 +216,19 @@ TEST(DoctorFindings, a_clock_is_not_blamed_for_what_the_network_may_have_done) {
     EXPECT_THAT(words(findings, 0, "drift"), HasSubstr("gained by at least 1.2 % within 250 ms"));
 }
 
+TEST(DoctorFindings, a_clock_that_was_not_checked_is_reported) {
+    auto nodes = three();
+    nodes[0].redis->first_clock = nodes[0].redis->last_clock = std::nullopt;
+    EXPECT_EQ(not_in_order(judge(nodes, {}), 0), "note clock");
+}
+
+TEST(DoctorFindings, kvrocks_is_not_told_to_upgrade) {
+    auto nodes = three();
+    nodes[0].redis->info.insert(0, "kvrocks_version:2.14.0\r\nredis_version:4.0.0\r\n");
+    EXPECT_THAT(words(judge(nodes, {}), 0, "version"),
+                HasSubstr("Kvrocks 2.14.0 is not supported"));
+}
+
 TEST(DoctorFindings, clocks_that_differ_by_more_than_any_is_off) {
     auto nodes = three();
     nodes[0].redis->first_clock->ahead = nodes[0].redis->last_clock->ahead = 900ms;

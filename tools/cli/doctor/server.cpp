@@ -32,7 +32,12 @@ class ServerJudge {
         database();
         keys();
         lock();
-        if (facts_.info.empty()) return;  // judge_rights() reports that
+        if (facts_.info.empty()) {  // judge_rights() says why.
+            return say(
+                "info", Severity::note,
+                "its role, version, writes, persistence, eviction and memory were not checked, "
+                "because INFO gave nothing");
+        }
         role();
         version();
         writes();
@@ -178,6 +183,11 @@ class ServerJudge {
         const std::string_view valkey = info("valkey_version");
         if (redis.empty() && valkey.empty()) {
             return unknown("version", "its version", "redis_version");
+        }
+        if (const auto kvrocks = info("kvrocks_version"); !kvrocks.empty() && facts_.too_old()) {
+            return say("version", Severity::error,
+                       "Kvrocks " + one_line(kvrocks) + " is not supported and has no vote",
+                       "keep your locks on Redis or Valkey");
         }
         const std::string is =
             valkey.empty() ? "Redis " + one_line(redis) : "Valkey " + one_line(valkey);

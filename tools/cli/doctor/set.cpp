@@ -174,7 +174,11 @@ class SetJudge {
         std::size_t seen = 0, off = 0;
         Nanos least = Nanos::max(), most = Nanos::min();
         for (std::size_t i = 0; i < nodes_.size(); ++i) {
-            if (facts(i) == nullptr || !facts(i)->last_clock) continue;
+            if (facts(i) == nullptr) continue;
+            if (!facts(i)->last_clock) {
+                report_unchecked_clock(i);
+                continue;
+            }
             const Nanos ahead = facts(i)->last_clock->ahead;
             ++seen;
             least = std::min(least, ahead);
@@ -196,6 +200,16 @@ class SetJudge {
                 (seen < nodes_.size()
                      ? "; unknown for " + std::to_string(nodes_.size() - seen) + " of the nodes"
                      : ""));
+    }
+
+    void report_unchecked_clock(std::size_t i) {
+        const bool refused =
+            !facts(i)->refused[static_cast<std::size_t>(nodes::Right::time)].empty();
+        say(static_cast<int>(i), "clock", Severity::note,
+            std::string("its clock and that clock's drift were not checked: ") +
+                (refused ? "TIME is refused"
+                         : "the reply to TIME has an unusual form, as when a proxy answers itself"),
+            "run doctor on the server's own address, or check that NTP runs there");
     }
 
     void report_clock(std::size_t i, Nanos ahead) {

@@ -312,8 +312,13 @@ void RedisCheckup::take_clock(const resp::Value& reply) {
     const Nanos trip = now - questions_.sent();
     if (facts_.round_trip == Nanos{0} || trip < facts_.round_trip) facts_.round_trip = trip;
     if (reply.type != resp::Type::array || reply.size != 2) return;
-    const auto seconds = number(reply.elements[0].text);
-    const auto micros = number(reply.elements[1].text);
+    // Dragonfly gives integers. Envoy gives all microseconds since 1970, but of its own clock.
+    const auto part = [&reply](std::size_t i) {
+        const resp::Value& value = reply.elements[i];
+        return value.type == resp::Type::integer ? std::optional(value.integer)
+                                                 : number(value.text);
+    };
+    const auto seconds = part(0), micros = part(1);
     if (!seconds || !micros || *seconds < 0 || *micros < 0 || *micros >= 1'000'000) return;
     const Nanos shown =
         clamped<std::chrono::seconds>(*seconds) + std::chrono::microseconds(*micros);

@@ -241,6 +241,11 @@ bool RedisHandshake::take_server(std::string_view info) {
     server_section_ = info;
     if (!has_right_mode(info)) return false;
     if (new_enough(redis)) return true;
+    if (const auto kvrocks = info_field(info, "kvrocks_version"); !kvrocks.empty()) {
+        return fail(CauseClass::rejected,
+                    "Kvrocks " + one_line(kvrocks) +
+                        " is not supported (keep your locks on Redis or Valkey)");
+    }
     return fail(CauseClass::rejected, "version " + server_.version +
                                           " is too old (6.0 or newer is needed: upgrade the "
                                           "server)");
