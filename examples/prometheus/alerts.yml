@@ -7,7 +7,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A lock was lost while its holder worked.
-          description: The holder had to stop. Look for failed renewals, slow servers and pauses of the process.
+          description: The holder had to stop. Its log says whether the lock expired (look for slow servers and pauses) or was removed, as by quorumlock break.
       - alert: QuorumlockOutlivedLease
         expr: increase(quorumlock_executes_total{outcome="outlived"}[10m]) > 0
         labels: {severity: critical}
@@ -93,12 +93,6 @@ groups:
         annotations:
           summary: Many keys cannot be deleted, because a node does not reply.
           description: The keys of failed attempts stay there until they expire.
-      - alert: QuorumlockLockBroken
-        expr: increase(quorumlock_breaks_total{outcome="ok"}[10m]) > 0
-        labels: {severity: info}
-        annotations:
-          summary: A lock was taken away from its holder.
-          description: The log line or the span DistributedLock.Break says by whom.
       - alert: QuorumlockTelemetryDropped
         expr: increase(quorumlock_dropped_events_total[10m]) > 0
         labels: {severity: info}

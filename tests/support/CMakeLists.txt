@@ -21,6 +21,7 @@ helper_program(broken_nodes GTest::gtest_main)
 helper_program(contender quorumlock_test_support)
 helper_program(early_exit OpenSSL::SSL)
 helper_program(out_of_memory)
+helper_program(slow_program)
 
 # Libraries for LD_PRELOAD. They are never instrumented, because they go into other programs.
 foreach(name IN ITEMS clock_shift moving_name)

@@ -65,13 +65,11 @@ tests:
     input_series:
       - {series: 'quorumlock_holds_total{outcome="lost"}', values: 0x4 1x20}
       - {series: 'quorumlock_executes_total{outcome="outlived"}', values: 0x4 1x20}
-      - {series: 'quorumlock_breaks_total{outcome="ok"}', values: 0x4 1x20}
       - {series: 'quorumlock_dropped_events_total', values: 0x4 1x20}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
         exp_samples:
-          - {labels: '{alertname="QuorumlockLockBroken"}', value: 1}
           - {labels: '{alertname="QuorumlockLockLost"}', value: 1}
           - {labels: '{alertname="QuorumlockOutlivedLease"}', value: 1}
           - {labels: '{alertname="QuorumlockTelemetryDropped"}', value: 1}
