@@ -296,7 +296,7 @@ export type LockErrorCode =
 export interface Inspection {
   /** The token of the holder. */
   holder: string | null
-  /** Who that is, if the holder has set a label. */
+  /** Who that is, once the holder has named itself. */
   heldBy: string | null
   heldFor: number | null
   remaining: number | null

@@ -84,6 +84,8 @@ enum class NodeStep : std::uint8_t {
     swap,        ///< Replace the token of a held lock.
     line,        ///< Enter, leave or look for the line of clients that wait for a lock.
     survey,      ///< Report how many clients wait, and which slots of a semaphore are taken.
+    read_note,   ///< Report who has this token.
+    write_note,  ///< Record that, or remove the record.
     heal [[deprecated("use repair")]] = repair,
     // A node that knows this name keeps no run records, so it never gets this step.
     transfer [[deprecated("no node is asked for it")]] = write_mark,

@@ -51,8 +51,8 @@ struct Inspection {
     std::vector<NodeInspection> nodes;
     /// The token that a majority of the nodes agrees on. Empty if there is none.
     std::string holder;
-    /// Who it is, such as "host7, pid 4711 (report)". Empty if the holder has set no
-    /// ServiceOptions::label.
+    /// Who it is, such as "host7, pid 4711 (report)". Empty in the first 2 s of a holder
+    /// without a ServiceOptions::label, and if it is anonymous.
     std::string held_by;
     std::optional<Nanos> held_for;  ///< Then: for how long, by the wall clocks of both machines.
     int votes = 0;                  ///< How many nodes hold the most frequent token.

@@ -181,6 +181,9 @@ struct Abilities {
     /// In an extend or a release, Ask::token may end with 16 asterisks, which match any digits.
     /// With this, a sender can extend and break a lock that a receiver has adopted.
     bool token_patterns = false;
+    /// It keeps Ask::note beside the lock for Ask::ttl, or removes it if that is 0
+    /// (Step::write_note). Step::read_note returns the note of Ask::token in Answer::note.
+    bool notes = false;
 
     bool repairs() const noexcept { return repair || heal; }
 };

@@ -76,6 +76,8 @@ const char* hold_end_name(HoldEnd end) noexcept;
 /// lost.
 struct HoldEvent : ObservedEvent {
     HoldEnd end = HoldEnd::released;
+    /// It was lost before its expiry: somebody broke it, or the servers lost their data.
+    bool removed = false;
 };
 
 /// A server has replied, or did not reply in time (`unknown`). `duration` is the round trip.

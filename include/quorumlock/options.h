@@ -135,10 +135,11 @@ struct ServiceOptions {
     std::size_t max_backlog = 1024;
     /// The name of the connections in CLIENT LIST. Printable ASCII without spaces, up to 64 bytes.
     std::string client_name = "quorumlock";
-    /// If this is set, others see who holds a lock, and since when: in errors ("held by host7, pid
-    /// 4711 (report), for 12 s"), in inspect() and in the log. The servers keep this label, the
-    /// name of the host, the process id and the time with each lock. Up to 64 bytes of text. If it
-    /// is empty, the environment variable QUORUMLOCK_LABEL applies.
+    /// A name for your program, up to 64 bytes. Others see it with your host and process id while
+    /// you hold a lock or wait for one, also in errors ("held by host7, pid 4711 (report), for
+    /// 12 s"). If it is empty, the environment variable QUORUMLOCK_LABEL applies. Without a label,
+    /// inspect() shows the host and process id of a lock that has been held for 2 s. With the
+    /// label "anonymous", it does not.
     std::string label{};
     /// A libuv loop in which the service is to live, instead of threads of its own. The loop must
     /// run until the service is closed. A callback that blocks there stops renewals.

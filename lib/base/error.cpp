@@ -76,8 +76,9 @@ const char* node_vote_name(NodeVote vote) noexcept {
 }
 
 const char* node_step_name(NodeStep step) noexcept {
-    return enum_name(step, {"acquire", "raise", "extend", "heal", "release", "inspect", "read_mark",
-                            "write_mark", "announce", "swap", "line", "survey"});
+    return enum_name(
+        step, {"acquire", "raise", "extend", "heal", "release", "inspect", "read_mark",
+               "write_mark", "announce", "swap", "line", "survey", "read_note", "write_note"});
 }
 
 struct Error::Detail {

@@ -98,7 +98,9 @@ void Events::on_hold_end(const HoldEvent& event) {
     add(QL_EVENT_LOST, LogLevel::warning, event.resource,
         "the lock \"" + std::string(event.resource) + "\" was lost after " +
             short_duration(event.duration) +
-            ": it expired or was removed, and another client may hold it now");
+            (event.removed ? ": somebody broke it or the servers lost their data"
+                           : ": it expired") +
+            ", and another client may hold it now");
 }
 
 void Events::on_node_answer(const NodeAnswerEvent& event) {

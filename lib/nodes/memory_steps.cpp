@@ -68,6 +68,8 @@ NodeVote MemorySteps::perform(const Ask& ask, MemoryResource& its, MemoryReply& 
             return announce(ask, its);
         case Step::line:    // It has one client.
         case Step::survey:  // See survey_slots().
+        case Step::read_note:
+        case Step::write_note:
             return NodeVote::failed;
         case Step::swap:
             return held ? swap_token(ask, its, result.answer) : NodeVote::absent;

@@ -39,6 +39,8 @@ bool simple_node_can(Step step, const Abilities& its) {
         case Step::announce:
         case Step::line:
         case Step::survey:
+        case Step::read_note:
+        case Step::write_note:
             break;
     }
     return false;

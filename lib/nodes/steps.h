@@ -25,8 +25,10 @@ constexpr StepTraits traits_of(Step step) noexcept {
         case Step::inspect:
         case Step::read_mark:
         case Step::survey:
+        case Step::read_note:
             return {.reads = true};
         case Step::write_mark:
+        case Step::write_note:
         case Step::announce:
         case Step::line:
             break;

@@ -28,12 +28,14 @@ std::optional<Holder> read_holder_note(std::string_view note, Nanos wall) {
     }
     const auto since = parse_number<std::int64_t>(parts.before);
     if (!since || parts.after.empty()) return std::nullopt;
-    return Holder{
-        printable(std::string(parts.after)),
-        std::max<Nanos>(std::chrono::floor<seconds>(wall) - clamped<seconds>(*since), {})};
+    return Holder{printable(std::string(parts.after)),
+                  std::max<Nanos>(std::chrono::floor<seconds>(wall) - clamped<seconds>(*since), {}),
+                  kind_of_note(note)};
 }
 
 std::string text_of(const Holder& holder) {
+    if (holder.kind == HolderKind::kept)
+        return holder.who + ", which has finished and keeps it on purpose";
     return holder.who + ", for " + rough_duration(holder.held_for) + " so far";
 }
 

@@ -14,6 +14,7 @@
 #include <quorumlock/result.h>
 #include <quorumlock/time.h>
 
+#include "lib/base/holder_kind.h"
 #include "lib/base/text.h"
 #include "lib/protocol/acquire.h"
 #include "lib/protocol/extend.h"
@@ -27,6 +28,7 @@ namespace quorumlock::detail {
 struct Holder {
     std::string who;  ///< One printable line.
     Nanos held_for{0};
+    HolderKind kind = HolderKind::worker;
 };
 
 /// `wall`: the wall clock, since 1970.

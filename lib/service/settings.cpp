@@ -87,11 +87,13 @@ Result<Settings> check_options(const ServiceOptions& o) {
     if (o.fence_retention == Nanos{0}) {
         settings.options.fence_retention = default_fence_retention(o);
     }
+    settings.names_process = o.label.empty();
+    if (o.label == kAnonymous) settings.options.label.clear();
     return settings;
 }
 
 Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::Node>>& nodes) {
-    int extend = 0, inspect = 0, swaps = 0, surveys = 0;
+    int extend = 0, inspect = 0, swaps = 0, surveys = 0, notes = 0;
     settings.abilities.fence = settings.abilities.marks = settings.abilities.shared = true;
     for (const auto& node : nodes) {
         const nodes::Abilities its = node->abilities();
@@ -99,6 +101,7 @@ Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::
         inspect += its.inspect ? 1 : 0;
         swaps += its.swap ? 1 : 0;
         surveys += its.survey ? 1 : 0;
+        notes += its.notes ? 1 : 0;
         if (its.repairs()) settings.repairers.add(static_cast<int>(&node - nodes.data()));
         settings.abilities.fence = settings.abilities.fence && its.fence;
         settings.abilities.marks = settings.abilities.marks && its.marks;
@@ -112,6 +115,7 @@ Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::
     settings.abilities.inspect = inspect >= needed;
     settings.abilities.swap = swaps >= needed;
     settings.abilities.survey = surveys >= needed;
+    settings.abilities.notes = notes >= needed;
     return settings;
 }
 

@@ -19,6 +19,9 @@
 
 namespace quorumlock::detail {
 
+/// The label that turns the holders' notes off.
+inline constexpr std::string_view kAnonymous = "anonymous";
+
 struct Settings {
     ServiceOptions options;
     /// drift_factor in whole millionths, so that it is the same on every machine.
@@ -29,6 +32,7 @@ struct Settings {
     NodeSet repairers{};                   ///< Nodes that can restore a lost key.
     std::string unable{};                  ///< The kind of a node that cannot extend or inspect.
     std::string process = "this process";  ///< In run records: "host7, pid 4711".
+    bool names_process = false;            ///< Notes have `process`, because there is no label.
 
     /// Rule E8: how much of this TTL a holder trusts one round for. Nodes that cannot extend a lock
     /// cannot confirm it either.

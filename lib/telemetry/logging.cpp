@@ -112,7 +112,8 @@ void LoggingObserver::on_hold_end(const HoldEvent& event) {
     const LogLevel level = lost ? LogLevel::warning : LogLevel::debug;
     // A lost lock is always logged, whatever the limit on lines per second.
     if (lost ? level < options_.least : !admits(level, event.at)) return;
-    write(level, "hold " + std::string(event.resource) + ending(hold_end_name(event.end), event));
+    write(level, "hold " + std::string(event.resource) + ending(hold_end_name(event.end), event) +
+                     (event.removed ? "; somebody broke it, or the servers lost their data" : ""));
 }
 
 void LoggingObserver::on_node_answer(const NodeAnswerEvent& event) {

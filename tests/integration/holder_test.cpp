@@ -85,6 +85,17 @@ TEST_F(HolderTest, extends_restores_and_releases_its_lock_as_everybody) {
     EXPECT_TRUE(clean("a"));
 }
 
+TEST_F(HolderTest, without_a_label_shows_its_process_after_a_while) {
+    LockService holder = open("");
+    const auto writer = holder.acquire("a").get(),
+               reader = holder.acquire("b", {.shared = true}).get();
+    ASSERT_TRUE(writer && reader);
+    ASSERT_TRUE(eventually([&] { return holder.inspect("b").get()->held_for.has_value(); }));
+    const std::string me = "[^ ]+, pid " + std::to_string(::getpid());
+    EXPECT_THAT(holder.inspect("a").get()->held_by, MatchesRegex(me));
+    EXPECT_THAT(holder.inspect("b").get()->held_by, MatchesRegex("readers, among them " + me));
+}
+
 TEST_F(HolderTest, without_a_label_is_known_by_its_token_alone) {
     LockService holder = open("");
     const auto lock = holder.acquire("a").get();

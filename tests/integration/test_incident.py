@@ -73,11 +73,11 @@ def finish(process):
 
 
 def test_the_commands_of_the_alerts_find_programs_with_default_options(start):
-    start("report", shared=True)
+    reader = start("report", shared=True)
     passing = start("report", shared=True)
     for _ in range(2):
         start("gpu", slots=2)
-    start("orders:42")
+    writer = start("orders:42")
     finish(passing)
     start("report", holds=False)
     start("gpu", holds=False, slots=2, permits=2)
@@ -85,16 +85,16 @@ def test_the_commands_of_the_alerts_find_programs_with_default_options(start):
         start("orders:42", calls=calls, holds=False, shared=shared)
         until(lambda clients=clients: ask("inspect", "orders:42")["waiting"] == clients)
     until(lambda: [lock["waiting_calls"] for lock in ask("list")["locks"]] == [23, 1, 1, 1])
+    until(lambda: all("held_by" in lock for lock in ask("list")["locks"]))
     time.sleep(2)
 
     alerts = re.findall(r"quorumlock (list --longer-than) \w+", (ROOT / "examples/prometheus/alerts.yml").read_text())
     assert len(alerts) == 3
     for alert in set(alerts):
         text = text_of(*alert.split(), "1s")
-        for row in (r"orders:42 +\(no label\) +< \d.* 23 ", r"report +reader \(no label\) +< \d.* 1 ",
-                    r"\{gpu\}:0 +\(no label\) +< \d", r"\{gpu\}:1 +\(no label\) +< \d"):
+        for row in (rf"orders:42 +\S+, pid {writer.pid} +\d.* 23 ", rf"report +reader \S+, pid {reader.pid} +\d.* 1 ",
+                    r"\{gpu\}:0 +\S+, pid \d", r"\{gpu\}:1 +\S+, pid \d"):
             assert len(re.findall("^" + row, text, re.MULTILINE)) == 1, text
-        assert "QUORUMLOCK_LABEL" in text
         assert text_of(*alert.split(), "1h") == "no locks found\n"
 
     waiters = ask("inspect", "orders:42")["waiters"]
@@ -105,6 +105,67 @@ def test_the_commands_of_the_alerts_find_programs_with_default_options(start):
     assert [each["slot"] for each in gpu["slots"]] == [0, 1]
     assert [(each["wants"], each["permits"]) for each in gpu["waiters"]] == [("slots", 2)]
     assert len(ask("inspect", "report")["readers"]) == 1
+
+
+def test_a_note_follows_its_lock_and_leaves_the_key_alone(servers, start):
+    start("hidden", "anonymous")
+    holder = start("a", ttl=3600, renew=False, fence=False)
+    until(lambda: ask("inspect", "a").get("held_by", "").endswith(f"pid {holder.pid}"))
+    assert "held_by" not in ask("inspect", "hidden")
+    assert servers.command("GET", "a") == [ask("inspect", "a")["holder"]] * 3  # Other clients compare the whole value.
+    [note] = servers[0].command("KEYS", "*holder*")
+    assert servers[0].command("TTL", note) > 3500
+    servers[0].kill()
+    servers[0].start()
+    until(lambda: servers[0].command("EXISTS", note))
+    finish(holder)
+    until(lambda: servers.command("EXISTS", note) == [0] * 3)
+
+
+def test_a_clients_permissions_are_enough_for_its_note(servers, start, monkeypatch):
+    page = (ROOT / "docs/operations/permissions.md").read_text()
+    servers.command(*shlex.split(re.search(r"^ACL SETUSER .*", page, re.MULTILINE).group(0)))
+    monkeypatch.setenv("QUORUMLOCK_NODES", servers.nodes.replace("redis://", "redis://locks:PASSWORD@"))
+    holder = start("orders:1")
+    until(lambda: f"pid {holder.pid}" in text_of("inspect", "orders:1"))
+
+
+def question_of_break(name):
+    ours, theirs = pty.openpty()
+    with subprocess.Popen([COMMAND, "break", name], stdin=theirs, stderr=theirs), open(ours, "r+b", buffering=0) as screen:
+        os.close(theirs)
+        text = b""
+        while b"[y/N]" not in text:
+            text += screen.read(4096)
+        screen.write(b"n\n")
+    return text.decode()
+
+
+def test_each_kind_of_holder_is_told_apart(start):
+    text_of("run", "kept", "--min-hold", "1h", "--", "true")
+    readers = [start("r", shared=True) for _ in range(2)]
+    with subprocess.Popen([COMMAND, "lead", "led", "--quiet", "--", "cat"], stdin=subprocess.PIPE) as leader:
+        until(lambda: [lock.get("kind") for lock in ask("list")["locks"]] == ["kept", "leader", None])
+        for text in (text_of("inspect", "led"), text_of("list", "led"), question_of_break("led")):
+            assert re.search(rf"leader,? \S+, pid {leader.pid} ", text), text
+        leader.terminate()
+    for text in (text_of("inspect", "kept"), text_of("list", "kept"), question_of_break("kept")):
+        assert "on purpose" in text
+    until(lambda: all("held_by" in each for each in ask("inspect", "r")["readers"]))
+    for text in (question_of_break("r"), text_of("break", "r", "--yes")):
+        assert "2 readers: " in text
+        assert "the-read" not in text
+        assert all(f"pid {each.pid}" in text for each in readers)
+
+
+def test_the_waiters_of_a_large_semaphore_are_not_repeated_for_each_slot(servers, start):
+    start("gpu", slots=300, permits=300)
+    now = time.time_ns() // 1000
+    servers.command("ZADD", "quorumlock:writer:{gpu}:#quorumlock:slots", *(word for i in range(500) for word in (now - i, f"1/300-{i}")))
+    slots = ask("list")["locks"]
+    assert {(slot["waiting"], slot["waiting_calls"]) for slot in slots} == {(500, 500)}
+    assert [len(slot["waiters"]) for slot in slots] == [500] * 3 + [0] * 297
+    assert slots[-1]["waiters_listed_at"] == slots[0]["resource"]
 
 
 def test_a_variable_names_each_holder_and_waiter(start):
@@ -133,7 +194,7 @@ def test_the_flag_takes_precedence_over_the_variable_and_that_over_the_file(tmp_
 
 
 def test_a_filter_reports_what_it_cannot_judge(start):
-    start("a", fence=False)
+    start("a", "anonymous", fence=False)
     assert re.search(r"^a +\(no label\) +unknown", text_of("list", "--longer-than", "1h"), re.MULTILINE)
     assert "1 lock left out" in text_of("list", "--holder", "host7")
     for option in (["--longer-than", "1h"], ["--holder", "host7"]):
@@ -143,7 +204,7 @@ def test_a_filter_reports_what_it_cannot_judge(start):
 
 def test_a_script_does_not_break_a_new_lock_for_the_age_of_an_earlier_counter(servers, start):
     servers.command("SET", "quorumlock:fence:{a}", (time.time_ns() // 1000) - 7200 * 10**6)
-    start("a", fence=False)
+    start("a", "anonymous", fence=False)
     found = ask("list", "--longer-than", "1h")
     assert found["locks"] == []
     assert found["unjudged"][0]["held_for_at_most_ms"] >= 7200_000

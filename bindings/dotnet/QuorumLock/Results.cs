@@ -24,7 +24,7 @@ public sealed record NodeInfo(string Name, string Kind, string? Version, bool Is
 
 /// <summary>Who holds a lock. A value is null if there is none, or if it is not known.</summary>
 /// <param name="Holder">The holder's owner token.</param>
-/// <param name="HeldBy">Who that is, if the holder has set a label.</param>
+/// <param name="HeldBy">Who that is, once the holder has named itself.</param>
 /// <param name="HeldFor">How long it has held the lock.</param>
 /// <param name="Remaining">When the lock expires unless it is extended.</param>
 /// <param name="Votes">How many servers have the most frequent token.</param>

@@ -72,6 +72,13 @@ std::int64_t RedisCommands::plain_start(bool expects_new, const Proposal& propos
 }
 
 std::string readers_key(std::string_view resource) { return key_beside(kReadersPrefix, resource); }
+/// A downgrade keeps the second half of the token, and an adoption changes it.
+std::string note_key(std::string_view resource, std::string_view token) {
+    return writer_key(resource)
+        .append("#quorumlock:holder:")
+        .append(token.substr(token.size() / 2));
+}
+
 std::string writer_key(std::string_view resource) { return key_beside(kWriterPrefix, resource); }
 
 }  // namespace quorumlock::nodes

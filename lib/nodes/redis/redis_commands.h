@@ -40,6 +40,8 @@ std::string mark_key(std::string_view job);
 /// The keys of a lock's readers, and of a waiting writer's announcement.
 std::string readers_key(std::string_view resource);
 std::string writer_key(std::string_view resource);
+/// The key of a note beside a lock. It begins like an announcement, which older ACLs allow.
+std::string note_key(std::string_view resource, std::string_view token);
 
 struct NodeOptions;
 /// The key in which a server records its promotion. In a cluster, a hash tag follows.

@@ -43,7 +43,8 @@ inline constexpr Abilities kRedisAbilities{.fence = true,
                                            .swap = true,
                                            .line = true,
                                            .survey = true,
-                                           .token_patterns = true};
+                                           .token_patterns = true,
+                                           .notes = true};
 
 class RedisNode final : public Node, private ConnectorEvents, private WakeupEvents {
   public:

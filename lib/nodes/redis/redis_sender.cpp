@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "lib/base/check.h"
+#include "lib/base/holder_kind.h"
 #include "lib/nodes/redis/record_text.h"
 
 namespace quorumlock::nodes {
@@ -26,7 +27,9 @@ Outstanding& RedisSender::ask(const Ask& ask, bool alone) {
         ask_history();
     const bool subscribes = ask.wake && wakeups_.tracking();
     if (subscribes) subscribe(ask, request);
-    if (!ask.note.empty() && traits_of(ask.step).sets_key) writes_notes_ = true;
+    if (!ask.note.empty() && traits_of(ask.step).sets_key &&
+        detail::kind_of_note(ask.note) != detail::HolderKind::kept)
+        writes_notes_ = true;
     ++commands_sent_;
     Outstanding& entry = push(ask.step, request);
     entry.resource.assign(ask.resource);
@@ -66,6 +69,10 @@ requests::Any RedisSender::choose(const Ask& ask) {
             return requests::ReadMark{env_.event_now()};
         case Step::write_mark:
             return requests::WriteMark{ask.mark};
+        case Step::read_note:
+            return requests::ReadNote{};
+        case Step::write_note:
+            return requests::WriteNote{};
         case Step::announce:
             return requests::Announce{};
         case Step::line:

@@ -120,6 +120,8 @@ class Lease : public ListHook<Lease> {
         lacks_votes = false;
         is_term = false;
         is_looked_after = false;
+        has_note = false;
+        note_at = Instant::max();
         worker.store(0, std::memory_order_relaxed);
         use_.store(Use::handle, std::memory_order_relaxed);
         held_since = Instant::max();
@@ -165,8 +167,9 @@ class Lease : public ListHook<Lease> {
     protocol::RenewalPlan renewal;
     Instant renew_at = protocol::RenewalPlan::kNever;
     Instant confirm_at = protocol::RenewalPlan::kNever;
-    Instant prove_from{};  ///< A key that is put back causes no round before this.
-    Nanos noted_at{0};     ///< The time in the holder's note.
+    Instant prove_from{};              ///< A key that is put back causes no round before this.
+    Nanos noted_at{0};                 ///< The time in the holder's note.
+    Instant note_at = Instant::max();  ///< When to write the note beside the key.
     /// The servers keep the fencing counter at least until then (rule F8). max() for an adopted
     /// lock: no server has confirmed its number, so it must not be written.
     Instant counter_end = Instant::max();
@@ -189,7 +192,8 @@ class Lease : public ListHook<Lease> {
     bool with_successors = false;  ///< Its rounds concern its token's family (rule P5).
     bool release_queued = false;   ///< Its release waits in the BurstQueue.
     bool lacks_votes = false;      ///< Some nodes had not granted it when it was won (rule H3).
-    bool is_term = false;          ///< It was granted to a candidate of an election.
+    bool is_term = false;          ///< It belongs to a candidate of an election.
+    bool has_note = false;         ///< Its note was written beside the key.
     bool is_looked_after = false;  ///< It was granted, and the loop has not seen its end.
     std::atomic<std::uint32_t> worker{0};  ///< The tag of the thread that began the work.
     Instant held_since = Instant::max();   ///< max(): the observer does not count it as held.

@@ -71,7 +71,7 @@ Result<std::vector<nodes::NodeUri>> parse_uris(const std::vector<std::string>& u
 std::optional<Error> complete_label(std::string& label) {
     const std::string source = label.empty() ? "QUORUMLOCK_LABEL" : "label";
     if (label.empty()) label = without_line_end(env::read_variable(source).bytes);
-    if (label.empty()) return std::nullopt;
+    if (label.empty() || label == detail::kAnonymous) return std::nullopt;
     if (label.size() > kMostLabel || printable(label) != label) {
         return Error(Errc::invalid_argument,
                      source + " must be up to 64 bytes of text without control characters");

@@ -264,7 +264,6 @@ void Core::cancel(OperationState& operation) {
 
 Lock Core::hold(const OperationState& operation, Lease& lease) {
     lease.keep = context_.front().share();
-    lease.is_term = operation.purpose == Purpose::election;
     lease.may_downgrade = operation.purpose == Purpose::lock && operation.slots == 0;
     held_.begin(lease, operation.renew);
     return Lock(&lease);

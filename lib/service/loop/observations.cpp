@@ -88,6 +88,7 @@ bool Observations::on_hold_end(Lease& lease, HoldEnd end) {
     HoldEvent event{{}, end};
     event.duration = env_.event_now() - std::exchange(lease.held_since, Instant::max());
     if (end == HoldEnd::lost) event.error = Errc::lost;
+    event.removed = end == HoldEnd::lost && env_.event_now() < lease.validity_end();
     add(lease.resource(), event);
     if (lease.is_term) add_election(lease.resource(), ElectionStep::term_ended, event.error);
     return true;

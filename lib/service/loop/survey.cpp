@@ -69,6 +69,7 @@ class Inspector final : public Survey {
     Inspector(Context& context, Operations& operations, OperationState& operation)
         : Survey(context, operations, operation, operation.wait),
           notes_(context.labels().size()),
+          tokens_(context.labels().size()),
           census_(context.settings().options.prefix, operation.resource.view(), operation.slots) {
         for (const std::string& label : context.labels()) {
             NodeInspection& node = found_.nodes.emplace_back();
@@ -87,6 +88,13 @@ class Inspector final : public Survey {
 
   private:
     bool hear(int index, const nodes::Ask& ask, const nodes::Answer& answer) override {
+        if (ask.step == nodes::Step::read_note) {
+            const std::string note =
+                (ask.token->shared() ? "readers " : "") + std::string(answer.note);
+            notes_[static_cast<std::size_t>(index)] =
+                read_holder_note(note, context_.env().wall_now());
+            return false;
+        }
         const bool surveys = ask.step == nodes::Step::survey;
         const bool counted = surveys && census_.add(answer, context_.node(index).abilities().line);
         if (surveys && ask.slots == 0) return false;
@@ -101,7 +109,16 @@ class Inspector final : public Survey {
         notes_[static_cast<std::size_t>(index)] =
             read_holder_note(answer.note, context_.env().wall_now());
         if (answer.value >= 0) node.remaining = clamped<std::chrono::milliseconds>(answer.value);
+        if (!notes_[static_cast<std::size_t>(index)]) ask_for_note(index, answer.text);
         return false;
+    }
+
+    void ask_for_note(int node, std::string_view holder) {
+        const auto& token = tokens_[static_cast<std::size_t>(node)] = Token::parse(holder);
+        if (!token || !context_.node(node).abilities().notes) return;
+        follow_up(node, {.step = nodes::Step::read_note,
+                         .resource = operation_.resource.view(),
+                         .token = &*token});
     }
 
     void conclude() override {
@@ -112,6 +129,7 @@ class Inspector final : public Survey {
 
     Inspection found_;
     std::vector<std::optional<Holder>> notes_;  ///< The holder's note on each node.
+    std::vector<std::optional<Token>> tokens_;
     Census census_;
 };
 
@@ -221,6 +239,12 @@ void Survey::on_node_changed(int node) {
         Question& question = questions_[tag];
         if (question.node == node) question.ticket = asked.ask(question.ask, *this, tag);
     }
+}
+
+void Survey::follow_up(int node, const nodes::Ask& ask) {
+    const auto tag = static_cast<std::uint32_t>(questions_.size());
+    add_question(node, ask);
+    questions_.back().ticket = context_.node(node).ask(ask, *this, tag);
 }
 
 void Survey::on_answer(std::uint32_t tag, const nodes::Answer& answer) {

@@ -2,6 +2,7 @@
 // time limit passes.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -37,6 +38,8 @@ class Survey : public nodes::AnswerEvents, private env::Timer {
 
     /// Call it before start(). What `ask` refers to must outlive this.
     void add_question(int node, const nodes::Ask& ask) { questions_.push_back({node, ask}); }
+    /// Asks a further question, from within hear().
+    void follow_up(int node, const nodes::Ask& ask);
     /// Returns true if no other answer is needed.
     virtual bool hear(int node, const nodes::Ask& ask, const nodes::Answer& answer) = 0;
     /// Called once. Completes the operation, which may destroy this object.
@@ -57,7 +60,7 @@ class Survey : public nodes::AnswerEvents, private env::Timer {
     void fire() override;
     void stop_asking();
 
-    std::vector<Question> questions_;
+    std::deque<Question> questions_;
     NodeSet unasked_;
     std::size_t answers_ = 0;
     Nanos delay_;

@@ -63,6 +63,10 @@ bool Commands::is_ordered(const Attempt& attempt, const SimServer& server) const
 void Commands::read_set(SimServer& server, Link& link, std::int64_t written,
                         const std::vector<std::string_view>& words) {
     if (words[1].starts_with(nodes::kCounterPrefix)) return;  // Fences checks it.
+    if (words[1].starts_with(nodes::kWriterPrefix)) {         // Rule C7
+        if (words.size() == 5 && words[3] == "PX") return;
+        return verdict_.report("commands", "a holder's note never expires");
+    }
     if (words.size() != 6 || words[3] != "NX" || words[4] != "PX") {
         return verdict_.report("commands", "a SET is not SET resource token NX PX ttl");
     }

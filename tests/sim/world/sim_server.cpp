@@ -32,6 +32,7 @@ bool is_round_command(std::string_view bytes) {
 /// Whether rule N7 counts this command: it belongs to a round and is not a release. A release has
 /// five words, or six for a reader.
 bool is_ask(const std::vector<std::string_view>& words) {
+    if (words[0] == "DEL") return true;  // of a holder's note
     if (!words[0].starts_with("EVAL"))
         return words[0] == "SET" && words[1].find(nodes::kCounterPrefix) == words[1].npos;
     if (words[1] == nodes::kRecordScript || words[1] == nodes::kFindDeleteScript) return false;

@@ -44,6 +44,7 @@ bool is_ask(std::string_view bytes) {
         return false;
     const std::string_view key = script.substr(0, script.find('\r'));
     if (key.find(nodes::kCounterPrefix) != key.npos) return false;  // Part of an ACQUIRE (rule F9).
+    if (bytes.starts_with("*5\r\n$3\r\nSET")) return true;          // of a holder's note
     const bool shared =
         script.starts_with(nodes::kSharedSha) || script.starts_with(nodes::kSharedScript);
     return !bytes.starts_with(shared ? "*6\r" : "*5\r");

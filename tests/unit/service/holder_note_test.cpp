@@ -27,5 +27,17 @@ TEST(HolderNote, from_somebody_else_is_none_and_nothing_reaches_the_terminal) {
     EXPECT_EQ(read_holder_note("7 a\x1b[2J\nb", 8s)->who, "a\\x1b[2J\\x0ab");
 }
 
+TEST(HolderNote, zeros_show_its_kind_and_change_nothing_else) {
+    for (const auto& [note, kind] : {std::pair{"7 me", HolderKind::worker},
+                                     {"07 me", HolderKind::leader},
+                                     {"007 me", HolderKind::kept}}) {
+        const auto holder = read_holder_note(note, 9s);
+        ASSERT_TRUE(holder);
+        EXPECT_EQ(holder->kind, kind);
+        EXPECT_EQ(holder->who, "me");
+        EXPECT_EQ(holder->held_for, 2s);
+    }
+}
+
 }  // namespace
 }  // namespace quorumlock::detail

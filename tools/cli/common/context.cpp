@@ -82,7 +82,7 @@ Result<void> choose_nodes(const Context& context, std::vector<std::string> from_
 std::string_view advice_about(const Error& error) {
     if (error.holder_remaining() &&
         error.message().find("another client has") != std::string::npos) {
-        return "to see who, start the holder with QUORUMLOCK_LABEL=NAME";
+        return "to see who, run quorumlock inspect";
     }
     const bool by_nodes =
         error.code() == Errc::no_quorum || error.code() == Errc::rejected_by_server;

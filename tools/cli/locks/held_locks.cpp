@@ -1,6 +1,7 @@
 #include "tools/cli/locks/held_locks.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -55,7 +56,7 @@ HeldLock summed_up(const nodes::FoundLocks& found, const std::string& name, std:
         node.present = true;
         node.token = token;
         if (key.end) node.remaining = std::max(*key.end - now, Nanos{0});
-        reported.push_back(detail::read_holder_note(key.note(), wall));
+        reported.push_back(detail::read_holder_note(key.whole_note(), wall));
         keys.push_back(&key);
     }
     sum.held = reported.size() >= quorum_of(lock.keys.size());
@@ -64,7 +65,6 @@ HeldLock summed_up(const nodes::FoundLocks& found, const std::string& name, std:
     detail::sum_up(sum.seen, reported);
     sum.last_fence = last_fence_of(lock.keys);
     sum.seen.nodes.clear();
-    sum.waiters = waiters_of(found, name, wall);
     sum.shared = token == kReaders.view() || detail::is_readers_note(keys.front()->note());
     if (sum.shared) sum.holders = readers_of(found, name, now, wall);
     sum.readers = sum.holders.size();
@@ -74,6 +74,62 @@ HeldLock summed_up(const nodes::FoundLocks& found, const std::string& name, std:
         sum.holders.back().remaining = sum.seen.remaining;
     }
     return sum;
+}
+
+/// Sums up the line of each semaphore only once.
+class WaiterCount {
+  public:
+    WaiterCount(const nodes::FoundLocks& found, Nanos wall) : found_(found), wall_(wall) {}
+
+    std::optional<LockWaiters> of(const std::string& name) {
+        auto own = line_of(found_, {nodes::SetKind::line, name}, wall_);
+        const std::string stem = nodes::stem_of_slot(name);
+        std::optional<LockWaiters> all = stem.empty() ? LockWaiters{} : of_semaphore(stem);
+        if (!own || !all) return std::nullopt;
+        all->calls += calls_of(*own);
+        all->own = *std::move(own);
+        return all;
+    }
+
+  private:
+    const std::optional<LockWaiters>& of_semaphore(const std::string& stem) {
+        const auto [known, is_new] = by_stem_.try_emplace(stem);
+        if (!is_new) return known->second;
+        if (auto line = line_of(found_, {nodes::SetKind::slots_line, stem}, wall_)) {
+            LockWaiters& waiters = known->second.emplace();
+            waiters.calls = calls_of(*line);
+            waiters.of_semaphore = std::make_shared<std::vector<LockWaiter>>(*std::move(line));
+        }
+        return known->second;
+    }
+
+    const nodes::FoundLocks& found_;
+    const Nanos wall_;
+    std::map<std::string, std::optional<LockWaiters>> by_stem_;
+};
+
+/// The slots of one semaphore that are in the JSON so far.
+struct ListedSlots {
+    std::string_view first;
+    std::size_t repeated = 0;  ///< Waiters.
+};
+
+void put_lock_waiters(ordered_json& object, const HeldLock& lock,
+                      std::map<const void*, ListedSlots>& semaphores) {
+    constexpr std::size_t kMaxRepeated = 1000;
+    const auto& [own, of_semaphore, calls] = *lock.waiters;
+    const std::size_t shared = of_semaphore ? of_semaphore->size() : 0;
+    const auto [slots, is_first] =
+        semaphores.try_emplace(of_semaphore.get(), ListedSlots{lock.name});
+    if (!is_first) slots->second.repeated += shared;
+    const bool refers = slots->second.repeated > kMaxRepeated;
+    std::vector<LockWaiter> shown = own;
+    if (shared > 0 && !refers)
+        shown.insert(shown.end(), of_semaphore->begin(), of_semaphore->end());
+    object["waiting"] = own.size() + shared;
+    put_waiters(object, shown);
+    object["waiting_calls"] = calls;
+    if (refers) put_bytes(object, "waiters_listed_at", slots->second.first);
 }
 
 /// nullopt: the holder does not match.
@@ -115,6 +171,7 @@ bool apply_filter(HeldLock& lock, const LockFilter& filter) {
 std::vector<HeldLock> held_locks(const nodes::FoundLocks& found, Instant now, Nanos wall,
                                  const LockFilter& filter) {
     std::vector<HeldLock> all;
+    WaiterCount waiters(found, wall);
     for (const auto& [name, lock] : found.by_name) {
         std::set<std::string_view> tokens;
         for (const nodes::LockKey& key : lock.keys) {
@@ -123,6 +180,7 @@ std::vector<HeldLock> held_locks(const nodes::FoundLocks& found, Instant now, Na
         for (const std::string_view token : tokens) {
             HeldLock sum = summed_up(found, name, token, now, wall);
             if ((sum.held || filter.minorities) && apply_filter(sum, filter)) {
+                sum.waiters = waiters.of(name);
                 all.push_back(std::move(sum));
             }
         }
@@ -134,6 +192,7 @@ std::vector<HeldLock> held_locks(const nodes::FoundLocks& found, Instant now, Na
 /// lock.
 ordered_json locks_json(const std::vector<HeldLock>& locks, std::size_t most) {
     ordered_json all = ordered_json::array();
+    std::map<const void*, ListedSlots> semaphores;
     for (std::size_t i = 0; i < std::min(most, locks.size()); ++i) {
         const HeldLock& lock = locks[i];
         const Inspection& seen = lock.seen;
@@ -150,6 +209,7 @@ ordered_json locks_json(const std::vector<HeldLock>& locks, std::size_t most) {
         } else {
             put_age(object, oldest.age);
         }
+        if (lock.holders.size() == 1) put_kind(object, oldest);
         object["remaining_ms"] = nullptr;
         if (seen.remaining) object["remaining_ms"] = in_milliseconds(*seen.remaining);
         object["votes"] = seen.votes;
@@ -159,10 +219,7 @@ ordered_json locks_json(const std::vector<HeldLock>& locks, std::size_t most) {
             for (const LockHolder& each : lock.holders)
                 object["readers"].push_back(holder_json(each));
         }
-        if (lock.waiters) {
-            object["waiting"] = lock.waiters->size();
-            put_waiters(object, *lock.waiters);
-        }
+        if (lock.waiters) put_lock_waiters(object, lock, semaphores);
         all.push_back(std::move(object));
     }
     return all;

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,6 +20,14 @@ namespace quorumlock::cli {
 /// What the filter could not judge. The lock matches it in all other ways.
 enum class Doubt : std::uint8_t { none, age, holder };
 
+/// Those who wait for a lock.
+struct LockWaiters {
+    std::vector<LockWaiter> own;
+    /// Those of the semaphore whose slot it is, or null. All its slots share them.
+    std::shared_ptr<const std::vector<LockWaiter>> of_semaphore{};
+    std::int64_t calls = 0;  ///< Of both.
+};
+
 struct HeldLock {
     std::string name;
     Inspection seen;  ///< Without its nodes.
@@ -30,7 +39,7 @@ struct HeldLock {
     std::size_t readers = 0;  ///< 0 also if they could not be read.
     /// Those that the filter has left, and at least one. Readers that were not read count as one.
     std::vector<LockHolder> holders{};
-    std::optional<std::vector<LockWaiter>> waiters{};
+    std::optional<LockWaiters> waiters{};  ///< nullopt: they could not be read.
     Doubt doubt = Doubt::none;
 };
 

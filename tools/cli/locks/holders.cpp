@@ -26,16 +26,16 @@ using nodes::SetKind;
 LockHolder read_note(std::string_view note, Nanos wall) {
     if (detail::is_readers_note(note)) note = cut(note, ' ').after;
     if (auto noted = detail::read_holder_note(note, wall)) {
-        return {std::move(noted->who), {noted->held_for, noted->held_for}};
+        return {std::move(noted->who), {noted->held_for, noted->held_for}, {}, noted->kind};
     }
     if (note.starts_with('~')) {
         return {"", Age::of_counter(parse_number<std::uint64_t>(note.substr(1)).value_or(0), wall)};
     }
-    const auto since = parse_number<std::uint32_t>(note);
+    const auto since = parse_number<std::uint32_t>(cut(note, ' ').before);
     if (!since) return {};
     const Nanos age = std::max<Nanos>(
         std::chrono::floor<std::chrono::seconds>(wall) - std::chrono::seconds(*since), {});
-    return {"", {age, age}};
+    return {"", {age, age}, {}, detail::kind_of_note(note)};
 }
 
 /// Prefers a label, and then the longer time: a repair may have restored the lock later.
@@ -47,8 +47,8 @@ void keep_better(LockHolder& kept, LockHolder other) {
 }
 
 LockHolder holder_in(const nodes::LockKey& key, Nanos wall) {
-    LockHolder holder = read_note(key.note(), wall);
-    if (holder.who.empty()) holder.age = Age::of_counter(key.counter, wall);
+    LockHolder holder = read_note(key.whole_note(), wall);
+    if (!holder.age.most) holder.age = Age::of_counter(key.counter, wall);
     return holder;
 }
 
@@ -75,6 +75,7 @@ void add_readers(const nodes::SetCopy& set, Nanos lock_left, Nanos wall, Readers
         if (parts.found) {
             keep_better(reader.holder, read_note(parts.after, wall));
         } else if (left > Nanos{0} && counted.insert(parts.before).second) {
+            keep_better(reader.holder, read_note(member.note, wall));
             reader.remaining.push_back(left);
         }
     }
@@ -178,6 +179,13 @@ std::vector<LockHolder> readers_of(const nodes::FoundLocks& found, const std::st
     return readers;
 }
 
+std::optional<std::vector<LockWaiter>> line_of(const nodes::FoundLocks& found,
+                                               const nodes::SetName& name, Nanos wall) {
+    std::vector<LockWaiter> waiters;
+    if (!append_line(found, name, wall, waiters)) return std::nullopt;
+    return waiters;
+}
+
 std::optional<std::vector<LockWaiter>> waiters_of(const nodes::FoundLocks& found,
                                                   const std::string& name, Nanos wall) {
     std::vector<LockWaiter> waiters;
@@ -193,6 +201,13 @@ std::int64_t calls_of(const std::vector<LockWaiter>& waiters) {
     std::int64_t calls = 0;
     for (const LockWaiter& waiter : waiters) calls += waiter.calls;
     return calls;
+}
+
+std::string holder_text(const LockHolder& holder, bool is_reader) {
+    std::string text = holder.kind == detail::HolderKind::kept ? "kept on purpose by " : "";
+    if (holder.kind == detail::HolderKind::leader) text = "leader ";
+    if (is_reader) text += "reader ";
+    return text.append(holder.who.empty() ? kNoLabel : holder.who);
 }
 
 std::string age_text(const Age& age) {
@@ -211,9 +226,15 @@ void put_age(ordered_json& object, const Age& age) {
     }
 }
 
+void put_kind(ordered_json& object, const LockHolder& holder) {
+    if (holder.kind == detail::HolderKind::leader) object["kind"] = "leader";
+    if (holder.kind == detail::HolderKind::kept) object["kind"] = "kept";
+}
+
 ordered_json holder_json(const LockHolder& holder) {
     ordered_json object = ordered_json::object();
     if (!holder.who.empty()) object["held_by"] = holder.who;
+    put_kind(object, holder);
     put_age(object, holder.age);
     object["remaining_ms"] = nullptr;
     if (holder.remaining) object["remaining_ms"] = in_milliseconds(*holder.remaining);

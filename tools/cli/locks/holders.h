@@ -9,6 +9,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "lib/base/holder_kind.h"
 #include "tools/cli/servers/found_locks.h"
 
 namespace quorumlock::cli {
@@ -24,9 +25,10 @@ struct Age {
 };
 
 struct LockHolder {
-    std::string who{};  ///< Empty: it has no label.
+    std::string who{};  ///< Empty: it has left no note.
     Age age{};
     std::optional<Nanos> remaining{};
+    detail::HolderKind kind = detail::HolderKind::worker;
 };
 
 struct LockWaiter {
@@ -42,22 +44,29 @@ LockHolder holder_of(const std::vector<const nodes::LockKey*>& keys, Nanos wall)
 /// The readers of a shared lock, the oldest first. Empty if their set could not be read.
 std::vector<LockHolder> readers_of(const nodes::FoundLocks& found, const std::string& name,
                                    Instant now, Nanos wall);
-/// The waiters of a lock in their order, and then those of the semaphore whose slot it is. nullopt
-/// if a line could not be read.
+/// The waiters of a line in their order. nullopt if it could not be read.
+std::optional<std::vector<LockWaiter>> line_of(const nodes::FoundLocks& found,
+                                               const nodes::SetName& name, Nanos wall);
+/// Those of a lock, and then those of the semaphore whose slot it is.
 std::optional<std::vector<LockWaiter>> waiters_of(const nodes::FoundLocks& found,
                                                   const std::string& name, Nanos wall);
 std::int64_t calls_of(const std::vector<LockWaiter>& waiters);
 
+/// For a table: "leader host7, pid 4711", for example.
+std::string holder_text(const LockHolder& holder, bool is_reader = false);
 /// "12 s", "< 12 s" or "unknown".
 std::string age_text(const Age& age);
 /// Adds "held_for_ms", or else "held_for_at_least_ms" and "held_for_at_most_ms" if they are known.
 void put_age(nlohmann::ordered_json& object, const Age& age);
+/// Adds "kind" for a leader and a kept lock.
+void put_kind(nlohmann::ordered_json& object, const LockHolder& holder);
 nlohmann::ordered_json holder_json(const LockHolder& holder);
 /// Adds "waiting_calls" and "waiters".
 void put_waiters(nlohmann::ordered_json& object, const std::vector<LockWaiter>& waiters);
 
 inline constexpr std::string_view kNoLabel = "(no label)";
 inline constexpr std::string_view kLabelAdvice =
-    "to see a program's name, host and pid, start it with QUORUMLOCK_LABEL=NAME";
+    "a holder shows its host and pid after 2 s; to name all holders and waiters at once, start "
+    "them with QUORUMLOCK_LABEL=NAME";
 
 }  // namespace quorumlock::cli

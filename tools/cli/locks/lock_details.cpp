@@ -4,6 +4,7 @@
 #include <chrono>
 #include <map>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include <quorumlock/token.h>
 
 #include "lib/base/text.h"
+#include "lib/service/loop/rounds/holder_notes.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/own_loop.h"
@@ -24,16 +26,9 @@ namespace {
 
 using nlohmann::ordered_json;
 
-struct Details {
-    std::optional<LockHolder> holder;  ///< Only if it is the only one, and has no label.
-    std::vector<LockHolder> readers;
-    std::map<int, LockHolder> slots;
-    std::optional<std::vector<LockWaiter>> waiters;
-};
-
 /// `names`: the lock, or all slots.
 void read_from_servers(Settings settings, const Inspection& seen, std::vector<std::string> names,
-                       Details& details) {
+                       const std::string& token, LockDetails& details) {
     // A server that did not answer would cost the time limit again.
     std::vector<std::string> uris;
     for (std::size_t i = 0; i < std::min(seen.nodes.size(), settings.nodes.size()); ++i) {
@@ -57,18 +52,24 @@ void read_from_servers(Settings settings, const Inspection& seen, std::vector<st
 
     const Nanos wall = loop.env().wall_now();
     details.waiters = waiters_of(found, first, wall);
-    for (HeldLock& lock : held_locks(found, loop.env().event_now(), wall, {})) {
+    for (HeldLock& lock : held_locks(found, loop.env().event_now(), wall, {.minorities = true})) {
         if (seen.slots_in_use) {
+            if (!lock.held) continue;
             const auto slot = parse_number<int>(lock.name.substr(lock.name.rfind(':') + 1));
             details.slots[slot.value_or(0)] = lock.holders.front();
         } else if (lock.readers > 0) {
-            details.readers = std::move(lock.holders);
+            if (lock.seen.holder == token || (lock.held && token == seen.holder))
+                details.readers = std::move(lock.holders);
+        } else if (!lock.shared && lock.seen.holder == token) {
+            details.holder = std::move(lock.holders.front());
         }
     }
 }
 
-std::optional<LockHolder> unlabelled_holder(const Inspection& seen) {
-    if (seen.held_for || !Token::parse(seen.holder)) return std::nullopt;
+/// For nodes that only the service can ask, and for a lock that was released meanwhile.
+std::optional<LockHolder> inspected_holder(const Inspection& seen) {
+    if (!Token::parse(seen.holder)) return std::nullopt;
+    if (seen.held_for) return LockHolder{seen.held_by, {*seen.held_for, seen.held_for}};
     const Nanos wall = std::chrono::system_clock::now().time_since_epoch();
     LockHolder holder;
     for (const NodeInspection& node : seen.nodes) {
@@ -85,11 +86,11 @@ std::string counted(std::int64_t count, const char* noun) {
 std::string name_cell(const std::string& who) { return who.empty() ? std::string(kNoLabel) : who; }
 
 std::vector<std::string> holder_row(const LockHolder& holder) {
-    return {name_cell(holder.who), age_text(holder.age),
+    return {holder_text(holder), age_text(holder.age),
             holder.remaining ? rough_duration(*holder.remaining) : "no TTL"};
 }
 
-std::string holders_table(const Details& details) {
+std::string holders_table(const LockDetails& details) {
     std::vector<std::vector<std::string>> rows;
     for (const LockHolder& reader : details.readers) rows.push_back(holder_row(reader));
     for (const auto& [slot, holder] : details.slots) {
@@ -104,7 +105,7 @@ std::string holders_table(const Details& details) {
     return std::string("\n").append(table_text(rows));
 }
 
-std::string line_table(const Details& details, int clients) {
+std::string line_table(const LockDetails& details, int clients) {
     if (!details.waiters) {
         if (clients == 0) return "";
         return counted(clients, "client") + (clients == 1 ? " waits\n" : " wait\n");
@@ -124,37 +125,35 @@ std::string line_table(const Details& details, int clients) {
     return text.append(calls == 1 ? " waits:\n" : " wait:\n").append(table_text(rows));
 }
 
-bool lacks_a_label(const Details& details) {
+bool lacks_a_label(const LockDetails& details) {
     const auto unnamed = [](const auto& each) { return each.who.empty(); };
-    return details.holder || std::ranges::any_of(details.readers, unnamed) ||
+    return (details.holder && unnamed(*details.holder)) ||
+           std::ranges::any_of(details.readers, unnamed) ||
            std::ranges::any_of(details.slots, [&](auto& each) { return unnamed(each.second); }) ||
            (details.waiters && std::ranges::any_of(*details.waiters, unnamed));
 }
 
-void put_details(ordered_json& object, const Details& details) {
-    if (details.holder) put_age(object, details.holder->age);
-    for (const LockHolder& each : details.readers) object["readers"].push_back(holder_json(each));
-    for (const auto& [slot, holder] : details.slots) {
-        object["slots"].push_back({{"slot", slot}});
-        object["slots"].back().update(holder_json(holder));
-    }
-    if (details.waiters) put_waiters(object, *details.waiters);
+/// How long it may take until the holders that have only just come show their names.
+Nanos time_to_names(const LockDetails& details) {
+    static constexpr Nanos kTimerMayLag = std::chrono::milliseconds(300);
+    Nanos longest{0};
+    const auto consider = [&longest](const LockHolder& each) {
+        if (!each.who.empty() || !each.age.most || each.kind == detail::HolderKind::kept) return;
+        const Nanos left = detail::kNamedAfter + kTimerMayLag - *each.age.most;
+        if (each.remaining > left) longest = std::max(longest, left);
+    };
+    if (details.holder) consider(*details.holder);
+    for (const LockHolder& each : details.readers) consider(each);
+    for (const auto& [slot, each] : details.slots) consider(each);
+    return longest;
 }
 
 }  // namespace
 
 LockDetails read_details(const Context& context, const std::string& resource,
-                         const Inspection& seen, int slots, ordered_json& object) {
-    Details details;
-    details.holder = unlabelled_holder(seen);
-    if (seen.waiting == 0) details.waiters.emplace();
-    const auto is_readers = [](const NodeInspection& node) {
-        const auto token = Token::parse(node.token);
-        return node.token == kReaders.view() || (token && token->shared());
-    };
-    const bool has_more =
-        seen.waiting > 0 || seen.slots_in_use > 0 || std::ranges::any_of(seen.nodes, is_readers);
-    if (has_more && seen.check()) {
+                         const Inspection& seen, int slots, const std::string& token) {
+    LockDetails details;
+    if ((seen.waiting > 0 || seen.slots_in_use > 0 || seen.votes > 0) && seen.check()) {
         std::vector<std::string> names;
         for (int slot = 0; seen.slots_in_use && slot < slots; ++slot) {
             names.push_back(detail::slot_name(resource, slot));
@@ -163,23 +162,46 @@ LockDetails read_details(const Context& context, const std::string& resource,
         Context quiet = context;  // The warnings about the settings were shown already.
         quiet.print_error = [](const std::string&) {};
         if (auto settings = quiet.settings()) {
-            read_from_servers(*std::move(settings), seen, std::move(names), details);
+            read_from_servers(*std::move(settings), seen, std::move(names), token, details);
         }
     }
-    put_details(object, details);
+    if (!details.waiters && seen.waiting == 0) details.waiters.emplace();
+    if (!details.holder && details.readers.empty() && token == seen.holder)
+        details.holder = inspected_holder(seen);
+    return details;
+}
 
-    LockDetails shown{"", holders_table(details) + line_table(details, seen.waiting.value_or(0))};
-    if (!details.readers.empty()) {
-        shown.held_by = std::string("by ").append(counted(std::ssize(details.readers), "reader"));
-    } else if (details.holder) {
-        shown.held_by = "by a program without a label";
-        if (details.holder->age.most) {
-            shown.held_by.append(", for ").append(age_text(details.holder->age)).append(" so far");
-        }
+void await_names(const Context& context, const std::string& resource, const Inspection& seen,
+                 int slots, LockDetails& details) {
+    const Nanos time = time_to_names(details);
+    if (time == Nanos{0}) return;
+    std::this_thread::sleep_for(time);
+    LockDetails later = read_details(context, resource, seen, slots, seen.holder);
+    // The rest of the output is about the earlier look.
+    if (later.readers.size() == details.readers.size() &&
+        later.slots.size() == details.slots.size())
+        details = std::move(later);
+}
+
+void put_details(ordered_json& object, const LockDetails& details) {
+    if (details.holder) {
+        if (!details.holder->who.empty()) object["held_by"] = details.holder->who;
+        put_kind(object, *details.holder);
+        put_age(object, details.holder->age);
     }
-    if (lacks_a_label(details)) shown.text.append("\n").append(kLabelAdvice).append("\n");
-    if (shown.text.starts_with('\n')) shown.text += '\n';
-    return shown;
+    for (const LockHolder& each : details.readers) object["readers"].push_back(holder_json(each));
+    for (const auto& [slot, holder] : details.slots) {
+        object["slots"].push_back({{"slot", slot}});
+        object["slots"].back().update(holder_json(holder));
+    }
+    if (details.waiters) put_waiters(object, *details.waiters);
+}
+
+std::string details_text(const LockDetails& details, int clients) {
+    std::string text = holders_table(details) + line_table(details, clients);
+    if (lacks_a_label(details)) text.append("\n").append(kLabelAdvice).append("\n");
+    if (text.starts_with('\n')) text += '\n';
+    return text;
 }
 
 }  // namespace quorumlock::cli

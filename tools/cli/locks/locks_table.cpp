@@ -29,8 +29,7 @@ std::string votes_of(const HeldLock& lock, std::size_t nodes, std::size_t unresp
 
 std::string holder_cell(const HeldLock& lock, const LockHolder& holder) {
     if (lock.shared && lock.readers == 0) return holder.who.empty() ? "readers" : cell(holder.who);
-    std::string text = lock.shared ? "reader " : "";
-    return text.append(holder.who.empty() ? std::string(kNoLabel) : cell(holder.who));
+    return cell(holder_text(holder, lock.shared));
 }
 
 void add_rows(TableRows& rows, const HeldLock& lock, const std::string& votes, TableRoom room) {
@@ -42,7 +41,7 @@ void add_rows(TableRows& rows, const HeldLock& lock, const std::string& votes, T
     for (std::size_t i = 0; i < shown; ++i) {
         const LockHolder& holder = lock.holders[i];
         rows.push_back({name, holder_cell(lock, holder), age_text(holder.age),
-                        lock.waiters ? std::to_string(calls_of(*lock.waiters)) : "?",
+                        lock.waiters ? std::to_string(lock.waiters->calls) : "?",
                         holder.remaining ? rough_duration(*holder.remaining) : "no TTL", votes,
                         lock.last_fence != 0 ? std::to_string(lock.last_fence) : "-"});
     }
@@ -106,7 +105,7 @@ std::vector<std::string> table_notes(const std::vector<HeldLock>& locks) {
         }
     }
     std::vector<std::string> notes;
-    if (estimated) notes.emplace_back("\"<\": without a label, an age may be up to a minute less");
+    if (estimated) notes.emplace_back("\"<\": without a name, an age may be up to a minute less");
     if (unnamed) notes.emplace_back(kLabelAdvice);
     if (unread) notes.emplace_back("some waiters or readers were not read; that needs +zrange");
     return notes;

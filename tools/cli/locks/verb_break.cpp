@@ -21,6 +21,7 @@
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/locks/lock_details.h"
 #include "tools/cli/verbs.h"
 
 namespace quorumlock::cli {
@@ -83,10 +84,14 @@ struct Target {
     int votes = 0;
     std::size_t nodes = 0;
     std::optional<Nanos> remaining;  ///< Of the key that expires last; nullopt: one never expires.
-    std::string who;                 ///< The holder, or its token if the holder is not known.
+    std::vector<LockHolder> holders{};  ///< Empty if they could not be read.
 };
 
+/// Stands for kReaders in messages and in --token.
+constexpr const char* kAllReaders = "readers";
+
 std::string shortened(const std::string& token) {
+    if (token == kReaders.view()) return kAllReaders;
     return one_line(token.size() > 8 ? token.substr(0, 8) + "..." : token);
 }
 
@@ -99,9 +104,34 @@ std::string remaining_text(const Target& target) {
     return "for " + rough_duration(*target.remaining) + " more";
 }
 
+bool is_kept(const LockHolder& holder) { return holder.kind == detail::HolderKind::kept; }
+
+std::string evicted_name(const LockHolder& holder) {
+    const std::string who = holder.who.empty() ? "a program without a label" : holder.who;
+    if (holder.kind == detail::HolderKind::leader) return "the leader " + who;
+    return is_kept(holder) ? who + ", which has finished and keeps it on purpose" : who;
+}
+
+/// Those who lose the lock.
+std::string evicted_text(const Target& target) {
+    constexpr std::size_t kMaxNamed = 10;
+    const std::vector<LockHolder>& all = target.holders;
+    if (target.token != kReaders.view()) {
+        const LockHolder holder = all.size() == 1 ? all.front() : LockHolder{};
+        std::string text = Token::parse(target.token)->shared() ? "one reader: " : "";
+        text += evicted_name(holder);
+        return holder.who.empty() ? text + " (token " + shortened(target.token) + ")" : text;
+    }
+    if (all.empty()) return "all its readers";
+    std::string text = all.size() == 1 ? "one reader" : std::to_string(all.size()) + " readers";
+    for (std::size_t i = 0; i < std::min(all.size(), kMaxNamed); ++i)
+        text.append(i == 0 ? ": " : "; ").append(evicted_name(all[i]));
+    if (all.size() > kMaxNamed) text += "; and " + std::to_string(all.size() - kMaxNamed) + " more";
+    return text;
+}
+
 Target target_of(const std::string& token, const Inspection& seen) {
-    Target target{token, 0, seen.nodes.size(), Nanos{0}, shortened(token)};
-    if (token == seen.holder && !seen.held_by.empty()) target.who = seen.held_by;
+    Target target{token, 0, seen.nodes.size(), Nanos{0}};
     for (const NodeInspection& node : seen.nodes) {
         if (!node.present || node.token != token) continue;
         ++target.votes;
@@ -130,6 +160,7 @@ Result<Target> choose(const BreakFlags& flags, const Inspection& seen) {
         if (node.present) ++tokens[node.token];
     }
     std::string token = flags.token.empty() ? seen.holder : flags.token;
+    if (token == kAllReaders) token = kReaders.view();
     // A receiver may have adopted the lock with a new token.
     if (const auto named = Token::parse(flags.token)) {
         const Token family = detail::family_of(*named);
@@ -145,12 +176,13 @@ Result<Target> choose(const BreakFlags& flags, const Inspection& seen) {
     if (token.empty()) {
         std::string all;
         for (const auto& [each, votes] : tokens) {
-            all += (all.empty() ? "" : ", ") + one_line(each) + " on " + std::to_string(votes);
+            const std::string word = each == kReaders.view() ? kAllReaders : one_line(each);
+            all += (all.empty() ? "" : ", ") + word + " on " + std::to_string(votes);
         }
         return not_broken("no holder has a quorum (" + all + "): choose one with --token");
     }
     if (!tokens.contains(token)) {
-        return not_broken(shortened(token) + " does not hold " + one_line(flags.resource));
+        return not_broken(one_line(flags.resource) + " is not held by " + shortened(token));
     }
     if (!Token::parse(token) && token != kReaders.view()) {
         return Error(Errc::unsupported,
@@ -162,11 +194,19 @@ Result<Target> choose(const BreakFlags& flags, const Inspection& seen) {
 }
 
 bool confirmed(const std::string& resource, const Target& target) {
-    std::fprintf(stderr,
-                 "%s is held by %s on %s, %s.\nThe holder is not stopped: it keeps working until "
-                 "it notices. Break it? [y/N] ",
-                 one_line(resource).c_str(), target.who.c_str(), votes_text(target).c_str(),
-                 remaining_text(target).c_str());
+    const std::vector<LockHolder>& all = target.holders;
+    const char* effect = "The holder is not stopped: it keeps working until it notices.";
+    if (target.token == kReaders.view()) {
+        effect = "All readers lose it. They are not stopped: they keep working until they notice.";
+    }
+    if (!all.empty() && std::ranges::all_of(all, is_kept)) {
+        effect = "Nothing is stuck. Without the lock, the work may run again too early.";
+    } else if (!all.empty() && all.front().kind == detail::HolderKind::leader) {
+        effect = "Another candidate takes over at once, while this one leads until it notices.";
+    }
+    std::fprintf(stderr, "%s is held by %s on %s, %s.\n%s Break it? [y/N] ",
+                 one_line(resource).c_str(), evicted_text(target).c_str(),
+                 votes_text(target).c_str(), remaining_text(target).c_str(), effect);
     std::string answer;
     std::getline(std::cin, answer);
     return answer == "y" || answer == "Y" || answer == "yes";
@@ -205,7 +245,8 @@ Result<Broken> delete_token(LockService& service, const std::string& resource,
             return not_broken(
                 "the holder has changed since it was shown, so nothing was deleted: " +
                 (seen->holder.empty() ? "nobody has a quorum now"
-                                      : "it is " + shortened(seen->holder) + " now"));
+                                      : "it is " + shortened(seen->holder) + " now") +
+                (seen->held_by.empty() ? "" : ", " + seen->held_by));
         }
         Broken broken{std::move(*seen), {}};
         for (const NodeInspection& node : broken.now.nodes) {
@@ -245,6 +286,8 @@ int report_result(const Context& context, const BreakFlags& flags, const Target&
         object["broken"] = true;
         object["token"] = target.token;
         object["by"] = one_line(flags.by);
+        for (const LockHolder& each : target.holders)
+            object["evicted"].push_back(holder_json(each));
         object["votes"] = target.votes;
         if (target.remaining) {
             object["remaining_ms"] = in_milliseconds(*target.remaining);
@@ -259,9 +302,9 @@ int report_result(const Context& context, const BreakFlags& flags, const Target&
         }
         return kOk;
     }
-    std::string line = "broke the lock " + one_line(flags.resource) + " of " + target.who + " (" +
-                       votes_text(target) + ", " + remaining_text(target) + ") by " +
-                       one_line(flags.by);
+    std::string line = "broke the lock " + one_line(flags.resource) + " of " +
+                       evicted_text(target) + " (" + votes_text(target) + ", " +
+                       remaining_text(target) + ") by " + one_line(flags.by);
     if (fence && *fence != 0) line += "; fencing token " + std::to_string(*fence);
     const bool printed = print_text(line + "\n");
     for (const std::string& node : broken.unasked) {
@@ -297,6 +340,8 @@ int run_break(const Context& context, BreakFlags flags) {
     }
     auto target = choose(flags, *seen);
     if (!target) return context.fail("break", target.error());
+    LockDetails details = read_details(context, flags.resource, *seen, 0, target->token);
+    target->holders = details.holder ? std::vector{*details.holder} : std::move(details.readers);
     if (!flags.yes && !confirmed(flags.resource, *target)) {
         return context.fail("break", not_broken("nothing was deleted"));
     }
@@ -319,7 +364,8 @@ void add_break(CLI::App& app, Context& context) {
     CLI::App* verb = app.add_subcommand("break", "Take a lock away from its holder");
     verb->add_option("RESOURCE", flags->resource, "the lock's name")->required();
     verb->add_option("--token", flags->token,
-                     "break the lock only if this token holds it [the token that is found]");
+                     "break the lock only if this token holds it, or `readers` for several readers "
+                     "[the token that is found]");
     verb->add_option("--by", flags->by,
                      "who breaks the lock, for telemetry, 1..256 bytes [USER@HOST]")
         ->type_name("NAME");
@@ -329,7 +375,7 @@ void add_break(CLI::App& app, Context& context) {
         "Then it takes a fencing token, which is larger than the holder's: storage that checks\n"
         "these tokens and has seen the new one refuses the old holder's writes.\n"
         "--json prints {\"resource\", \"broken\", \"token\", \"by\", \"votes\", \"remaining_ms\",\n"
-        "\"fence\", \"holder\" (if the lock has a new one), \"not_asked\"}.\n"
+        "\"fence\", \"holder\" (if the lock has a new one), \"not_asked\", \"evicted\"}.\n"
         "Exit codes: 1 nothing was deleted (nobody holds the lock, the holder has changed, or you\n"
         "said no); 69 too few nodes answered.\n"
         "If OTEL_EXPORTER_OTLP_ENDPOINT is set, the span DistributedLock.Break says who did it.");

@@ -85,6 +85,23 @@ ordered_json describe(const std::string& resource, const Inspection& seen) {
     return object;
 }
 
+std::string who_is(const LockHolder& holder) {
+    return holder.who.empty() ? "a program without a label" : holder.who;
+}
+
+/// " by 3 readers", for example.
+std::string held_by(const Inspection& seen, const LockDetails& details) {
+    if (const std::size_t readers = details.readers.size(); readers > 0)
+        return " by " + std::to_string(readers) + (readers == 1 ? " reader" : " readers");
+    if (seen.holder == kReaders.view())
+        return " by " + (seen.held_by.empty() ? "readers" : seen.held_by);
+    if (!details.holder) return "";
+    const LockHolder& holder = *details.holder;
+    std::string text = holder.kind == detail::HolderKind::leader ? " by its leader, " : " by ";
+    text += who_is(holder);
+    return holder.age.most ? text + ", for " + age_text(holder.age) + " so far" : text;
+}
+
 std::string summary(const std::string& resource, const Sight& sight, const LockDetails& details) {
     const Inspection& seen = sight.seen;
     const std::string name = one_line(resource);
@@ -99,18 +116,20 @@ std::string summary(const std::string& resource, const Sight& sight, const LockD
     }
     if (seen.votes == 0) return "nobody holds " + name;
     if (seen.holder.empty()) return "nobody holds " + name + " on a majority of the servers";
-    std::string holder;
-    if (!details.held_by.empty()) {
-        holder.append(" ").append(details.held_by);
-    } else if (seen.held_for) {
-        holder = " by " + seen.held_by + ", for " + rough_duration(*seen.held_for) + " so far";
-    } else if (seen.holder == kReaders.view()) {
-        holder = " by readers";
+    const std::string servers = "\n" + std::to_string(seen.votes) + " of " +
+                                std::to_string(seen.nodes.size()) + " servers have the lock, ";
+    const std::string left =
+        seen.remaining ? "for " + rough_duration(*seen.remaining) + " more" : "without a TTL";
+    if (details.holder && details.holder->kind == detail::HolderKind::kept) {
+        return name + " is kept on purpose: " + who_is(*details.holder) +
+               " has finished, and left it so that the work does not run again too early" +
+               servers + left;
     }
-    return name + " is held" + holder + "\n" + std::to_string(seen.votes) + " of " +
-           std::to_string(seen.nodes.size()) + " servers have the lock, " +
-           (seen.remaining ? "for " + rough_duration(*seen.remaining) + " more unless it is renewed"
-                           : "without a TTL");
+    std::string text = name + " is held" + held_by(seen, details) + servers + left;
+    if (seen.remaining) text += " unless it is renewed";
+    if (details.holder && details.holder->kind == detail::HolderKind::leader)
+        text += "\na leader holds its lock for as long as it runs";
+    return text;
 }
 
 std::vector<std::string> row_of(const NodeInspection& node, const std::string& holder) {
@@ -168,10 +187,13 @@ int run_inspect(const Context& context, const std::string& resource, int slots) 
     ordered_json object = describe(resource, seen);
     if (!sight->slots_error.empty()) object["slots_error"] = sight->slots_error;
     if (run) object["last_run"] = run_json(*run);
-    const LockDetails details =
-        read_details(context, resource, seen, slots > 0 ? slots : detail::kMaxSlots, object);
+    if (slots == 0) slots = detail::kMaxSlots;
+    LockDetails details = read_details(context, resource, seen, slots, seen.holder);
+    if (!context.json) await_names(context, resource, seen, slots, details);
+    put_details(object, details);
     std::string text = (enough ? summary(resource, *sight, details) + "\n" : "") +
-                       (run ? "last run: " + run_text(*run) + "\n" : "") + details.text +
+                       (run ? "last run: " + run_text(*run) + "\n" : "") +
+                       details_text(details, seen.waiting.value_or(0)) +
                        (seen.slots_in_use ? "" : table_of(seen));
     if (text.ends_with("\n\n")) text.pop_back();
     if (!(context.json ? print_json(object) : print_text(text))) {
@@ -197,9 +219,9 @@ int run_leader(const Context& context, const std::string& name) {
     ordered_json object;
     put_bytes(object, "name", name);
     object["led"] = led;
-    std::string text = led ? "the leader of " + one_line(name) +
-                                 " has no label; start it with QUORUMLOCK_LABEL=NAME"
-                           : "nobody leads " + one_line(name);
+    std::string text =
+        led ? "the leader of " + one_line(name) + " has no label, or has led for less than 2 s"
+            : "nobody leads " + one_line(name);
     if (may_be_held(*seen)) {
         object["may_be_led"] = true;
         text = one_line(name) + " may have a leader: too few servers have answered to be sure";
@@ -236,8 +258,9 @@ void add_inspect(CLI::App& app, Context& context) {
         "\"votes\", \"waiting\", \"nodes\"}; of a job with --once-per also \"last_run\", and of a\n"
         "semaphore \"slots_in_use\". \"waiting\" counts the clients in its line.\n"
         "\"waiters\" lists them in order, and \"waiting_calls\" counts their calls.\n"
-        "\"readers\" and \"slots\" list each holder. Without a label, the age lies between\n"
+        "\"readers\" and \"slots\" list each holder. Without a name, the age lies between\n"
         "\"held_for_at_least_ms\" and \"held_for_at_most_ms\".\n"
+        "\"kind\" is \"leader\", or \"kept\" for a lock that --min-hold keeps after its job.\n"
         "\"may_be_held\" is true if the nodes that did not answer could complete a majority.\n"
         "\"slots_error\" says why the semaphore of a free lock's name could not be read.\n"
         "\"remaining_ms\" is null if the lock never expires. A node's \"fence\" is its fencing\n"

@@ -170,7 +170,7 @@ class LockList {
         if (too_high(text)) {
             // Those with the most waiters matter most, and then the oldest.
             std::ranges::stable_sort(listing.locks, std::greater{}, [](const HeldLock& lock) {
-                return std::pair(lock.waiters ? calls_of(*lock.waiters) : 0,
+                return std::pair(lock.waiters ? lock.waiters->calls : 0,
                                  lock.holders.front().age.most);
             });
             do {

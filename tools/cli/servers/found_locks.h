@@ -37,9 +37,14 @@ struct LockKey {
     std::string value;           ///< The token and the note. Empty: no lock.
     std::optional<Instant> end;  ///< nullopt: it never expires.
     std::uint64_t counter = 0;   ///< 0: none.
+    std::string beside{};        ///< The note beside the key, of a holder without a label.
 
     std::string_view token() const noexcept;
     std::string_view note() const noexcept;
+    /// Whether the key has only a token, or a reader's token and the word for that.
+    bool lacks_note() const noexcept;
+    /// As note(), but with `beside` if the key lacks one.
+    std::string whole_note() const;
 };
 
 struct FoundLock {
@@ -57,7 +62,7 @@ std::string stem_of_slot(std::string_view name);
 struct SetMember {
     std::string name;
     std::int64_t score = 0;
-    std::string note{};  ///< Of a waiter: the value of its key "#note".
+    std::string note{};  ///< Of a waiter or a reader: the note in a key of its own.
 };
 
 /// What one server stores in a sorted set.

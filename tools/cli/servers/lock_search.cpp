@@ -54,6 +54,13 @@ std::string scan_pattern(const LockSearchOptions& options, bool old_locks) {
 
 std::string_view LockKey::token() const noexcept { return split_value(value).token; }
 std::string_view LockKey::note() const noexcept { return split_value(value).note; }
+bool LockKey::lacks_note() const noexcept {
+    return Token::parse(token()) && (note().empty() || note() == "readers");
+}
+std::string LockKey::whole_note() const {
+    if (beside.empty()) return std::string(note());
+    return (note().empty() ? "" : "readers ") + beside;
+}
 
 std::vector<std::string> names_of_counter(std::string_view key) {
     if (!key.starts_with(kCounterPrefix)) return {};
@@ -86,6 +93,7 @@ void LockSearch::find_names() {
 void LockSearch::read_keys() {
     if (std::exchange(reading_, true)) return;
     last_read_.clear();
+    sets_.begin_pass();
     wake();
 }
 
@@ -174,6 +182,7 @@ void LockSearch::want_sets(const std::string& name, const LockKey& key) {
     if (const std::string stem = stem_of_slot(name); !stem.empty()) {
         sets_.want({SetKind::slots_line, stem});
     }
+    if (key.lacks_note()) sets_.want_note(name, key.token());
     if (key.token() == kReaders.view()) sets_.want({SetKind::readers, name});
 }
 
@@ -264,6 +273,7 @@ void LockSearch::take_key(std::size_t index, const resp::Value& reply) {
     const Instant now = env_.event_now();
     switch (index % 3) {
         case 0:
+            if (key.value != reply.text) key.beside.clear();
             key.value = is_lock(reply.text) ? reply.text : std::string_view();
             if (!key.value.empty()) found->second.seen = now;
             want_sets(found->first, key);

@@ -54,7 +54,7 @@ class _OnceOptions(TypedDict, total=False):
 
 class _Holder(NamedTuple):
     holder: str | None  #: The token that a majority agrees on. None: nobody holds the lock.
-    held_by: str  #: Who that is: "host7, pid 4711 (label)". "": the holder has set no label.
+    held_by: str  #: Who that is: "host7, pid 4711 (label)". "": it is not known (yet).
     held_for: float | None  #: Since when. None: not known.
     remaining: float | None  #: When the lock ends unless it is extended. None: not known.
     votes: int  #: How many servers have the most frequent token.
@@ -541,7 +541,7 @@ def connect(
     """Opens a service over these servers: URIs, separated by commas, or a list of them. The default
     is the environment variable QUORUMLOCK_NODES. Does not wait for the servers.
 
-    label: [none] Others see who holds a lock: this text, the host and the process id.
+    label: [none] Others see this text with your host and process id. "anonymous" hides those.
     prefix: [none] All keys on the servers begin with it, such as "app:". Clients that share locks
         need the same prefix.
     max_ttl: [60 s] How long a restarted server is quarantined. It limits only the default TTL. Give

@@ -79,6 +79,29 @@ Reading WriteMark::read(const resp::Value& reply, const ReplyContext& /*context*
     return Reading::of({.vote = NodeVote::granted});
 }
 
+void ReadNote::encode(const Subject& subject, Wire& wire) const {
+    wire.command("GET",
+                 wire.commands.prefix() + note_key(subject.resource.view(), subject.token.view()));
+}
+
+Reading ReadNote::read(const resp::Value& reply, const ReplyContext& /*context*/) {
+    constexpr std::size_t kMaxNoteBytes = 300;
+    if (!is_text_or_nil(reply)) return Reading::other(reply);
+    return Reading::of({.vote = NodeVote::granted, .note = reply.text.substr(0, kMaxNoteBytes)});
+}
+
+void WriteNote::encode(const Subject& subject, Wire& wire) const {
+    const std::string key =
+        wire.commands.prefix() + note_key(subject.resource.view(), subject.token.view());
+    if (subject.ttl == Nanos{0}) return wire.command("DEL", key);
+    wire.command("SET", key, subject.note.view(), "PX", in_whole_ms(subject.ttl).view());
+}
+
+Reading WriteNote::read(const resp::Value& reply, const ReplyContext& /*context*/) {
+    if (reply.type != Type::status && reply.type != Type::integer) return Reading::other(reply);
+    return Reading::of({.vote = NodeVote::granted});
+}
+
 void Announce::encode(const Subject& subject, Wire& wire) const {
     wire.command("EVAL", kAnnounceScript, "2", subject.resource.view(),
                  wire.commands.prefix() + writer_key(subject.resource.view()),

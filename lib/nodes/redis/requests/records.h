@@ -1,4 +1,4 @@
-// The steps without a token. They are rare, so their scripts go by text.
+// The steps without a vote. They are rare, so their scripts go by text.
 #pragma once
 
 #include <optional>
@@ -30,6 +30,22 @@ struct ReadMark {
 struct WriteMark {
     static constexpr Step kStep = Step::write_mark;
     const Mark* mark = nullptr;  ///< Valid until it is encoded.
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    static std::nullopt_t fallback() { return std::nullopt; }
+};
+
+struct ReadNote {
+    static constexpr Step kStep = Step::read_note;
+
+    void encode(const Subject& subject, Wire& wire) const;
+    static Reading read(const resp::Value& reply, const ReplyContext& context);
+    static std::nullopt_t fallback() { return std::nullopt; }
+};
+
+struct WriteNote {
+    static constexpr Step kStep = Step::write_note;
 
     void encode(const Subject& subject, Wire& wire) const;
     static Reading read(const resp::Value& reply, const ReplyContext& context);

@@ -62,6 +62,7 @@ void HeldLocks::begin(Lease& lease, const Renewal& renew) {
     if (observations_ != nullptr) observations_->on_hold(lease);
     if (renew.on) lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
     plan_renewal(lease, &protocol::RenewalPlan::after_success);
+    rounds_.notes().on_granted(lease);
     lease.lacks_votes = lease.holders() != context_.all_nodes();
     watch(lease);
 }
@@ -100,12 +101,13 @@ void HeldLocks::plan_proof(Lease& lease) {
 
 void HeldLocks::on_key_returned(Lease& lease) {
     if (lease.hold() != Hold::held) return;
+    rounds_.notes().on_key_returned(lease);
     plan_proof(lease);
     watch(lease);
 }
 
 void HeldLocks::watch(Lease& lease) {
-    Instant at = std::min({lease.renew_at, lease.confirm_at, lease.validity_end()});
+    Instant at = std::min({lease.renew_at, lease.confirm_at, lease.note_at, lease.validity_end()});
     if (lease.lacks_votes) {
         // By then the slower nodes have answered, and other clients have undone their attempts.
         const Nanos moment = std::min(kCompleteVotesAfter, lease.renew_ttl / 4);
@@ -124,6 +126,7 @@ void HeldLocks::on_lease_timer(Lease& lease) {
         restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()),
                                      context_.all_nodes().minus(lease.may_hold));
     }
+    if (now >= lease.note_at) rounds_.notes().write(lease);
     const bool due = now >= std::min(lease.renew_at, lease.confirm_at);
     if (due && !rounds_.can_renew() && !is_extending(lease)) {
         plan_renewal(lease, &protocol::RenewalPlan::when_crowded);
@@ -170,6 +173,7 @@ void HeldLocks::on_extended(Extension& extension) {
     const protocol::ExtendDecision decision = extension.decision();
     if (decision == protocol::ExtendDecision::extended) {
         restarts_.on_lock_used(lease);
+        rounds_.notes().on_extended(lease);
         plan_renewal(lease, &protocol::RenewalPlan::after_success);
         plan_proof(lease);
     } else if (decision == protocol::ExtendDecision::no_quorum) {

@@ -27,7 +27,7 @@ void Downgrade::start(Nanos time_limit) {
          .token = &reader_,
          .ttl = lease.expiry() - now,  // Rule C6: a node may have missed the last extension.
          .fence = counts,
-         .note = voters_.note(lease.noted_at),
+         .note = voters_.notes.in_key(lease),
          .former = lease.token()},
         able, time_limit);
 }

@@ -8,7 +8,8 @@ Lease& Leases::take(OperationState& operation, const Token& token, Nanos ttl) {
     Lease& lease = pool_.take(*events_);
     live_.push_back(lease);
     lease.begin(operation.resource.view(), token, ttl);
-    if (!context_.settings().options.label.empty()) lease.noted_at = context_.env().wall_now();
+    lease.noted_at = context_.env().wall_now();
+    lease.is_term = operation.verb == Verb::acquire && operation.purpose == Purpose::election;
     attach_lease(lease, operation);
     return lease;
 }

@@ -53,10 +53,12 @@ Extension& Rounds::extension(Lease& lease, Extension::Events& events) {
 
 void Rounds::undo(Lease& lease) {
     if (lease.stays) return forget(lease);
+    voters_.notes.remove(lease);
     if (lease.kept_until != Instant{} && !lease.may_hold.empty()) {  // Rule R8
         std::optional<Token> kept = fresh_token(voters_.env);
         if (kept && lease.token().shared()) kept = kept->for_reader();
-        voters_.swaps.keep(lease, lease.may_hold, kept, note(lease), lease.kept_until);
+        voters_.swaps.keep(lease, lease.may_hold, kept, voters_.notes.in_kept_key(lease),
+                           lease.kept_until);
         return forget(lease);
     }
     lease.may_hold.each(
@@ -204,7 +206,7 @@ void Attempt::ask_for_lock(NodeSet to, bool want_remaining, bool wake, Nanos tim
          .want_remaining = want_remaining,
          .fence = fence_,
          .wake = wake,
-         .note = voters_.note(lease_->noted_at)},
+         .note = voters_.notes.in_key(*lease_)},
         to, within_deadline(time_limit));
 }
 
@@ -432,7 +434,7 @@ void Extension::repair(NodeSet nodes) {
                                   .resource = lease_->resource(),
                                   .token = &lease_->token(),
                                   .ttl = whole_ttl(),
-                                  .note = voters_.note(lease_->noted_at)};
+                                  .note = voters_.notes.in_key(*lease_)};
         const auto i = static_cast<std::uint32_t>(node);
         reply(node).asked_at = env_.event_now();
         repair_tickets_[i] = voters_.node(node).ask(question, *this, kRepairTag + i);
@@ -485,6 +487,7 @@ void Extension::end() {
 
 void Release::begin() {
     Lease& lease = *lease_;
+    voters_.notes.remove(lease);
     // Rule R1: nodes that certainly never held the token are not asked.
     voters_.all.minus(lease.may_hold).each([&](int node) {
         reply(node).answered = true;
@@ -528,7 +531,7 @@ void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
          .resource = lease.resource(),
          .token = &kept_,
          .ttl = std::chrono::ceil<std::chrono::milliseconds>(delay),
-         .note = voters_.note(lease.noted_at),
+         .note = voters_.notes.in_kept_key(lease),
          .former = lease.token()},
         machine_.votes().open, time_limit);
     apply(machine_.decision());
@@ -540,7 +543,7 @@ void Release::tidy_up(ReleaseDecision decision) {
     if (asked.empty()) return;
     voters_.swaps.on_round(asked, false);
     if (decision == ReleaseDecision::unknown)
-        return voters_.swaps.keep(*lease_, asked, kept_, voters_.note(lease_->noted_at),
+        return voters_.swaps.keep(*lease_, asked, kept_, voters_.notes.in_kept_key(*lease_),
                                   kept_until_);
     asked.each([&](int i) {
         nodes::Node& node = voters_.node(i);

@@ -262,7 +262,8 @@ class Rounds {
     Instant last_heard() const noexcept { return voters_.last_heard; }
     void on_node_changed(int index) { voters_.on_node_changed(index); }
     PendingSwaps& swaps() noexcept { return voters_.swaps; }
-    std::string_view note(const Lease& lease) { return voters_.note(lease.noted_at); }
+    std::string_view note(const Lease& lease) { return voters_.notes.in_key(lease); }
+    HolderNotes& notes() noexcept { return voters_.notes; }
     std::size_t pooled_bytes() const noexcept {
         return attempts_.bytes() + extensions_.bytes() + releases_.bytes();
     }

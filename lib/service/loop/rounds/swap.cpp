@@ -23,7 +23,7 @@ void Swap::replace(const Token& former) {
                         .ttl = lease_->ttl};
     if (former != lease_->token()) {
         question.step = nodes::Step::swap;
-        question.note = voters_.note(lease_->noted_at);
+        question.note = voters_.notes.in_key(*lease_);
         question.former = former;
     }
     start(question);

@@ -13,6 +13,7 @@
 
 #include "lib/base/node_set.h"
 #include "lib/env/env.h"
+#include "lib/service/loop/rounds/holder_notes.h"
 #include "lib/service/loop/rounds/pending_swaps.h"
 #include "lib/service/loop/rounds/round_trips.h"
 #include "lib/service/settings.h"
@@ -31,8 +32,6 @@ class Voters {
     }
     int count() const noexcept { return static_cast<int>(nodes.size()); }
     void on_node_changed(int index);
-    /// The note for a lock that was acquired at this time of the wall clock (nodes::Ask::note).
-    std::string_view note(Nanos acquired);
 
     quorumlock::env::Env& env;
     const Settings& settings;
@@ -41,14 +40,11 @@ class Voters {
     Observations* const observations;
     const std::vector<std::string>& labels;
     RoundTrips trips;
+    HolderNotes notes;
     PendingSwaps swaps;
     Instant last_heard{};  ///< When a node last voted, or became ready.
     std::size_t open_renewals = 0;
     std::uint64_t questions = 0;  ///< The last nodes::Ask::number.
-
-  private:
-    std::string note_;
-    Nanos noted_at_{0};  ///< When note_ was made, in whole seconds.
 };
 
 }  // namespace quorumlock::detail

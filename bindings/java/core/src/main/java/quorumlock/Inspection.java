@@ -8,7 +8,7 @@ import java.util.OptionalInt;
  * Who holds a lock. What is not known is empty.
  *
  * @param holder the owner token that a majority of the servers has
- * @param heldBy who that is, if the holder has set a label
+ * @param heldBy who that is, once the holder has named itself
  * @param heldFor since when, by the clocks of both machines
  * @param remaining when the lock expires unless it is extended
  * @param votes how many servers have the most frequent token

@@ -1,0 +1,87 @@
+#include "lib/service/loop/rounds/holder_notes.h"
+
+#include <utility>
+
+#include "lib/service/errors.h"
+#include "lib/service/loop/context.h"
+
+namespace quorumlock::detail {
+
+namespace {
+
+/// A note outlasts its lock by this time, so that few renewals have to write it again.
+constexpr Nanos kNoteOutlasts = std::chrono::minutes(1);
+
+HolderKind kind_of(const Lease& lease) {
+    return lease.is_term ? HolderKind::leader : HolderKind::worker;
+}
+
+}  // namespace
+
+std::string_view HolderNotes::text(const Lease& lease, HolderKind kind) {
+    const Nanos second = std::chrono::floor<std::chrono::seconds>(lease.noted_at);
+    if (second == text_second_ && kind == text_kind_) return text_;
+    const Settings& settings = context_.settings();
+    const std::string& label = settings.options.label;
+    text_.assign(static_cast<std::size_t>(kind), '0');
+    text_ += holder_note(second, settings.names_process ? settings.process : label);
+    text_second_ = second;
+    text_kind_ = kind;
+    return text_;
+}
+
+std::string_view HolderNotes::in_key(const Lease& lease) {
+    if (context_.settings().options.label.empty()) return {};
+    return text(lease, kind_of(lease));
+}
+
+/// No client has the token of this key, so none needs the token alone there.
+std::string_view HolderNotes::in_kept_key(const Lease& lease) {
+    return text(lease, HolderKind::kept);
+}
+
+void HolderNotes::on_granted(Lease& lease) const {
+    const Settings& settings = context_.settings();
+    if (settings.names_process && settings.abilities.notes)
+        lease.note_at = context_.env().event_now() + kNamedAfter;
+}
+
+void HolderNotes::on_extended(Lease& lease) const {
+    if (lease.has_note && lease.expiry() > lease.note_at)
+        lease.note_at = context_.env().event_now();
+}
+
+void HolderNotes::on_key_returned(Lease& lease) const {
+    if (lease.has_note) lease.note_at = context_.env().event_now();
+}
+
+void HolderNotes::write(Lease& lease) {
+    const Instant now = context_.env().event_now();
+    const Instant end = lease.expiry() + kNoteOutlasts;
+    const nodes::Ask question{.step = nodes::Step::write_note,
+                              .resource = lease.resource(),
+                              .token = &lease.token(),
+                              .ttl = end - now,
+                              .note = text(lease, kind_of(lease))};
+    int asked = 0;
+    for (const auto& node : context_.nodes()) {
+        if (!node->abilities().notes || node->has_long_backlog()) continue;
+        if (node->ready()) ++asked;
+        (void)node->ask(question, nodes::nobody(), 0);
+    }
+    lease.has_note = true;
+    // Renewals take precedence. Any majority shows the note if a majority has it.
+    lease.note_at = asked > context_.node_count() / 2 ? end : now + kNamedAfter;
+}
+
+void HolderNotes::remove(Lease& lease) const {
+    if (!std::exchange(lease.has_note, false)) return;
+    const nodes::Ask question{
+        .step = nodes::Step::write_note, .resource = lease.resource(), .token = &lease.token()};
+    for (const auto& node : context_.nodes()) {
+        if (node->abilities().notes && !node->has_long_backlog())
+            (void)node->ask(question, nodes::nobody(), 0);
+    }
+}
+
+}  // namespace quorumlock::detail
