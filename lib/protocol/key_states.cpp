@@ -15,7 +15,7 @@ using KeyState = KeyStates::State;
 /// The longest wait for a notification (rule W1).
 constexpr Nanos kBlind = std::chrono::seconds(10);
 /// A minority of the nodes is believed for half of this to all of it: their keys may be left over
-/// from a client that is gone (rules W1 and W4).
+/// from a client that is gone (rules W1, W4 and U7).
 constexpr Nanos kDoubt = std::chrono::milliseconds(100);
 
 Nanos doubt_after(std::uint64_t random) {
@@ -28,6 +28,12 @@ void set_state(KeyStates::Key& key, KeyState state, Instant due = Instant::max()
     key.due = due;
     key.attempt = 0;
     key.watched = false;
+}
+
+void unstick(KeyStates::Key& key) {
+    key.stuck.clear();
+    key.stuck_since = {};
+    key.out_of_reach = false;
 }
 
 bool is_unwatched(const KeyStates::Key& key) {
@@ -74,6 +80,7 @@ KeyStates::Count KeyStates::count(int floor, Instant now) noexcept {
         if (key.state == State::unknown) ++found.unknown;
         if (key.state == State::asked) ++found.asked;
         if (is_unwatched(key)) ++found.unwatched;
+        if (key.out_of_reach) ++found.out_of_reach;
     }
     return found;
 }
@@ -112,6 +119,7 @@ void KeyStates::on_won(std::uint32_t attempt, bool shared, Instant now) noexcept
     for (Key& key : keys_) {
         key.holder = kUnnamedParty;
         if (key.attempt != attempt) continue;
+        unstick(key);
         // Another process can release or break the lock by its token.
         set_state(key, shared ? State::shared : State::held, now + until_expiry({}));
         if (!shared && !std::exchange(key.mine, true)) ++mine_;
@@ -137,6 +145,7 @@ bool KeyStates::on_refused(std::uint32_t attempt, const Refusal& why, Instant no
     set_state(key, State::taken,
               now + (at_first ? doubt_after(random) : until_expiry(why.remaining)));
     key.watched = at_first ? !subscribed.empty() : blocks_quorum(subscribed);
+    if (!at_first) judge_reach(key, {why.taken, why.granted, why.mute}, now, random);
     if (!key.notified.empty()) follow(key, now, random);
     return at_first;
 }
@@ -190,6 +199,9 @@ void KeyStates::on_surveyed(const Sight& sight, bool patient, Instant now,
             if (key.watched) key.due = now + until_expiry(sight.remaining.value_or(2 * kDoubt));
             if (!proven || !key.notified.empty()) follow(key, now, random);
         }
+        if (key.mine) continue;
+        judge_reach(key, {sight.taken[i], sight.answered.minus(sight.taken[i]), sight.failed}, now,
+                    random);
     }
 }
 
@@ -197,6 +209,7 @@ void KeyStates::on_notified(int key, NodeSet nodes, Instant now, std::uint64_t r
     Key& its = at(key);
     its.busy = its.busy.minus(nodes);
     its.notified = its.notified | nodes;
+    if (!(its.stuck & nodes).empty()) unstick(its);
     if (its.state == State::taken) follow(its, now, random);
 }
 
@@ -206,6 +219,20 @@ void KeyStates::follow(Key& key, Instant now, std::uint64_t random) const noexce
     } else {
         set_state(key, State::woken);
     }
+}
+
+/// Rule U7. A holder with a bare majority looks the same as a key that was left behind. Only a
+/// client that reaches the mute nodes can tell them apart.
+void KeyStates::judge_reach(Key& key, const Look& look, Instant now,
+                            std::uint64_t random) const noexcept {
+    if (!(key.stuck & look.lacking).empty() || !blocks_quorum(key.stuck | look.mute)) unstick(key);
+    if (blocks_quorum(look.taken) || !blocks_quorum(look.taken | look.mute)) return;
+    if (key.stuck.empty()) {
+        key.stuck = look.taken;
+        key.stuck_since = now;
+    }
+    key.out_of_reach = now - key.stuck_since >= kDoubt / 2;
+    if (!key.out_of_reach) key.due = std::min(key.due, now + doubt_after(random));
 }
 
 // ---- forgetting ----

@@ -1,5 +1,5 @@
 // What the callers of one service know about the key of a lock, or the keys of a semaphore's slots.
-// All of it is a hint: only an attempt gets a key. Pure. Rules W1, W4 and S3.
+// All of it is a hint: only an attempt gets a key. Pure. Rules W1, W4, S3 and U7.
 #pragma once
 
 #include <cstddef>
@@ -23,6 +23,7 @@ struct Refusal {
     bool by_readers = false;
     NodeSet subscribed{};  ///< These nodes will report the next change of the key.
     NodeSet granted{};
+    NodeSet taken{}, mute{};  ///< These nodes have another client's key, and these cannot vote.
     std::optional<Nanos> remaining{};  ///< Of the holder's lease.
     Party holder = kUnnamedParty;
 };
@@ -54,12 +55,17 @@ class KeyStates {
         Party holder = kUnnamedParty;  ///< By the last refusal since the last grant.
         NodeSet busy{};                ///< Nodes that had it, and have reported no change since.
         NodeSet notified{};            ///< Nodes that have reported one since they were asked.
-        std::uint32_t attempt = 0;     ///< The open one.
+        /// A minority that has had the key unchanged since `stuck_since`, and decides only because
+        /// other nodes are mute (rule U7).
+        NodeSet stuck{};
+        Instant stuck_since{};
+        std::uint32_t attempt = 0;  ///< The open one.
         State state = State::unknown;
-        std::int8_t first = -1;  ///< The only node that was asked (rule W4).
-        bool watched = false;    ///< Enough nodes will report its release.
-        bool mine = false;       ///< A lease of this service has it, whatever its state.
-        bool surveyed = false;   ///< The open survey or watch covers it.
+        std::int8_t first = -1;     ///< The only node that was asked (rule W4).
+        bool watched = false;       ///< Enough nodes will report its release.
+        bool mine = false;          ///< A lease of this service has it, whatever its state.
+        bool surveyed = false;      ///< The open survey or watch covers it.
+        bool out_of_reach = false;  ///< `stuck` has lasted. The key may be free for other clients.
         bool operator==(const Key&) const = default;
     };
     struct Count {
@@ -67,6 +73,7 @@ class KeyStates {
         int woken = 0;  ///< Or disputed.
         int unknown = 0, asked = 0;
         int unwatched = 0;  ///< Taken, and nobody will report the release.
+        int out_of_reach = 0;
         Instant due = Instant::max();
         int promising() const noexcept { return free + woken + unknown; }
     };
@@ -116,6 +123,10 @@ class KeyStates {
     bool blocks_quorum(NodeSet nodes) const noexcept;
     Nanos until_expiry(std::optional<Nanos> remaining) const noexcept;
     void follow(Key& key, Instant now, std::uint64_t random) const noexcept;
+    struct Look {
+        NodeSet taken, lacking, mute;
+    };
+    void judge_reach(Key& key, const Look& look, Instant now, std::uint64_t random) const noexcept;
 
     int nodes_ = 0;
     int mine_ = 0;

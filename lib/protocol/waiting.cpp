@@ -55,6 +55,7 @@ Waiting::Action Waiting::next(const Scene& scene) {
     }
     const Count count = keys_.count(scene.place.floor, scene.now);
     if (count.unwatched == 0) poll_at_ = Instant::max();
+    if (count.out_of_reach == 0) cut_off_ = false;
 
     std::optional<Action> chore = tend_announcement(scene);
     if (!chore) chore = tend_place(scene, count);
@@ -75,7 +76,8 @@ Waiting::Action Waiting::next(const Scene& scene) {
 /// Rule C3. Only a writer that is called keeps new readers out.
 std::optional<Waiting::Action> Waiting::tend_announcement(const Scene& scene) {
     const bool due = std::exchange(announces_, false);
-    if (blocks_readers_ && scene.first != nullptr && !scene.first->shared && !scene.place.waits) {
+    const bool is_called = scene.first != nullptr && !scene.place.waits && !cut_off_;
+    if (blocks_readers_ && is_called && !scene.first->shared) {
         if (!due) return std::nullopt;
         announced_until_ = scene.now + kAnnounced;
         announce_again_ = scene.now + kAnnounced / 2;
@@ -91,7 +93,7 @@ std::optional<Waiting::Action> Waiting::tend_place(const Scene& scene, const Cou
     const Place& place = scene.place;
     if (std::exchange(steps_aside_, false)) return move(Step::step_aside, count);  // Rule U7
     if (has_holder()) return std::nullopt;
-    if (scene.first == nullptr || !scene.first->in_order) {
+    if (scene.first == nullptr || !in_line(*scene.first)) {
         if (!place.entered && !place.waits) return std::nullopt;
         const Action action = move(Step::leave, count);
         if (place.waits) keys_.forget();
@@ -104,7 +106,7 @@ std::optional<Waiting::Action> Waiting::tend_place(const Scene& scene, const Cou
 
 /// Rule U5: a frozen node must not cost the first waiter its turn.
 Instant Waiting::enters_at(const Scene& scene) const noexcept {
-    const bool asks = scene.first != nullptr && scene.first->in_order && scene.first->asks();
+    const bool asks = scene.first != nullptr && in_line(*scene.first) && scene.first->asks();
     if (!asks || !scene.place.would_enter || has_holder() || backs_off(scene.now))
         return Instant::max();
     return enters_at_;
@@ -123,7 +125,7 @@ Waiting::Action Waiting::serve(Caller& caller, const Scene& scene, const Count& 
     const bool first = &caller == scene.first;
     if (first && !caller.has_time(scene.now)) return serve_last(caller, scene, count);
     if (backs_off(scene.now)) {
-        const bool enters = first && caller.in_order && caller.permits > 1 && caller.refusals > 0;
+        const bool enters = first && in_line(caller) && caller.permits > 1 && caller.refusals > 0;
         if (!enters || !scene.place.would_enter) return {.until = backs_off_until_};
         // Rule U7: a pause that earlier failures have made long would hold up those behind.
         const Nanos shortest = Retry(fresh_retry_).next(scene.random, {});
@@ -149,7 +151,7 @@ Waiting::Action Waiting::serve_called(Caller& caller, const Scene& scene, const 
     const bool outdated = surveys_done_ < caller.needs_survey;
     if (!outdated && count.promising() < caller.permits) return rest(caller, scene, count);
     if (const auto pause = lack_of_room(caller, scene)) return *pause;
-    if ((first || scene.place.entered) && caller.in_order && !checked_)
+    if ((first || scene.place.entered) && in_line(caller) && !checked_)
         return move(Step::check_place, count);  // Rule U5
 
     // Rule S3: an attempt for one key costs no more than a survey, and most slots are usually free.
@@ -163,11 +165,15 @@ Waiting::Action Waiting::serve_called(Caller& caller, const Scene& scene, const 
     return blind_ && !outdated ? Action{} : look(Step::survey, caller);
 }
 
-/// Too few keys can be free. Rules U2, W1 and A9.
+/// Too few keys can be free. Rules U2, U7, W1 and A9.
 Waiting::Action Waiting::rest(Caller& caller, const Scene& scene, const Count& count) {
     if (&caller != scene.first) return {};
+    const bool was_cut_off = cut_off_;
+    cut_off_ = count.promising() + count.out_of_reach >= caller.permits;
+    if (cut_off_ && caller.gives_way) return {Step::give_way, &caller};
+    if (cut_off_ && !was_cut_off) return move(Step::leave, count);
     const bool may_move = !has_holder() || !scene.place.entered;
-    if (caller.in_order && scene.place.would_enter && may_move) return move(Step::enter, count);
+    if (in_line(caller) && scene.place.would_enter && may_move) return move(Step::enter, count);
     caller.refusals = 0;
     if (count.unwatched > 0 && may_watch_ && scene.notifies) {
         if (const auto pause = lack_of_room(caller, scene)) return *pause;
@@ -357,6 +363,7 @@ void Waiting::on_abandoned(Caller& caller) noexcept {
 }
 
 void Waiting::on_first_changed(const Caller& first) noexcept {
+    cut_off_ = false;
     // A reader may get what a writer was waiting for, and a writer must announce itself.
     if (first.shared != refused_reader_ && keys_[0].state == KeyStates::State::taken)
         keys_.forget();

@@ -33,7 +33,8 @@ struct Caller {
     int permits = 1;
     bool waits = false;
     bool shared = false;
-    bool in_order = false;  ///< It stands in the servers' line.
+    bool in_order = false;   ///< It stands in the servers' line.
+    bool gives_way = false;  ///< It holds other locks, so it gives up when it is cut off (rule U7).
 
     // The rest belongs to the machine.
     std::uint32_t attempt = 0;       ///< The number of the open one. 0: there is none.
@@ -103,6 +104,7 @@ class Waiting {
         watch,   ///< Subscribe to the keys that are `surveyed`.
         ask,     ///< One attempt for the keys that have the caller's attempt, all or none.
         give_up,
+        give_way,  ///< End the wait early: see Caller::gives_way.
     };
     struct Action {
         Step step = Step::sleep;
@@ -153,6 +155,7 @@ class Waiting {
   private:
     using Count = KeyStates::Count;
     bool has_holder() const noexcept { return holder_leaves_ != Instant::max(); }
+    bool in_line(const Caller& caller) const noexcept { return caller.in_order && !cut_off_; }
     std::optional<Action> tend_announcement(const Scene& scene);
     std::optional<Action> tend_place(const Scene& scene, const Count& count);
     Instant enters_at(const Scene& scene) const noexcept;
@@ -186,6 +189,7 @@ class Waiting {
     bool checked_ = false;                    ///< The last action has checked it.
     bool ordered_ = false;
     bool steps_aside_ = false;
+    bool cut_off_ = false;   ///< What the first waiter lacks may be free for other clients.
     bool declined_ = false;  ///< The last survey showed no slot to spare for a follower.
     std::uint32_t place_needs_survey_ = 0;
 

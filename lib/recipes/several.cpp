@@ -90,7 +90,8 @@ class NameChain final : public std::enable_shared_from_this<NameChain> {
             options.renew.max_hold =
                 std::min<Nanos>(options.renew.max_hold + options.wait, limits::kMaxWait);
         }
-        return service_.acquire(names_[order_[next_]], options, cancellation_.token());
+        return service_.acquire(names_[order_[next_]], options, cancellation_.token(),
+                                {.gives_way = next_ > 0});
     }
 
     void go_on(Operation<Lock> operation) {
@@ -100,11 +101,29 @@ class NameChain final : public std::enable_shared_from_this<NameChain> {
             const bool again =
                 !lock && lock.error().code() == Errc::expired && self->left() > Nanos{0};
             if (again) return self->begin_again();
+            if (!lock && self->has_given_way(lock.error())) return self->wait_alone(name);
             if (!lock) return self->fail(name, lock.error());
             self->locks_[name] = *std::move(lock);
             if (++self->next_ < self->order_.size()) return self->go_on(self->ask());
             self->finish();
         });
+    }
+
+    bool has_given_way(const Error& why) const {
+        return why.code() == Errc::cancelled && !cancellation_.token().stop_requested();
+    }
+
+    /// Rule U7: other clients may be able to get all the names, so it keeps none while it waits.
+    void wait_alone(std::size_t name) {
+        release_all();
+        AcquireOptions options = options_;
+        options.wait = left();
+        service_.acquire(names_[name], options, cancellation_.token())
+            .then([self = shared_from_this(), name](Result<Lock> lock) {
+                if (!lock) return self->fail(name, lock.error());
+                self->locks_[name] = *std::move(lock);
+                self->begin_again();
+            });
     }
 
     void finish() {

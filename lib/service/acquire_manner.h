@@ -35,6 +35,9 @@ struct AcquireManner {
     /// One attempt within `wait`, which fails if anybody waits for one of its names.
     bool probes = false;
     std::chrono::duration<std::uint8_t> pause{0};  ///< The seconds before the first attempt.
+    /// The caller holds other locks meanwhile. So the wait ends as `cancelled` if the lock may be
+    /// free for clients that reach other nodes (rule U7).
+    bool gives_way = false;
     std::int16_t slots = 0;  ///< If not 0, the resource is the name of a semaphore.
     std::int16_t permits = 1;
     std::string semaphore{};  ///< That name. During an attempt, the resource is a slot.

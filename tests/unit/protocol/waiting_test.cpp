@@ -257,6 +257,82 @@ TEST_F(waiting, in_the_line_only_the_attempt_after_a_split_asks_one_node_first) 
     EXPECT_TRUE(ask(3ms).empty());
 }
 
+// ---- rule U7: a waiter that cannot reach a node ----
+
+/// It is first in the line. Node 0 is mute, node 1 has a key, and node 2 is free.
+class cut_off_waiter : public waiting {
+  protected:
+    cut_off_waiter() { place = {.entered = true, .ordered = true}; }
+
+    void meet(Nanos time, NodeSet taken, bool by_readers = false) {
+        ask(time);
+        fail(time, {.refused = true,
+                    .by_readers = by_readers,
+                    .subscribed = nodes({1, 2}),
+                    .granted = nodes({1, 2}).minus(taken),
+                    .taken = taken,
+                    .mute = nodes({0})});
+    }
+    void leave(Nanos time) {
+        EXPECT_EQ(next(time).step, Step::leave);
+        place = {.would_enter = true};
+    }
+};
+
+TEST_F(cut_off_waiter, leaves_the_line_until_the_key_changes) {
+    meet(0ms, nodes({1}));
+    EXPECT_EQ(due(0ms), 50ms) << "it may have met an attempt or a release";
+    meet(50ms, nodes({1}));
+    leave(50ms);
+    push({2}, 60ms);
+    meet(200ms, nodes({1, 2}));
+    EXPECT_EQ(next(200ms).step, Step::sleep) << "a holder beside that key changes nothing";
+    push({1}, 300ms);
+    meet(400ms, nodes({1, 2}));
+    EXPECT_EQ(next(400ms).step, Step::enter);
+}
+
+TEST_F(cut_off_waiter, keeps_its_place_while_a_majority_has_a_key) {
+    meet(0ms, nodes({1, 2}));
+    meet(10s, nodes({1, 2}));
+    EXPECT_EQ(due(10s), 20s);
+}
+
+TEST_F(cut_off_waiter, keeps_its_place_while_the_key_changes) {
+    meet(0ms, nodes({1}));
+    push({1}, 40ms);
+    meet(50ms, nodes({1}));
+    EXPECT_EQ(due(50ms), 100ms);
+}
+
+TEST_F(cut_off_waiter, lets_new_readers_in) {
+    meet(0ms, nodes({1}), true);
+    ASSERT_EQ(next(0ms).step, Step::announce);
+    meet(50ms, nodes({1}), true);
+    leave(50ms);
+    EXPECT_EQ(next(50ms).step, Step::withdraw);
+}
+
+TEST_F(cut_off_waiter, leaves_only_if_another_client_could_get_its_permits) {
+    for (const bool held : {false, true}) {
+        begin(2, 2);
+        std::vector<NodeSet> taken{nodes({1}), held ? nodes({1, 2}) : NodeSet{}};
+        const auto answer = [&](Step step, Nanos time) {
+            ASSERT_EQ(next(time).step, step);
+            plan.on_surveyed({nodes({1, 2}), nodes({0}), nodes({1, 2}), taken}, at(time), 0);
+        };
+        answer(Step::survey, 0ms);
+        answer(Step::watch, 0ms);
+        if (held) {
+            EXPECT_EQ(next(50ms).step, Step::sleep);
+            push({1, 2}, 50ms, 1);
+            taken[1].clear();
+        }
+        answer(Step::survey, 50ms);
+        EXPECT_EQ(next(50ms).step, Step::leave);
+    }
+}
+
 // ---- while this process holds the lock ----
 
 TEST_F(waiting, asks_nothing_while_this_process_holds_the_lock) {

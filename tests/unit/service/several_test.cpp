@@ -60,6 +60,23 @@ TEST(SeveralNames, max_hold_counts_from_the_last_one) {
     EXPECT_FALSE(held[0].held() || held[1].held()) << "the rest of the wait is not added";
 }
 
+// Rule U7
+TEST(SeveralNames, a_caller_that_is_cut_off_keeps_none_while_it_waits) {
+    using Mode = testing::ScriptedNode::Mode;
+    testing::ServiceWorld world(3);
+    world.open();
+    world.nodes[0]->mode = Mode::fail;
+    world.nodes[1]->keys["b"] = {std::string(32, 'f'), world.env.now() + 1h};
+    auto both = world.locks->acquire_all({"a", "b"}, {.wait = 60s});
+    world.env.advance(1s);
+    EXPECT_FALSE(both.done());
+    EXPECT_EQ(world.holding("a"), 0);
+    world.nodes[0]->mode = Mode::normal;
+    world.env.advance(1s);
+    ASSERT_TRUE(both.done());
+    EXPECT_EQ(both.get().value().size(), 2U);
+}
+
 TEST_F(Several, names_of_places_have_to_fit) {
     EXPECT_TRUE(locks.acquire_slot(std::string(4092, 'a'), 10).get());
     EXPECT_EQ(locks.acquire_slot(std::string(4092, 'a'), 11).get().error().code(),

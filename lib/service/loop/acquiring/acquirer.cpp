@@ -305,11 +305,14 @@ void Acquirer::report_to_queue(Attempt& attempt) {
         if (reply.subscribed) subscribed.add(i);
         if (is_readers_note(reply.note)) readers_hold_it = true;
     });
+    const bool held = tally.standing() == protocol::Standing::held;
     const protocol::Refusal why{.refused = decision == protocol::AcquireDecision::contended,
                                 .no_quorum = decision == protocol::AcquireDecision::no_quorum,
                                 .by_readers = readers_hold_it,
                                 .subscribed = subscribed,
                                 .granted = report.votes.yes,
+                                .taken = held ? tally.votes.no | tally.votes.open : tally.votes.no,
+                                .mute = tally.mute(),
                                 .remaining = holder_remaining(report),
                                 .holder = tally.leader()};
     attempts_.abandon(operation);  // A retry's ACQUIRE comes after the undo on each connection.

@@ -271,8 +271,25 @@ void LinePlace::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     } else if (answer.vote == NodeVote::absent || answer.line.lapsed) {
         line_.doubt(env_.event_now());  // Rule U4
     }
+    const bool lost_nodes = entered_ && give_up_silent_nodes(question.asked);
     arm();
-    if (waits() != waited || line_.floor() != floor) events_.on_turn_changed(!waits());
+    if (waits() != waited || line_.floor() != floor || lost_nodes)
+        events_.on_turn_changed(!waits());
+}
+
+/// Rule U7. `answered`: when a question was asked that has a reply. The time alone would prove
+/// nothing, because this process may have been paused.
+bool LinePlace::give_up_silent_nodes(Instant answered) {
+    bool found = false;
+    lines_.keepers().each([&](int node) {
+        Question& open = questions_[static_cast<std::size_t>(node)];
+        if (open.number == 0 || answered - open.asked < lines_.time_limit() || lines_.congested())
+            return;
+        context_.node(node).give_up(std::exchange(open, {}).number, true);
+        line_.on_failed(node, env_.event_now());
+        found = true;
+    });
+    return found;
 }
 
 void LinePlace::on_entry_answer(int node, const Question& question, const nodes::Answer& answer) {

@@ -21,7 +21,7 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
     /// Never called from within a method of the place.
     class Events {
       public:
-        /// `called`: nobody comes first any more, or the floor has changed.
+        /// `called`: nobody comes first any more, or the floor or the nodes have changed.
         virtual void on_turn_changed(bool called) = 0;
 
       protected:
@@ -82,6 +82,7 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
     void plan_note();
     void outdate(int node);
     void give_up(int node, Question& question);
+    bool give_up_silent_nodes(Instant answered);
     void arm();
 
     void on_timer();

@@ -71,6 +71,8 @@ bool Lines::congested() const noexcept {
 
 Nanos Lines::round_trip() const noexcept { return std::min(rounds_.quorum_trip(), kMaxLineTrip); }
 
+Nanos Lines::time_limit() const noexcept { return rounds_.time_limit(limits::kMaxTtl); }
+
 void Lines::leave(nodes::Ask ask, NodeSet tracked) {
     keepers_.each([&](int i) {
         ask.wake = tracked.has(i);

@@ -46,6 +46,8 @@ class Lines final : private nodes::AnswerEvents {
     /// The backlogs have room only for the requests that locks depend on.
     bool congested() const noexcept;
     Nanos round_trip() const noexcept;
+    /// For a reply (rule T5).
+    Nanos time_limit() const noexcept;
 
     /// Sends a request to leave to the keepers. `tracked`: those that track the member's bell.
     void leave(nodes::Ask ask, NodeSet tracked);

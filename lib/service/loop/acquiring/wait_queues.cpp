@@ -65,7 +65,8 @@ void WaitQueues::join(OperationState& operation) {
                                               .permits = operation.permits,
                                               .waits = operation.wait > Nanos{0},
                                               .shared = operation.shared,
-                                              .in_order = operation.in_order()};
+                                              .in_order = operation.in_order(),
+                                              .gives_way = operation.gives_way};
     waiter.queue = &queue;
     (waiter.waits ? queue.waiters : queue.tries).push_back(waiter);
     queue.plan.on_joined(waiter);
@@ -146,7 +147,7 @@ protocol::Waiting::Scene WaitQueues::scene_of(WaitQueue& queue, bool admitted) c
 
 void WaitQueues::perform(WaitQueue& queue, const Action& action) {
     auto* const caller = static_cast<Waiter*>(action.caller);
-    if (caller != nullptr && caller->waits && action.step != WaitStep::give_up &&
+    if (caller != nullptr && caller->waits && action.step < WaitStep::give_up &&
         !std::exchange(queue.in_window, true)) {
         window_.enter();
     }
@@ -175,6 +176,9 @@ void WaitQueues::perform(WaitQueue& queue, const Action& action) {
             return ask(queue, caller->operation, action);
         case WaitStep::give_up:
             return give_up(caller->operation);
+        case WaitStep::give_way:
+            return events_.fail(caller->operation,
+                                {Errc::cancelled, "gave way to clients that reach other nodes"});
     }
 }
 

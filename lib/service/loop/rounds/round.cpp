@@ -293,8 +293,9 @@ bool Attempt::is_overdue() const {
 
 /// Rule V1. The attempt has failed, but the open nodes may show whether anybody has the lock.
 bool Attempt::awaits_proof() {
-    if (!seeks_holder_ || open_.empty()) return false;
+    if (open_.empty()) return false;
     const protocol::Tally so_far = tally();
+    if (!seeks_holder_ && so_far.mute().empty()) return false;  // Rule U7 needs the answers too.
     if (so_far.standing() != protocol::Standing::unsure) return false;
     const Instant now = env_.event_now();
     const Instant soon = now + std::max(kWaitForOwnVote, 2 * (now - started_));
