@@ -10,6 +10,7 @@
 #include "tests/sim/simulation/deployments.h"
 #include "tests/sim/simulation/drill.h"
 #include "tests/sim/simulation/drill_returns.h"
+#include "tests/sim/simulation/partition.h"
 #include "tests/sim/simulation/relay.h"
 #include "tests/sim/simulation/schedule.h"
 #include "tests/sim/simulation/shifts.h"
@@ -24,23 +25,29 @@ Outcome run_world(std::uint64_t seed) {
     return is_drill(seed) ? run_drill(seed, false) : run_seed(seed);
 }
 
+}  // namespace
+
+/// One hash for all traces, in order. If two programs print the same hash, they did the same.
+void Runs::add_trace(const Outcome& outcome) { hash_ = (hash_ ^ outcome.hash) * 0x100000001b3U; }
+
 /// For the runs that a seed has beside its world.
-bool passes(Outcome (*run)(std::uint64_t, bool), std::uint64_t seed, bool twice) {
-    Outcome outcome = run(seed, false);
-    if (twice && run(seed, false).hash != outcome.hash) {
+void Runs::run_beside(Outcome (*part)(std::uint64_t, bool), std::uint64_t seed) {
+    Outcome outcome = part(seed, false);
+    if (twice_ && part(seed, false).hash != outcome.hash) {
         outcome.violation = {0, "determinism", "a second run beside the world went another way"};
     }
-    if (outcome.violation) print_violation(outcome);
-    return !outcome.violation;
+    add_trace(outcome);
+    if (!outcome.violation) return;
+    ++violations_;
+    print_violation(outcome);
 }
-
-}  // namespace
 
 void Runs::run(std::uint64_t seed) {
     note_seed(seed);
     ++seeds_;
-    if (has_crowd(seed) && !passes(run_crowd, seed, twice_)) ++violations_;
-    if (only_crowds_) return;
+    if (has_crowd(seed) && only_ != Only::partitions) run_beside(run_crowd, seed);
+    if (has_partition(seed) && only_ != Only::crowds) run_beside(run_partition, seed);
+    if (only_ != Only::all) return;
     const Outcome outcome = run_world(seed);
     if (outcome.violation) {
         ++violations_;
@@ -54,13 +61,12 @@ void Runs::run(std::uint64_t seed) {
         std::printf("seed %llu: [determinism] a second run went another way\n",
                     static_cast<Printed>(seed));
     }
-    if (SchedulePlan::belongs_to(seed) && !passes(run_schedule, seed, twice_)) ++violations_;
-    if (has_return_drill(seed) && !passes(run_return_drill, seed, twice_)) ++violations_;
-    if (has_shifts(seed) && !passes(run_shifts, seed, twice_)) ++violations_;
-    if (has_deployments(seed) && !passes(run_deployments, seed, twice_)) ++violations_;
-    if (has_relay(seed) && !passes(run_relay, seed, twice_)) ++violations_;
-    // One hash for all traces, in order. If two programs print the same hash, they did the same.
-    hash_ = (hash_ ^ outcome.hash) * 0x100000001b3U;
+    if (SchedulePlan::belongs_to(seed)) run_beside(run_schedule, seed);
+    if (has_return_drill(seed)) run_beside(run_return_drill, seed);
+    if (has_shifts(seed)) run_beside(run_shifts, seed);
+    if (has_deployments(seed)) run_beside(run_deployments, seed);
+    if (has_relay(seed)) run_beside(run_relay, seed);
+    add_trace(outcome);
     grants_ += static_cast<std::uint64_t>(outcome.grants);
     operations_ += static_cast<std::uint64_t>(outcome.operations);
     faults_ += static_cast<std::uint64_t>(outcome.faults);
@@ -116,6 +122,10 @@ int replay(std::uint64_t seed) {
     if (has_crowd(seed) && !outcome.violation) {
         std::printf("--- the crowd\n");
         outcome.violation = print_lines(run_crowd(seed, true)).violation;
+    }
+    if (has_partition(seed) && !outcome.violation) {
+        std::printf("--- the partition\n");
+        outcome.violation = print_lines(run_partition(seed, true)).violation;
     }
     std::printf("trace: %016llx\n", static_cast<Printed>(outcome.hash));
     std::printf("1 seeds, %d violations, %d grants, %.3f simulated hours, %d faults\n",

@@ -9,15 +9,21 @@ namespace quorumlock::sim {
 
 class Runs {
   public:
-    /// `twice`: runs each seed twice, and expects the same trace. `only_crowds`: skips all else.
-    Runs(bool twice, bool only_crowds) : twice_(twice), only_crowds_(only_crowds) {}
+    enum class Only : std::uint8_t { all, crowds, partitions };
+
+    /// `twice`: runs each seed twice, and expects the same trace.
+    Runs(bool twice, Only only) : twice_(twice), only_(only) {}
 
     void run(std::uint64_t seed);
     /// Prints the totals, and returns the program's exit code.
     int sum_up() const;
 
   private:
-    bool twice_, only_crowds_;
+    void run_beside(Outcome (*part)(std::uint64_t, bool), std::uint64_t seed);
+    void add_trace(const Outcome& outcome);
+
+    bool twice_;
+    Only only_;
     std::uint64_t seeds_ = 0, violations_ = 0, grants_ = 0, operations_ = 0, faults_ = 0;
     std::uint64_t hits_ = 0, steps_ = 0, hash_ = 0;
     std::uint64_t strict_ = 0;   ///< Seeds without a fault that could excuse two holders.

@@ -47,6 +47,11 @@ void Stage::on_command(SimServer& server, Link* link, std::int64_t /*written*/,
     });
 }
 
+void Stage::on_key_set(SimServer& server, Link* link, std::string_view key,
+                       std::string_view /*value*/, WallMicros /*expires*/) {
+    if (on_set && link != nullptr) on_set(server.index(), link->process().index(), key);
+}
+
 void Stage::close() {
     for (Action& action : actions_) world.disarm(action);
     for (const auto& service : services) {

@@ -35,6 +35,8 @@ class Stage final : private ServerEvents {
     std::vector<std::unique_ptr<SimServer>> servers;
     std::vector<std::unique_ptr<SimProcess>> processes;
     std::vector<std::unique_ptr<SimService>> services;
+    /// Called when a process sets a key on a server. May be empty.
+    std::function<void(int server, int process, std::string_view key)> on_set;
 
   private:
     struct Action final : Event {
@@ -45,7 +47,8 @@ class Stage final : private ServerEvents {
 
     void on_command(SimServer& server, Link* link, std::int64_t written,
                     const std::vector<std::string_view>& words) override;
-    void on_key_set(SimServer&, Link*, std::string_view, std::string_view, WallMicros) override {}
+    void on_key_set(SimServer& server, Link* link, std::string_view key, std::string_view value,
+                    WallMicros expires) override;
     void on_key_loaded(SimServer&, std::string_view, std::string_view) override {}
     void on_key_gone(SimServer&, Link*, std::string_view, std::string_view, Gone) override {}
     void on_handshake(Link&) override {}
