@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import collections
 import contextlib
 import dataclasses
 import json
@@ -122,34 +121,6 @@ class Workload:
         return not any(run["errors"] for case in results.values() for run in case["quorumlock"])
 
 
-def shares(name: str, options: argparse.Namespace) -> bool:
-    """The grants for a process of this build, divided by those for a process of the other. Each must get half of the other's."""
-    if not options.against:
-        print("this needs --against")
-        return True
-    ours, other = (Library(name, [str(place / "quorumlock_contender")]) for place in (options.bin, options.against))
-
-    def share(slots: int, rest_ms: int, count: int) -> float:
-        with contextlib.ExitStack() as cleanup:
-            fleet = Fleet(ours, cleanup)
-            groups = [fleet.add(number, hold_ms=10, rest_ms=rest_ms, slots=slots, library=each)
-                      for each, number in ((ours, count), (other, 6 - count))]
-            fleet.start(groups[0] + groups[1])
-            time.sleep(options.seconds or 10)
-            grants = collections.Counter(call.worker.split(".")[0] for call in History(fleet.events(), time.monotonic()).grants)
-            means = [statistics.fmean(grants[str(process.pid)] for process in group) for group in groups]
-            return means[0] / max(means[1], 1)
-
-    rows = {f"{kind}, {manner}": [share(slots, rest_ms, count) for count in (1, 3, 5)]
-            for kind, slots in (("a lock", 0), ("1 slot", 1), ("2 slots", 2))
-            for manner, rest_ms in (("calling again after 2 ms", 2), ("calling again at once", 0))}
-    table = tables.markdown(["", "1 new process", "3 new processes", "5 new processes"],
-                            [[title, *(f"{ratio:.2f}" for ratio in row)] for title, row in rows.items()])
-    print(table)
-    tables.save(options.save, f"{name}.md", table)
-    return all(0.5 <= ratio <= 2 for row in rows.values() for ratio in row)
-
-
 ORDER = "rate passing mean_ms spread commands_each"
 WORKLOADS: dict[str, Callable[[str, argparse.Namespace], bool]] = {
     "order": Workload({f"{count} processes": partial(contend, processes=count, hold_ms=1) for count in (8, 64, 256)},
@@ -172,5 +143,4 @@ WORKLOADS: dict[str, Callable[[str, argparse.Namespace], bool]] = {
     "tasks": Workload({"2,000 tasks, 1,000 slots": partial(contend, processes=1, workers=2000, hold_ms=1000, slots=1000)},
                       "megabytes rate requests_each commands_each", rounds=1),
     "trips": network.workload,
-    "shares": shares,
 }

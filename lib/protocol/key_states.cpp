@@ -117,7 +117,6 @@ void KeyStates::add(int keys, int floor, std::uint32_t attempt) noexcept {
 
 void KeyStates::on_won(std::uint32_t attempt, bool shared, Instant now) noexcept {
     for (Key& key : keys_) {
-        key.holder = kUnnamedParty;
         if (key.attempt != attempt) continue;
         unstick(key);
         // Another process can release or break the lock by its token.
@@ -138,7 +137,6 @@ bool KeyStates::on_refused(std::uint32_t attempt, const Refusal& why, Instant no
         set_state(key, at_first ? State::woken : State::unknown);
         return at_first;
     }
-    key.holder = why.holder;
     // Rule W1: a notification may overtake the refusal that subscribed to it.
     const NodeSet subscribed = why.subscribed.minus(key.notified);
     key.busy = key.busy.minus(key.notified);

@@ -11,7 +11,6 @@
 #include <quorumlock/time.h>
 
 #include "lib/base/node_set.h"
-#include "lib/protocol/split.h"
 
 namespace quorumlock::protocol {
 
@@ -25,7 +24,6 @@ struct Refusal {
     NodeSet granted{};
     NodeSet taken{}, mute{};  ///< These nodes have another client's key, and these cannot vote.
     std::optional<Nanos> remaining{};  ///< Of the holder's lease.
-    Party holder = kUnnamedParty;
 };
 
 /// The answers to a survey, or to a watch.
@@ -52,7 +50,6 @@ class KeyStates {
     };
     struct Key {
         Instant due = Instant::max();  ///< Then `left` becomes `woken`, and the others `unknown`.
-        Party holder = kUnnamedParty;  ///< By the last refusal since the last grant.
         NodeSet busy{};                ///< Nodes that had it, and have reported no change since.
         NodeSet notified{};            ///< Nodes that have reported one since they were asked.
         /// A minority that has had the key unchanged since `stuck_since`, and decides only because

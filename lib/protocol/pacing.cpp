@@ -2,6 +2,18 @@
 
 namespace quorumlock::protocol {
 
+namespace {
+
+/// Enough for a woken client that asks one node first (rule W4).
+constexpr int kRoundsOfGap = 4;
+/// Also the shortest time from one gap to the next.
+constexpr Nanos kLongestGap = std::chrono::milliseconds(100);
+
+/// Gaps take at most 4 % of the time.
+Nanos gap_period(Nanos round) { return std::max(25 * Gaps::length(round), kLongestGap); }
+
+}  // namespace
+
 void Retry::begin(Nanos first, Nanos most) {
     most_ = std::max(most, Nanos::zero());
     pause_ = std::clamp(first, Nanos::zero(), most_);
@@ -22,6 +34,22 @@ Nanos Retry::next(std::uint64_t random, std::optional<Nanos> holder_remaining) {
         wait = std::min(wait, *holder_remaining + std::chrono::milliseconds(1));
     }
     return wait;
+}
+
+Nanos Gaps::length(Nanos round) noexcept { return std::min(kRoundsOfGap * round, kLongestGap); }
+
+/// However long the holds are, most hand-overs have no gap.
+bool Gaps::draw(Nanos turn, Nanos round, std::uint64_t random) noexcept {
+    const Nanos period = gap_period(round);
+    const auto lot = static_cast<Nanos::rep>(random % static_cast<std::uint64_t>(period.count()));
+    return Nanos(lot) < std::min(turn, period / 4);
+}
+
+bool Gaps::count(Instant now, Nanos round) noexcept {
+    if (due_ == Instant::max()) due_ = now + gap_period(round);
+    if (now < due_) return false;
+    due_ = Instant::max();
+    return true;
 }
 
 }  // namespace quorumlock::protocol

@@ -1,4 +1,4 @@
-// How often waiters ask: their back-off, their window and their hand-offs. Pure. Rules A9, W5, W6.
+// How often waiters ask: their back-off, their window and their gaps. Pure. Rules A9, W5, W6.
 #pragma once
 
 #include <algorithm>
@@ -53,24 +53,19 @@ class AskWindow {
     std::size_t asking_ = 0;
 };
 
-/// Bounds the time for which a process passes a lock among its own waiters without a gap. Clients
-/// outside the line get it only in a gap. Rule W5.
-class HandOffs {
+/// Leaves a busy lock free now and then, because clients outside the line get it only in such a
+/// gap. `round`: how long an attempt takes. Rule W5.
+class Gaps {
   public:
-    static constexpr Nanos kLongest = std::chrono::milliseconds(100);
-    static constexpr int kRoundsOfGap = 4;
-
-    /// Returns false if it is time for a gap.
-    bool next(Instant now) noexcept {
-        if (until_ == Instant::max()) until_ = now + kLongest;
-        if (now < until_) return true;
-        until_ = Instant::max();
-        return false;
-    }
-    bool operator==(const HandOffs&) const = default;
+    static Nanos length(Nanos round) noexcept;
+    /// For a service that sees only this hand-over. `turn`: the time since the one before.
+    static bool draw(Nanos turn, Nanos round, std::uint64_t random) noexcept;
+    /// For each hand-over within a service. Returns true if it is time for a gap.
+    bool count(Instant now, Nanos round) noexcept;
+    bool operator==(const Gaps&) const = default;
 
   private:
-    Instant until_ = Instant::max();
+    Instant due_ = Instant::max();
 };
 
 }  // namespace quorumlock::protocol

@@ -20,8 +20,9 @@ constexpr int kMaxCalls = 32;
 constexpr int kMaxResurveys = 3;
 /// Half of the time within which calls have no order.
 constexpr Nanos kStall = std::chrono::milliseconds(5);
-/// A shorter wait must not end because of a gap, or of a first node that is frozen (rule U8).
-constexpr Nanos kTimeToYield = std::chrono::milliseconds(300);
+
+/// Its last attempt followed a bell or a notification.
+bool was_woken(const Caller& caller) { return caller.chance == KeyStates::State::woken; }
 
 /// Rule W3: its open attempt is for a key that is less likely to be free than those that are left.
 bool may_need_another(const Caller& first, const KeyStates::Count& count) {
@@ -36,7 +37,7 @@ void Waiting::begin(const Terms& terms) {
     keys_ = std::move(keys);
     keys_.begin(terms.nodes, terms.keys);
     nodes_ = terms.nodes;
-    resource_ = terms.resource;
+    gap_until_ = terms.gap_until;
     retry_.begin(terms.retry_delay, terms.retry_delay_max);
     fresh_retry_ = retry_;
 }
@@ -147,7 +148,7 @@ Waiting::Action Waiting::serve(Caller& caller, const Scene& scene, const Count& 
 
 Waiting::Action Waiting::serve_called(Caller& caller, const Scene& scene, const Count& count) {
     const bool first = &caller == scene.first;
-    if (scene.now < courtesy_.until()) return {.until = courtesy_.until()};
+    if (leaves_gap(caller, scene)) return {.until = gap_until_};
     const bool outdated = surveys_done_ < caller.needs_survey;
     if (!outdated && count.promising() < caller.permits) return rest(caller, scene, count);
     if (const auto pause = lack_of_room(caller, scene)) return *pause;
@@ -159,7 +160,8 @@ Waiting::Action Waiting::serve_called(Caller& caller, const Scene& scene, const 
         caller.permits == 1 && (count.unknown == 1 || (!caller.has_asked && !scene.place.entered));
     const bool knows = count.free + count.woken >= caller.permits;
     if (!outdated && (knows || guesses || (blind_ && first))) {
-        if (pauses(caller, scene, count)) return {.until = courtesy_.until()};
+        draw_gap(caller, scene, count);
+        if (leaves_gap(caller, scene)) return {.until = gap_until_};
         return ask(caller, Right::turn, scene);
     }
     return blind_ && !outdated ? Action{} : look(Step::survey, caller);
@@ -250,9 +252,8 @@ Waiting::Action Waiting::ask(Caller& caller, Right right, const Scene& scene) {
     const int floor = caller.waits ? scene.place.floor : 0;
     const int key = action.by_handoff ? handed_ : keys_.choose(floor, scene.random);
     caller.chance = keys_[key].state;
-    caller.woken = keys_[key].state == KeyStates::State::woken;
-    caller.notified = !keys_[key].notified.empty();
-    if (caller.woken && caller.permits == 1 && caller.waits && !caller.last &&
+    if (caller.waits) gap_until_ = Instant::min();
+    if (was_woken(caller) && caller.permits == 1 && caller.waits && !caller.last &&
         asks_one_first(scene)) {
         action.first_of = NodeSet::first(nodes_).minus(keys_[key].busy);
     }
@@ -270,28 +271,23 @@ Waiting::Action Waiting::ask(Caller& caller, Right right, const Scene& scene) {
     return action;
 }
 
-/// Rule U8. Returns true if it lets the waiters outside the line go first.
-bool Waiting::pauses(const Caller& caller, const Scene& scene, const Count& count) noexcept {
-    if (&caller != scene.first || !caller.in_order || caller.permits > 1) return false;
-    if (!caller.has_time(scene.now + kTimeToYield + 2 * scene.round)) return false;
-    const Courtesy::Moment at{scene.now, scene.round, scene.random, scene.waiters};
-    const bool returns = last_attempt_ == 0 && keys_.size() == 1 && scene.place.would_enter &&
-                         count.unknown == 1 && scene.outsiders.resource == resource_ &&
-                         courtesy_.on_return(scene.outsiders, at);
-    if (returns) keys_.wake();
-    const bool changes_hands =
-        handed_ >= 0 ? scene.outsiders.present() : count.free == 0 && count.woken > 0;
-    if (!returns && !(scene.place.ordered && changes_hands)) return false;
-    courtesy_.on_woken(scene.outsiders, scene.place.most_ahead, at);
-    if (scene.now >= courtesy_.until()) return false;
-    if (handed_ >= 0) keys_.wake(handed_);
-    return true;
+/// Rule W5, when the lock passes from one client of the line to the next.
+void Waiting::draw_gap(const Caller& caller, const Scene& scene, const Count& count) noexcept {
+    const bool changes_hands = count.woken > 0 && count.free < caller.permits;
+    if (!scene.place.ordered || !changes_hands || gap_until_ != Instant::min()) return;
+    const Nanos turn = (scene.now - caller.since) / (scene.place.most_ahead + 1);
+    if (Gaps::draw(turn, scene.round, scene.random))
+        gap_until_ = scene.now + Gaps::length(scene.round);
+}
+
+/// A wait must not end because of a gap.
+bool Waiting::leaves_gap(const Caller& caller, const Scene& scene) const noexcept {
+    return scene.now < gap_until_ && caller.has_time(gap_until_ + Gaps::length(scene.round));
 }
 
 /// Rule W4
 bool Waiting::asks_one_first(const Scene& scene) const noexcept {
-    if (nodes_ == 1) return false;
-    return races_ || (courtesy_.has_paused() ? courtesy_.races() : !scene.place.ordered);
+    return nodes_ > 1 && (races_ || !scene.place.ordered);
 }
 
 // ---- events ----
@@ -308,13 +304,10 @@ void Waiting::on_first_node(const Caller& caller, int node) noexcept {
 
 void Waiting::on_stalled(Instant now) noexcept { enters_at_ = std::min(enters_at_, now + kStall); }
 
-void Waiting::on_won(Caller& caller, Outsiders& outsiders, Instant now) noexcept {
+void Waiting::on_won(Caller& caller, Instant now) noexcept {
     keys_.on_won(std::exchange(caller.attempt, 0), caller.shared, now);
     --attempts_;
     if (!caller.waits) return;
-    std::exchange(courtesy_, {}).on_won(caller.woken && !caller.notified, outsiders);
-    outsiders.resource = resource_;
-    outsiders.granted = now;
     if (keys_.size() == 1 && !caller.shared) holder_leaves_ = now + kHolderInLine;
     retry_ = fresh_retry_;
     races_ = blind_ = has_watched_ = blocks_readers_ = false;
@@ -326,7 +319,6 @@ void Waiting::on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t
         announces_ = announce_again_ <= now && caller.has_time(now);
         why.remaining = std::min(why.remaining.value_or(kAnnounced), kAnnounced / 2);
     }
-    const Party before = keys_[why.key].holder;
     const bool at_first = keys_.on_refused(caller.attempt, why, now, random);
     on_abandoned(caller);
     // The error of a wait must say what all nodes answered.
@@ -341,11 +333,10 @@ void Waiting::on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t
         blind_ = blocks_readers_ = false;
         return;
     }
-    if (++caller.refusals <= kMaxResurveys && keys_.size() > 1 && !caller.woken && !blind_)
+    if (++caller.refusals <= kMaxResurveys && keys_.size() > 1 && !was_woken(caller) && !blind_)
         caller.needs_survey = surveys_begun_ + 1;
     if (!caller.waits) return;
     refused_reader_ = caller.shared;
-    courtesy_.on_refused(before, why.holder, caller.woken, caller.notified);
     races_ = !why.granted.empty();  // Rule W4 settles a split.
     // Without a line, the undos of two sets would wake both of their callers again and again.
     if (caller.permits > 1 && !ordered_) back_off(now, random);
@@ -392,7 +383,7 @@ void Waiting::on_unsubscribed(Instant at) noexcept {
 }
 
 void Waiting::on_called() noexcept {
-    hand_offs_ = {};
+    gaps_ = {};
     backs_off_until_ = {};
     place_needs_survey_ = surveys_begun_ + 1;
     declined_ = blind_ = false;
@@ -407,10 +398,10 @@ void Waiting::on_given_up(int key, NodeSet busy, bool released, bool wanted, Nan
     backs_off_until_ = {};
     if (!wanted) {
         keys_.on_given_up(key, KeyStates::State::unknown, busy, Instant::max());
-    } else if (released && hand_offs_.next(now)) {
+    } else if (released && !gaps_.count(now, round)) {
         if (keys_.on_given_up(key, KeyStates::State::free, busy, Instant::max())) handed_ = key;
     } else {
-        keys_.on_given_up(key, KeyStates::State::left, busy, now + HandOffs::kRoundsOfGap * round);
+        keys_.on_given_up(key, KeyStates::State::left, busy, now + Gaps::length(round));
         races_ = true;
     }
 }

@@ -1,7 +1,7 @@
 // Decides when and what the callers of one service ask, for one lock or semaphore. A lock is a
 // semaphore with one key, which readers may share. Report events with the on_ methods. After each,
 // call next() and carry out its action, until that is `sleep` or `await_room`. Pure.
-// Rules A9, C3, S1, S3, S4, U2, U3, U5 to U8, and W1 to W6.
+// Rules A9, C3, S1, S3, S4, U2, U3, U5 to U7, and W1 to W6.
 #pragma once
 
 #include <chrono>
@@ -12,7 +12,6 @@
 
 #include "lib/base/node_set.h"
 #include "lib/protocol/key_states.h"
-#include "lib/protocol/outsiders.h"
 #include "lib/protocol/pacing.h"
 
 namespace quorumlock::protocol {
@@ -29,7 +28,7 @@ struct Caller {
         any,
     };
 
-    Instant deadline{};
+    Instant since{}, deadline{};
     int permits = 1;
     bool waits = false;
     bool shared = false;
@@ -45,8 +44,6 @@ struct Caller {
     bool has_asked = false;
     bool last = false;      ///< Its last try has begun.
     bool is_over = false;   ///< It asks no more.
-    bool woken = false;     ///< The open attempt follows a bell or a notification,
-    bool notified = false;  ///< and this says which.
     bool unplaced = false;  ///< The open attempt began outside the line.
 
     bool asks() const noexcept { return attempt != 0; }
@@ -74,7 +71,7 @@ class Waiting {
         int nodes = 0;
         int keys = 1;
         Nanos retry_delay{0}, retry_delay_max{0};
-        std::uint64_t resource = 0;  ///< Its hash.
+        Instant gap_until = Instant::min();  ///< After this service's own release (rule W5).
     };
     struct Scene {
         Instant now{};
@@ -82,13 +79,11 @@ class Waiting {
         Caller* first = nullptr;   ///< Of those that wait.
         /// The first waiter that has no open attempt, and likewise of the callers without a wait.
         Caller *next = nullptr, *next_try = nullptr;
-        int waiters = 1;
         Place place{};
         bool has_room = true;    ///< In the window of rule W6.
         bool congested = false;  ///< The nodes have no room for a second request.
         bool notifies = false;   ///< A quorum of the nodes can report changes.
         Nanos round{0};          ///< How long an attempt takes. Zero: unknown.
-        Outsiders outsiders{};
     };
     enum class Step : std::uint8_t {
         sleep,        ///< Until `until`, or the next event.
@@ -128,7 +123,7 @@ class Waiting {
     void on_first_node(const Caller& caller, int node) noexcept;
     /// An open attempt depends on a minority of the nodes, which may be frozen.
     void on_stalled(Instant now) noexcept;
-    void on_won(Caller& caller, Outsiders& outsiders, Instant now) noexcept;
+    void on_won(Caller& caller, Instant now) noexcept;
     void on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t random) noexcept;
     /// Its attempt, if it has one, was undone without a result.
     void on_abandoned(Caller& caller) noexcept;
@@ -169,15 +164,14 @@ class Waiting {
     std::optional<Action> lack_of_room(const Caller& caller, const Scene& scene) const;
     Action look(Step step, Caller& caller);
     Action ask(Caller& caller, Caller::Right right, const Scene& scene);
-    bool pauses(const Caller& caller, const Scene& scene, const Count& count) noexcept;
+    void draw_gap(const Caller& caller, const Scene& scene, const Count& count) noexcept;
+    bool leaves_gap(const Caller& caller, const Scene& scene) const noexcept;
     bool asks_one_first(const Scene& scene) const noexcept;
     void back_off(Instant now, std::uint64_t random) noexcept;
 
     KeyStates keys_;
     int nodes_ = 0;
-    std::uint64_t resource_ = 0;
     Retry retry_, fresh_retry_;
-    HandOffs hand_offs_;
     int handed_ = -1;  ///< The key that this service has just released for its next waiter.
     int attempts_ = 0;
     std::uint32_t last_attempt_ = 0;
@@ -193,9 +187,10 @@ class Waiting {
     bool declined_ = false;  ///< The last survey showed no slot to spare for a follower.
     std::uint32_t place_needs_survey_ = 0;
 
-    // Rules W4 and U8.
+    // Rules W4 and W5.
     bool races_ = false;  ///< Its next attempt follows a split or a gap.
-    Courtesy courtesy_;
+    Gaps gaps_;
+    Instant gap_until_ = Instant::min();  ///< min(): its next attempt has had none.
 
     // Surveys.
     Step looking_ = Step::sleep;

@@ -53,7 +53,7 @@ TEST(Queue, a_raised_limit_is_used_while_others_wait_under_the_old_one) {
     expect_served({{1, 1, true, true}, {1, 1}, {1, 2}}, 9450);
 }
 
-TEST(Queue, U8_waiters_that_leave_gaps_are_served) {
+TEST(Queue, W5_waiters_that_leave_gaps_are_served) {
     const Nanos round = std::chrono::milliseconds(1);
     EXPECT_EQ(explore({.wishes = {{}, {}, {1, 1, false}}, .round = round}).failure, "");
     EXPECT_EQ(explore({.wishes = {{1, 2}, {2, 2}}, .round = round}).failure, "");

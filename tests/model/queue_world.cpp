@@ -248,8 +248,7 @@ void QueueWorld::on_vote(int who, const Message& vote) {
         undo(who);
         return its.plan.on_abandoned(its.caller);
     }
-    protocol::Outsiders outsiders;
-    its.plan.on_won(its.caller, outsiders, its.now);
+    its.plan.on_won(its.caller, its.now);
     its.phase = Phase::holds;
     // Other attempts may still be undone, so only holders count against the waiter.
     for (int other = 0; other < who; ++other) {

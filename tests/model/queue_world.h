@@ -27,7 +27,7 @@ struct QueueRules {
     bool notifies = true;  ///< The server reports the changes that it has promised to report.
     bool rings = true;
     bool counts_ahead = true;
-    Nanos round{0};  ///< With a round time, waiters leave gaps (rule U8).
+    Nanos round{0};  ///< With a round time, waiters leave gaps (rule W5).
 };
 
 class QueueWorld {

@@ -124,7 +124,7 @@ class Lease : public ListHook<Lease> {
         note_at = Instant::max();
         worker.store(0, std::memory_order_relaxed);
         use_.store(Use::handle, std::memory_order_relaxed);
-        held_since = Instant::max();
+        held_since = awaited_until = Instant::max();
         holders_.store(0, std::memory_order_relaxed);
         hold_.store(Hold::none, std::memory_order_relaxed);
         resource_.assign(resource);
@@ -195,8 +195,9 @@ class Lease : public ListHook<Lease> {
     bool is_term = false;          ///< It belongs to a candidate of an election.
     bool has_note = false;         ///< Its note was written beside the key.
     bool is_looked_after = false;  ///< It was granted, and the loop has not seen its end.
-    std::atomic<std::uint32_t> worker{0};  ///< The tag of the thread that began the work.
-    Instant held_since = Instant::max();   ///< max(): the observer does not count it as held.
+    std::atomic<std::uint32_t> worker{0};    ///< The tag of the thread that began the work.
+    Instant awaited_until = Instant::max();  ///< Its grant. max(): its call had no wait.
+    Instant held_since = Instant::max();     ///< max(): the observer does not count it as held.
     Instant kept_until{};  ///< If set, an undo leaves it on the nodes until then (rule R8).
 
   private:

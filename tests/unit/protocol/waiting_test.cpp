@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <initializer_list>
+#include <random>
 #include <vector>
 
 namespace quorumlock::protocol {
@@ -24,8 +25,12 @@ class waiting : public ::testing::Test {
     waiting() { begin(1); }
 
     void begin(int keys, int permits = 1, Nanos retry_delay = 20ms) {
-        plan.begin({3, keys, retry_delay, 80ms, 7});
-        caller = {.deadline = Instant::max(), .permits = permits, .waits = true, .in_order = true};
+        plan.begin({3, keys, retry_delay, 80ms});
+        caller = {.since = at(0ms),
+                  .deadline = Instant::max(),
+                  .permits = permits,
+                  .waits = true,
+                  .in_order = true};
         plan.on_joined(caller);
     }
     static Instant at(Nanos time) { return Instant(1000s + time); }
@@ -38,8 +43,7 @@ class waiting : public ::testing::Test {
                                                       .next = caller.asks() ? nullptr : &caller,
                                                       .place = place,
                                                       .notifies = true,
-                                                      .round = round,
-                                                      .outsiders = outsiders});
+                                                      .round = round});
             if (action.step != Step::check_place) return action;
         }
     }
@@ -85,7 +89,6 @@ class waiting : public ::testing::Test {
     Waiting plan;
     Caller caller;
     Place place;
-    Outsiders outsiders;
     Nanos round{0};
     std::uint64_t random = 0;
 };
@@ -164,7 +167,7 @@ TEST_F(waiting, a_node_that_sent_its_notification_during_the_attempt_is_not_reli
     EXPECT_EQ(due(2ms), 2ms + 10ms) << "retry_delay";
 }
 
-// ---- rules W4 and U8: the first node ----
+// ---- rules W4 and W5: the first node, and gaps ----
 
 TEST_F(waiting, after_the_first_node_refused_only_its_notification_wakes) {
     refuse(0ms, all);
@@ -199,51 +202,47 @@ TEST_F(waiting, a_first_node_that_cannot_vote_yields_to_the_next_at_once) {
     EXPECT_TRUE(ask(55ms).empty()) << "all are asked";
 }
 
-TEST_F(waiting, a_waiter_that_yields_leaves_a_gap_and_then_races) {
+TEST_F(waiting, a_called_waiter_leaves_one_gap_before_its_attempt) {
     round = 1ms;
     place = {.entered = true, .ordered = true};
     plan.on_called();
-    EXPECT_EQ(due(0ms), 4ms);
+    EXPECT_EQ(due(1ms), 5ms);
     plan.on_called();  // The replies have confirmed the bells.
-    EXPECT_EQ(due(1ms), 4ms);
-    EXPECT_TRUE(ask(4ms).empty()) << "a frozen first node would make the gap longer";
-    fail(5ms, {.refused = true, .subscribed = all});
-    push({0, 1, 2}, 10ms);
-    EXPECT_EQ(due(10ms), 10500us);
-    EXPECT_EQ(ask(11ms), all);
+    EXPECT_EQ(due(2ms), 5ms);
+    EXPECT_TRUE(ask(5ms).empty()) << "a frozen first node would make the gap longer";
 }
 
-TEST_F(waiting, a_hand_off_yields_only_to_outsiders_that_have_shown_themselves) {
+TEST_F(waiting, the_chance_of_a_gap_is_that_of_one_turn_of_the_line) {
     round = 1ms;
-    place = {.entered = true, .ordered = true};
-    plan.on_given_up(0, {}, true, true, round, at(0ms));
-    EXPECT_TRUE(next(0ms).by_handoff);
-    plan.on_won(caller, outsiders, at(1ms));
-    outsiders.rarity = 1;
-    plan.on_given_up(0, {}, true, true, round, at(2ms));
-    EXPECT_EQ(due(2ms), 6ms);
+    random = 10'000'000;  // 10 ms of a period of 100 ms
+    place = {.entered = true, .ordered = true, .most_ahead = 9};
+    plan.on_called();
+    EXPECT_EQ(due(101ms), 105ms);
+    begin(1);
+    plan.on_called();
+    ask(99ms);
+}
+
+TEST(gaps, take_4_percent_of_the_time_and_a_quarter_of_the_turns_at_most) {
+    const auto in_1000 = [](Nanos turn, Nanos trip) {
+        std::mt19937_64 source(1);
+        int found = 0;
+        for (int i = 0; i < 100'000; ++i) found += Gaps::draw(turn, trip, source()) ? 1 : 0;
+        return found / 100;
+    };
+    EXPECT_NEAR(in_1000(10ms, 100us), 100, 5);
+    EXPECT_NEAR(in_1000(40ms, 20ms), 20, 5);
+    EXPECT_NEAR(in_1000(1h, 1ms), 250, 5);
+    EXPECT_EQ(in_1000(0ms, 1ms), 0);
+    EXPECT_EQ(Gaps::length(1s), 100ms);
 }
 
 TEST_F(waiting, a_short_wait_leaves_no_gap) {
-    round = 1ms;
-    caller.deadline = at(100ms);
+    round = 10ms;
+    caller.deadline = at(80ms);
     place = {.entered = true, .ordered = true};
     plan.on_called();
-    EXPECT_TRUE(ask(0ms).empty());
-}
-
-TEST_F(waiting, a_caller_that_returns_at_once_gives_up_its_head_start) {
-    round = 1ms;
-    place.would_enter = true;
-    ask(0ms);
-    plan.on_won(caller, outsiders, at(0ms));
-    outsiders.released = at(10ms);
-    begin(1);
-    EXPECT_EQ(due(11ms), 15ms);
-    EXPECT_TRUE(ask(15ms).empty());
-    outsiders.resource = 8;
-    begin(1);
-    EXPECT_TRUE(ask(11ms).empty()) << "it had another lock";
+    EXPECT_TRUE(ask(1ms).empty());
 }
 
 TEST_F(waiting, in_the_line_only_the_attempt_after_a_split_asks_one_node_first) {
@@ -337,7 +336,7 @@ TEST_F(cut_off_waiter, leaves_only_if_another_client_could_get_its_permits) {
 
 TEST_F(waiting, asks_nothing_while_this_process_holds_the_lock) {
     ask(0ms);
-    plan.on_won(caller, outsiders, at(0ms));
+    plan.on_won(caller, at(0ms));
     push({0, 1, 2}, 2ms);
     EXPECT_EQ(due(1s), 10s);
 }
@@ -351,7 +350,7 @@ TEST_F(waiting, what_becomes_free_during_an_attempt_is_asked_for_again) {
 
 TEST_F(waiting, after_a_gap_it_asks_the_nodes_that_had_its_key_first) {
     ask(0ms);
-    plan.on_won(caller, outsiders, at(0ms));
+    plan.on_won(caller, at(0ms));
     plan.on_given_up(0, NodeSet::only(1), false, true, 1ms, at(2ms));
     EXPECT_EQ(due(2ms), 6ms);
     EXPECT_EQ(ask(6ms), nodes({0, 2}));
@@ -424,7 +423,7 @@ TEST_F(waiting, a_later_waiter_leaves_a_free_slot_alone_while_the_first_guesses)
     place = {.entered = true, .ordered = true};
     show(Step::survey, {1});
     ask(0ms);
-    plan.on_won(caller, outsiders, at(0ms));
+    plan.on_won(caller, at(0ms));
     plan.on_called();
     ask(1ms);
     ASSERT_TRUE(asks_for(1));

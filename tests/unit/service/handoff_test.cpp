@@ -101,6 +101,27 @@ TEST_F(service_handoff, leaves_a_gap_after_100_ms) {
     }
 }
 
+TEST_F(service_handoff, a_caller_that_returns_at_once_leaves_gaps_too) {
+    begin(0);
+    int gaps = 0;
+    for (int turn = 0; turn < 200; ++turn) {
+        waiters->world.env.advance(50ms);
+        ASSERT_TRUE(release());
+        set_all(Mode::hang);
+        waiters->forget_log();
+        waiters->wait();
+        if (waiters->asked() == 0) {
+            ++gaps;
+            waiters->world.env.advance(4ms);
+        }
+        waiters->world.env.advance(1ms);
+        for (auto* one : waiters->world.nodes) one->wake();
+        waiters->world.env.run();
+        take();
+    }
+    EXPECT_NEAR(gaps, 50, 30);
+}
+
 TEST_F(service_handoff, also_follows_a_lock_whose_handle_was_dropped) {
     begin(1);
     lock.reset();

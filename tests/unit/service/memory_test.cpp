@@ -18,7 +18,7 @@ using Mode = ScriptedNode::Mode;
 // timers add three pointers. Together this is below 512 bytes.
 static_assert(sizeof(void*) != 8 || sizeof(Lease) <= 472);
 static_assert(sizeof(void*) != 8 || sizeof(detail::Attempt) <= 1200);
-static_assert(sizeof(void*) != 8 || sizeof(OperationState) <= 1120);
+static_assert(sizeof(void*) != 8 || sizeof(OperationState) <= 1136);
 
 std::size_t pooled(const ServiceWorld& world) { return world.locks->stats().pooled_bytes; }
 

@@ -313,8 +313,7 @@ void Acquirer::report_to_queue(Attempt& attempt) {
                                 .granted = report.votes.yes,
                                 .taken = held ? tally.votes.no | tally.votes.open : tally.votes.no,
                                 .mute = tally.mute(),
-                                .remaining = holder_remaining(report),
-                                .holder = tally.leader()};
+                                .remaining = holder_remaining(report)};
     attempts_.abandon(operation);  // A retry's ACQUIRE comes after the undo on each connection.
     const std::optional<Error>& last = operation.waiter.queue->last_error;
     // Split votes for one slot say nothing about the others.
@@ -331,8 +330,7 @@ void Acquirer::on_stalled(Lease& lease) { queues_.on_stalled(*lease.operation); 
 void Acquirer::on_first_failed(Lease& lease, int node, const nodes::Answer& answer) {
     OperationState& operation = *lease.operation;
     protocol::Refusal why{.refused = answer.vote == NodeVote::refused,
-                          .by_readers = is_readers_note(answer.note),
-                          .holder = party_of(answer)};
+                          .by_readers = is_readers_note(answer.note)};
     if (answer.reports_change()) why.subscribed.add(node);
     attempts_.abandon(operation);
     queues_.on_refused(operation, why, std::nullopt, true);

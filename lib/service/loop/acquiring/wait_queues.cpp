@@ -61,7 +61,8 @@ void WaitQueues::join(OperationState& operation) {
     }
     WaitQueue& queue = find_or_make(resource, operation.slots);
     Waiter& waiter = operation.waiter;
-    static_cast<protocol::Caller&>(waiter) = {.deadline = operation.deadline,
+    static_cast<protocol::Caller&>(waiter) = {.since = operation.started,
+                                              .deadline = operation.deadline,
                                               .permits = operation.permits,
                                               .waits = operation.wait > Nanos{0},
                                               .shared = operation.shared,
@@ -136,13 +137,11 @@ protocol::Waiting::Scene WaitQueues::scene_of(WaitQueue& queue, bool admitted) c
             .first = first,
             .next = next,
             .next_try = first_at_rest(queue.tries),
-            .waiters = static_cast<int>(queue.waiters.size()),
             .place = queue.place.view(claim_of(first), claim_of(next != nullptr ? next : first)),
             .has_room = admitted || (applicants_.empty() && (queue.in_window || !window_.full())),
             .congested = queue.plan.busy() && lines_.congested(),
             .notifies = queue.slots > 1 && lines_.notifies(),
-            .round = round_takes_,
-            .outsiders = outsiders_};
+            .round = round_takes_};
 }
 
 void WaitQueues::perform(WaitQueue& queue, const Action& action) {
@@ -324,11 +323,12 @@ void WaitQueues::on_yielded(OperationState& operation) {
     advance(queue);
 }
 
-void WaitQueues::on_acquired(OperationState& operation, const Lease& lease) {
+void WaitQueues::on_acquired(OperationState& operation, Lease& lease) {
     WaitQueue& queue = *operation.waiter.queue;
     note_round(lease);
     refusals_.on_accepted();
-    queue.plan.on_won(operation.waiter, outsiders_, env_.event_now());
+    queue.plan.on_won(operation.waiter, env_.event_now());
+    if (operation.waiter.waits) lease.awaited_until = env_.event_now();
     end_asking(queue, true);
     leave(operation);
 }
@@ -365,10 +365,15 @@ void WaitQueues::on_change(int node, std::string_view key) {
 
 void WaitQueues::on_free(Lease& lease, NodeSet refused, bool released) {
     if (!std::exchange(lease.keeps_others_waiting, false) || !context_.running()) return;
-    outsiders_.released = env_.event_now();
+    // Rule W5: a caller that returns at once would meet no line, and beat everybody outside it.
+    const Instant now = env_.event_now();
+    if (lease.awaited_until < now &&
+        protocol::Gaps::draw(now - lease.awaited_until, round_takes_, context_.random())) {
+        gap_ = {stable_hash(lease.resource()), now + protocol::Gaps::length(round_takes_)};
+    }
     each_queue_of(lease.resource(), [&](WaitQueue& queue, int index) {
         const bool wanted = first_at_rest(queue.waiters) != nullptr && !queue.place.waits();
-        queue.plan.on_given_up(index, refused, released, wanted, round_takes_, env_.event_now());
+        queue.plan.on_given_up(index, refused, released, wanted, round_takes_, now);
         advance(queue);
     });
 }
@@ -403,7 +408,7 @@ WaitQueue& WaitQueues::find_or_make(std::string_view resource, int slots) {
     queue.place.begin(resource, slots);
     const ServiceOptions& options = context_.settings().options;
     queue.plan.begin({context_.node_count(), std::max(slots, 1), options.retry_delay,
-                      options.retry_delay_max, stable_hash(resource)});
+                      options.retry_delay_max, gap_for(queue)});
     if (queue.entry) {
         queue.entry.key() = {queue.resource.view(), slots};
         table_.insert(std::move(queue.entry));
@@ -412,6 +417,13 @@ WaitQueue& WaitQueues::find_or_make(std::string_view resource, int slots) {
     }
     queues_.push_back(queue);
     return queue;
+}
+
+Instant WaitQueues::gap_for(const WaitQueue& queue) {
+    if (env_.event_now() >= gap_.until || queue.slots > 1) return Instant::min();
+    std::string_view key = queue.resource.view();
+    if (queue.slots == 1) key = text_.assign(key).append("0");
+    return stable_hash(key) == gap_.key ? gap_.until : Instant::min();
 }
 
 void WaitQueues::drop(WaitQueue& queue) {

@@ -6,6 +6,7 @@
 // in the table are reused, so that an acquire normally allocates nothing.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -61,7 +62,7 @@ class WaitQueues final : private WaitQueue::Events {
     bool may_keep(const OperationState& operation) const;
     void on_yielded(OperationState& operation);
     /// The acquire has all its keys, and leaves its queue. `lease`: the last of them.
-    void on_acquired(OperationState& operation, const Lease& lease);
+    void on_acquired(OperationState& operation, Lease& lease);
 
     /// Returns true if an acquire of this service waits for the lock.
     bool is_awaited(std::string_view resource) const;
@@ -79,6 +80,7 @@ class WaitQueues final : private WaitQueue::Events {
     WaitQueue& find_or_make(std::string_view resource, int slots);
     template <class F>
     void each_queue_of(std::string_view key, F f);
+    Instant gap_for(const WaitQueue& queue);
     void drop(WaitQueue& queue);
 
     void on_due(WaitQueue& queue) override { advance(queue); }
@@ -112,7 +114,11 @@ class WaitQueues final : private WaitQueue::Events {
     protocol::AskWindow window_;
     List<WaitQueue::Applicant> applicants_;
     env::TimerOf<&WaitQueues::admit_applicants> window_timer_{*this};
-    protocol::Outsiders outsiders_;
+    /// The last gap that a release has drawn, for the next call of this service (rule W5).
+    struct {
+        std::uint64_t key = 0;  ///< Its hash.
+        Instant until{};
+    } gap_;
     RefusalWatch refusals_;
     Nanos round_takes_{0};  ///< How long an acquire has recently taken until it was decided.
 };
