@@ -19,7 +19,14 @@ namespace {
 
 class Crowd {
   public:
-    Crowd(std::uint64_t seed, bool telling) : plan_(draw_plan(seed)), drill_(plan_, telling) {}
+    Crowd(std::uint64_t seed, bool telling) : plan_(draw_plan(seed)), drill_(plan_, telling) {
+        detail::make_line_key(line_, "", "r");
+        detail::make_slots_line_key(slots_line_, "", "{r}:");
+        // While somebody waits, only a roll call removes the line.
+        stage_.on_gone = [this](std::string_view key) {
+            if (key == slots_line_) line_gone_at_ = now();
+        };
+    }
 
     Outcome run() {
         note("slots " + std::to_string(slots_) + ", servers " + std::to_string(plan_.nodes.size()) +
@@ -62,6 +69,7 @@ class Crowd {
     /// Enough for a roll call, or for a first node that has frozen.
     static constexpr Time kIdle = 170 * kMilli;
     static constexpr Time kReplyLasts = 100 * kMilli + kMuchEarlier;
+    static constexpr Time kNoticesRollCall = 200 * kMilli + kMuchEarlier;
     static constexpr Time kPolled = 400 * kMilli;
     /// Split votes wait 500 ms for a frozen server, once in each process that has not noticed it.
     static constexpr Time kTimeLimits = 3 * 500 * kMilli;
@@ -188,9 +196,15 @@ class Crowd {
         return found;
     }
 
+    /// Rule U1: the median of the clocks changes with a server, and not for all processes at once.
+    Time much_earlier(const Worker& one, const Worker& other) const {
+        const bool unsettled = std::min(one.called, other.called) < clocks_settle_at_;
+        return kMuchEarlier + (unsettled ? clocks_differ_ : 0);
+    }
+
     bool may_be_ahead(const Worker& other, const Worker& worker) const {
         return &other != &worker && !other.tries && other.called != kNever &&
-               other.called <= worker.called + much_earlier_;
+               other.called <= worker.called + much_earlier(other, worker);
     }
 
     /// Returns true if enough slots are free above those of earlier callers with fewer slots.
@@ -230,16 +244,18 @@ class Crowd {
 
     void check_order(const Worker& winner) {
         for (const Worker& other : workers_) {
-            if (!waits(other) || other.called + much_earlier_ > winner.called) continue;
+            const Time margin = much_earlier(other, winner);
+            if (!waits(other) || other.called + margin > winner.called) continue;
             if (other.called < outage_until_) continue;
             if (winner.permits == 0 && stands_as_reader(other)) continue;
             // Rule U4: a newcomer cannot see those that have not noticed a roll call yet.
-            if (slots_ > 1 && polls_ && has_dead_ && winner.called + kMuchEarlier > now()) continue;
+            if (slots_ > 1 && polls_ && has_dead_ && winner.called + kMuchEarlier > now() &&
+                other.called < line_gone_at_ && now() < line_gone_at_ + kNoticesRollCall)
+                continue;
             // A call without a wait respects only a first waiter that wants several slots.
             if (winner.tries &&
                 (other.permits < 2 || winner.slots != other.slots || !is_first(other) ||
-                 has_dead_ ||
-                 std::max(served_at_, other.away_until) + much_earlier_ > winner.called))
+                 has_dead_ || std::max(served_at_, other.away_until) + margin > winner.called))
                 continue;
             const auto taken = static_cast<std::size_t>(std::ranges::count_if(
                 winner.locks, [&](const Lock& lock) { return lock.slot() < other.slots; }));
@@ -285,11 +301,8 @@ class Crowd {
             worker.locks.clear();
         }
         pass(may_linger_ ? 12 * kSecond : 200 * kMilli);
-        std::string line, slots;
-        detail::make_line_key(line, "", "r");
-        detail::make_slots_line_key(slots, "", "{r}:");
         for (const auto& server : stage_.servers) {
-            if (!server->is_down() && server->execute({"EXISTS", line, slots}) != ":0\r\n")
+            if (!server->is_down() && server->execute({"EXISTS", line_, slots_line_}) != ":0\r\n")
                 drill_.verdict.report("line", server->name() + " still has the line");
             if (!may_linger_) check_tracking(*server);
         }
@@ -318,13 +331,16 @@ class Crowd {
             return demote_only_server();
         if (stage_.servers.size() < 3 || std::exchange(hit_server_, true)) return;
         may_linger_ = true;
-        // Rule U1: the median of the clocks changes, and not for all processes at once.
         const auto [first, last] = std::ranges::minmax_element(
             plan_.nodes, {}, [](const NodePlan& node) { return node.server.wall; });
-        much_earlier_ += (last->server.wall - first->server.wall) * kMicro;
+        clocks_differ_ = (last->server.wall - first->server.wall) * kMicro;
+        clocks_settle_at_ = now() + 2'500 * kMilli + kAfterOutage;
         SimServer& server = *stage_.servers[luck_.below(stage_.servers.size())];
-        if (kind == 6) return demote(server);
-        const bool freezes = kind == 4;
+        kind == 6 ? demote(server) : stop(server, kind == 4);
+        pass(kAfterOutage + 1'500 * kMilli);
+    }
+
+    void stop(SimServer& server, bool freezes) {
         note(server.name() + (freezes ? " freezes" : " restarts"));
         freezes ? server.freeze() : server.crash(false);
         if (freezes) unnoticed_until_ = now() + 2'500 * kMilli;
@@ -401,7 +417,9 @@ class Crowd {
     Time unnoticed_until_ = 0;
     Time stalled_until_ = 0;
     Time outage_until_ = 0;
-    Time much_earlier_ = kMuchEarlier;
+    Time clocks_differ_ = 0, clocks_settle_at_ = 0;
+    Time line_gone_at_ = 0;
+    std::string line_, slots_line_;
     bool has_dead_ = false, may_linger_ = false, hit_server_ = false, over_ = false;
 };
 

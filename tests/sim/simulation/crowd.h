@@ -2,7 +2,7 @@
 // and writers, or for the permits of a semaphore. Some calls don't wait, and some processes have
 // more slots. All clocks are skewed. Rules U1 to U7, and S3 to S5.
 //
-// The bounds and their exceptions are those of "Order" in docs/guarantees.md.
+// The bounds and their exceptions are those of "Limits of the order" in docs/internals/protocol.md.
 //
 // - `order`: no grant passes a waiter that called much earlier.
 // - `idle`: what the next waiter wants is never free for long. With `order`, this bounds each wait.

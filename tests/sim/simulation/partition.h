@@ -4,7 +4,8 @@
 // an acquire, and some lose all their links for a moment while they give a lock up.
 //
 // - `progress`: what is free goes to a waiter that reaches a majority without its keys, within the
-//   bounds of "Order" in docs/guarantees.md. A key counts only if its owner cannot remove it.
+//   bounds of "Limits of the order" in docs/internals/protocol.md. A key counts only if its owner
+//   cannot remove it.
 // - `exclusion`: no name has two holders.
 #pragma once
 

@@ -37,6 +37,7 @@ class Stage final : private ServerEvents {
     std::vector<std::unique_ptr<SimService>> services;
     /// Called when a process sets a key on a server. May be empty.
     std::function<void(int server, int process, std::string_view key)> on_set;
+    std::function<void(std::string_view key)> on_gone;  ///< Likewise.
 
   private:
     struct Action final : Event {
@@ -50,7 +51,9 @@ class Stage final : private ServerEvents {
     void on_key_set(SimServer& server, Link* link, std::string_view key, std::string_view value,
                     WallMicros expires) override;
     void on_key_loaded(SimServer&, std::string_view, std::string_view) override {}
-    void on_key_gone(SimServer&, Link*, std::string_view, std::string_view, Gone) override {}
+    void on_key_gone(SimServer&, Link*, std::string_view key, std::string_view, Gone) override {
+        if (on_gone) on_gone(key);
+    }
     void on_handshake(Link&) override {}
     void on_clock_changed(SimServer&, bool) override {}
 
