@@ -133,5 +133,5 @@ def test_each_mutant_fits_the_code_and_each_safety_rule_has_one():
 def test_a_rule_needs_a_mutant_unless_it_is_tuning():
     page = "These rules are only **tuning**: W2\nand W3. See A1.\n\n" + "".join(
         f"**{rule}. Text.**\n" for rule in ("A1", "A10", "W2", "W3", "W4"))
-    mutant = mutants.parse("m", GOOD)._replace(why="Rule A10.")
+    mutant = mutants.parse("m", GOOD)._replace(why="Rule A10: a mistake that A1 does not prevent.")
     assert mutants.rules_without_mutant(page, [mutant]) == ["A1", "W4"]
