@@ -137,6 +137,7 @@ bool KeyStates::on_refused(std::uint32_t attempt, const Refusal& why, Instant no
         set_state(key, at_first ? State::woken : State::unknown);
         return at_first;
     }
+    key.by_readers = why.by_readers;
     // Rule W1: a notification may overtake the refusal that subscribed to it.
     const NodeSet subscribed = why.subscribed.minus(key.notified);
     key.busy = key.busy.minus(key.notified);
@@ -207,7 +208,8 @@ void KeyStates::on_notified(int key, NodeSet nodes, Instant now, std::uint64_t r
     Key& its = at(key);
     its.busy = its.busy.minus(nodes);
     its.notified = its.notified | nodes;
-    if (!(its.stuck & nodes).empty()) unstick(its);
+    // Rule C3: a writer's withdrawal notifies too, and leaves the readers' key as it is.
+    if (!(its.stuck & nodes).empty() && !its.by_readers) unstick(its);
     if (its.state == State::taken) follow(its, now, random);
 }
 

@@ -63,6 +63,7 @@ class KeyStates {
         bool mine = false;          ///< A lease of this service has it, whatever its state.
         bool surveyed = false;      ///< The open survey or watch covers it.
         bool out_of_reach = false;  ///< `stuck` has lasted. The key may be free for other clients.
+        bool by_readers = false;    ///< By the last refusal.
         bool operator==(const Key&) const = default;
     };
     struct Count {

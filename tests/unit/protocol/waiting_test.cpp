@@ -310,6 +310,9 @@ TEST_F(cut_off_waiter, lets_new_readers_in) {
     meet(50ms, nodes({1}), true);
     leave(50ms);
     EXPECT_EQ(next(50ms).step, Step::withdraw);
+    push({1}, 51ms);  // The withdrawal causes this.
+    meet(200ms, nodes({1}), true);
+    EXPECT_EQ(next(200ms).step, Step::sleep);
 }
 
 TEST_F(cut_off_waiter, leaves_only_if_another_client_could_get_its_permits) {
