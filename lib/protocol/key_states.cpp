@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "lib/protocol/quorum.h"
 
 namespace quorumlock::protocol {
@@ -68,7 +69,8 @@ bool KeyStates::has_free() const noexcept {
     return std::ranges::any_of(keys_, [](const Key& key) { return key.state == State::free; });
 }
 
-KeyStates::Count KeyStates::count(int floor, Instant now) noexcept {
+KeyStates::Count KeyStates::refresh(int floor, Instant now) noexcept {
+    QL_CHECK(floor >= 0 && floor < size());
     Count found;
     for (int i = floor; i < size(); ++i) {
         Key& key = at(i);
@@ -113,6 +115,7 @@ void KeyStates::add(int keys, int floor, std::uint32_t attempt) noexcept {
             --keys;
         }
     }
+    QL_CHECK(keys == 0);  // Otherwise the caller would get fewer slots than permits.
 }
 
 void KeyStates::on_won(std::uint32_t attempt, bool shared, Instant now) noexcept {
@@ -158,6 +161,7 @@ void KeyStates::on_abandoned(std::uint32_t attempt) noexcept {
 bool KeyStates::on_given_up(int key, State state, NodeSet busy, Instant due) noexcept {
     Key& its = at(key);
     if (std::exchange(its.mine, false)) --mine_;
+    QL_CHECK(mine_ >= 0 && mine_ < size());
     its.notified = its.state == State::asked ? NodeSet::first(nodes_) : NodeSet{};
     if (its.state == State::asked) return false;
     set_state(its, state, due);
@@ -177,6 +181,7 @@ void KeyStates::on_surveying(bool watch) noexcept {
 
 void KeyStates::on_surveyed(const Sight& sight, bool patient, Instant now,
                             std::uint64_t random) noexcept {
+    QL_CHECK(sight.taken.size() == keys_.size());
     for (std::size_t i = 0; i < keys_.size(); ++i) {
         Key& key = keys_[i];
         if (!std::exchange(key.surveyed, false) || key.state == State::left) continue;

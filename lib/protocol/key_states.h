@@ -82,7 +82,7 @@ class KeyStates {
     bool has_free() const noexcept;
     const Key& operator[](int key) const noexcept { return keys_[static_cast<std::size_t>(key)]; }
     /// Applies what is due, and counts the keys from `floor` on.
-    Count count(int floor, Instant now) noexcept;
+    Count refresh(int floor, Instant now) noexcept;
 
     /// Returns the most promising key from `floor` on. Among equals it chooses at random, so that
     /// clients rarely collide.

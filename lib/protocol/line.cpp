@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "lib/protocol/quorum.h"
 
 namespace quorumlock::protocol {
@@ -80,6 +81,7 @@ void Line::note_roll_call(int node, const Reply& reply, Instant now) noexcept {
 }
 
 void Line::on_reply(int node, const Reply& reply, Instant now) noexcept {
+    QL_CHECK(node >= 0 && node < nodes_);
     if (reply.asked >= settled_at()) unsettled_.clear();
     note_roll_call(node, reply, now);
     if (!reply.passing || reply.ahead > 0) present_.add(node);
@@ -135,6 +137,7 @@ void Line::doubt(Instant by) noexcept { doubt_at_ = std::min(doubt_at_, by); }
 /// Rules S4 and S5: the lowest number that a quorum allows, or all of fewer nodes that have
 /// replied.
 int Line::of_quorum(const Numbers& by_node) const noexcept {
+    QL_CHECK(!(called_ | behind_).empty());
     Numbers sorted{};
     auto* end = sorted.data();
     (called_ | behind_).each([&](int node) { *end++ = by_node[static_cast<std::size_t>(node)]; });
@@ -145,6 +148,7 @@ int Line::of_quorum(const Numbers& by_node) const noexcept {
 
 /// Rule U2. A bell may overtake the reply that it outdates, so it counts until the next request.
 void Line::decide(Instant now) noexcept {
+    QL_CHECK((called_ & behind_).empty() && ((called_ | behind_) & failed_).empty());
     const NodeSet rung = rung_.minus(unsettled_);
     if (!works()) {
         waits_ = false;

@@ -4,6 +4,10 @@ namespace quorumlock::protocol {
 
 namespace {
 
+/// How long the first node may take before the others are asked: this time, or this many round
+/// times if that is longer (rule W4).
+constexpr Nanos kFirstTakes = std::chrono::milliseconds(100);
+constexpr int kRoundsOfFirst = 20;
 /// Enough for a woken client that asks one node first (rule W4).
 constexpr int kRoundsOfGap = 4;
 /// Also the shortest time from one gap to the next.
@@ -36,6 +40,18 @@ Nanos Retry::next(std::uint64_t random, std::optional<Nanos> holder_remaining) {
     return wait;
 }
 
+/// The limit is short: a round that asks all nodes does not wait for a frozen one either.
+Nanos RoundTime::limit_first(Nanos time_limit, Nanos patience) const noexcept {
+    if (usual_ == Nanos{0}) return time_limit;
+    return std::min(time_limit, std::max({kFirstTakes, kRoundsOfFirst * usual_, patience}));
+}
+
+/// The time rises slowly, so that one slow round changes little.
+void RoundTime::on_round(Nanos took) noexcept {
+    const bool faster = usual_ == Nanos{0} || took < usual_;
+    usual_ = faster ? took : usual_ + (took - usual_) / 8;
+}
+
 Nanos Gaps::length(Nanos round) noexcept { return std::min(kRoundsOfGap * round, kLongestGap); }
 
 /// However long the holds are, most hand-overs have no gap.
@@ -45,7 +61,7 @@ bool Gaps::draw(Nanos turn, Nanos round, std::uint64_t random) noexcept {
     return Nanos(lot) < std::min(turn, period / 4);
 }
 
-bool Gaps::count(Instant now, Nanos round) noexcept {
+bool Gaps::on_hand_off(Instant now, Nanos round) noexcept {
     if (due_ == Instant::max()) due_ = now + gap_period(round);
     if (now < due_) return false;
     due_ = Instant::max();

@@ -1,4 +1,5 @@
-// How often waiters ask: their back-off, their window and their gaps. Pure. Rules A9, W5, W6.
+// How often waiters ask: their back-off, their window and their gaps. Pure. Rules A9 and
+// W4 to W6.
 #pragma once
 
 #include <algorithm>
@@ -8,6 +9,8 @@
 #include <optional>
 
 #include <quorumlock/time.h>
+
+#include "lib/base/check.h"
 
 namespace quorumlock::protocol {
 
@@ -43,7 +46,10 @@ class AskWindow {
     /// So many ask that further ones can wait for room in the nodes' backlogs without starving.
     bool is_busy() const noexcept { return asking_ >= kNarrowest; }
     void enter() noexcept { ++asking_; }
-    void leave() noexcept { --asking_; }
+    void leave() noexcept {
+        QL_CHECK(asking_ > 0);
+        --asking_;
+    }
     void on_result(bool decided) noexcept {
         size_ = decided ? std::min(size_ + 1, kWidest) : std::max(size_ / 2, kNarrowest);
     }
@@ -51,6 +57,20 @@ class AskWindow {
   private:
     std::size_t size_ = kWidest;
     std::size_t asking_ = 0;
+};
+
+/// How long an attempt has recently taken until it was decided.
+class RoundTime {
+  public:
+    /// Zero: unknown.
+    Nanos usual() const noexcept { return usual_; }
+    /// The time limit for the first node (rule W4). `time_limit`: the one for all nodes.
+    /// `patience`: the least that the nodes need.
+    Nanos limit_first(Nanos time_limit, Nanos patience) const noexcept;
+    void on_round(Nanos took) noexcept;
+
+  private:
+    Nanos usual_{0};
 };
 
 /// Leaves a busy lock free now and then, because clients outside the line get it only in such a
@@ -61,7 +81,7 @@ class Gaps {
     /// For a service that sees only this hand-over. `turn`: the time since the one before.
     static bool draw(Nanos turn, Nanos round, std::uint64_t random) noexcept;
     /// For each hand-over within a service. Returns true if it is time for a gap.
-    bool count(Instant now, Nanos round) noexcept;
+    bool on_hand_off(Instant now, Nanos round) noexcept;
     bool operator==(const Gaps&) const = default;
 
   private:

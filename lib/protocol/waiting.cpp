@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "lib/protocol/quorum.h"
 
 namespace quorumlock::protocol {
@@ -45,54 +46,60 @@ void Waiting::begin(const Terms& terms) {
 // ---- the next action ----
 
 Waiting::Action Waiting::next(const Scene& scene) {
+    QL_CHECK(scene.next == nullptr || (scene.first != nullptr && !scene.next->asks()));
+    QL_CHECK(scene.first == scene.next || (scene.first->asks() && attempts_ > 0));
     ordered_ = scene.place.ordered;
-    if (poll_at_ <= scene.now) {
-        blind_ = false;
-        keys_.forget(true);
-    }
-    if (holder_leaves_ <= scene.now) {
-        holder_leaves_ = Instant::max();
-        if (scene.place.entered) keys_.forget();
-    }
-    const Count count = keys_.count(scene.place.floor, scene.now);
-    if (count.unwatched == 0) poll_at_ = Instant::max();
-    if (count.out_of_reach == 0) cut_off_ = false;
+    const Count count = pass_time(scene);
 
     std::optional<Action> chore = tend_announcement(scene);
     if (!chore) chore = tend_place(scene, count);
-    Action action = chore ? *chore : Action{};
-    if (!chore && scene.next != nullptr) action = serve(*scene.next, scene, count);
+    if (!chore) state_ = next_state(scene, count);
+    Action action = chore ? *chore : serve(scene, count);
     if (action.step <= Step::await_room && scene.next_try != nullptr) {
-        const Action other = serve_try(*scene.next_try, scene, keys_.count(0, scene.now));
+        const Action other = serve_try(*scene.next_try, scene, keys_.refresh(0, scene.now));
         if (other.step != Step::sleep) action = other;
     }
-    checked_ = action.step == Step::check_place || action.step == Step::peek;
-    if (!checked_) handed_ = -1;
+
+    last_step_ = action.step;
+    if (!has_checked()) handed_ = -1;
     action.until = std::min({action.until, holder_leaves_, enters_at(scene)});
     const bool idle = scene.first == nullptr && scene.next_try == nullptr && attempts_ == 0;
     if (idle && action.step == Step::sleep && keys_.size() > 1) keys_.forget();
     return action;
 }
 
+/// Forgets what is too old by now.
+Waiting::Count Waiting::pass_time(const Scene& scene) noexcept {
+    if (poll_at_ <= scene.now) {
+        surveys_.forget_failure();
+        keys_.forget(true);
+    }
+    if (holder_leaves_ <= scene.now) {
+        holder_leaves_ = Instant::max();
+        if (scene.place.entered) keys_.forget();
+    }
+    const Count count = keys_.refresh(scene.place.floor, scene.now);
+    if (count.unwatched == 0) poll_at_ = Instant::max();
+    if (count.out_of_reach == 0) cut_off_ = false;
+    return count;
+}
+
 /// Rule C3. Only a writer that is called keeps new readers out.
 std::optional<Waiting::Action> Waiting::tend_announcement(const Scene& scene) {
-    const bool due = std::exchange(announces_, false);
     const bool is_called = scene.first != nullptr && !scene.place.waits && !cut_off_;
-    if (blocks_readers_ && is_called && !scene.first->shared) {
-        if (!due) return std::nullopt;
-        announced_until_ = scene.now + kAnnounced;
-        announce_again_ = scene.now + kAnnounced / 2;
-        return Action{Step::announce};
-    }
-    if (!has_announced(scene.now)) return std::nullopt;
-    announced_until_ = announce_again_ = {};
-    return Action{Step::withdraw};
+    const Announcement::Step step =
+        announcement_.next(is_called && !scene.first->shared, scene.now);
+    if (step == Announcement::Step::none) return std::nullopt;
+    return Action{step == Announcement::Step::announce ? Step::announce : Step::withdraw};
 }
 
 /// The place stands for the first waiter, unless a holder has it.
 std::optional<Waiting::Action> Waiting::tend_place(const Scene& scene, const Count& count) {
     const Place& place = scene.place;
-    if (std::exchange(steps_aside_, false)) return move(Step::step_aside, count);  // Rule U7
+    if (state_ == State::stepping_aside) {  // Rule U7
+        state_ = State::backing_off;
+        return move(Step::step_aside, count);
+    }
     if (has_holder()) return std::nullopt;
     if (scene.first == nullptr || !in_line(*scene.first)) {
         if (!place.entered && !place.waits) return std::nullopt;
@@ -101,7 +108,7 @@ std::optional<Waiting::Action> Waiting::tend_place(const Scene& scene, const Cou
         return action;
     }
     if (enters_at(scene) <= scene.now) return move(Step::enter, count);
-    if (!place.waits || place.covers_first || checked_) return std::nullopt;
+    if (!place.waits || place.covers_first || has_checked()) return std::nullopt;
     return move(Step::check_place, count);
 }
 
@@ -115,61 +122,96 @@ Instant Waiting::enters_at(const Scene& scene) const noexcept {
 
 /// Rule S4. If the place moves back, the slots that it knows to be free are for others.
 Waiting::Action Waiting::move(Step step, const Count& count) {
-    place_needs_survey_ = surveys_begun_ + 1;
-    declined_ = false;
+    followers_survey_ = surveys_.next_number();
     if (step == Step::enter) enters_at_ = Instant::max();
     const int spare = keys_.size() > 1 ? count.free + count.woken : 0;
     return {.step = step, .spare = std::min(spare, kMaxCalls)};
 }
 
-Waiting::Action Waiting::serve(Caller& caller, const Scene& scene, const Count& count) {
-    const bool first = &caller == scene.first;
-    if (first && !caller.has_time(scene.now)) return serve_last(caller, scene, count);
-    if (backs_off(scene.now)) {
-        const bool enters = first && in_line(caller) && caller.permits > 1 && caller.refusals > 0;
-        if (!enters || !scene.place.would_enter) return {.until = backs_off_until_};
-        // Rule U7: a pause that earlier failures have made long would hold up those behind.
-        const Nanos shortest = Retry(fresh_retry_).next(scene.random, {});
-        backs_off_until_ = std::min(backs_off_until_, scene.now + shortest);
-        return move(Step::enter, count);
-    }
-    if (!first) {  // Rules W3 and C3: it asks beside the first only for another slot, or to read.
-        const bool joins_readers = caller.shared && keys_[0].state == KeyStates::State::shared;
-        if (keys_.size() == 1 && !joins_readers) return {};
-        if (scene.place.entered && may_need_another(*scene.first, count)) return {};
-        if (caller.in_order && !scene.place.covers_next) {
-            if (scene.place.entered || scene.place.waits) return {};
-            if (!checked_) return {Step::peek};
-        }
-    }
-    if (scene.place.waits) return serve_follower(caller, scene, count);
-    return serve_called(caller, scene, count);
-}
+// ---- the states ----
 
-Waiting::Action Waiting::serve_called(Caller& caller, const Scene& scene, const Count& count) {
+/// The first condition that holds decides.
+Waiting::State Waiting::next_state(const Scene& scene, const Count& count) const noexcept {
+    if (scene.first == nullptr) return State::idle;
+    if (scene.next == nullptr) return State::asking;
+    const Caller& caller = *scene.next;
     const bool first = &caller == scene.first;
-    if (leaves_gap(caller, scene)) return {.until = gap_until_};
-    const bool outdated = surveys_done_ < caller.needs_survey;
-    if (!outdated && count.promising() < caller.permits) return rest(caller, scene, count);
-    if (const auto pause = lack_of_room(caller, scene)) return *pause;
-    if ((first || scene.place.entered) && in_line(caller) && !checked_)
-        return move(Step::check_place, count);  // Rule U5
+    if (first && !caller.has_time(scene.now)) return State::last_try;
+    if (backs_off(scene.now)) return State::backing_off;
+    if (!first && !may_ask_beside_first(scene, count)) return State::asking;
+    if (!first && caller.in_order && !scene.place.covers_next && !has_checked())
+        return State::peeking;
+    if (scene.place.waits) return State::follower;
+    if (leaves_gap(caller, scene)) return State::in_gap;
+    if (!surveys_.has_ended(caller.needs_survey)) return State::surveying;
+    if (count.promising() < caller.permits) return first ? State::watching : State::asking;
 
     // Rule S3: an attempt for one key costs no more than a survey, and most slots are usually free.
     const bool guesses =
         caller.permits == 1 && (count.unknown == 1 || (!caller.has_asked && !scene.place.entered));
     const bool knows = count.free + count.woken >= caller.permits;
-    if (!outdated && (knows || guesses || (blind_ && first))) {
-        draw_gap(caller, scene, count);
-        if (leaves_gap(caller, scene)) return {.until = gap_until_};
-        return ask(caller, Right::turn, scene);
-    }
-    return blind_ && !outdated ? Action{} : look(Step::survey, caller);
+    const bool tests_nodes = first && surveys_.had_no_quorum();
+    return knows || guesses || tests_nodes ? State::called : State::surveying;
 }
 
-/// Too few keys can be free. Rules U2, U7, W1 and A9.
-Waiting::Action Waiting::rest(Caller& caller, const Scene& scene, const Count& count) {
-    if (&caller != scene.first) return {};
+/// Rules W3, C3 and U6: only for another slot or to read, and only if the place serves it too.
+bool Waiting::may_ask_beside_first(const Scene& scene, const Count& count) const noexcept {
+    const Caller& caller = *scene.next;
+    const Place& place = scene.place;
+    const bool joins_readers = caller.shared && keys_[0].state == KeyStates::State::shared;
+    if (keys_.size() == 1 && !joins_readers) return false;
+    if (place.entered && may_need_another(*scene.first, count)) return false;
+    return !caller.in_order || place.covers_next || !(place.entered || place.waits);
+}
+
+Waiting::Action Waiting::serve(const Scene& scene, const Count& count) {
+    QL_CHECK(state_ != State::stepping_aside);
+    switch (state_) {
+        case State::idle:
+        case State::asking:
+        case State::stepping_aside:
+            break;
+        case State::peeking:
+            return {Step::peek};
+        case State::follower:
+            return serve_follower(*scene.next, scene, count);
+        case State::surveying:
+            return serve_surveying(*scene.next, scene, count);
+        case State::watching:
+            return serve_watching(*scene.next, scene, count);
+        case State::in_gap:
+            return {.until = gap_until_};
+        case State::called:
+            return serve_called(*scene.next, scene, count);
+        case State::backing_off:
+            return serve_backing_off(*scene.next, scene, count);
+        case State::last_try:
+            return serve_last(*scene.next, scene, count);
+    }
+    return {};
+}
+
+/// Rule S4: it looks once for each place and each bell, and takes only what those ahead leave over.
+Waiting::Action Waiting::serve_follower(Caller& caller, const Scene& scene, const Count& count) {
+    if (keys_.size() == 1 || !followers_survey_) return {};
+    const bool outdated = !surveys_.has_ended(std::max(*followers_survey_, caller.needs_survey));
+    if (!outdated && count.free - caller.permits < scene.place.ahead) {
+        followers_survey_.reset();
+        return {};
+    }
+    if (const auto pause = lack_of_room(caller, scene)) return *pause;
+    return outdated ? look(Step::survey, caller) : ask(caller, Right::any, scene);
+}
+
+Waiting::Action Waiting::serve_surveying(Caller& caller, const Scene& scene, const Count& count) {
+    if (const auto before = prepare(caller, scene, count)) return *before;
+    // The open attempt of the first waiter will show whether the nodes work.
+    if (surveys_.had_no_quorum() && surveys_.has_ended(caller.needs_survey)) return {};
+    return look(Step::survey, caller);
+}
+
+/// Rules U2, U7, W1 and A9.
+Waiting::Action Waiting::serve_watching(Caller& caller, const Scene& scene, const Count& count) {
     const bool was_cut_off = cut_off_;
     cut_off_ = count.promising() + count.out_of_reach >= caller.permits;
     if (cut_off_ && caller.gives_way) return {Step::give_way, &caller};
@@ -177,7 +219,7 @@ Waiting::Action Waiting::rest(Caller& caller, const Scene& scene, const Count& c
     const bool may_move = !has_holder() || !scene.place.entered;
     if (in_line(caller) && scene.place.would_enter && may_move) return move(Step::enter, count);
     caller.refusals = 0;
-    if (count.unwatched > 0 && may_watch_ && scene.notifies) {
+    if (count.unwatched > 0 && surveys_.may_watch() && scene.notifies) {
         if (const auto pause = lack_of_room(caller, scene)) return *pause;
         return look(Step::watch, caller);
     }
@@ -186,16 +228,24 @@ Waiting::Action Waiting::rest(Caller& caller, const Scene& scene, const Count& c
     return {.until = std::min(count.due, poll_at_)};
 }
 
-/// Rule S4: it looks once for each place and each bell, and takes only what those ahead leave over.
-Waiting::Action Waiting::serve_follower(Caller& caller, const Scene& scene, const Count& count) {
-    if (keys_.size() == 1 || declined_) return {};
-    const bool outdated = surveys_done_ < std::max(place_needs_survey_, caller.needs_survey);
-    if (!outdated && count.free - caller.permits < scene.place.ahead) {
-        declined_ = true;
-        return {};
-    }
-    if (const auto pause = lack_of_room(caller, scene)) return *pause;
-    return outdated ? look(Step::survey, caller) : ask(caller, Right::any, scene);
+Waiting::Action Waiting::serve_called(Caller& caller, const Scene& scene, const Count& count) {
+    if (const auto before = prepare(caller, scene, count)) return *before;
+    draw_gap(caller, scene, count);
+    if (!leaves_gap(caller, scene)) return ask(caller, Right::turn, scene);
+    state_ = State::in_gap;
+    return {.until = gap_until_};
+}
+
+/// A waiter for several slots pauses in the line, so that the others leave them alone.
+Waiting::Action Waiting::serve_backing_off(const Caller& caller, const Scene& scene,
+                                           const Count& count) {
+    const bool enters =
+        &caller == scene.first && in_line(caller) && caller.permits > 1 && caller.refusals > 0;
+    if (!enters || !scene.place.would_enter) return {.until = backs_off_until_};
+    // Rule U7: a pause that earlier failures have made long would hold up those behind.
+    const Nanos shortest = Retry(fresh_retry_).next(scene.random, {});
+    backs_off_until_ = std::min(backs_off_until_, scene.now + shortest);
+    return move(Step::enter, count);
 }
 
 /// Rule A9: the last try ignores the line, as a call without a wait does.
@@ -204,14 +254,14 @@ Waiting::Action Waiting::serve_last(Caller& caller, const Scene& scene, const Co
     if (scene.now >= caller.deadline || caller.is_over) return {Step::give_up, &caller};
     caller.is_over = keys_.size() == 1;
     if (caller.is_over) return ask(caller, Right::any, scene);
-    if (!begun) caller.needs_survey = surveys_begun_ + 1;
+    if (!begun) caller.needs_survey = surveys_.next_number();
     return serve_try(caller, scene, count);
 }
 
 /// Rules S3 and S4. It leaves alone the slots that a first waiter needs, if that needs several.
 Waiting::Action Waiting::serve_try(Caller& caller, const Scene& scene, const Count& count) {
     if (const auto pause = lack_of_room(caller, scene)) return *pause;
-    int kept = &caller == scene.first && !scene.place.waits ? 0 : first_permits_;
+    int kept = &caller == scene.first && !scene.place.waits ? 0 : surveys_.first_permits();
     if (scene.first != nullptr && scene.first != &caller)
         kept = std::max(kept, scene.first->permits);
     const bool meets_waiters = scene.place.crowded || (kept > 1 && scene.first != nullptr);
@@ -219,12 +269,23 @@ Waiting::Action Waiting::serve_try(Caller& caller, const Scene& scene, const Cou
         count.asked < keys_.size()) {
         return ask(caller, Right::no_line, scene);
     }
-    if (surveys_done_ < caller.needs_survey) return look(Step::survey, caller);
+    if (!surveys_.has_ended(caller.needs_survey)) return look(Step::survey, caller);
     const bool hopeful = caller.refusals <= keys_.size() + kMaxResurveys;
     if (hopeful && count.promising() - caller.permits >= (kept > 1 ? kept : 0))
         return ask(caller, Right::any, scene);
     // Without a survey, the open attempts will show whether the nodes work.
-    return blind_ && attempts_ > 0 ? Action{} : Action{Step::give_up, &caller};
+    return surveys_.had_no_quorum() && attempts_ > 0 ? Action{} : Action{Step::give_up, &caller};
+}
+
+// ---- requests ----
+
+/// What comes before a called waiter's survey or attempt. Rules W6 and U5.
+std::optional<Waiting::Action> Waiting::prepare(const Caller& caller, const Scene& scene,
+                                                const Count& count) {
+    if (const auto pause = lack_of_room(caller, scene)) return pause;
+    if ((&caller == scene.first || scene.place.entered) && in_line(caller) && !has_checked())
+        return move(Step::check_place, count);
+    return std::nullopt;
 }
 
 /// Rule W6. A queue counts once in the window. Its further requests need room in the backlogs.
@@ -236,17 +297,18 @@ std::optional<Waiting::Action> Waiting::lack_of_room(const Caller& caller,
 }
 
 Waiting::Action Waiting::look(Step step, Caller& caller) {
-    if (looking_ != Step::sleep) return {};
-    looking_ = step;
-    patient_ = caller.waits && !caller.last;
-    may_watch_ = false;
-    if (step == Step::survey) ++surveys_begun_;
+    using Open = Surveys::Open;
+    if (surveys_.open() != Open::none) return {};
+    const Open survey = caller.waits && !caller.last ? Open::for_waiter : Open::for_try;
+    surveys_.on_begun(step == Step::watch ? Open::watch : survey);
     keys_.on_surveying(step == Step::watch);
     const bool timed = step == Step::watch && std::exchange(has_watched_, true);
     return {.step = step, .caller = &caller, .timed = timed};
 }
 
 Waiting::Action Waiting::ask(Caller& caller, Right right, const Scene& scene) {
+    QL_CHECK(!caller.asks() && caller.permits <= keys_.size());
+    if (caller.waits) state_ = State::asking;
     Action action{Step::ask, &caller};
     action.by_handoff = handed_ >= 0 && caller.permits == 1 && caller.waits;
     const int floor = caller.waits ? scene.place.floor : 0;
@@ -290,10 +352,23 @@ bool Waiting::asks_one_first(const Scene& scene) const noexcept {
     return nodes_ > 1 && (races_ || !scene.place.ordered);
 }
 
+/// Rule U5. During an overload, the replies that refute its place may be outdated.
+bool Waiting::may_keep(const Caller& caller, const Place& place, bool congested,
+                       Instant now) const noexcept {
+    if (caller.right == Right::any) return true;
+    if (caller.right == Right::no_line) return !place.crowded;
+    // Rule S5: the reply that shows its floor may have come during the attempt.
+    for (int key = 0; key < place.floor; ++key) {
+        if (keys_[key].attempt == caller.attempt) return false;
+    }
+    const bool passes_others = place.waits || (place.refuted && !congested);
+    return !passes_others || !caller.has_time(now);
+}
+
 // ---- events ----
 
 void Waiting::on_joined(Caller& caller) const noexcept {
-    caller.needs_survey = caller.waits ? 0 : surveys_begun_ + 1;
+    caller.needs_survey = caller.waits ? 0 : surveys_.next_number();
 }
 
 void Waiting::on_first_node(const Caller& caller, int node) noexcept {
@@ -305,19 +380,22 @@ void Waiting::on_first_node(const Caller& caller, int node) noexcept {
 void Waiting::on_stalled(Instant now) noexcept { enters_at_ = std::min(enters_at_, now + kStall); }
 
 void Waiting::on_won(Caller& caller, Instant now) noexcept {
+    QL_CHECK(caller.asks() && attempts_ > 0);
     keys_.on_won(std::exchange(caller.attempt, 0), caller.shared, now);
     --attempts_;
     if (!caller.waits) return;
     if (keys_.size() == 1 && !caller.shared) holder_leaves_ = now + kHolderInLine;
     retry_ = fresh_retry_;
-    races_ = blind_ = has_watched_ = blocks_readers_ = false;
+    races_ = has_watched_ = false;
+    surveys_.forget_failure();
+    announcement_.on_needless();
 }
 
 void Waiting::on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t random) noexcept {
+    QL_CHECK(caller.asks() && attempts_ > 0);
     if (why.by_readers && !caller.shared) {  // Rule C3
-        blocks_readers_ = true;
-        announces_ = announce_again_ <= now && caller.has_time(now);
-        why.remaining = std::min(why.remaining.value_or(kAnnounced), kAnnounced / 2);
+        announcement_.on_met_readers(caller.has_time(now), now);
+        why.remaining = std::min(why.remaining.value_or(Nanos::max()), Announcement::kLasts / 2);
     }
     const bool at_first = keys_.on_refused(caller.attempt, why, now, random);
     on_abandoned(caller);
@@ -328,13 +406,15 @@ void Waiting::on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t
         caller.is_over = caller.is_over || caller.last;
         if (why.no_quorum) retry_.no_quorum();
         back_off(now, random);
-        steps_aside_ = true;
+        state_ = State::stepping_aside;
         caller.refusals = 0;
-        blind_ = blocks_readers_ = false;
+        surveys_.forget_failure();
+        announcement_.on_needless();
         return;
     }
-    if (++caller.refusals <= kMaxResurveys && keys_.size() > 1 && !was_woken(caller) && !blind_)
-        caller.needs_survey = surveys_begun_ + 1;
+    if (++caller.refusals <= kMaxResurveys && keys_.size() > 1 && !was_woken(caller) &&
+        !surveys_.had_no_quorum())
+        caller.needs_survey = surveys_.next_number();
     if (!caller.waits) return;
     refused_reader_ = caller.shared;
     races_ = !why.granted.empty();  // Rule W4 settles a split.
@@ -362,31 +442,28 @@ void Waiting::on_first_changed(const Caller& first) noexcept {
 
 void Waiting::on_surveyed(const Sight& sight, Instant now, std::uint64_t random) noexcept {
     const bool saw = sight.answered.size() >= quorum(nodes_);
-    if (saw) keys_.on_surveyed(sight, patient_, now, random);
-    if (std::exchange(looking_, Step::sleep) == Step::watch) return;
-    surveys_done_ = surveys_begun_;
-    blind_ = !saw;
-    may_watch_ = saw;
-    first_permits_ = saw ? sight.first_permits : 0;
-    if (!saw) keys_.forget(true);
+    const Surveys::Open kind = surveys_.open();
+    surveys_.on_ended(saw, sight.first_permits);
+    if (saw) keys_.on_surveyed(sight, kind != Surveys::Open::for_try, now, random);
+    if (!saw && kind != Surveys::Open::watch) keys_.forget(true);
 }
 
 void Waiting::on_notified(int key, NodeSet nodes, Instant now, std::uint64_t random) noexcept {
     keys_.on_notified(key, nodes, now, random);
-    announce_again_ = {};  // Another writer may have withdrawn the announcement of both.
+    announcement_.on_key_changed();
 }
 
 void Waiting::on_unsubscribed(Instant at) noexcept {
-    keys_.on_unsubscribed(looking_ == Step::watch);
+    keys_.on_unsubscribed(surveys_.open() == Surveys::Open::watch);
     backs_off_until_ = std::max(backs_off_until_, at);
-    announce_again_ = {};
+    announcement_.on_key_changed();
 }
 
 void Waiting::on_called() noexcept {
     gaps_ = {};
     backs_off_until_ = {};
-    place_needs_survey_ = surveys_begun_ + 1;
-    declined_ = blind_ = false;
+    followers_survey_ = surveys_.next_number();
+    surveys_.forget_failure();
     if (keys_.size() > 1) return keys_.forget();
     if (!has_holder()) keys_.wake();
 }
@@ -398,7 +475,7 @@ void Waiting::on_given_up(int key, NodeSet busy, bool released, bool wanted, Nan
     backs_off_until_ = {};
     if (!wanted) {
         keys_.on_given_up(key, KeyStates::State::unknown, busy, Instant::max());
-    } else if (released && !gaps_.count(now, round)) {
+    } else if (released && !gaps_.on_hand_off(now, round)) {
         if (keys_.on_given_up(key, KeyStates::State::free, busy, Instant::max())) handed_ = key;
     } else {
         keys_.on_given_up(key, KeyStates::State::left, busy, now + Gaps::length(round));

@@ -11,8 +11,11 @@
 #include <quorumlock/time.h>
 
 #include "lib/base/node_set.h"
+#include "lib/protocol/announcement.h"
 #include "lib/protocol/key_states.h"
 #include "lib/protocol/pacing.h"
+#include "lib/protocol/placement.h"
+#include "lib/protocol/surveys.h"
 
 namespace quorumlock::protocol {
 
@@ -51,22 +54,23 @@ struct Caller {
     bool operator==(const Caller&) const = default;
 };
 
-/// What the servers' line says about this service.
-struct Place {
-    bool entered = false;
-    bool ordered = false;                          ///< It has entered, and a quorum keeps the line.
-    bool waits = false;                            ///< Others come first.
-    bool covers_first = true, covers_next = true;  ///< Rule U6, for these two of the scene.
-    bool would_enter = false;                      ///< Entering for the first would change it.
-    bool crowded = false;                          ///< Others were in it a moment ago.
-    int ahead = 0;                                 ///< Their permits, while it waits.
-    int most_ahead = 0;  ///< The same, at the time when they were the most.
-    int floor = 0;       ///< Slots below this are for those ahead that have fewer slots.
-    bool operator==(const Place&) const = default;
-};
-
 class Waiting {
   public:
+    /// Of the first waiter, as the protocol draws it. While that asks, a later waiter may go
+    /// through the same states, for another slot or to read.
+    enum class State : std::uint8_t {
+        idle,            ///< Nobody waits.
+        peeking,         ///< A later waiter looks for a line.
+        follower,        ///< Others in the line come first.
+        surveying,       ///< Too little is known about the slots.
+        watching,        ///< Too few keys can be free.
+        in_gap,          ///< Clients outside the line go first.
+        called,          ///< It is its turn, and enough keys may be free.
+        asking,          ///< Its attempt is open.
+        stepping_aside,  ///< That has failed for another reason than a holder.
+        backing_off,
+        last_try,
+    };
     struct Terms {
         int nodes = 0;
         int keys = 1;
@@ -111,8 +115,6 @@ class Waiting {
         /// ask: one of these is asked before the others. Empty: all at once.
         NodeSet first_of{};
     };
-    /// How long the nodes refuse new readers after a writer's announcement.
-    static constexpr Nanos kAnnounced = std::chrono::seconds(2);
 
     void begin(const Terms& terms);
     Action next(const Scene& scene);
@@ -138,70 +140,81 @@ class Waiting {
     void on_given_up(int key, NodeSet busy, bool released, bool wanted, Nanos round,
                      Instant now) noexcept;
 
+    State state() const noexcept { return state_; }
     const KeyStates& keys() const noexcept { return keys_; }
+    /// Returns false if the caller's attempt, which has just won, passes others.
+    bool may_keep(const Caller& caller, const Place& place, bool congested,
+                  Instant now) const noexcept;
     /// An attempt, a survey or a watch is open.
-    bool busy() const noexcept { return attempts_ > 0 || looking_ != Step::sleep; }
+    bool busy() const noexcept { return attempts_ > 0 || surveys_.open() != Surveys::Open::none; }
     bool backs_off(Instant now) const noexcept { return now < backs_off_until_; }
-    bool has_announced(Instant now) const noexcept { return now < announced_until_; }
+    bool has_announced(Instant now) const noexcept { return announcement_.stands(now); }
     /// The last survey had no quorum, or there was none.
-    bool blind() const noexcept { return blind_ || surveys_done_ == 0; }
+    bool blind() const noexcept { return surveys_.had_no_quorum() || !surveys_.has_ended(1); }
     bool operator==(const Waiting&) const = default;
 
   private:
     using Count = KeyStates::Count;
-    bool has_holder() const noexcept { return holder_leaves_ != Instant::max(); }
-    bool in_line(const Caller& caller) const noexcept { return caller.in_order && !cut_off_; }
+    Count pass_time(const Scene& scene) noexcept;
     std::optional<Action> tend_announcement(const Scene& scene);
     std::optional<Action> tend_place(const Scene& scene, const Count& count);
-    Instant enters_at(const Scene& scene) const noexcept;
     Action move(Step step, const Count& count);
-    Action serve(Caller& caller, const Scene& scene, const Count& count);
-    Action serve_called(Caller& caller, const Scene& scene, const Count& count);
+
+    State next_state(const Scene& scene, const Count& count) const noexcept;
+    bool may_ask_beside_first(const Scene& scene, const Count& count) const noexcept;
+    Action serve(const Scene& scene, const Count& count);
     Action serve_follower(Caller& caller, const Scene& scene, const Count& count);
+    Action serve_surveying(Caller& caller, const Scene& scene, const Count& count);
+    Action serve_watching(Caller& caller, const Scene& scene, const Count& count);
+    Action serve_called(Caller& caller, const Scene& scene, const Count& count);
+    Action serve_backing_off(const Caller& caller, const Scene& scene, const Count& count);
     Action serve_last(Caller& caller, const Scene& scene, const Count& count);
     Action serve_try(Caller& caller, const Scene& scene, const Count& count);
-    Action rest(Caller& caller, const Scene& scene, const Count& count);
+
+    std::optional<Action> prepare(const Caller& caller, const Scene& scene, const Count& count);
     std::optional<Action> lack_of_room(const Caller& caller, const Scene& scene) const;
     Action look(Step step, Caller& caller);
     Action ask(Caller& caller, Caller::Right right, const Scene& scene);
     void draw_gap(const Caller& caller, const Scene& scene, const Count& count) noexcept;
-    bool leaves_gap(const Caller& caller, const Scene& scene) const noexcept;
-    bool asks_one_first(const Scene& scene) const noexcept;
     void back_off(Instant now, std::uint64_t random) noexcept;
 
-    KeyStates keys_;
+    bool has_holder() const noexcept { return holder_leaves_ != Instant::max(); }
+    bool has_checked() const noexcept {
+        return last_step_ == Step::check_place || last_step_ == Step::peek;
+    }
+    bool in_line(const Caller& caller) const noexcept { return caller.in_order && !cut_off_; }
+    Instant enters_at(const Scene& scene) const noexcept;
+    bool leaves_gap(const Caller& caller, const Scene& scene) const noexcept;
+    bool asks_one_first(const Scene& scene) const noexcept;
+
+    State state_ = State::idle;
+    Step last_step_ = Step::sleep;
     int nodes_ = 0;
-    Retry retry_, fresh_retry_;
-    int handed_ = -1;  ///< The key that this service has just released for its next waiter.
-    int attempts_ = 0;
+    KeyStates keys_;
+    Surveys surveys_;
+    Announcement announcement_;
+
+    // Attempts.
+    int attempts_ = 0;  ///< The open ones.
     std::uint32_t last_attempt_ = 0;
+    Retry retry_, fresh_retry_;
     Instant backs_off_until_{}, poll_at_ = Instant::max();
+    bool races_ = false;           ///< The next one follows a split or a gap (rule W4).
+    bool refused_reader_ = false;  ///< The last one that was refused was a reader's.
+    bool has_watched_ = false;     ///< Since the last one that won.
 
     // The place in the line.
     Instant holder_leaves_ = Instant::max();  ///< A holder keeps it until then.
     Instant enters_at_ = Instant::max();      ///< If an attempt that has stalled is still open.
-    bool checked_ = false;                    ///< The last action has checked it.
-    bool ordered_ = false;
-    bool steps_aside_ = false;
-    bool cut_off_ = false;   ///< What the first waiter lacks may be free for other clients.
-    bool declined_ = false;  ///< The last survey showed no slot to spare for a follower.
-    std::uint32_t place_needs_survey_ = 0;
+    /// The first survey that a follower may act on. nullopt: it has found no slot to spare.
+    std::optional<std::uint32_t> followers_survey_ = 0U;
+    bool ordered_ = false;  ///< As in the last scene.
+    bool cut_off_ = false;  ///< What the first waiter lacks may be free for other clients.
 
-    // Rules W4 and W5.
-    bool races_ = false;  ///< Its next attempt follows a split or a gap.
+    // Rule W5.
     Gaps gaps_;
     Instant gap_until_ = Instant::min();  ///< min(): its next attempt has had none.
-
-    // Surveys.
-    Step looking_ = Step::sleep;
-    std::uint32_t surveys_begun_ = 0, surveys_done_ = 0;
-    int first_permits_ = 0;
-    bool patient_ = false;  ///< The open one is for a caller that can wait.
-    bool blind_ = false, may_watch_ = false, has_watched_ = false;
-
-    // Rule C3.
-    Instant announced_until_{}, announce_again_{};
-    bool refused_reader_ = false, blocks_readers_ = false, announces_ = false;
+    int handed_ = -1;  ///< The key that this service has just released for its next waiter.
 };
 
 }  // namespace quorumlock::protocol

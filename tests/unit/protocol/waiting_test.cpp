@@ -134,6 +134,33 @@ TEST_F(waiting, without_a_quorum_of_answers_it_backs_off_and_ignores_notificatio
     EXPECT_TRUE(ask(500us).empty());
 }
 
+TEST_F(waiting, goes_through_the_states_that_the_protocol_draws) {
+    using State = Waiting::State;
+    const auto state = [&](Nanos time) {
+        next(time);
+        return plan.state();
+    };
+    begin(2, 2);
+    place = {.entered = true, .ordered = true, .waits = true, .ahead = 1};
+    show(Step::survey, {});
+    EXPECT_EQ(state(0ms), State::follower);
+    place.waits = false;
+    plan.on_called();
+    show(Step::survey, {0});
+    EXPECT_EQ(plan.state(), State::surveying);
+    show(Step::watch, {0});
+    EXPECT_EQ(state(0ms), State::watching);
+    push({0, 1, 2}, 1ms);
+    round = 1ms;
+    EXPECT_EQ(state(1ms), State::in_gap);
+    EXPECT_EQ(state(5ms), State::asking);
+    fail(6ms, {.no_quorum = true});
+    EXPECT_EQ(plan.state(), State::stepping_aside);
+    EXPECT_EQ(state(6ms), State::backing_off);
+    caller.deadline = at(10ms);
+    EXPECT_EQ(state(7ms), State::last_try);
+}
+
 // ---- notifications ----
 
 TEST_F(waiting, wakes_when_a_quorum_may_be_free) {

@@ -1,5 +1,6 @@
 // The place of this service in the line for one lock or semaphore. It stands for the service's
-// first waiter, and only says whose turn it is. On the loop. Rules U1 to U6.
+// first waiter, and only says whose turn it is. protocol::Placement decides, and this class sends
+// the requests. On the loop.
 #pragma once
 
 #include <cstddef>
@@ -9,9 +10,7 @@
 #include <vector>
 
 #include "lib/env/env.h"
-#include "lib/protocol/line.h"
-#include "lib/protocol/line_clock.h"
-#include "lib/protocol/waiting.h"
+#include "lib/protocol/placement.h"
 #include "lib/service/loop/acquiring/lines.h"
 
 namespace quorumlock::detail {
@@ -28,25 +27,16 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
         ~Events() = default;
     };
 
-    /// A waiter, as the line sees it.
-    struct Claim {
-        Instant since{};
-        int permits = 1;  ///< 0: a reader.
-        bool operator==(const Claim&) const = default;
-    };
+    using Claim = protocol::Claim;
 
     LinePlace(Lines& lines, Events& events);
     /// `resource`: the lock's key, or the key of a slot without its number. `slots`: 0 for a lock.
     void begin(std::string_view resource, int slots);
     std::string_view key() const noexcept { return key_; }
 
-    bool entered() const noexcept { return entered_; }
+    bool entered() const noexcept { return place_.entered(); }
     /// Others come first.
-    bool waits() const noexcept { return line_.waits(); }
-    /// An attempt that has just won passes others.
-    bool passes_others() const noexcept {
-        return waits() || (line_.refuted() && !lines_.congested());
-    }
+    bool waits() const noexcept { return place_.line().waits(); }
     /// For the first waiter, and the first one that has no open attempt.
     protocol::Place view(const Claim& first, const Claim& next) const noexcept;
 
@@ -70,12 +60,8 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
         std::uint32_t tag = 0;  ///< Twice the node, plus a bit that the outdated one does not have.
     };
 
-    bool confirmed() const noexcept {
-        return !waits() && (!entered_ || line_.confirmed(env_.event_now()));
-    }
-    bool covers(const Claim& claim) const noexcept;
+    protocol::Line& line() noexcept { return place_.line(); }
     void move_to(const Claim& claim, int spare);
-    bool has_wrong_ticket() const noexcept;
     void send_entry(bool subscribes, Action action = Action::enter, bool with_note = false);
     void send(int node, const nodes::Ask& ask);
     nodes::Ask request(nodes::LineAsk what) noexcept;
@@ -99,19 +85,10 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
     std::vector<Question> outdated_;   ///< Likewise: an open entry that another has followed.
     const std::size_t number_;
     std::string key_, member_;
-    int slots_ = 0;
-    protocol::Line line_;
-    /// Its own copy, because the primaries of a cluster have different clocks.
-    protocol::LineClock clock_;
-    Claim claim_;
-    std::int64_t ticket_ = 0;
-    int tickets_ = 0;              ///< How many this claim has had.
+    protocol::Placement place_;
     int spare_ = 0;                ///< For the next entry to ring.
     int waiting_ = 0, noted_ = 0;  ///< The calls that wait, and those in its note. 0: it has none.
     Instant noted_at_{}, note_at_ = Instant::max();
-    bool entered_ = false;
-    bool saw_lapse_ = false;  ///< Before it entered.
-    bool passed_ = false;     ///< Its last request may not have added it.
     env::TimerOf<&LinePlace::on_timer> timer_{*this};
 };
 

@@ -18,10 +18,6 @@ namespace {
 
 using WaitStep = protocol::Waiting::Step;
 
-/// How long the first node may take before the others are asked: this time, or this many round
-/// times if that is longer (rule W4).
-constexpr Nanos kFirstTakes = std::chrono::milliseconds(100);
-constexpr int kRoundsOfFirst = 20;
 /// The pause between two waves of queues that ask because any key may have changed (rule W1).
 constexpr Nanos kBetweenWaves = std::chrono::milliseconds(20);
 
@@ -141,7 +137,7 @@ protocol::Waiting::Scene WaitQueues::scene_of(WaitQueue& queue, bool admitted) c
             .has_room = admitted || (applicants_.empty() && (queue.in_window || !window_.full())),
             .congested = queue.plan.busy() && lines_.congested(),
             .notifies = queue.slots > 1 && lines_.notifies(),
-            .round = round_takes_};
+            .round = round_.usual()};
 }
 
 void WaitQueues::perform(WaitQueue& queue, const Action& action) {
@@ -165,7 +161,7 @@ void WaitQueues::perform(WaitQueue& queue, const Action& action) {
         case WaitStep::step_aside:
             return queue.place.step_aside(action.spare);
         case WaitStep::announce:
-            return announce(queue, protocol::Waiting::kAnnounced);
+            return announce(queue, protocol::Announcement::kLasts);
         case WaitStep::withdraw:
             return announce(queue, Nanos{0});
         case WaitStep::survey:
@@ -255,19 +251,12 @@ void WaitQueues::admit_applicants() {
 
 // ---- after an attempt or a survey ----
 
-/// The time rises slowly, so that one slow round changes little.
 void WaitQueues::note_round(const Lease& lease) {
-    if (lease.round == nullptr) return;
-    const Nanos took = env_.event_now() - lease.round->started();
-    const bool faster = round_takes_ == Nanos{0} || took < round_takes_;
-    round_takes_ = faster ? took : round_takes_ + (took - round_takes_) / 8;
+    if (lease.round != nullptr) round_.on_round(env_.event_now() - lease.round->started());
 }
 
-/// Rule W4. The limit is short: a round that asks all nodes does not wait for a frozen one either.
 Nanos WaitQueues::limit_first(Nanos time_limit) const {
-    if (round_takes_ == Nanos{0}) return time_limit;
-    return std::min(time_limit, std::max({kFirstTakes, kRoundsOfFirst * round_takes_,
-                                          context_.settings().abilities.patience}));
+    return round_.limit_first(time_limit, context_.settings().abilities.patience);
 }
 
 void WaitQueues::on_refused(OperationState& operation, protocol::Refusal why,
@@ -305,15 +294,9 @@ void WaitQueues::on_stalled(OperationState& operation) {
 
 bool WaitQueues::may_keep(const OperationState& operation) const {
     const Waiter& waiter = operation.waiter;
-    if (waiter.queue == nullptr || waiter.right == protocol::Caller::Right::any) return true;
-    const LinePlace& place = waiter.queue->place;
-    if (waiter.right == protocol::Caller::Right::no_line) return !lines_.is_crowded(place.key());
-    // Rule S5: the reply that shows its floor may have come during the attempt.
-    const int floor = place.view(claim_of(&waiter), claim_of(&waiter)).floor;
-    for (int key = 0; key < floor; ++key) {
-        if (waiter.queue->plan.keys()[key].attempt == waiter.attempt) return false;
-    }
-    return !place.passes_others() || !waiter.has_time(env_.event_now());
+    if (waiter.queue == nullptr) return true;
+    const protocol::Place place = waiter.queue->place.view(claim_of(&waiter), claim_of(&waiter));
+    return waiter.queue->plan.may_keep(waiter, place, lines_.congested(), env_.event_now());
 }
 
 void WaitQueues::on_yielded(OperationState& operation) {
@@ -368,12 +351,12 @@ void WaitQueues::on_free(Lease& lease, NodeSet refused, bool released) {
     // Rule W5: a caller that returns at once would meet no line, and beat everybody outside it.
     const Instant now = env_.event_now();
     if (lease.awaited_until < now &&
-        protocol::Gaps::draw(now - lease.awaited_until, round_takes_, context_.random())) {
-        gap_ = {stable_hash(lease.resource()), now + protocol::Gaps::length(round_takes_)};
+        protocol::Gaps::draw(now - lease.awaited_until, round_.usual(), context_.random())) {
+        gap_ = {stable_hash(lease.resource()), now + protocol::Gaps::length(round_.usual())};
     }
     each_queue_of(lease.resource(), [&](WaitQueue& queue, int index) {
         const bool wanted = first_at_rest(queue.waiters) != nullptr && !queue.place.waits();
-        queue.plan.on_given_up(index, refused, released, wanted, round_takes_, now);
+        queue.plan.on_given_up(index, refused, released, wanted, round_.usual(), now);
         advance(queue);
     });
 }

@@ -120,7 +120,7 @@ class WaitQueues final : private WaitQueue::Events {
         Instant until{};
     } gap_;
     RefusalWatch refusals_;
-    Nanos round_takes_{0};  ///< How long an acquire has recently taken until it was decided.
+    protocol::RoundTime round_;
 };
 
 }  // namespace quorumlock::detail
