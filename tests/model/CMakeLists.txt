@@ -1,7 +1,14 @@
-# Millions of states, and no code of the library: nothing for a sanitizer.
+# Millions of states, and little code of the library: nothing for a sanitizer.
 if(QUORUMLOCK_SANITIZE)
     return()
 endif()
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
-quorumlock_tests(model TIMEOUT 600 SOURCES ${sources})
+file(GLOB of_code CONFIGURE_DEPENDS loan_*.cpp queue_*.cpp)
+quorumlock_tests(model TIMEOUT 600 SOURCES ${of_code})
 target_precompile_headers(model_tests PRIVATE <gmock/gmock.h> <gtest/gtest.h>)
+
+# No change of the library can fail these, so only tools/test --full builds and runs them.
+file(GLOB of_rules CONFIGURE_DEPENDS *.cpp)
+list(REMOVE_ITEM of_rules ${of_code})
+quorumlock_program(rule_models SOURCES ${of_rules} LIBRARIES ${test_libraries} GTest::gmock_main)
+set_target_properties(rule_models PROPERTIES EXCLUDE_FROM_ALL TRUE)
+target_precompile_headers(rule_models PRIVATE <gmock/gmock.h> <gtest/gtest.h>)

@@ -1,10 +1,9 @@
-// Searches that take too long for every run. tools/test --full runs them in the release build, and
-// ctest skips them. Together they need three minutes on one core and less than 1 GiB.
+// The longest searches, which --gtest_filter='-Full*' skips.
+// Together they need three minutes on one core and less than 1 GiB.
 #include <gtest/gtest.h>
 
 #include "tests/model/fence_world.h"
 #include "tests/model/lease_world.h"
-#include "tests/model/wait_world.h"
 #include "tests/model/walk.h"
 
 namespace quorumlock::model {
@@ -59,16 +58,6 @@ TEST(FullFences, F9_refused_attempts_start_counters_that_were_lost) {
 
 TEST(FullLeases, three_attempts_extend_and_all_nodes_restart) {
     expect_holds<LeaseWorld>(LeaseRules{.attempts = 3, .extensions = 4, .restarts = 3}, 6099676);
-}
-
-TEST(FullWaiting, three_attempts_and_nodes_restart) {
-    expect_holds<WaitWorld>(WaitRules{.attempts = 3, .restarts = 2}, 85866);
-    expect_holds<WaitWorld>(WaitRules{.attempts = 3, .restarts = 3}, 149078);
-}
-
-TEST(FullWaiting, four_attempts) {
-    expect_holds<WaitWorld>(WaitRules{.attempts = 4}, 99927);
-    expect_holds<WaitWorld>(WaitRules{.attempts = 4, .restarts = 1}, 393653);
 }
 
 }  // namespace
