@@ -142,7 +142,6 @@ TEST_F(waiting, goes_through_the_states_that_the_protocol_draws) {
     };
     begin(2, 2);
     place = {.entered = true, .ordered = true, .waits = true, .ahead = 1};
-    show(Step::survey, {});
     EXPECT_EQ(state(0ms), State::follower);
     place.waits = false;
     plan.on_called();
@@ -343,23 +342,18 @@ TEST_F(cut_off_waiter, lets_new_readers_in) {
 }
 
 TEST_F(cut_off_waiter, leaves_only_if_another_client_could_get_its_permits) {
-    for (const bool held : {false, true}) {
-        begin(2, 2);
-        std::vector<NodeSet> taken{nodes({1}), held ? nodes({1, 2}) : NodeSet{}};
-        const auto answer = [&](Step step, Nanos time) {
-            ASSERT_EQ(next(time).step, step);
-            plan.on_surveyed({nodes({1, 2}), nodes({0}), nodes({1, 2}), taken}, at(time), 0);
-        };
-        answer(Step::survey, 0ms);
-        answer(Step::watch, 0ms);
-        if (held) {
-            EXPECT_EQ(next(50ms).step, Step::sleep);
-            push({1, 2}, 50ms, 1);
-            taken[1].clear();
-        }
-        answer(Step::survey, 50ms);
-        EXPECT_EQ(next(50ms).step, Step::leave);
-    }
+    const auto survey = [&](Nanos time, NodeSet second) {
+        ASSERT_EQ(next(time).step, Step::survey);
+        const std::vector<NodeSet> taken{nodes({1}), second};
+        plan.on_surveyed({nodes({1, 2}), nodes({0}), nodes({1, 2}), taken}, at(time), 0);
+    };
+    begin(2, 2);
+    survey(0ms, {});
+    EXPECT_EQ(due(0ms), 50ms);
+    survey(50ms, {});
+    leave(50ms);
+    survey(1s, nodes({1, 2}));
+    EXPECT_EQ(next(1s).step, Step::enter) << "now everybody would have to wait";
 }
 
 // ---- while this process holds the lock ----
