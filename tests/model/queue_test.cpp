@@ -42,15 +42,15 @@ void expect_served(const std::vector<Wish>& wishes, std::size_t states) {
     EXPECT_EQ(found.states, states);
 }
 
-TEST(Queue, three_wait_for_a_lock) { expect_served({{}, {}, {}}, 18616); }
-TEST(Queue, three_wait_for_two_slots) { expect_served({{1, 2}, {1, 2}, {1, 2}}, 16091); }
-TEST(Queue, two_want_all_slots) { expect_served({{2, 2}, {2, 2}}, 1573); }
+TEST(Queue, three_wait_for_a_lock) { expect_served({{}, {}, {}}, 18426); }
+TEST(Queue, three_wait_for_two_slots) { expect_served({{1, 2}, {1, 2}, {1, 2}}, 14354); }
+TEST(Queue, two_want_all_slots) { expect_served({{2, 2}, {2, 2}}, 1559); }
 TEST(FullQueue, a_small_waiter_follows_a_large_one) {
-    expect_served({{1, 2}, {2, 2}, {1, 2}}, 826821);
+    expect_served({{1, 2}, {2, 2}, {1, 2}}, 725731);
 }
-TEST(Queue, a_try_meets_a_large_waiter) { expect_served({{1, 2}, {2, 2}, {1, 2, false}}, 295475); }
+TEST(Queue, a_try_meets_a_large_waiter) { expect_served({{1, 2}, {2, 2}, {1, 2, false}}, 253189); }
 TEST(Queue, a_raised_limit_is_used_while_others_wait_under_the_old_one) {
-    expect_served({{1, 1, true, true}, {1, 1}, {1, 2}}, 9450);
+    expect_served({{1, 1, true, true}, {1, 1}, {1, 2}}, 9329);
 }
 
 TEST(Queue, W5_waiters_that_leave_gaps_are_served) {

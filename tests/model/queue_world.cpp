@@ -111,7 +111,7 @@ void QueueWorld::call(int who) {
                   .permits = wish(who).permits,
                   .waits = wish(who).waits,
                   .in_order = true};
-    its.plan.begin({1, wish(who).slots, std::chrono::milliseconds(10), kShortPause, 1});
+    its.plan.begin({1, wish(who).slots, std::chrono::milliseconds(10), kShortPause});
     its.plan.on_joined(its.caller);
     advance(who);
 }
@@ -216,11 +216,12 @@ void QueueWorld::receive(int who, const Message& message) {
         std::array<NodeSet, kMaxKeys> taken{};
         for (int key = 0; key < kMaxKeys; ++key)
             taken[static_cast<std::size_t>(key)] = has_bit(message.key, key) ? kServer : NodeSet{};
-        its.plan.on_surveyed({.answered = kServer,
-                              .subscribed = message.kind == Kind::watch ? kServer : NodeSet{},
-                              .taken = taken,
-                              .first_permits = message.value},
-                             its.now, 0);
+        its.plan.on_surveyed(
+            {.answered = kServer,
+             .subscribed = message.kind == Kind::watch ? kServer : NodeSet{},
+             .taken = std::span(taken).first(static_cast<std::size_t>(its.plan.keys().size())),
+             .first_permits = message.value},
+            its.now, 0);
     } else if (message.kind == Kind::change) {
         its.plan.on_notified(message.key, kServer, its.now, 0);
     } else if (message.kind == Kind::acquire) {
