@@ -70,6 +70,8 @@ class Crowd {
     static constexpr Time kIdle = 170 * kMilli;
     static constexpr Time kReplyLasts = 100 * kMilli + kMuchEarlier;
     static constexpr Time kNoticesRollCall = 200 * kMilli + kMuchEarlier;
+    /// The 50 ms for which a minority may have a key, less the time between two looks.
+    static constexpr Time kCutsOff = 45 * kMilli;
     static constexpr Time kPolled = 400 * kMilli;
     /// Split votes wait 500 ms for a frozen server, once in each process that has not noticed it.
     static constexpr Time kTimeLimits = 3 * 500 * kMilli;
@@ -247,6 +249,7 @@ class Crowd {
             const Time margin = much_earlier(other, winner);
             if (!waits(other) || other.called + margin > winner.called) continue;
             if (other.called < outage_until_) continue;
+            if (other.called < cut_off_at_ && now() < cut_off_at_ + kIdle) continue;  // Rule U7
             if (winner.permits == 0 && stands_as_reader(other)) continue;
             // Rule U4: a newcomer cannot see those that have not noticed a roll call yet.
             if (slots_ > 1 && polls_ && has_dead_ && winner.called + kMuchEarlier > now() &&
@@ -280,14 +283,29 @@ class Crowd {
             drill_.verdict.report("exclusion", "too many hold the lock");
     }
 
+    /// Returns true if some of the servers that are not away have a key, but no majority of all.
+    bool has_key_on_minority() {
+        for (int slot = 0; slot < std::max(slots_ + (raised_ ? 2 : 0), 1); ++slot) {
+            const std::string key = slots_ == 0 ? "r" : "{r}:" + std::to_string(slot);
+            const auto found = std::ranges::count_if(stage_.servers, [&](const auto& server) {
+                return &*server != away_ && server->execute({"EXISTS", key}) != ":0\r\n";
+            });
+            if (found > 0 && found <= std::ssize(stage_.servers) / 2) return true;
+        }
+        return false;
+    }
+
     void pass(Time time) {
         for (const Time end = now() + time; now() < end && !drill_.verdict.broken();) {
             stage_.at(now() + 5 * kMilli, [] {});
             stage_.run_until(now() + 5 * kMilli, &drill_.verdict);
+            if (away_ == nullptr || !has_key_on_minority()) clear_at_ = now();
+            if (now() - clear_at_ >= kCutsOff) cut_off_at_ = now();
             const auto could_have_it = [this](const Worker& each) { return is_due(each); };
             if (now() < outage_until_ || std::ranges::none_of(workers_, could_have_it))
                 used_at_ = now();
-            const Time most = (has_dead_ ? after_deaths_ : kIdle) + (polls_ ? kPolled : 0) +
+            const Time most = (has_dead_ || used_at_ < resumed_until_ ? after_deaths_ : kIdle) +
+                              (polls_ ? kPolled : 0) +
                               (used_at_ < unnoticed_until_ ? kTimeLimits : 0);
             if (now() - used_at_ > most)
                 drill_.verdict.report("idle", "the lock is free since " + text_of(used_at_));
@@ -336,7 +354,9 @@ class Crowd {
         clocks_differ_ = (last->server.wall - first->server.wall) * kMicro;
         clocks_settle_at_ = now() + 2'500 * kMilli + kAfterOutage;
         SimServer& server = *stage_.servers[luck_.below(stage_.servers.size())];
+        away_ = &server;
         kind == 6 ? demote(server) : stop(server, kind == 4);
+        away_ = nullptr;
         pass(kAfterOutage + 1'500 * kMilli);
     }
 
@@ -393,6 +413,8 @@ class Crowd {
         }
         if (how == Removal::kill) has_dead_ = may_linger_ = true;
         if (how != Removal::pause) return;
+        // An attempt that times out in the pause can cost the waiter its request to leave.
+        resumed_until_ = back + kSecond;
         const bool had_dead = std::exchange(has_dead_, true);
         pass(3'200 * kMilli);
         has_dead_ = had_dead;
@@ -418,7 +440,9 @@ class Crowd {
     Time stalled_until_ = 0;
     Time outage_until_ = 0;
     Time clocks_differ_ = 0, clocks_settle_at_ = 0;
-    Time line_gone_at_ = 0;
+    Time line_gone_at_ = 0, resumed_until_ = 0;
+    const SimServer* away_ = nullptr;
+    Time clear_at_ = 0, cut_off_at_ = 0;  ///< When a minority last had no key, and a lasting one.
     std::string line_, slots_line_;
     bool has_dead_ = false, may_linger_ = false, hit_server_ = false, over_ = false;
 };
