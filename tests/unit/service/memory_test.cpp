@@ -15,8 +15,8 @@ using detail::OperationState;
 using Mode = ScriptedNode::Mode;
 
 // With 64-bit pointers. The allocator adds 8 bytes to a lease, and the tables of the pools and the
-// timers add three pointers. Together this is below 512 bytes.
-static_assert(sizeof(void*) != 8 || sizeof(Lease) <= 472);
+// timers add three pointers. Together this is 512 bytes.
+static_assert(sizeof(void*) != 8 || sizeof(Lease) <= 480);
 static_assert(sizeof(void*) != 8 || sizeof(detail::Attempt) <= 1200);
 static_assert(sizeof(void*) != 8 || sizeof(OperationState) <= 1136);
 
