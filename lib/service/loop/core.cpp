@@ -359,7 +359,8 @@ void Core::end_for_close(OperationState& operation) {
 void Core::consider_closed() {
     if (lingers_ && !has_work()) {
         close_locks({Closing::Kind::under_work});
-        drain_.emplace(settings_.options.drain_timeout, env_.event_now());
+        if (!drain_) drain_.emplace(settings_.options.drain_timeout, env_.event_now());
+        drain_->on_written(env_.now());
     }
     if (drain_ && await_releases()) return;
     drain_.reset();
@@ -398,8 +399,10 @@ bool Core::await_releases() {
     const bool minority =
         std::ssize(lines) <= context_.node_count() - protocol::quorum(context_.node_count());
     const Instant end = drain_->end(minority ? moment : Nanos::max());
-    if ((!lines.empty() || restarts_.is_sharing() || acquirer_.is_leaving()) &&
-        env_.event_now() < end) {
+    // So does a leader that was told to stop: most have stopped by then.
+    const bool is_busy = !lines.empty() || restarts_.is_sharing() || acquirer_.is_leaving() ||
+                         held_.lingers_for_term() || (lingers_ && !held_.lingers());
+    if (is_busy && env_.event_now() < end) {
         env_.arm(phase_timer_, std::min(end, env_.event_now() + kDrainStep));
         return true;
     }

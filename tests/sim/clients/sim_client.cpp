@@ -27,7 +27,7 @@ void SimClient::stop() {
 }
 
 bool SimClient::idle() const noexcept {
-    return dead_ || (watch_ == nullptr && !lock_ && !waiting_);
+    return dead_ || (watch_ == nullptr && !lock_ && !waiting_ && !lingering_);
 }
 
 void SimClient::die() {

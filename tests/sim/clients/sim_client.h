@@ -113,6 +113,7 @@ class SimClient {
     Random luck_;
     int left_;
     bool stopped_ = false;
+    bool lingering_ = false;  ///< Its closed service still looks after running work.
     bool dead_ = false;
     Will will_ = Will::think;
     Taking taking_ = Taking::callback;

@@ -233,9 +233,13 @@ void SimClient::close_in_a_crowd() {
 
 void SimClient::on_closed(const Result<void>& result) {
     finish("close", result ? nullptr : &result.error());
-    service_.closed(result, judge_.leftovers);
-    if (!stopped_) service_.open();
-    later(luck_.scaled(kMilli, kLongestPause), Will::think);
+    lingering_ = true;
+    service_.when_ended(guarded([this](const Result<void>& last) {
+        lingering_ = false;
+        service_.closed(last, judge_.leftovers);
+        if (!stopped_) service_.open();
+        later(luck_.scaled(kMilli, kLongestPause), Will::think);
+    }));
 }
 
 }  // namespace quorumlock::sim

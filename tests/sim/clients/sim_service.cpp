@@ -6,6 +6,7 @@
 #include "lib/base/check.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/redis_commands.h"
+#include "lib/service/handles/service_ref.h"
 #include "lib/service/loop/servers/servers.h"
 
 namespace quorumlock::sim {
@@ -81,6 +82,11 @@ void SimService::open() {
 Operation<void> SimService::close() {
     closing_ = true;
     return locks_->close();
+}
+
+void SimService::when_ended(std::function<void(const Result<void>&)> then) {
+    const detail::ServiceRef service(*locks_);
+    service.when_closed([service, then = std::move(then)] { service.close({}).then(then); });
 }
 
 void SimService::closed(const Result<void>& result, Leftovers& leftovers) {

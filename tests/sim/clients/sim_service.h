@@ -2,6 +2,7 @@
 // the codec, on a simulated Env. It can be closed and opened again.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +41,8 @@ class SimService {
     /// The service is closed, and `result` names what may remain. Destroys the handle. The internal
     /// parts live as long as somebody holds a lock.
     void closed(const Result<void>& result, Leftovers& leftovers);
+    /// Call it after close(). Reports what may remain once the work has ended too (rule R6).
+    void when_ended(std::function<void(const Result<void>&)> then);
 
     /// The time limit of a round with this ttl: rule T5.
     Nanos round_limit(Nanos ttl) const noexcept;

@@ -160,6 +160,25 @@ TEST(Work, of_execute_keeps_its_lock) {
     EXPECT_TRUE(run->value());
 }
 
+TEST(Work, a_close_waits_a_moment_for_the_leader_that_it_stops) {
+    for (const bool stops : {true, false}) {
+        WorkWorld world;
+        const auto candidacy =
+            std::make_shared<detail::Candidacy>(detail::ServiceRef(*world.locks), "e", 10s, [] {});
+        candidacy->stand();
+        world.env.run();
+        ASSERT_EQ(candidacy->next().kind, detail::Candidacy::Event::Kind::elected);
+        auto closing = world.locks->close();
+        world.env.advance(50ms);
+        EXPECT_FALSE(closing.done());
+        if (stops) (void)candidacy->give_up();
+        world.env.advance(stops ? 10ms : 60ms);
+        EXPECT_TRUE(closing.done());
+        EXPECT_EQ(world.holding("e"), stops ? 0 : 3);
+        candidacy->withdraw();
+    }
+}
+
 TEST(Work, a_leader_that_keeps_failing_pauses_longer_each_time) {
     using Event = detail::Candidacy::Event;
     WorkWorld world;

@@ -393,6 +393,7 @@ void HeldLocks::warn_once(const Lease& lease, std::string_view what) {
 void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
     const bool lingered = lingers() && is_in_use(lease);
     lease.is_looked_after = false;
+    if (lingered && lease.is_term) --lingering_terms_;
     if (lingered && --lingering_ == 0) env_.arm(*lingered_, env_.event_now());
     if (observations_ == nullptr) return;
     if (context_.phase == ServicePhase::closing && end == HoldEnd::lost) end = HoldEnd::closed;
@@ -400,15 +401,16 @@ void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
 }
 
 bool HeldLocks::linger(const Closing& how, env::Timer& ended) {
-    lingering_ = 0;
+    lingering_ = lingering_terms_ = 0;
     lingered_ = &ended;
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
         const bool is_spared = how.kind == Closing::Kind::by_host && lease->is_looked_after;
         lease->settle_use(is_spared ? Use::work : Use::closed);
         if (!how.may_linger() || !is_in_use(*lease)) continue;
         ++lingering_;
-        if (lease->is_term)
-            context_.front().on_lost(*lease);  // A leader works until it is stopped.
+        if (!lease->is_term) continue;
+        ++lingering_terms_;
+        context_.front().on_lost(*lease);  // A leader works until it is stopped.
     }
     return lingers();
 }

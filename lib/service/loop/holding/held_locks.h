@@ -41,6 +41,7 @@ class HeldLocks final : private LeaseEvents,
     /// the last of them has ended.
     bool linger(const Closing& how, env::Timer& ended);
     bool lingers() const noexcept { return lingering_ > 0; }
+    bool lingers_for_term() const noexcept { return lingers() && lingering_terms_ > 0; }
     /// Call it next. All other locks are lost, and `how` decides what happens to their keys.
     void close(const Closing& how);
     /// Warns if the program still has a bare handle although it destroys the service.
@@ -84,6 +85,7 @@ class HeldLocks final : private LeaseEvents,
     Instant reconnect_at_{};  ///< A failed renewal makes the nodes reconnect, but not before this.
     bool warned_ = false;
     std::size_t lingering_ = 0;  ///< The locks that a closed service still looks after.
+    std::size_t lingering_terms_ = 0;
     env::Timer* lingered_ = nullptr;
 };
 
