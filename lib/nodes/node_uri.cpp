@@ -217,11 +217,17 @@ class UriParser {
             return take_database("the database (after the '/')", decoded("the database", path));
         }
         for (const std::string_view host : split(hosts, ',')) {
+            if (known_->name == "redis+auto" && lower(host).starts_with("%2f")) {
+                uri_.seeds.push_back({socket_in_list(host), 0});
+                continue;
+            }
             take_host(host);
             uri_.seeds.push_back({std::exchange(uri_.host, {}), uri_.port});
         }
         uri_.automatic = known_->name == "redis+auto";
         if (uri_.automatic) {
+            need(uri_.seeds.size() != 1 || uri_.seeds[0].port != 0,
+                 "for one unix socket, write unix:///path");
             if (uri_.seeds.size() == 1) uri_.host = uri_.seeds[0].host;
             return take_database("the database (after the '/')", decoded("the database", path));
         }
@@ -268,8 +274,19 @@ class UriParser {
              "write the path right after " + scheme_ + ", as in " + scheme_ + known_->form);
         uri_.path = decoded("the path", body);
         need(uri_.path.size() > 1, "the path is missing; write " + scheme_ + "/path/of/the.sock");
-        need(!has_control(uri_.path), "the path contains a control character");
-        need_at_most(107, "the path", uri_.path, "; a unix socket takes ");
+        check_socket(uri_.path);
+    }
+
+    std::string socket_in_list(std::string_view text) {
+        need(env::os::kHasUnixSockets && !uri_.tls, "a unix socket has no TLS, and needs Unix");
+        std::string path = decoded("the path", text);
+        check_socket(path);
+        return path;
+    }
+
+    void check_socket(const std::string& path) {
+        need(!has_control(path), "the path contains a control character");
+        need_at_most(107, "the path", path, "; a unix socket takes ");
     }
 
     void take_host(std::string_view text) {

@@ -7,6 +7,7 @@ import select
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 from deployments import Cluster, running
@@ -60,6 +61,17 @@ def await_renewal(server: Server) -> None:
     expiry = server.command("PEXPIRETIME", "job")
     assert expiry > 0
     until(lambda: server.command("PEXPIRETIME", "job") > expiry)
+
+
+def test_a_list_may_have_unix_sockets() -> None:
+    with Servers(2, *QUICK_SYNC) as servers:
+        follow(servers[1], servers[0])
+        sockets = [quote(str(each.socket), safe="") for each in servers]
+        with job(f"redis+auto://{HOST}:{servers[1].port},{sockets[0]}") as holder:
+            await_lock(holder)
+            assert run(f"redis+auto://{sockets[1]},{HOST}:{servers[0].port}").returncode == BUSY
+        assert "has no TLS" in run(f"rediss+auto://{sockets[0]},{sockets[1]}").stderr
+        assert "write unix:///path" in run(f"redis+auto://{sockets[0]}").stderr
 
 
 @pytest.mark.parametrize("kind", ["server", "replicas", "cluster", "cluster by two endpoints"])

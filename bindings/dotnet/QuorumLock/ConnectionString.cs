@@ -47,9 +47,8 @@ internal static class ConnectionString
         bool bySentinel = Value("serviceName") != "";
         if (endpoints.Exists(each => each[0] == '!'))
         {
-            return endpoints.Count == 1 && !tls && !bySentinel
-                ? $"unix://{login}{endpoints[0][1..]}?db={database}"
-                : throw Wrong("a unix socket must be the only endpoint, without ssl and serviceName");
+            if (tls || bySentinel) throw Wrong("a unix socket works without ssl and serviceName only");
+            if (endpoints.Count == 1) return $"unix://{login}{endpoints[0][1..]}?db={database}";
         }
 
         var query = new List<string>();
@@ -62,10 +61,11 @@ internal static class ConnectionString
             if (user != "") query.Add($"sentinel_user={user}");
             if (Value("sentinelPassword") != "") query.Add($"sentinel_password={Value("sentinelPassword")}");
         }
-        string WithPort(string host) => bySentinel || Endpoint.Match(host).Groups["port"].Success ? host : $"{host}:{(tls ? 6380 : 6379)}";
+        string InUri(string host) =>
+            host[0] == '!' ? Uri.EscapeDataString(Uri.UnescapeDataString(host[1..])) : bySentinel || Endpoint.Match(host).Groups["port"].Success ? host : $"{host}:{(tls ? 6380 : 6379)}";
         string scheme = (tls ? "rediss" : "redis") + (bySentinel ? "+sentinel" : "+auto");
         string path = bySentinel ? $"{Value("serviceName")}/{database}" : database;
-        return $"{scheme}://{login}{string.Join(',', endpoints.Select(WithPort))}/{path}{(query.Count > 0 ? "?" : "")}{string.Join('&', query)}";
+        return $"{scheme}://{login}{string.Join(',', endpoints.Select(InUri))}/{path}{(query.Count > 0 ? "?" : "")}{string.Join('&', query)}";
     }
 
     /// <summary>Returns a copy of the options. Time limits that they leave open get the longest that these strings have.</summary>

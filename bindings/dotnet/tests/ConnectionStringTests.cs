@@ -88,6 +88,7 @@ internal static class ConnectionStringTests
             ("192.0.2.1:53117,password=p,ssl=true", "rediss+auto://:p@192.0.2.1:53117/0"),
             ("cache-x7.redis.cache.windows.net,ssl=true", "rediss+auto://cache-x7.redis.cache.windows.net:6380/0?sni=cache-x7.redis.cache.windows.net"),
             ("!/run/redis.sock,defaultDatabase=1", "unix:///run/redis.sock?db=1"),
+            ("!/run/redis.sock,replica.example", "redis+auto://%2Frun%2Fredis.sock,replica.example:6379/0"),
         })
         {
             Equal(uri, (string)Translate("ToUris", text));
@@ -119,7 +120,7 @@ internal static class ConnectionStringTests
             "", " ", "password=secret", "127.0.0.1:1;password=secret", "127.0.0.1:1,pasword=secret", "127.0.0.1:1,password=a,secret",
             "127.0.0.1:1,password=a,secret=b", "127.0.0.1:1,ssl=secret", "127.0.0.1:99999,password=secret", "a:secret@127.0.0.1:1",
             "127.0.0.1:1,password=secret,defaultDatabase=x", "redis://:secret@127.0.0.1:1,,", "127.0.0.1:1,syncTimeout=secret",
-            "127.0.0.1:1,serviceName=main,sentinelPassword=a,secret", "127.0.0.1:1,!/secret.sock",
+            "127.0.0.1:1,serviceName=main,sentinelPassword=a,secret", "127.0.0.1:1,!/secret.sock,ssl=true",
         })
         {
             var refusal = await Refuses<ArgumentException>(() => Open(text));

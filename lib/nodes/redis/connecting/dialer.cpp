@@ -41,8 +41,10 @@ void Dialer::dial(std::shared_ptr<env::TlsServer> tls, const std::string& only) 
     drop();
     addresses_.clear();
     untried_.clear();
-    if (uri_.kind == NodeUri::Kind::redis_unix) {
-        endpoint_ = {{}, 0, uri_.path};
+    // In a list of endpoints, a socket's path takes the place of the host.
+    const bool is_listed_socket = uri_.port == 0 && uri_.host.starts_with('/');
+    if (uri_.kind == NodeUri::Kind::redis_unix || is_listed_socket) {
+        endpoint_ = {{}, 0, is_listed_socket ? uri_.host : uri_.path};
         env_.arm(limit_timer_, env_.event_now() + limit_);
         return start({});
     }
