@@ -541,7 +541,7 @@ def connect(
     """Opens a service over these servers: URIs, separated by commas, or a list of them. The default
     is the environment variable QUORUMLOCK_NODES. Does not wait for the servers.
 
-    label: [none] Others see this text with your host and process id. "anonymous" hides those.
+    label: [none] Others see who holds a lock: this text, the host and the process id.
     prefix: [none] All keys on the servers begin with it, such as "app:". Clients that share locks
         need the same prefix.
     max_ttl: [60 s] How long a restarted server is quarantined. It limits only the default TTL. Give
