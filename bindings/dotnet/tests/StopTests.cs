@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 
 namespace Tests;
@@ -168,19 +169,19 @@ internal static class Instances
         }
     }
 
-    private static Task Worker(string servers)
-    {
-        var builder = Builder(servers);
-        builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(25));
-        builder.Services.AddHostedService<Orders>();
-        return builder.Build().RunAsync();
-    }
+    // It has no web server, because Kestrel throws if the host stops before it has bound its port.
+    private static IHost WorkerHost(string servers, Action<IServiceCollection> configure) => new HostBuilder()
+        .ConfigureAppConfiguration(settings => settings.AddCommandLine(new[] { $"ConnectionStrings:Redis={servers}" }))
+        .ConfigureServices(services => services.AddRedisDistributedLock())
+        .ConfigureServices(configure)
+        .Build();
+
+    private static Task Worker(string servers) => WorkerHost(servers, services =>
+        services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(25)).AddHostedService<Orders>()).RunAsync();
 
     private static async Task Failing(string servers)
     {
-        var builder = Builder(servers);
-        builder.Services.AddSingleton<Work>().AddHostedService<LifeTests.Failing>();
-        var app = builder.Build();
+        var app = WorkerHost(servers, services => services.AddSingleton<Work>().AddHostedService<LifeTests.Failing>());
         await Ready(app.Services.GetRequiredService<LockService>());
         var locks = app.Services.GetRequiredService<IDistributedLockService>();
         True(await locks.TryAcquireLockAsync("tick", 3600));
