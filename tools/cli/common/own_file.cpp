@@ -31,7 +31,9 @@ Result<void> check_overwrite(const std::string& option, const std::string& path,
             expected = "an interval log of quorumlock bench";
             break;
         case OwnFile::exit_code:
-            if (size <= 5 && start.find_first_not_of("-0123456789\r\n") == start.npos) return {};
+            // A script may have put a placeholder there, such as "not run".
+            if (size <= 32 && start.find_first_of("{[<") != 0 && start.find('\n') >= size - 1)
+                return {};
             expected = "an exit code";
             break;
     }
