@@ -16,6 +16,8 @@ TAKES_A_LOCK = re.compile(r"(acquire\w*|once|execute|with_lock)\(|Mutex |Electio
 PRELUDE = r"""
 #include <utility>
 #include <asio.hpp>
+#include <atomic>
+#include <csignal>
 #include <iostream>
 #include <mutex>
 #include <quorumlock/asio.h>

@@ -47,9 +47,10 @@ int main(int /*argc*/, char** argv) {
     std::thread worker([exits = way == "exits"] {
         Mutex orders(*service, "orders");
         const std::scoped_lock guard(orders);
-        do {
+        for (;;) {
             write_order(orders.fence());
-        } while (exits);
+            if (!exits) return;
+        }
     });
     while (!terminated) std::this_thread::sleep_for(5ms);
     if (way == "exits") {

@@ -122,6 +122,7 @@ Outcome run_burst_drill(std::uint64_t seed, bool telling) {
     LockService& locks = open_service(drill, 0);
     drill.pass(kSecond, kSecond);
     std::vector<Operation<Lock>> free_locks;
+    free_locks.reserve(kWaiters);
     for (int i = 0; i < kWaiters; ++i)
         free_locks.push_back(
             locks.acquire("f" + std::to_string(i), {.wait = std::chrono::seconds(2)}));
