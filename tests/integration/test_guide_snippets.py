@@ -55,7 +55,8 @@ def snippets():
     for page in sorted((ROOT / "docs/guides").glob("*.md")):
         for i, code in enumerate(re.findall(r"```cpp\n(.*?)```", page.read_text(), re.DOTALL)):
             has_work = "locks.try_acquire" not in code or ".run()" in code
-            if TAKES_A_LOCK.search(code) and "TEST(" not in code and has_work:
+            is_on_the_c_interface = page.stem == "c"  # tests/install runs that one.
+            if TAKES_A_LOCK.search(code) and "TEST(" not in code and has_work and not is_on_the_c_interface:
                 yield f"{page.stem}-{i}", code
 
 
