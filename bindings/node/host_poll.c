@@ -1,9 +1,10 @@
 #define NAPI_VERSION 8
 #include "bindings/node/host_poll.h"
 
-#include <dlfcn.h>
 #include <stddef.h>
 #include <stdlib.h>
+
+#include "lib/env/os/program.h"
 
 // These are part of the ABI of libuv 1.x.
 enum { POLL_HANDLE = 8, READABLE = 1 };
@@ -30,14 +31,13 @@ static void on_readable(void *handle, int status, int events) {
 static void on_closed(void *handle) { free(poll_of(handle)); }
 
 HostPoll *host_poll_open(napi_env env, int fd, void (*readable)(void *), void *argument) {
-    void *program = dlopen(NULL, RTLD_LAZY);
-    unsigned (*version)(void) = dlsym(program, "uv_version");
-    size_t (*size_of)(int) = dlsym(program, "uv_handle_size");
-    int (*init)(struct uv_loop_s *, void *, int) = dlsym(program, "uv_poll_init");
-    void (*unref)(void *) = dlsym(program, "uv_unref");
-    const HostPoll found = {.start = dlsym(program, "uv_poll_start"),
-                            .stop = dlsym(program, "uv_poll_stop"),
-                            .close = dlsym(program, "uv_close"),
+    unsigned (*version)(void) = quorumlock_program_function("uv_version");
+    size_t (*size_of)(int) = quorumlock_program_function("uv_handle_size");
+    int (*init)(struct uv_loop_s *, void *, int) = quorumlock_program_function("uv_poll_init");
+    void (*unref)(void *) = quorumlock_program_function("uv_unref");
+    const HostPoll found = {.start = quorumlock_program_function("uv_poll_start"),
+                            .stop = quorumlock_program_function("uv_poll_stop"),
+                            .close = quorumlock_program_function("uv_close"),
                             .readable = readable,
                             .argument = argument};
     if (!(version && size_of && init && unref && found.start && found.stop && found.close))
@@ -67,3 +67,11 @@ void host_poll_watch(HostPoll *poll, int watch) {
 void host_poll_close(HostPoll *poll) {
     if (poll != NULL) poll->close(poll->handle, on_closed);
 }
+
+#ifdef __APPLE__
+// Its linker lacks `-z nodelete`. Node.js would unload the addon with the last worker that uses it.
+__attribute__((constructor)) static void stay_loaded(void) {
+    Dl_info self;
+    if (dladdr((void *)stay_loaded, &self)) dlopen(self.dli_fname, RTLD_LAZY | RTLD_NODELETE);
+}
+#endif

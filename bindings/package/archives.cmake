@@ -4,6 +4,9 @@
 if(APPLE OR WIN32)
     set(archives)
     set(archive_sources)
+    if(QUORUMLOCK_STATIC_UV)  # tools/cross names it.
+        set(contains_libuv ON)
+    endif()
     set(runtime_options $<$<BOOL:${WIN32}>:-static>)
     return()
 endif()

@@ -42,7 +42,7 @@ def compiled(target: Target, *cmake_targets: str) -> Path:
         "QUORUMLOCK_BINDINGS": "ON",
         # A test installs the static library for Windows. No other build sees the warnings of these systems.
         "QUORUMLOCK_INSTALL": "ON" if target.system == "windows" else "OFF",
-        **({} if target.system == "linux" else {"QUORUMLOCK_WERROR": "ON", "QUORUMLOCK_NODE_HEADERS": "OFF"}),
+        **({} if target.system == "linux" else {"QUORUMLOCK_WERROR": "ON"}),
         **{f"QUORUMLOCK_{part}": "OFF" for part in ("TESTS", "BENCHMARKS", "EXAMPLES", "CCACHE")},
     }.items()]
     # CMake remembers what it has found, so other dependencies need another directory.
