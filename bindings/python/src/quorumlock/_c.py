@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ctypes
 import os
+import sys
 from ctypes import POINTER, Structure, c_char, c_double, c_int, c_int64, c_size_t, c_void_p
 from ctypes import c_char_p as c_char_p
 from ctypes import c_uint64 as c_uint64
@@ -16,7 +17,8 @@ from ctypes import sizeof as sizeof
 from functools import lru_cache
 from typing import Any, Callable, NoReturn, SupportsIndex
 
-_path = os.path.join(os.path.dirname(__file__), "libquorumlock.so")
+_FILES = {"win32": "libquorumlock.dll", "darwin": "libquorumlock.dylib"}
+_path = os.path.join(os.path.dirname(__file__), _FILES.get(sys.platform, "libquorumlock.so"))
 _quick = ctypes.PyDLL(_path)
 _blocking = ctypes.CDLL(_path)
 

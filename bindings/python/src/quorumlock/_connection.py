@@ -13,7 +13,7 @@ from multiprocessing import parent_process
 from multiprocessing.util import Finalize
 from typing import Callable
 
-from . import _c, _exit, _green
+from . import _c, _exit, _green, _system
 from ._errors import check, make_error
 from ._log import EventLog
 from ._passwords import Passwords, Provider
@@ -84,6 +84,7 @@ class Connection:
         # By the id of the event loop. Only the event loop keeps its Loop: if it is abandoned, its
         # tasks and locks are deleted.
         self.loops: weakref.WeakValueDictionary[int, Loop] = weakref.WeakValueDictionary()
+        self.watch = _system.QueueWatch(self.service, self._pass_on_all)
         self.log = EventLog(self.service)
         self._passwords = None if provider is None else Passwords(self.service, provider)
         self.successors: list[Connection] = []  # In a forked child, the first one replaces this.
@@ -138,11 +139,21 @@ class Connection:
                 loop = self.loops[id(running)] = Loop(self, running)
         return loop
 
+    def pass_on(self, ticket: int) -> None:
+        """Tells the loop that waits for this ticket. The caller has the mutex."""
+        for loop in list(self.loops.values()):
+            loop.finish_soon(ticket)
+
+    def _pass_on_all(self) -> None:
+        with self.mutex:
+            while (ticket := _c.next(self.service)) is not None:
+                self.pass_on(ticket)
+
 
 class Loop:
     """The tickets that an event loop waits for.
 
-    All loops watch the same file descriptor while they wait for something. The first one to see a
+    All loops watch the same queue while they wait for something. The first one to see a
     ticket that is done tells the loop that waits for it.
     """
 
@@ -155,7 +166,7 @@ class Loop:
         """Call forget() if you stop waiting, before the ticket is freed: the next one may get its
         address."""
         if not self._futures:
-            self._loop.add_reader(_c.fd(self._connection.service), self._dispatch)
+            self._connection.watch.start(self._loop, self._dispatch)
         future: Future[None] = self._loop.create_future()
         assert ticket.value is not None
         with self._connection.mutex:
@@ -165,13 +176,15 @@ class Loop:
 
     def forget(self, ticket: _c.Ticket) -> None:
         assert ticket.value is not None
+        if sys.is_finalizing():  # Python may have stopped a daemon thread that has the mutex.
+            return
         with self._connection.mutex:
             self._futures.pop(ticket.value, None)
         self._rest()
 
     def _rest(self) -> None:
         if not self._futures and not self._loop.is_closed():
-            self._loop.remove_reader(_c.fd(self._connection.service))
+            self._connection.watch.stop(self._loop)
 
     def _dispatch(self) -> None:
         _exit.end_daemon_thread()
@@ -183,19 +196,20 @@ class Loop:
                     break
                 future = self._futures.pop(ticket, None)
                 if future is None:
-                    self._pass_on(ticket)
+                    connection.pass_on(ticket)
                     continue
             _finish(future)
         self._rest()
 
-    def _pass_on(self, ticket: int) -> None:
-        for other in list(self._connection.loops.values()):
-            future = other._futures.get(ticket)
-            if future is not None:
-                with contextlib.suppress(RuntimeError):  # That loop is closed.
-                    other._loop.call_soon_threadsafe(other._finish_here, ticket, future)
+    def finish_soon(self, ticket: int) -> None:
+        """Any thread may call this, with any ticket."""
+        future = self._futures.get(ticket)
+        if future is not None:
+            with contextlib.suppress(RuntimeError):  # The loop is closed.
+                self._loop.call_soon_threadsafe(self._finish_here, ticket, future)
 
     def _finish_here(self, ticket: int, future: Future[None]) -> None:
+        _exit.end_daemon_thread()
         with self._connection.mutex:
             if self._futures.get(ticket) is future:
                 del self._futures[ticket]

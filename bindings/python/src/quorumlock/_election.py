@@ -9,7 +9,7 @@ import warnings
 from inspect import iscoroutinefunction
 from typing import Callable
 
-from . import _c
+from . import _c, _system
 from ._connection import Connection
 from ._errors import Closed
 from ._lock import Time, ms, text
@@ -71,8 +71,7 @@ class Election(_c.Unique):
         it was last elected, this ends the election and raises that error."""
         seconds = None if timeout is None else min(max(0, ms("timeout", timeout)) / 1000, 1e9)
         if self._takes_part():
-            with self._changed:
-                self._changed.wait_for(lambda: self._ended or self._error or self.leads(), seconds)
+            _system.interruptible(self._wait_for_news, seconds)
         elif not self._ended:
             if seconds is None:
                 raise Closed(_fork_message(self.name))
@@ -118,6 +117,10 @@ class Election(_c.Unique):
             self._warned_process = os.getpid()
             warn(self.name, _fork_message(self.name))
         return False
+
+    def _wait_for_news(self, seconds: float | None) -> object:
+        with self._changed:
+            return self._changed.wait_for(lambda: self._ended or self._error or self.leads(), seconds)
 
     def _notify(self) -> None:
         with self._changed:

@@ -6,9 +6,10 @@ import sys
 import time
 from typing import Any
 
-from . import _c
+from . import _c, _system
 
 _POLL_SECONDS = 0.005
+_BACKGROUND_POLL_SECONDS = 0.05
 
 
 def wait(ticket: _c.Ticket, timeout: int, background: bool = False) -> bool:
@@ -25,12 +26,13 @@ def wait(ticket: _c.Ticket, timeout: int, background: bool = False) -> bool:
     if _c.result(ticket) != _c.PENDING:
         return True
     seconds = None if timeout < 0 else timeout / 1000
-    fd = _c.ticket_fd(ticket)
+    fd = _system.pollable_fd(ticket)
     library = sys.modules["eventlet" if hub is None else "gevent"]
-    if fd < 0:  # The process has no descriptors left.
+    if fd < 0:
+        options = {} if hub is None else {"ref": not background}
         end = time.monotonic() + (float("inf") if seconds is None else seconds)
         while _c.result(ticket) == _c.PENDING and time.monotonic() < end:
-            library.sleep(_POLL_SECONDS)
+            library.sleep(_BACKGROUND_POLL_SECONDS if background else _POLL_SECONDS, **options)
         return True
     with library.Timeout(seconds, False):
         if hub is None:

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import threading
 import time
 from collections.abc import Awaitable
 from typing import Callable, Union
 
-from . import _c
+from . import _c, _system
 from ._log import Pump, is_uwsgi_master
 
 Provider = Callable[[str], Union[str, Awaitable[str]]]
@@ -50,7 +49,7 @@ def _begin_call() -> None:
         time.sleep(_POLL_SECONDS)
 
 
-os.register_at_fork(
+_system.register_at_fork(
     before=_before_fork, after_in_parent=_after_fork_in_parent, after_in_child=_after_fork_in_child
 )
 

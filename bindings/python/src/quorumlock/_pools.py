@@ -9,6 +9,8 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from queue import SimpleQueue
 from typing import Any, Callable
 
+from . import _system
+
 _STALL_SECONDS = 1
 _QUEUE_DEPTH = 4  # A queue may have a list, which has items, whose attributes may be in a dict.
 
@@ -50,7 +52,7 @@ class Work:
     def wait(self) -> None:
         """Waits for all, and raises the first error. futures.wait() can miss a cancelled one."""
         if not self.done():
-            self._all_done().wait()
+            _system.interruptible(self._all_done().wait)
         for each in self.futures:
             each.result()
 
