@@ -22,6 +22,9 @@ const has = (program) => spawnSync(program, ['--version']).status === 0
 /** @param {string[]} options */
 const cmake = (...options) => spawnSync('cmake', options, { stdio: ['ignore', 2, 2] }).status === 0
 
+if (process.platform === 'win32') {
+  fail('quorumlock cannot be built on Windows. Install the package for win32-x64, which `tools/package --all` makes on Linux')
+}
 if (!has('cmake')) fail('quorumlock cannot be built without CMake 3.23 or newer. Install the package cmake')
 const generator = process.env.CMAKE_GENERATOR || (has('ninja') ? 'Ninja' : has('make') && 'Unix Makefiles')
 if (!generator) fail('quorumlock cannot be built without make or ninja. Install the package make')

@@ -1,19 +1,8 @@
 'use strict'
 const { EventEmitter, setMaxListeners } = require('node:events')
 const { inspect, types } = require('node:util')
+const native = require('./addon.js')
 
-function loadAddon() {
-  try {
-    return require('./libquorumlock.node') // A literal path, so that bundlers find the file.
-  } catch (cause) {
-    const problem = cause.code === 'MODULE_NOT_FOUND'
-      ? 'libquorumlock.node is missing. Install with scripts enabled, and keep the file beside a bundle'
-      : `the addon does not load on ${process.platform}-${process.arch}. Install the package for this processor and ` +
-        'C library (glibc or musl), or install from source'
-    throw Object.assign(new Error(`quorumlock: ${problem} (${cause.message.split('\n')[0]})`), { code: cause.code })
-  }
-}
-const native = loadAddon()
 // Bun replaces the functions of a shared libuv with ones that abort.
 if (process.versions.bun && !native.containsLibuv) {
   throw new Error('quorumlock: this build uses a shared libuv, which Bun cannot run. Install a built package')

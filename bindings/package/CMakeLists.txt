@@ -1,9 +1,13 @@
 # The project that pip (with SKBUILD set) and npm configure. It builds only what their packages contain.
 # With QUORUMLOCK_BINARIES, a build directory of bindings/, the wheel takes its files from there.
+# For another system, QUORUMLOCK_LIBRARY and QUORUMLOCK_COMMAND are their names.
 cmake_minimum_required(VERSION 3.23)
 project(quorumlock_package LANGUAGES NONE)
 
+set(QUORUMLOCK_LIBRARY libquorumlock.so CACHE STRING "")
+set(QUORUMLOCK_COMMAND quorumlock CACHE STRING "")
 set(binaries ${QUORUMLOCK_BINARIES})
+set(library ${binaries}/${QUORUMLOCK_LIBRARY})
 if(NOT binaries)
     set(QUORUMLOCK_BINDINGS ON)
     set(QUORUMLOCK_TOOLS OFF)
@@ -16,22 +20,22 @@ if(NOT binaries)
     include(prerequisites.cmake)
     add_subdirectory(../.. quorumlock EXCLUDE_FROM_ALL)
     set(binaries ${CMAKE_CURRENT_BINARY_DIR}/quorumlock/bindings)
+    set(library $<TARGET_FILE:quorumlock_alone>)
+    if(APPLE)
+        set(QUORUMLOCK_LIBRARY libquorumlock.dylib)
+    endif()
 
     add_custom_target(binaries ALL)
     if(NOT SKBUILD)
         add_dependencies(binaries quorumlock_node)
-    elseif(QUORUMLOCK_TOOLS)
-        add_dependencies(binaries quorumlock_alone quorumlock_cli_alone)
     else()
-        add_dependencies(binaries quorumlock_alone)
+        add_dependencies(binaries quorumlock_alone quorumlock_cli_alone)
     endif()
 endif()
 
 if(SKBUILD)
-    install(PROGRAMS ${binaries}/libquorumlock.so DESTINATION quorumlock)
+    install(PROGRAMS ${library} DESTINATION quorumlock RENAME ${QUORUMLOCK_LIBRARY})
     install(DIRECTORY ${binaries}/licenses DESTINATION ${SKBUILD_METADATA_DIR})
-    if(QUORUMLOCK_BINARIES OR QUORUMLOCK_TOOLS)
-        # The program itself: a Python launcher would change the signals that `run` passes on.
-        install(PROGRAMS ${binaries}/quorumlock DESTINATION ${SKBUILD_SCRIPTS_DIR})
-    endif()
+    # The program itself: a Python launcher would change the signals that `run` passes on.
+    install(PROGRAMS ${binaries}/${QUORUMLOCK_COMMAND} DESTINATION ${SKBUILD_SCRIPTS_DIR})
 endif()

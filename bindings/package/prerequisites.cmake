@@ -36,7 +36,8 @@ function(quorumlock_stop_if_missing)
 endfunction()
 
 if(WIN32)
-    message(FATAL_ERROR " The Python and Node.js packages of quorumlock do not run on Windows. Use WSL.")
+    message(FATAL_ERROR " quorumlock cannot be built on Windows. With a Python for x86-64, install the wheel for win_amd64, "
+                        "which `tools/package --all` makes on Linux.")
 endif()
 
 # Without these, the libraries cannot be looked for.

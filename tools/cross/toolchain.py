@@ -34,12 +34,15 @@ class Target:
 
     @property
     def wheel_tag(self) -> str:
+        if self.system != "linux":
+            return {"windows": "win_amd64", "macos": f"macosx_{OLDEST_MACOS.replace('.', '_')}_arm64"}[self.system]
         standard = "musllinux_1_2" if self.libc == "musl" else f"manylinux_{GLIBC.replace('.', '_')}"
         return f"{standard}_{self.processor}"
 
     @property
     def node_platform(self) -> str:
-        return f"linux-{'x64' if self.processor == 'x86_64' else 'arm64'}-{self.libc}"
+        system = {"linux": "linux", "windows": "win32", "macos": "darwin"}[self.system]
+        return "-".join(filter(None, (system, "x64" if self.processor == "x86_64" else "arm64", self.libc)))
 
     @property
     def dotnet_runtime(self) -> str:
@@ -56,7 +59,7 @@ class Target:
 
 
 TARGETS = [Target(processor, libc) for processor in ("x86_64", "aarch64") for libc in ("musl", "glibc")]
-#: These get only the libraries for .NET and Java.
+#: These get everything but the command.
 WINDOWS, MACOS = Target("x86_64", system="windows"), Target("aarch64", system="macos")
 
 
