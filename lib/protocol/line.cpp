@@ -95,7 +95,9 @@ void Line::on_reply(int node, const Reply& reply, Instant now) noexcept {
     if (reply.wrong_ticket) doubt(now + kPollPerPermit + trip_);
     if (reply.ahead == 0 && unsettled_.has(node)) doubt(settled_at());
 
-    if (reply.ahead == 0 && !reply.wrong_ticket && !unsettled_.has(node)) {
+    // Rule U1: a wrong ticket passes nobody if nobody follows.
+    const bool may_pass = reply.wrong_ticket && reply.rival != Instant::max();
+    if (reply.ahead == 0 && !may_pass && !unsettled_.has(node)) {
         called_.add(node);
         behind_.remove(node);
         rival_ = reply.asked > known_at_ ? reply.rival : std::min(rival_, reply.rival);

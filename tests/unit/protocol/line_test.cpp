@@ -142,10 +142,18 @@ TEST_F(InLine, any_follower_notices_a_dead_head_within_two_seconds) {
 
 TEST_F(InLine, a_wrong_ticket_says_nothing_about_the_permits_ahead) {
     enter();
-    reply({.wrong_ticket = true});
+    reply({.wrong_ticket = true, .rival = now});
     EXPECT_GT(line.ahead(), 1000);
     reply({.ahead = 2});
     EXPECT_EQ(line.ahead(), 2);
+}
+
+TEST_F(InLine, a_lone_waiter_keeps_its_turn_while_it_corrects_its_ticket) {
+    enter();
+    reply({.wrong_ticket = true});
+    EXPECT_FALSE(line.waits());
+    EXPECT_FALSE(line.refuted());
+    EXPECT_LE(line.enters_at(), now + 10ms);
 }
 
 TEST_F(InLine, a_roll_call_says_nothing_about_the_permits_ahead) {
