@@ -64,12 +64,12 @@ void SeveralClient::later(Time pause) { process_.world().arm(step_, process_.tim
 
 void SeveralClient::step() {
     if (dead_) return;
+    if (const Time runs = process_.stopped_until(); runs > process_.world().now()) {
+        return process_.world().arm(step_, runs);
+    }
     if (busy_) {  // It has waited long enough.
         if (stop_) stop_->request_stop();
         return;
-    }
-    if (const Time runs = process_.stopped_until(); runs > process_.world().now()) {
-        return process_.world().arm(step_, runs);
     }
     // An election ends with its service.
     if (election_ && (stopped_ || election_service_ != service_.number() || luck_.chance(1, 8))) {

@@ -89,6 +89,8 @@ void draw_node(NodePlan& node, Random& random, Time near, std::int64_t most, boo
 void draw_proxies(Plan& plan) {
     Random random(plan.seed, Luck::options, 2);
     if (!random.chance(1, 6)) return;
+    // Rule G9: each request then carries the text of its script.
+    plan.network.window = std::max<std::size_t>(plan.network.window, 2'000);
     for (NodePlan& node : plan.nodes) {
         if (random.chance(1, 4)) continue;
         node.server.proxy = Proxy::envoy;

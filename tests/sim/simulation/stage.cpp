@@ -60,7 +60,8 @@ void Stage::close() {
         if (!service->is_open() || service->closing()) continue;
         service->close().then([&closing = *service](const Result<void>&) { closing.abandon(); });
     }
-    run_until(world.now() + kMinute, nullptr);
+    // Rules O2 and R6: a service lingers while a job tries to record its result.
+    run_until(world.now() + 3 * kMinute, nullptr);
 }
 
 }  // namespace quorumlock::sim
