@@ -125,8 +125,9 @@ Nanos SimService::try_limit(Nanos ttl) const noexcept {
 }
 
 Nanos SimService::first_connections() const noexcept {
+    constexpr Nanos kHeadStart(50 * kMilli);  // Rule G5
     const Nanos gone(process_.reading() - opened_at_);
-    return std::max(plan_.options.connect_timeout - gone, Nanos{0});
+    return std::max(plan_.options.connect_timeout + kHeadStart - gone, Nanos{0});
 }
 
 ServiceStats SimService::stats() const {
