@@ -220,7 +220,10 @@ void Core::dispatch(OperationState& operation) {
     if (operation.verb == Verb::extend_token || operation.verb == Verb::release_token)
         return held_.start_bare(operation);
     operation.survey = Survey::of(context_, operations_, operation);
-    operation.survey->start(rounds_.time_limit(settings_.options.max_ttl));
+    const Nanos limit = rounds_.time_limit(settings_.options.max_ttl);
+    // Rule T5: people inspect locks in incidents, when the servers are busy.
+    const Nanos longest = rounds_.longest_time_limit(settings_.options.max_ttl);
+    operation.survey->start(limit, operation.verb == Verb::census ? longest - limit : Nanos{0});
 }
 
 void Core::list_nodes(OperationState& operation) {

@@ -220,8 +220,9 @@ std::unique_ptr<Survey> Survey::of(Context& context, Operations& operations,
 Survey::Survey(Context& context, Operations& operations, OperationState& operation, Nanos delay)
     : context_(context), operations_(operations), operation_(operation), delay_(delay) {}
 
-void Survey::start(Nanos time_limit) {
+void Survey::start(Nanos time_limit, Nanos overtime) {
     time_limit_ = time_limit;
+    overtime_ = overtime;
     const bool waits = delay_ > Nanos{0};
     context_.env().arm(*this, context_.env().event_now() + (waits ? delay_ : time_limit));
     if (waits) return;
@@ -251,11 +252,26 @@ void Survey::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     Question& question = questions_[tag];
     question.ticket = 0;
     ++answers_;
-    if (hear(question.node, question.ask, answer) || answers_ == questions_.size()) fire();
+    const bool is_enough = hear(question.node, question.ask, answer);
+    if (is_enough || answers_ == questions_.size() || (in_overtime_ && !awaits_quorum())) finish();
 }
 
 void Survey::fire() {
-    if (std::exchange(delay_, Nanos{0}) > Nanos{0}) return start(time_limit_);
+    if (std::exchange(delay_, Nanos{0}) > Nanos{0}) return start(time_limit_, overtime_);
+    if (overtime_ <= Nanos{0} || !awaits_quorum() || std::exchange(in_overtime_, true))
+        return finish();
+    context_.env().arm(*this, when() + overtime_);
+}
+
+bool Survey::awaits_quorum() const {
+    NodeSet open;
+    for (const Question& question : questions_) {
+        if (question.ticket != 0) open.add(question.node);
+    }
+    return context_.node_count() - open.size() < protocol::quorum(context_.node_count());
+}
+
+void Survey::finish() {
     stop_asking();
     conclude();
 }

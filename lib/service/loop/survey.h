@@ -28,7 +28,8 @@ class Survey : public nodes::AnswerEvents, private env::Timer {
     ~Survey() override { stop_asking(); }
 
     /// A node whose first attempt to connect has not ended yet is asked after that.
-    void start(Nanos time_limit);
+    /// After `time_limit`, it waits for up to `overtime` while a quorum depends on open questions.
+    void start(Nanos time_limit, Nanos overtime = Nanos{0});
     void on_node_changed(int node);
 
   protected:
@@ -58,6 +59,8 @@ class Survey : public nodes::AnswerEvents, private env::Timer {
 
     void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
     void fire() override;
+    bool awaits_quorum() const;
+    void finish();
     void stop_asking();
 
     std::deque<Question> questions_;
@@ -65,6 +68,8 @@ class Survey : public nodes::AnswerEvents, private env::Timer {
     std::size_t answers_ = 0;
     Nanos delay_;
     Nanos time_limit_{0};
+    Nanos overtime_{0};
+    bool in_overtime_ = false;
     /// If true, the operation may be done, and any thread may destroy this object.
     bool stopped_ = false;
 };

@@ -36,6 +36,28 @@ TEST(service_inspect, a_node_that_cannot_be_reached_ends_the_wait) {
     EXPECT_EQ(seen->nodes[2].cause, "connection refused");
 }
 
+TEST(service_inspect, a_busy_majority_is_awaited_beyond_the_time_limit) {
+    ServiceWorld world(3);
+    world.open();
+    world.nodes[1]->mode = world.nodes[2]->mode = Mode::hang;
+    auto inspection = world.locks->inspect("r");
+    world.env.advance(1500ms);
+    EXPECT_FALSE(inspection.done());
+    world.nodes[1]->wake();
+    const auto seen = world.after(Nanos{0}, std::move(inspection));
+    ASSERT_TRUE(seen && seen->check());
+    EXPECT_FALSE(seen->nodes[2].answered);
+}
+
+TEST(service_inspect, a_frozen_majority_costs_two_seconds) {
+    ServiceWorld world(3);
+    world.open();
+    world.nodes[1]->mode = world.nodes[2]->mode = Mode::hang;
+    const auto seen = world.after(2s, world.locks->inspect("r"));
+    ASSERT_TRUE(seen);
+    EXPECT_FALSE(seen->check());
+}
+
 TEST(service_inspect, a_node_that_is_never_reached_costs_the_time_limit_and_no_more) {
     ServiceOptions options;
     options.node_timeout = 200ms;

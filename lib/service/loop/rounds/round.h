@@ -256,6 +256,7 @@ class Rounds {
     Nanos time_limit(Nanos ttl, Nanos left = Nanos::max()) const {
         return voters_.trips.time_limit(ttl, left);
     }
+    Nanos longest_time_limit(Nanos ttl) const { return voters_.trips.longest_time_limit(ttl); }
     Nanos round_trip() const noexcept { return voters_.trips.longest(); }
     Nanos quorum_trip() const noexcept { return voters_.trips.median(); }
     /// When a node last voted, or became ready.

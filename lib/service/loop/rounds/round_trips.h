@@ -43,6 +43,11 @@ class RoundTrips {
         if (configured > Nanos{0}) return own;
         return std::max(own, std::min(settings_.abilities.patience, left));  // Rule D6
     }
+    /// The most that slow replies can make of that limit.
+    Nanos longest_time_limit(Nanos ttl) const {
+        const Nanos configured = settings_.options.node_timeout;
+        return protocol::node_timeout(settings_.trusted(ttl), configured, Nanos::max(), ttl);
+    }
 
   private:
     const Settings& settings_;
