@@ -189,8 +189,9 @@ void Commands::read_script(SimServer& server, Link& link, std::int64_t written,
     if (own) {
         vote.extend_read = true;
         // After NOSCRIPT the script's text is sent. That is the same extension, begun earlier (rule
-        // N9).
-        if (words[0] == "EVALSHA" && renews) renewals_.on_extend(link.process(), *attempt, written);
+        // N9). A proxy gets only the text (rule G9).
+        const bool is_first = words[0] == "EVALSHA" || server.redis().state.proxy >= Proxy::envoy;
+        if (is_first && renews) renewals_.on_extend(link.process(), *attempt, written);
         promise_ = promise_of(written, ttl);
     }
     note_unwritten(server, *attempt, ttl);
