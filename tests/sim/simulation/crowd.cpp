@@ -249,7 +249,10 @@ class Crowd {
             const Time margin = much_earlier(other, winner);
             if (!waits(other) || other.called + margin > winner.called) continue;
             if (other.called < outage_until_) continue;
-            if (other.called < cut_off_at_ && now() < cut_off_at_ + kIdle) continue;  // Rule U7
+            // Rule U7: a writer cannot tell the key of new readers from the one that cut it off.
+            const Time back_at = has_readers_ && other.permits > 0 ? clocks_settle_at_ : 0;
+            if (other.called < cut_off_at_ && now() < std::max(cut_off_at_, back_at) + kIdle)
+                continue;
             if (winner.permits == 0 && stands_as_reader(other)) continue;
             // Rule U4: a newcomer cannot see those that have not noticed a roll call yet.
             if (slots_ > 1 && polls_ && has_dead_ && winner.called + kMuchEarlier > now() &&
