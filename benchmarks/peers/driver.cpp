@@ -1,10 +1,15 @@
-// Runs quorumlock for the script `peers`, which describes the protocol at its beginning.
+// Runs quorumlock or a plain client for the script `peers`, which describes the protocol at its
+// beginning.
 
 #include <quorumlock/lock_service.h>
 
 #include <array>
+#include <deque>
 #include <iostream>
+#include <optional>
 #include <thread>
+
+#include "plain_client.h"
 
 using namespace quorumlock;
 using namespace std::chrono_literals;
@@ -23,23 +28,40 @@ struct Worker {
     std::vector<std::array<long, 4>> locks;
     std::vector<std::string> errors;
 
-    void run(LockService& service, const std::string& stem, const Request& request,
+    /// Calls work() under the lock. Returns false if it was not granted.
+    bool lock(LockService& service, const std::string& name, auto work) {
+        auto held = service.acquire(name, {.ttl = 30s, .wait = 5s}).get();
+        if (!held) return errors.push_back(held.error().message()), false;
+        work();
+        if (auto released = held->release().get(); !released)
+            errors.push_back(released.error().message());
+        return true;
+    }
+
+    bool lock(PlainClient& client, const std::string& name, auto work) {
+        for (const auto end = Clock::now() + 5s; !client.acquire(name);) {
+            if (Clock::now() > end) return errors.emplace_back("not granted"), false;
+            std::this_thread::sleep_for(100ms);
+        }
+        work();
+        if (!client.release(name)) errors.emplace_back("not released");
+        return true;
+    }
+
+    void run(auto& library, const std::string& stem, const Request& request,
              Clock::time_point start) {
         auto now = [&] { return long((Clock::now() - start) / 1us); };
         const long end = long(request.seconds * 1e6);
         for (long wanted = 0, cycle = 0; now() < end; ++cycle) {
             const bool is_new = request.new_names && (request.pause_ms == 0 || cycle % 10 != 9);
             const std::string name = is_new ? stem + ':' + std::to_string(cycle) : stem;
-            auto lock = service.acquire(name, {.ttl = 30s, .wait = 5s}).get();
-            if (!lock) {
-                errors.push_back(lock.error().message());
-                continue;
-            }
-            const long held = now();
-            std::this_thread::sleep_for((request.hold_ms + request.pause_ms) * 1ms);
-            const long left = now();
-            if (auto released = lock->release().get(); !released)
-                errors.push_back(released.error().message());
+            long held = 0, left = 0;
+            const auto work = [&] {
+                held = now();
+                std::this_thread::sleep_for((request.hold_ms + request.pause_ms) * 1ms);
+                left = now();
+            };
+            if (!lock(library, name, work)) continue;
             locks.push_back({wanted, held, left, now()});
             std::this_thread::sleep_for(request.pause_ms * 1ms);
             wanted = now();
@@ -48,21 +70,29 @@ struct Worker {
 };
 
 int main(int count, char** arguments) {
-    auto service = LockService::open(std::vector<std::string>(arguments + 3, arguments + count));
-    if (!service) return std::cerr << service.error() << '\n', 1;
+    const std::vector<std::string> uris(arguments + 3, arguments + count);
+    std::optional<LockService> service;
+    std::deque<PlainClient> plain;
+    if (arguments[1] == std::string("quorumlock")) {
+        auto opened = LockService::open(uris);
+        if (!opened) return std::cerr << opened.error() << '\n', 1;
+        service.emplace(*std::move(opened));
+    }
     std::cout << "ready" << std::endl;
     Request request;
     while (std::cin >> request.name >> request.workers >> request.seconds >> request.hold_ms >>
            request.new_names >> request.pause_ms) {
         std::vector<Worker> workers(request.workers);
+        while (!service && std::ssize(plain) < request.workers) plain.emplace_back(uris);
         {
             std::vector<std::jthread> threads;
             const auto start = Clock::now();
             for (int i = 0; i < request.workers; ++i)
                 threads.emplace_back([&, i, start] {
                     const bool own = request.hold_ms == 0;
-                    workers[i].run(*service, request.name + (own ? std::to_string(i) : ""), request,
-                                   start);
+                    const std::string stem = request.name + (own ? std::to_string(i) : "");
+                    if (service) return workers[i].run(*service, stem, request, start);
+                    workers[i].run(plain[i], stem, request, start);
                 });
         }
         for (int i = 0; i < request.workers; ++i) {

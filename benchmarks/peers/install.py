@@ -16,11 +16,12 @@ LIMIT = 1800  # seconds for one language: Rust compiles a TLS library
 # Language -> its files, the shell script that installs it, and how its driver is started. The
 # script runs in a folder that has the files, and ends by listing the versions.
 LANGUAGES = {
-    "cpp": (["driver.cpp"], """
+    "cpp": (["driver.cpp", "plain_client.h"], """
         c++ -std=c++20 -O2 -I"$ROOT/include" driver.cpp "$BUILD/release/libquorumlock.a" \
             -lhiredis -luv -lssl -lcrypto -o driver
         sed -n 's/^#define QUORUMLOCK_VERSION_STRING "/quorumlock v/p' "$ROOT/include/quorumlock/version.h" |
-            tr -d '"' > versions""", ["./driver"]),
+            tr -d '"' > versions
+        echo "hiredis v$(pkg-config --modversion hiredis)" >> versions""", ["./driver"]),
     "python": (["driver.py"], """
         python3 -m venv .
         bin/pip install -q --disable-pip-version-check redlock-py pottery redis "$BUILD"/python/*.whl

@@ -11,7 +11,7 @@ from report import FLOOR, OURS
 Results = dict[tuple[str, str], list[dict[str, Any]]]
 
 # Our language, what the peer's name must contain, and the title.
-ROWS = [("C++", "", "C++ / the best library"), ("C++", FLOOR, "C++ / the floor"),
+ROWS = [("C++", "", "C++ / the best library"), ("C++", "hiredis", "C++ / blocking hiredis"), ("C++", FLOOR, "C++ / the floor"),
         ("Node.js", "Node.js", "Node.js / the best in Node.js"), ("Python", "Python", "Python / the best in Python"),
         ("Python", "", "Python / the best library"),
         ("Java", "Java", "Java / Redisson"), ("Java", f"{OURS} (C++)", "Java / quorumlock in C++"),

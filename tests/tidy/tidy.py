@@ -56,7 +56,7 @@ FOREIGN = [
     (r"openssl/", ("lib/env/", "tests/support/", "tests/unit/env/", "tests/unit/nodes/",
                    "tests/sim/", "tests/install/")),
     (r"lua|lauxlib|lualib", ("tests/sim/",)),
-    (r"hiredis", ("lib/resp/", "examples/fence_redis_key.cpp", "tests/unit/resp/", "tests/install/")),
+    (r"hiredis", ("lib/resp/", "examples/fence_redis_key.cpp", "tests/unit/resp/", "tests/install/", "benchmarks/peers/")),
     (r"nlohmann/", ("lib/nodes/dapr/", "lib/telemetry/otlp", "tools/", "tests/")),
     (r"curl/", ("benchmarks/",)),
 ]
