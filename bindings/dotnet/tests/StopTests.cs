@@ -204,7 +204,17 @@ internal static class Instances
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            while (true) await service.RunAsync("orders", _ => ProcessOrderAsync(), cancellationToken: stoppingToken);
+            while (true)
+            {
+                try
+                {
+                    await service.RunAsync("orders", _ => ProcessOrderAsync(), cancellationToken: stoppingToken);
+                }
+                catch (LockException error) when (error.Code == LockError.Lost)
+                {
+                    Console.Error.WriteLine(error.Message);
+                }
+            }
         }
     }
 }
