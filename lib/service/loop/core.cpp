@@ -12,6 +12,7 @@
 #include "lib/service/loop/servers/server_risks.h"
 #include "lib/service/loop/servers/servers.h"
 #include "lib/service/loop/survey.h"
+#include "lib/service/marks.h"
 
 namespace quorumlock::detail {
 
