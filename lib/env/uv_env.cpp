@@ -8,6 +8,7 @@
 #include "lib/env/conflicts.h"
 #include "lib/env/http_client.h"
 #include "lib/env/os/os.h"
+#include "lib/env/os/platform.h"
 #include "lib/env/socket.h"
 #include "lib/env/tls_stream.h"
 #include "lib/env/uv_lookup.h"
@@ -68,6 +69,7 @@ UvEnv::~UvEnv() {
 int UvEnv::open(uv_loop_t* loop) {
     if (loop == nullptr) {
         if (const int error = need_descriptors(); error != 0) return error;
+        os::prepare_libuv();
         auto own = std::make_unique<uv_loop_t>();
         if (const int error = uv_loop_init(own.get()); error != 0) return -error;
         own_loop_ = std::move(own);

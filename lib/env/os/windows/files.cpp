@@ -10,6 +10,7 @@
 #include <span>
 #include <string_view>
 
+#include "lib/env/os/platform.h"
 #include "lib/env/socket.h"
 #include "lib/env/system.h"
 
@@ -18,7 +19,7 @@ namespace quorumlock::env {
 namespace {
 
 struct FileRequest : uv_fs_t {
-    FileRequest() : uv_fs_t{} {}
+    FileRequest() : uv_fs_t{} { os::prepare_libuv(); }
     FileRequest(const FileRequest&) = delete;
     FileRequest& operator=(const FileRequest&) = delete;
     ~FileRequest() { uv_fs_req_cleanup(this); }

@@ -12,6 +12,7 @@
 
 #include "lib/env/caller_guard.h"
 #include "lib/env/os/exit.h"
+#include "lib/env/os/platform.h"
 #include "lib/env/os/windows/find_function.h"
 #include "lib/env/signal.h"
 
@@ -35,7 +36,21 @@ void name_this_thread(const char* name) noexcept {
         describe(GetCurrentThread(), wide);
 }
 
+/// MinGW has no debug C library, so libuv sets no report hook. Its console handler passes every
+/// event on, but needs its code for as long as the process lives.
+bool initialise_libuv() noexcept {
+    keep_this_module_loaded();
+    const UINT error_mode = GetErrorMode();
+    const auto invalid_parameter_handler = _get_invalid_parameter_handler();
+    (void)uv_hrtime();  // The cheapest call that initialises it.
+    SetErrorMode(error_mode);
+    _set_invalid_parameter_handler(invalid_parameter_handler);
+    return true;
+}
+
 }  // namespace
+
+void os::prepare_libuv() noexcept { [[maybe_unused]] static const bool done = initialise_libuv(); }
 
 ForkGuard::ForkGuard() noexcept : mark_("never") {}
 
@@ -47,6 +62,7 @@ bool CallerGuard::diverts_signals() noexcept { return false; }
 void CallerGuard::trust_handlers() noexcept {}
 
 std::string this_process() {
+    os::prepare_libuv();
     char name[UV_MAXHOSTNAMESIZE] = "";
     std::size_t size = sizeof name;
     (void)uv_os_gethostname(name, &size);
