@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import fcntl
 import functools
+import hashlib
 import platform
 import re
 import shutil
@@ -15,6 +16,21 @@ from pathlib import Path
 from cache import CACHE, Failed, cached, run
 
 SOURCE = "source"  #: In place of an architecture: the lists of source packages.
+
+
+@dataclasses.dataclass(frozen=True)
+class Pin:
+    release: str
+    version: str
+    sha256: str  #: Of the .dsc file, which has the checksums of the source and the patches. `apt-cache showsrc` prints it.
+
+
+#: The sources that the packages contain. OpenSSL supports 3.5 until April 2030.
+PINS = {
+    "openssl": Pin("trixie", "3.5.10-1~deb13u1", "6f27da43277909bd1552ee6b8e3b004d42d49f3482366fb5a87338f354771b8f"),
+    "libuv1": Pin("bookworm", "1.44.2-1+deb12u1", "798be0a2bcbcd40bb85302f6ccbf02b240e1958d4ad9cf153b8101c3a82f21b9"),
+    "hiredis": Pin("bookworm", "0.14.1-3", "6dee69e4c29f8b71de5e4ac76d1f887a6c545bd49b6801bcf2c03b646c98a235"),
+}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,15 +55,15 @@ def copy_sources(kind: str, to: Path, release: str) -> None:
     for file in [*Path("/etc/apt").glob("sources.list"), *Path("/etc/apt/sources.list.d").glob("*")]:
         if file.suffix in (".list", ".sources"):
             text = re.sub(r"(?m)^\s*deb-src\s.*", "", file.read_text())
-            if release:  # Without its updates, which leave the mirrors earlier.
+            if release:  # Binary packages come without its updates, which leave the mirrors earlier.
                 own = platform.freedesktop_os_release()["VERSION_CODENAME"]
-                text = re.sub(rf"(?<=\s){own}(?=\s)", release, text)
+                text = re.sub(rf"(?<=\s){own}(?=\s|-security)" if kind == "deb-src" else rf"(?<=\s){own}(?=\s)", release, text)
             (to / file.name).write_text(re.sub(r"(?m)^(Types: *|[ \t]*)deb( deb-src)?(?=\s)", rf"\1{kind}", text))
 
 
 @functools.cache
 def configuration(architecture: str, directory: Path, release: str) -> Path:
-    """Also updates the lists, so that a release gets the latest security fixes."""
+    """Also updates the lists."""
     for name in ("lists/partial", "cache/archives/partial"):
         (directory / name).mkdir(parents=True, exist_ok=True)
     (directory / "status").touch()
@@ -69,45 +85,25 @@ def configuration(architecture: str, directory: Path, release: str) -> Path:
     return file
 
 
-def unpack_source(name: str, version: str, to: Path) -> None:
+def unpack_source(name: str, pin: Pin, to: Path) -> None:
     with tempfile.TemporaryDirectory() as temporary:
         work = Path(temporary)
         try:
-            apt(SOURCE, "apt-get", "source", "--download-only", f"{name}={version}", cwd=work)
-        except Failed:
-            # Only for OpenSSL: Debian follows its releases, so the latest one beats an older one with patches.
-            if name != "openssl":
-                raise
-            apt(SOURCE, "apt-get", "source", "--download-only", "--tar-only", f"{name}={version}", cwd=work)
-            (to / "tree").mkdir()
-            run("tar", "xf", next(work.glob("*.orig.tar.?z")), "--strip-components=1", "-C", to / "tree")
-            version = version.rpartition("-")[0]
-        else:
-            run("dpkg-source", "--no-copy", "-x", next(work.glob("*.dsc")), to / "tree")
-    (to / "version").write_text(version)
+            apt(SOURCE, "apt-get", "source", "--download-only", f"{name}={pin.version}", cwd=work, release=pin.release)
+        except Failed as why:
+            raise Failed(f"{why}\nCould not download {name} {pin.version}. If Debian {pin.release} has replaced it, "
+                         f"put the new version into PINS in {__file__}") from None
+        description = next(work.glob("*.dsc"))
+        checksum = hashlib.sha256(description.read_bytes()).hexdigest()
+        if checksum != pin.sha256:
+            raise Failed(f"{description.name} has the SHA-256 {checksum}, but {pin.sha256} is pinned")
+        run("dpkg-source", "--no-copy", "--require-strong-checksums", "-x", description, to / "tree")
 
 
-@functools.cache
 def source(name: str) -> Package:
-    """The latest version of a source package, unpacked and patched."""
-    versions = re.findall(r"(?m)^Version: (.*)", apt(SOURCE, "apt-cache", "showsrc", "--only-source", name))
-    if not versions:
-        raise Failed(f"the apt sources of this machine have no source package {name}")
-    latest = max(versions, key=functools.cmp_to_key(compare_versions))
-    directory = cached(f"source-{name}", latest, lambda to: unpack_source(name, latest, to))
-    version = (directory / "version").read_text()
-    if version != latest:
-        print(f"warning: Debian's patches for {name} {latest} could not be downloaded, so this is plain {version}. "
-              f"To try again, remove {directory}", file=sys.stderr)
-    return Package(version, directory / "tree")
-
-
-def compare_versions(one: str, other: str) -> int:
-    try:
-        run("dpkg", "--compare-versions", one, "gt", other)
-    except Failed:
-        return -1
-    return 1
+    """The pinned version of a source package, unpacked and patched."""
+    pin = PINS[name]
+    return Package(pin.version, cached(f"source-{name}", pin, lambda to: unpack_source(name, pin, to)) / "tree")
 
 
 def root(architecture: str, *names: str) -> Path:

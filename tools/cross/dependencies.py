@@ -16,12 +16,13 @@ OPENSSL_OPTIONS = [
     # The system's openssl.cnf is for the system's OpenSSL, and may name modules and options that this one lacks.
     "no-autoload-config",
     *(f"no-{part}" for part in (
-        "shared module dso engine legacy deprecated tests makedepend filenames ui-console async comp "
+        "shared module dso engine legacy deprecated apps docs tests makedepend filenames ui-console async comp "
+        "thread-pool winstore "
         # Protocols and formats that a TLS client does not use.
-        "cmp cms ct dgram dtls nextprotoneg ocsp psk srp srtp ssl-trace ts "
+        "cmp cms ct dgram dtls http nextprotoneg ocsp psk quic srp srtp ssl-trace ts "
         # DES stays: without it, a key that it encrypts would be reported as malformed.
-        "aria bf blake2 camellia cast cmac dh dsa ec2m gost idea md4 mdc2 ocb rc2 rc4 rmd160 seed siphash siv "
-        "sm2 sm3 sm4 whirlpool").split()),
+        "argon2 aria bf blake2 camellia cast cmac dh dsa ec2m gost idea md4 mdc2 ocb rc2 rc4 rmd160 seed siphash siv "
+        "slh-dsa sm2 sm3 sm4 whirlpool").split()),
 ]
 LIBUV_OPTIONS = ["-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-O2 -s", "-DBUILD_TESTING=OFF"]
 LIBUV_WINDOWS_LIBRARIES = ["psapi", "user32", "advapi32", "iphlpapi", "userenv", "ws2_32", "dbghelp", "ole32", "shell32"]
