@@ -7,7 +7,7 @@ from pathlib import Path
 
 import dependencies
 from cache import JOBS, ROOT, run
-from toolchain import Target, tools
+from toolchain import Target, macos_linker, tools
 
 
 def finding_dependencies(target: Target) -> tuple[list[str], dict[str, str]]:
@@ -43,7 +43,9 @@ def compiled(target: Target, *cmake_targets: str) -> Path:
         # A test installs the static library for Windows. No other build sees the warnings of these systems.
         "QUORUMLOCK_INSTALL": "ON" if target.system == "windows" else "OFF",
         **({} if target.system == "linux" else {"QUORUMLOCK_WERROR": "ON"}),
-        **{f"QUORUMLOCK_{part}": "OFF" for part in ("TESTS", "BENCHMARKS", "EXAMPLES", "CCACHE")},
+        **{f"QUORUMLOCK_{part}": "OFF" for part in ("TESTS", "BENCHMARKS", "EXAMPLES")},
+        **({} if target.system == "windows" else {"QUORUMLOCK_CCACHE": "OFF"}),  # Zig has a cache of its own.
+        **({"QUORUMLOCK_MACOS_LINKER": macos_linker()} if target.system == "macos" else {}),
     }.items()]
     # CMake remembers what it has found, so other dependencies need another directory.
     build = ROOT / f"build/cross/{target}-{hashlib.sha256(repr(options).encode()).hexdigest()[:8]}"

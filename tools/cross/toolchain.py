@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import re
 import shlex
+import shutil
 import sys
 from pathlib import Path
 
-from cache import CACHE, cached, run
+from cache import CACHE, Failed, cached, run
 
 ZIG = "0.15.2"
 GLIBC = "2.28"
+LLVM = "19"  #: Of Debian's packages lld-N and llvm-N.
 OLDEST_MACOS = "13.0"
 
 
@@ -97,3 +100,23 @@ def tools(target: Target) -> Path:
         scripts["install_name_tool"] = "false"  # CMake wants to know it. Nothing is installed, so nothing calls it.
     preamble = f"export ZIG_GLOBAL_CACHE_DIR={objects} ZIG_LOCAL_CACHE_DIR={objects}\n"
     return cached(f"tools-{target}", (ZIG, commands), lambda to: write_tools(to, target, scripts, preamble))
+
+
+def macos_linker() -> Path:
+    """A program that links like `c++`, but with LLVM's linker. Zig's own has no list of exports, and exports all dependencies."""
+    lld = shutil.which(f"ld64.lld-{LLVM}")
+    if not lld:
+        raise Failed(f"ld64.lld-{LLVM} is not installed: run apt-get install lld-{LLVM}")
+    driver = [zig() / "zig", "clang", "-target", f"arm64-apple-macos{OLDEST_MACOS}", "-Qunused-arguments", "-nostdlib",
+              "-fuse-ld=lld", f"--ld-path={lld}", "-Wl,-x"]
+
+    def fill(to: Path) -> None:
+        # Zig builds its runtime on demand, and names the archives when it links.
+        (to / "probe.cpp").write_text(f"// {to.stat().st_mtime_ns}\nvoid probe() {{ throw 1; }}\n")
+        said = run("sh", "-c", '"$0" -O3 -s -v -shared probe.cpp -o probe.dylib 2>&1', tools(MACOS) / "c++", cwd=to)
+        archives = re.findall(r"(?<= )/.+?\.a(?= |$)", re.findall(r"(?m)^zig ld .*probe\.o( .*)", said)[0])
+        runtime = [shutil.copy(file, to) for file in (*archives, zig() / "lib/libc/darwin/libSystem.tbd")]
+        (to / "link").write_text(f'#!/bin/sh\nexec {shlex.join(map(str, driver))} "$@" {shlex.join(map(str, runtime))}\n')
+        (to / "link").chmod(0o755)
+
+    return cached("linker-macos", (tools(MACOS).name, driver), fill) / "link"
