@@ -21,7 +21,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The released versions come from the history.
           persist-credentials: false
@@ -31,55 +31,109 @@ jobs:
 
   other-systems:
     runs-on: ubuntu-24.04
-    container: debian:12
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: >-
-          apt-get update && apt-get install -y --no-install-recommends ca-certificates cmake ninja-build make perl pkg-config
-          dpkg-dev xz-utils python3-pip nlohmann-json3-dev libcli11-dev g++-mingw-w64-x86-64-posix
-      - run: tools/cross/build build/libraries x86_64-windows aarch64-macos
-      - run: x86_64-w64-mingw32-gcc-posix tests/install/cross/remote.c -o build/libraries/remote.exe
-      - uses: actions/upload-artifact@v4
+      - run: docker build --tag quorumlock-dev .devcontainer
+      - run: |
+          docker run --rm --init --volume "$PWD:/src" --workdir /src quorumlock-dev sh -ec '
+            apt-get update
+            apt-get install -y --no-install-recommends cmake ninja-build make perl pkg-config dpkg-dev xz-utils python3-pip \
+              nlohmann-json3-dev libcli11-dev g++-mingw-w64-x86-64-posix lld-19 llvm-19 nodejs npm libnode-dev
+            bindings/dotnet/sdk.py --install
+            tools/cross/build build/libraries x86_64-windows aarch64-macos
+            x86_64-w64-mingw32-gcc-posix tests/install/cross/remote.c -o build/libraries/remote.exe'
+      - uses: actions/upload-artifact@v6
         with:
           name: libraries
           path: build/libraries
 
   macos:
     needs: other-systems
-    runs-on: macos-14
-    timeout-minutes: 20
+    runs-on: macos-15
+    timeout-minutes: 40
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with:
           name: libraries
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 10.0.x
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.12"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 22
       - run: brew install redis
-      - run: tar xf quorumlock-*-macos-aarch64.tar.gz && cc tests/install/cross/remote.c -o remote
-      - run: python3 tests/install/cross/scenarios.py ./remote quorumlock-*-macos-aarch64/libquorumlock.dylib
+      - name: C
+        run: |
+          mkdir -p build/c
+          tar xf quorumlock-*-macos-aarch64.tar.gz --strip-components=1 -C build/c
+          cc examples/in_c.c -Ibuild/c/include -Lbuild/c -lquorumlock -Wl,-rpath,"$PWD/build/c" -o build/in_c
+          QUORUMLOCK_NODES=memory: build/in_c
+          cc tests/install/cross/remote.c -o build/remote
+          python tests/install/cross/scenarios.py build/remote build/c/libquorumlock.dylib
+      - name: .NET
+        run: |
+          dotnet publish tests/install/cross/windows/dotnet -p:TargetFramework=net10.0 -r osx-arm64 --source "$PWD" -o build/dotnet
+          python tests/install/cross/program.py dotnet build/dotnet/Locks.dll
+      - name: Python
+        run: |
+          python -m pip install pytest anyio uvloop
+          python -m pip install --no-index --find-links . quorumlock
+          python tests/install/cross/binding_tests.py python build/python python
+      - name: Node.js
+        run: |
+          npm install --prefix build/node ./quorumlock-darwin-arm64-*.tgz
+          python tests/install/cross/binding_tests.py node build/node node
 
-  # Redis and the script run in WSL 1, which shares the ports of Windows. remote.exe and the DLL run on Windows itself.
+  # Redis and the scripts run in WSL 1, which shares the ports of Windows. The programs that they start run on Windows itself.
   windows:
     needs: other-systems
     runs-on: windows-2022
-    timeout-minutes: 20
+    timeout-minutes: 40
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with:
           name: libraries
-      - uses: Vampire/setup-wsl@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 10.0.x
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.12"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 22
+      - uses: Vampire/setup-wsl@v6
         with:
           distribution: Ubuntu-24.04
           wsl-version: 1
           additional-packages: python3 redis-server
-      - shell: wsl-bash {0}
+      - name: Install the packages
+        shell: bash
+        run: |
+          dotnet publish tests/install/cross/windows/dotnet -p:TargetFramework=net10.0 -r win-x64 --source "$GITHUB_WORKSPACE" -o build/dotnet
+          python -m pip install pytest anyio
+          python -m pip install --no-index --find-links . quorumlock
+          mkdir -p build/node
+          cd build/node
+          npm init --yes
+          npm install ../../quorumlock-win32-x64-*.tgz
+      - name: C, .NET, Python and Node.js
+        shell: wsl-bash {0}
         run: |
           tar xf quorumlock-*-windows-x86_64.tar.gz --no-same-owner --strip-components=1 --wildcards '*.dll'
           python3 tests/install/cross/scenarios.py ./remote.exe quorumlock.dll
+          python3 tests/install/cross/program.py dotnet.exe build/dotnet/Locks.dll
+          python3 tests/install/cross/binding_tests.py python build/python python.exe
+          python3 tests/install/cross/binding_tests.py node build/node node.exe
