@@ -57,7 +57,7 @@ endif()
 
 if(MSVC)
     message(FATAL_ERROR "On Windows, quorumlock needs MinGW. Other compilers can use the C interface of quorumlock.dll, "
-                        "which is in the NuGet package.")
+                        "which is in the archive for Windows that tools/package --all makes.")
 endif()
 
 include(GNUInstallDirs)

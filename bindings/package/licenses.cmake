@@ -22,6 +22,12 @@ function(quorumlock_credit_archive name module)
     if(contains_${module})
         execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --modversion ${module}
                         OUTPUT_VARIABLE version OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+        # QUORUMLOCK_STATIC_SSL may name another version than the one that pkg-config knows.
+        cmake_path(REPLACE_FILENAME QUORUMLOCK_STATIC_SSL ../include/openssl/opensslv.h OUTPUT_VARIABLE header)
+        if(module STREQUAL "openssl" AND EXISTS ${header})
+            file(STRINGS ${header} line REGEX "define OPENSSL_VERSION_(STR|TEXT) " LIMIT_COUNT 1)
+            string(REGEX MATCH "[0-9]+[.][0-9]+[.][0-9]+[a-z]*" version "${line}")
+        endif()
         quorumlock_credit(${name} "${version}" ${ARGN})
     endif()
 endfunction()

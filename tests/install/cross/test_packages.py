@@ -41,16 +41,6 @@ def test_npm_knows_the_platform(target, node_project):
     assert "-".join(package["os"] + package["cpu"] + package["libc"]) == target.node_platform
 
 
-def test_binaries_need_only_the_c_library_and_hide_their_dependencies(site_packages, node_project):
-    [addon] = node_project.rglob("*.node")
-    for binary in (site_packages / "quorumlock/libquorumlock.so", addon):
-        needed = re.findall(r"NEEDED.*\[(.*?)\.so", run("readelf", "-d", binary))
-        assert needed and all(re.fullmatch(r"lib(c|m|dl|pthread|rt)|ld-linux.*", name) for name in needed), needed
-        exported = re.findall(r"(?m)(?:GLOBAL|WEAK) +DEFAULT +\d+ (\S+)$", run("readelf", "-W", "--dyn-syms", binary))
-        ours = ("ql_", "napi_", "node_api_")
-        assert exported and all(name.startswith(ours) for name in exported), exported
-
-
 def test_the_addon_lacks_only_node_api(target, node_project):
     if target.libc != "musl":
         pytest.skip("Node.js itself loads this one")

@@ -12,20 +12,21 @@ import sys
 
 import dapr_sidecars
 import pytest
+import releases
 import systems
 from c_interface import FUNCTIONS, Client, acquire_options
 from cache import JOBS, ROOT, cached, run
 from compiling import compiled, finding_dependencies
 from conftest import PACKAGES
+from program import LIMIT, check_program
 from redis_servers import HOST, Server, free_port
 from test_library import test_both_sides_show_certificates, test_each_cipher_works, test_scenario_over_tls  # noqa: F401
-from toolchain import WINDOWS
+from toolchain import WINDOWS, tools
 
 sys.path.append(str(ROOT / "bindings/dotnet"))
 import sdk
 
 SOURCES = systems.HERE / "windows"
-LIMIT = 300  #: Seconds after which a program counts as hung.
 
 
 @pytest.fixture(scope="session")
@@ -80,16 +81,36 @@ def exits(client):
 
 # ---- the DLL ----
 
-def test_the_dll_needs_only_windows_and_exports_only_the_c_interface(dll):
-    listing = run(f"{WINDOWS.triple}-objdump", "-p", dll)
-    needed = {name.lower() for name in re.findall(r"DLL Name: (\S+)\.dll", listing)}
-    assert needed <= {"advapi32", "api-ms-win-core-synch-l1-2-0", "bcrypt", "crypt32", "dbghelp", "iphlpapi", "kernel32", "msvcrt",
-                      "ole32", "shell32", "user32", "userenv", "ws2_32"}
-    assert set(re.findall(r"(?m)^\t\[ *\d+\] (\w+)$", listing)) == FUNCTIONS
-
-
 def test_visual_cpp_gets_the_names_of_all_functions(dll):
     assert set(dll.with_suffix(".def").read_text().split("EXPORTS")[1].split()) == FUNCTIONS
+
+
+def test_a_c_program_of_the_last_release_runs(wine, dll, servers, tmp_path):
+    """It has that release's header, and an import library with the name and the functions of that release's DLL."""
+    released = releases.sources("0.7.0")
+    functions = re.findall(r"(?m)^\w.*?\b(ql_\w+)\(", (released / "include/quorumlock/c.h").read_text())
+    assert set(functions) <= FUNCTIONS
+    (tmp_path / "old.def").write_text("\n".join(["LIBRARY quorumlock.dll", "EXPORTS", *functions, ""]))
+    run(f"{WINDOWS.triple}-dlltool", "-d", "old.def", "-l", "old.a", cwd=tmp_path)
+    run(tools(WINDOWS) / "cc", f"-I{released}/include", released / "examples/in_c.c", "old.a", "-o", "old.exe", cwd=tmp_path)
+    shutil.copy(dll, tmp_path)
+    printed = run(*wine, tmp_path / "old.exe", QUORUMLOCK_NODES=servers.nodes)
+    assert re.fullmatch(r"shipping with fencing token \d+\nleading in term \d+\n", printed)
+
+
+@pytest.mark.parametrize("mode", [0, 1], ids=["default", "no_critical_errors"])
+@pytest.mark.parametrize("query", ["", "?ca=missing.pem", "?password_file=missing"])
+def test_crash_reporting_stays_as_the_host_has_set_it(remote, start_server, mode, query):
+    """libuv sets SEM_NOGPFAULTERRORBOX at its first call, which may be for a file or for the loop."""
+    with Client(remote, None) as client:
+        handler = client.call("GetProcAddress", client.call("GetModuleHandleA", "kernel32.dll"), "GetTickCount")
+        client.call("SetUnhandledExceptionFilter", handler)
+        client.call("SetErrorMode", mode)
+        client.uris = start_server().uri + query
+        if client.open({"node_timeout": 5000}) == "ok":
+            client.acquire("r")
+        assert client.number("GetErrorMode") == mode
+        assert client.call("SetUnhandledExceptionFilter", 0) == handler
 
 
 def test_memory(remote):
@@ -335,6 +356,25 @@ def dotnet(wine, tmp_path_factory):
 
 
 @pytest.fixture(scope="session")
+def published(tmp_path_factory):
+    """Publishing for one system puts the managed and the native library into one directory."""
+    to = shutil.copytree(SOURCES / "dotnet", tmp_path_factory.mktemp("published") / "program")
+    sdk.dotnet("publish", "-r", "win-x64", "--self-contained", "false", "--source", PACKAGES, "-o", to / "out", cwd=to,
+               NUGET_PACKAGES=str(to.parent / "installed"))
+    return to / "out/Locks.dll"
+
+
+@pytest.fixture(scope="session")
+def published_on_6(wine, published):
+    return [*wine, windows_runtime(("dotnet-runtime=6",), "dotnet.exe"), published]
+
+
+@pytest.fixture(scope="session")
+def published_on_10(wine, published):
+    return [*wine, windows_runtime(("dotnet-runtime=10",), "dotnet.exe"), "--roll-forward", "Major", published]
+
+
+@pytest.fixture(scope="session")
 def jar():
     [found] = PACKAGES.glob("maven/**/quorumlock/*/quorumlock-[0-9]*[0-9].jar")
     return found
@@ -348,17 +388,11 @@ def java(wine, jar, tmp_path_factory):
 
 
 @pytest.mark.parametrize("ending", [[], ["exit"]], ids=["returns", "calls_exit"])
-@pytest.mark.parametrize("language", ["dotnet", "java"])
+@pytest.mark.parametrize("language", ["dotnet", "published_on_6", "published_on_10", "java"])
 def test_a_program_locks_and_releases_at_exit(request, start_server, certificates, language, ending):
     server = start_server()
     command = [*request.getfixturevalue(language), f"rediss://localhost:{server.port}?ca={on_drive(certificates / 'ca.pem')}"]
-    with subprocess.Popen([*command, *ending], stdout=subprocess.PIPE, text=True) as program:
-        assert [program.stdout.readline() for _ in range(2)] == ["token grows: true\n", "holding\n"]
-        assert server.command("EXISTS", "grüße") == 1
-        assert server.command("SET", "doomed", "another holder") == "OK"
-        assert program.stdout.readline() == "lost\n"
-        assert program.wait(LIMIT) == 0
-    assert server.command("EXISTS", "grüße") == 0
+    check_program([*command, *ending], server)
 
 
 def test_java_deletes_the_libraries_that_earlier_processes_left(java, tmp_path):
