@@ -479,11 +479,12 @@ class Election extends EventEmitter {
     this.#endTerm()
     if (!this.#resigned) this.emit('lost')
     if (this.#resigned || this.#service.closed === undefined) return
-    clearInterval(this.#keepAlive)
+    this.#keepAlive.unref()
     await new Promise((resolve) => {
       this.#onResign = resolve
       Promise.all(work).then(resolve)
     })
+    this.#keepAlive.ref() // Until the election has ended, which is next.
   }
 
   #begin(number) {
