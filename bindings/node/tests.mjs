@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { createConnection } from 'node:net'
 import { after, before, test } from 'node:test'
@@ -12,7 +12,7 @@ import { connect, LockError } from 'quorumlock'
 
 // ---- servers ----
 
-class Servers {
+class OwnServers {
   async start() {
     this.launcher = spawn('python3', ['redis_servers.py', '--count', '3'], { stdio: ['pipe', 'pipe', 'inherit'] })
     this.started = JSON.parse(await once(this.launcher.stdout, 'data'))
@@ -41,6 +41,9 @@ class Servers {
     if (this.launcher.exitCode === null) await once(this.launcher, 'exit')
   }
 }
+
+// See tests/install/cross/binding_tests.py.
+const Servers = existsSync('launcher.port') ? (await import('./launched.mjs')).Servers : OwnServers
 
 let servers, locks, patient
 before(async () => {
@@ -641,7 +644,7 @@ test('a dead server and a broken lock are events, and are counted', async () => 
   service.on('log', (event) => log.push(event))
   try {
     const lock = await service.acquire('events', { ttl: 2000, wait: 20_000, renew: true })
-    own.signal('SIGKILL', [2])
+    await own.signal('SIGKILL', [2])
     const [down] = await Promise.all([once(service, 'serverDown'), eventually(() => log.length > 1)])
     assert.equal(down[0].name, own.sockets[2])
     await service.breakLock('events', lock.token, 'the test')

@@ -14,11 +14,12 @@ import pytest
 import quorumlock
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "tests/support"))
-import redis_servers
 
 
 class Servers:
     def __init__(self, count=3, *options):
+        import redis_servers  # It does not load on Windows.
+
         self.started = redis_servers.Servers(count, *options)
         self.sockets = [server.socket for server in self.started]
         self.processes = [server.process for server in self.started]
@@ -56,6 +57,10 @@ class Servers:
 
     def close(self):
         self.started.close()
+
+
+if os.path.exists("launcher.port"):  # See tests/install/cross/binding_tests.py.
+    from launched import Servers  # noqa: F811
 
 
 @pytest.fixture

@@ -6,12 +6,19 @@ import sys
 import threading
 
 import pytest
-import uvloop
 
 import quorumlock
 
+# Windows has no uvloop, and its default is the proactor loop.
+if sys.platform == "win32":
+    OTHER, new_other_loop = "selector", asyncio.SelectorEventLoop
+else:
+    import uvloop
 
-@pytest.fixture(params=[asyncio.new_event_loop, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
+    OTHER, new_other_loop = "uvloop", uvloop.new_event_loop
+
+
+@pytest.fixture(params=[asyncio.new_event_loop, new_other_loop], ids=["asyncio", OTHER])
 def run(request):
     """Runs a coroutine in a new event loop."""
 
@@ -170,7 +177,7 @@ def test_an_abandoned_loop_leaves_nothing(locks, name):
     for new_loop, close in (
         (asyncio.new_event_loop, True),
         (asyncio.new_event_loop, False),
-        (uvloop.new_event_loop, True),  # Python never deletes an open one.
+        (new_other_loop, True),  # Python never deletes an open one.
     ):
         tasks, loop = [], new_loop()
         loop.set_exception_handler(lambda *_: None)  # "Task was destroyed but it is pending!"

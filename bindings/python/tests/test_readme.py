@@ -13,7 +13,7 @@ README = pathlib.Path(__file__).parents[1] / "README.md"
 
 
 def test_examples(servers, capsys):
-    examples = re.findall(r"```python\n(.*?)```", README.read_text(), re.DOTALL)
+    examples = re.findall(r"```python\n(.*?)```", README.read_text("utf-8"), re.DOTALL)
     names = {}
     for example in examples:
         exec(example, names)
@@ -30,7 +30,7 @@ WORK = ("print", "read_prices", "write_prices", "asyncio.sleep")
 SNIPPETS = [
     pytest.param(code, id=f"{page.stem}-{i}")
     for page in PAGES
-    for i, code in enumerate(re.findall(r"```python\n(.*?)```", page.read_text(), re.DOTALL))
+    for i, code in enumerate(re.findall(r"```python\n(.*?)```", page.read_text("utf-8"), re.DOTALL))
     if "locks." in code and "def test_" not in code
 ]
 

@@ -14,7 +14,7 @@ from conftest import eventually
 import quorumlock
 
 FILE = pathlib.Path(__file__).parents[2] / "scenarios.json"
-LISTS = json.loads(FILE.read_text())
+LISTS = json.loads(FILE.read_bytes())
 SCENARIOS = [
     pytest.param(each, marks=pytest.mark.skipif(bool(lacking), reason=f"Python lacks: {', '.join(lacking)}"))
     for each in LISTS["scenarios"] + LISTS["extended"]
