@@ -1,10 +1,12 @@
 """The wheel and the npm package under Wine, in conda-forge's Python and Node.js for Windows. The servers run on Linux.
 
-Both are installed in a directory with spaces and letters that are not ASCII. $WINDOWS_PYTHON and $WINDOWS_NODE choose other versions.
+Both are installed in a directory with spaces and letters that are not ASCII.
+$WINDOWS_PYTHON and $WINDOWS_NODE choose other versions. Python 3.14 cannot make a virtual environment under Wine 8.
 """
 
 import os
 import re
+import shutil
 import signal
 import sys
 import textwrap
@@ -22,9 +24,12 @@ PYTHON, NODE = os.environ.get("WINDOWS_PYTHON", "3.12"), os.environ.get("WINDOWS
 
 
 def from_conda(package):
-    return cached("conda-windows-whole", package, lambda to: run(
-        "micromamba", "create", "--yes", "--quiet", "--prefix", to / "prefix", "--platform", "win-64",
-        "--override-channels", "--channel", "conda-forge", package)) / "prefix"
+    def install(to):
+        run("micromamba", "create", "--yes", "--quiet", "--prefix", to / "prefix", "--platform", "win-64",
+            "--override-channels", "--channel", "conda-forge", package)
+        shutil.rmtree(to / "prefix/lib", ignore_errors=True)  # It has pip as for Linux, and would hide Lib.
+
+    return cached("interpreter-windows", package, install) / "prefix"
 
 
 class Interpreter:
