@@ -169,9 +169,9 @@ def read_mach_o(file):
     assert not re.search(r"(name|path) /(?!usr/lib/)", headers)
     check_signature(file)
     exports = re.findall(r"(?m)^0x\w+ +_(\w+)", llvm("objdump", "--macho", "--exports-trie", file))
-    bound = llvm("objdump", "--macho", "--bind", "--lazy-bind", file)
-    assert not re.search(r"epoll|eventfd|timerfd", bound)
-    return set(exports), set(re.findall(r"flat-namespace +_(\w+)", bound))
+    imports = llvm("nm", "--undefined-only", "-m", file)
+    assert "(from libSystem)" in imports and not re.search(r"epoll|eventfd|timerfd", imports)
+    return set(exports), set(re.findall(r"_(\w+) \(dynamically looked up\)", imports))
 
 
 def test_the_wheel_for_macos(tmp_path):
