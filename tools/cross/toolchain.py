@@ -109,14 +109,16 @@ def macos_linker() -> Path:
         raise Failed(f"ld64.lld-{LLVM} is not installed: run apt-get install lld-{LLVM}")
     driver = [zig() / "zig", "clang", "-target", f"arm64-apple-macos{OLDEST_MACOS}", "-Qunused-arguments", "-nostdlib",
               "-fuse-ld=lld", f"--ld-path={lld}", "-Wl,-x"]
+    system = zig() / "lib/libc/darwin/libSystem.tbd"
 
     def fill(to: Path) -> None:
         # Zig builds its runtime on demand, and names the archives when it links.
         (to / "probe.cpp").write_text(f"// {to.stat().st_mtime_ns}\nvoid probe() {{ throw 1; }}\n")
         said = run("sh", "-c", '"$0" -O3 -s -v -shared probe.cpp -o probe.dylib 2>&1', tools(MACOS) / "c++", cwd=to)
-        archives = re.findall(r"(?<= )/.+?\.a(?= |$)", re.findall(r"(?m)^zig ld .*probe\.o( .*)", said)[0])
-        runtime = [shutil.copy(file, to) for file in (*archives, zig() / "lib/libc/darwin/libSystem.tbd")]
+        *cxx, builtins = re.findall(r"(?<= )/.+?\.a(?= |$)", re.findall(r"(?m)^zig ld .*probe\.o( .*)", said)[0])
+        # The builtins come last, so that memcpy() and the like are the system's.
+        runtime = [shutil.copy(file, to) for file in (*cxx, system, builtins)]
         (to / "link").write_text(f'#!/bin/sh\nexec {shlex.join(map(str, driver))} "$@" {shlex.join(map(str, runtime))}\n')
         (to / "link").chmod(0o755)
 
-    return cached("linker-macos", (tools(MACOS).name, driver), fill) / "link"
+    return cached("linker-macos", (tools(MACOS).name, driver, system), fill) / "link"
