@@ -70,6 +70,20 @@ Nanos plain_mark_life(const StoredRun& run, Instant now) {
     return std::max(run.counts_for(now), std::min<Nanos>((run.invoked + run.period - now) / 2, 5s));
 }
 
+/// Rule O5. It keeps `numbering` until it is done, so that the next parallel run sees the number.
+Unawaited write_start(ServiceRef service, MarkRequest request, [[maybe_unused]] Lock numbering,
+                      Nanos patience, std::stop_token finishing) {
+    const Instant end = service.now() + patience;
+    do {
+        auto writing = service.ask_marks(request);
+        const Result<MarkReplies> replies = co_await writing;
+        if (!replies || replies->complete.size() >= service.quorum() ||
+            is_hopeless(service, *replies))
+            co_return;
+        request.delay = kRecordPause;
+    } while (!finishing.stop_requested() && service.now() < end);
+}
+
 /// Rule O2
 Unawaited write_result(std::shared_ptr<JobRun> run, MarkRequest request,
                        OpenOperation<void> answer) {
@@ -144,8 +158,9 @@ JobRun::JobRun(Invocation invocation, JobLocks locks, const RecordSet& records)
     }
     add_history(request, call, run_, until_);
     request.quorum_is_enough = locks.numbering.held();
-    auto writing = call.service.ask_marks(std::move(request));  // The job does not wait for this.
-    if (locks.key) writing.then([numbering = std::move(locks.numbering)](const auto&) {});
+    // The job does not wait for this.
+    write_start(call.service, std::move(request), std::move(locks.numbering),
+                std::min(lock.remaining(), kLongestRecording), finishing_.get_token());
 }
 
 void JobRun::LetKeyExpire::operator()() const noexcept { ServiceRef::end_renewals_by(*key, {}); }
@@ -157,6 +172,7 @@ Run JobRun::summary() const {
 }
 
 MarkRequest JobRun::finish(const JobResult& result) {
+    finishing_.request_stop();
     const Instant now = call.service.now();
     const bool keyed = !run_.key.empty();
     run_.outcome = result.succeeded ? RunOutcome::succeeded : RunOutcome::failed;

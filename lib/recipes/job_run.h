@@ -33,6 +33,7 @@ class JobRun {
     };
 
     std::stop_callback<LetKeyExpire> on_loss_;
+    std::stop_source finishing_;
     StoredRun run_;
     Instant until_;  ///< When the records of its start end.
 };

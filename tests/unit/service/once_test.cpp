@@ -4,6 +4,7 @@
 
 #include <unistd.h>
 
+#include <deque>
 #include <stdexcept>
 #include <system_error>
 
@@ -201,6 +202,17 @@ TEST_F(OnceTest, repeats_the_record_and_the_read_after_an_outage) {
     set_most(Mode::normal);
     EXPECT_TRUE(is_ok(ended.get()));
     EXPECT_EQ(marked(), 3);
+}
+
+TEST_F(OnceTest, repeats_the_record_of_the_start_after_an_outage) {
+    nodes[1].next = nodes[2].next = std::deque(4, Mode::normal);  // The lock, and three reads.
+    set_most(Mode::fail);
+    const auto turn = begin().get().value();
+    time.advance(2s);
+    EXPECT_EQ(marked("job#quorumlock:last"), 1);
+    set_most(Mode::normal);
+    time.advance(200ms);
+    EXPECT_EQ(marked("job#quorumlock:last"), 3);
 }
 
 TEST_F(OnceTest, gives_up_at_once_if_the_servers_forbid_the_records) {
