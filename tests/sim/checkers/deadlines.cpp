@@ -29,7 +29,7 @@ void Deadlines::cut(Watch& watch, Nanos bound) {
 
 void Deadlines::cut_all(SimProcess& process, Nanos bound) {
     for (Watch& watch : watches_) {
-        if (watch.process == &process) cut(watch, bound);
+        if (watch.process == &process) cut(watch, bound + watch.lingers);
     }
 }
 

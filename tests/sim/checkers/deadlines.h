@@ -17,6 +17,7 @@ struct Watch {
     std::int64_t due = 0;  ///< By the process's clock.
     Time stolen = 0;       ///< Time for which the process could not run, when `due` was set.
     bool open = false;
+    Nanos lingers{0};  ///< Rule R6: for how long its work may outlast a close.
 };
 
 class Deadlines {

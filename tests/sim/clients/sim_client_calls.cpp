@@ -114,6 +114,7 @@ void SimClient::acquire_by_name() {
         call("execute by name", resource_);
         watch_ = watch("execute by name",
                        round + service_.call_limit(ttl_) + Nanos(2 * service_.longest_lag()));
+        watch_->lingers = service_.call_limit(ttl_) + Nanos(service_.longest_lag());
         named_
             ->execute_async(
                 name(), [] {}, ttl_)
