@@ -143,6 +143,7 @@ TEST_F(InLine, any_follower_notices_a_dead_head_within_two_seconds) {
 TEST_F(InLine, a_wrong_ticket_says_nothing_about_the_permits_ahead) {
     enter();
     reply({.wrong_ticket = true, .rival = now});
+    EXPECT_TRUE(line.waits());
     EXPECT_GT(line.ahead(), 1000);
     reply({.ahead = 2});
     EXPECT_EQ(line.ahead(), 2);
