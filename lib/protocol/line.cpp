@@ -43,7 +43,7 @@ bool Line::confirmed(Instant now) const noexcept {
 }
 
 bool Line::refuted() const noexcept {
-    return works() && nodes_ - (behind_ | failed_).size() < quorum(nodes_);
+    return works() && nodes_ - (behind_ | was_behind_ | failed_).size() < quorum(nodes_);
 }
 
 /// Without bells, the others notice a roll call only when they poll.
@@ -80,12 +80,18 @@ void Line::note_roll_call(int node, const Reply& reply, Instant now) noexcept {
     }
 }
 
+void Line::on_outdated_reply(int node, const Reply& reply, Instant now) noexcept {
+    note_roll_call(node, reply, now);
+    if (reply.ahead > 0) was_behind_.add(node);  // Rule U5
+}
+
 void Line::on_reply(int node, const Reply& reply, Instant now) noexcept {
     QL_CHECK(node >= 0 && node < nodes_);
     if (reply.asked >= settled_at()) unsettled_.clear();
     note_roll_call(node, reply, now);
     if (!reply.passing || reply.ahead > 0) present_.add(node);
     failed_.remove(node);
+    was_behind_.remove(node);
     met_others_ = met_others_ || reply.ahead > 0 || reply.rival != Instant::max();
     misplaced_ = reply.wrong_ticket;
     const auto index = static_cast<std::size_t>(node);

@@ -66,8 +66,9 @@ class Line {
     void on_entering(NodeSet nodes, NodeSet subscribing, Instant now) noexcept;
     void on_peeking(Instant now) noexcept { asked_at_ = now; }
     void on_reply(int node, const Reply& reply, Instant now) noexcept;
-    /// For a reply whose request was followed by another. It may be the only sign of a roll call.
-    void note_roll_call(int node, const Reply& reply, Instant now) noexcept;
+    /// For a reply whose request was followed by another. It may be the only sign of a roll call,
+    /// and it judges an attempt that was sent between the two.
+    void on_outdated_reply(int node, const Reply& reply, Instant now) noexcept;
     void on_failed(int node, Instant now) noexcept;
     void on_bell(int node, Instant now) noexcept;
     /// The node will not ring, and may have forgotten the line.
@@ -80,6 +81,7 @@ class Line {
     Instant peeks_at() const noexcept;
 
   private:
+    void note_roll_call(int node, const Reply& reply, Instant now) noexcept;
     /// A quorum of the nodes rings its bell.
     bool hears() const noexcept;
     Instant settled_at() const noexcept;
@@ -98,6 +100,7 @@ class Line {
     Nanos trip_{0};
     bool long_lease_ = false;
     NodeSet called_, behind_, failed_;  ///< By their last replies.
+    NodeSet was_behind_;                ///< By an outdated reply, until the next one.
     NodeSet rung_, subscribed_;
     NodeSet present_;    ///< They had it in the line.
     NodeSet unsettled_;  ///< They had a roll call, which lasts until settled_at().

@@ -94,7 +94,7 @@ TEST_F(InLine, bells_make_a_called_waiter_check_its_place_at_once) {
 TEST_F(InLine, an_outdated_reply_still_shows_a_roll_call) {
     stand_behind(2);
     enter();
-    for (int node = 0; node < 3; ++node) line.note_roll_call(node, {.added = true}, now);
+    for (int node = 0; node < 3; ++node) line.on_outdated_reply(node, {.added = true}, now);
     reply({});
     EXPECT_TRUE(line.waits());
 }
@@ -155,6 +155,15 @@ TEST_F(InLine, a_lone_waiter_keeps_its_turn_while_it_corrects_its_ticket) {
     EXPECT_FALSE(line.waits());
     EXPECT_FALSE(line.refuted());
     EXPECT_LE(line.enters_at(), now + 10ms);
+}
+
+TEST_F(InLine, a_reply_that_a_bell_has_overtaken_still_refutes_the_attempt_behind_it) {
+    enter();
+    enter();
+    for (int node = 0; node < 2; ++node) line.on_outdated_reply(node, {.ahead = 2}, now);
+    EXPECT_TRUE(line.refuted());
+    reply({});
+    EXPECT_FALSE(line.refuted());
 }
 
 TEST_F(InLine, a_roll_call_says_nothing_about_the_permits_ahead) {

@@ -212,8 +212,10 @@ void LinePlace::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     const int node = static_cast<int>(tag / 2);
     if (Question& oldest = outdated_[tag / 2]; oldest.number != 0 && oldest.tag == tag) {
         oldest = {};
-        return line().note_roll_call(
-            node, {.added = answer.line.added, .roll_call = answer.line.lapsed}, env_.event_now());
+        const nodes::LineAnswer& old = answer.line;
+        return line().on_outdated_reply(
+            node, {.ahead = old.ahead, .added = old.added, .roll_call = old.lapsed},
+            env_.event_now());
     }
     const Question question = std::exchange(questions_[tag / 2], {});
     const bool waited = waits();
