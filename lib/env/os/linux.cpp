@@ -2,7 +2,6 @@
 #include <linux/futex.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
@@ -16,7 +15,6 @@
 #include <cerrno>
 #include <chrono>
 #include <climits>
-#include <optional>
 #include <utility>
 
 #include "lib/base/check.h"
@@ -132,14 +130,7 @@ void Sentry::set_limited(bool limited) noexcept {
     QL_CHECK(timerfd_settime(timer_fd_, 0, &after, nullptr) == 0);
 }
 
-bool on_main_thread() noexcept {
-    // The thread that forks is the child's main thread.
-    thread_local std::optional<bool> known;
-    [[maybe_unused]] static const int handler =
-        pthread_atfork(nullptr, nullptr, []() noexcept { known.reset(); });
-    if (!known) known = syscall(SYS_gettid) == getpid();
-    return *known;
-}
+bool on_main_thread() noexcept { return syscall(SYS_gettid) == getpid(); }
 
 /// A directory has two links, and one for each subdirectory.
 long count_threads() noexcept {
