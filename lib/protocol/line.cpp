@@ -115,7 +115,8 @@ void Line::on_reply(int node, const Reply& reply, Instant now) noexcept {
     const int ahead = std::max(of_quorum(aheads_), 1);
     if (ahead < std::exchange(ahead_, ahead) || (reply.ahead == 0 && behind_.has(node)))
         moved_at_ = now;
-    floor_ = of_quorum(floors_);
+    const int floor = of_quorum(floors_);
+    if (floor != std::exchange(floor_, floor)) moved_at_ = now;
     decide(now);
     // Rule U5: a reader that has to wait needs its place also on the nodes that let it pass.
     if (reply.passing && waits_ && !called_.empty() && !behind_.empty()) doubt(now + trip_);

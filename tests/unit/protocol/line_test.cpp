@@ -81,6 +81,15 @@ TEST_F(InLine, a_waiter_with_a_floor_notices_a_roll_call) {
     EXPECT_TRUE(line.waits());
 }
 
+TEST_F(InLine, a_waiter_without_bells_looks_again_soon_when_it_gets_a_floor) {
+    line.on_moved(now);
+    now += 2s;
+    line.on_entering(NodeSet::first(3), {}, now);
+    reply({.floor = 4});
+    ASSERT_FALSE(line.waits());
+    EXPECT_EQ(line.enters_at(), now + 3ms);
+}
+
 TEST_F(InLine, bells_make_a_called_waiter_check_its_place_at_once) {
     enter();
     reply({.added = true});
