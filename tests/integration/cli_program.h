@@ -59,7 +59,8 @@ inline CliEnd cli(const std::vector<std::string>& args,
 /// Whether the process has ended, even if its parent has not waited for it yet.
 inline bool is_gone(pid_t pid) {
     std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
-    const std::string stat{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
+    std::string stat;
+    std::getline(file, stat, '\0');  // An iterator would throw if the process vanishes meanwhile.
     const std::size_t name_end = stat.rfind(") ");
     return name_end == std::string::npos || stat[name_end + 2] == 'Z';
 }

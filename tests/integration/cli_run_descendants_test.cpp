@@ -191,8 +191,9 @@ TEST_F(CliRunBackground, keeps_the_lock_when_it_may_not_be_signalled) {
     const pid_t pid = pid_from(run, "work ");
     ASSERT_GT(pid, 0) << run.err();
     ASSERT_TRUE(eventually([pid] {
-        std::ifstream name("/proc/" + std::to_string(pid) + "/comm");
-        return std::string(std::istreambuf_iterator<char>(name), {}) == "sleep\n";
+        std::string name;
+        std::ifstream("/proc/" + std::to_string(pid) + "/comm") >> name;
+        return name == "sleep";
     }));
     run.signal(SIGTERM);
     ASSERT_TRUE(eventually([&] { return !run.err().empty(); }));
