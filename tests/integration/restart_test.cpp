@@ -160,6 +160,20 @@ TEST_F(Restarts, keys_come_back_without_a_renewal_and_are_no_votes) {
     }
 }
 
+TEST_F(Restarts, a_key_that_the_others_vouch_for_is_still_no_vote_in_the_quarantine) {
+    start(3);
+    LockService service = open();
+    auto lock = service.try_acquire("r", {.ttl = 60s}).get();
+    ASSERT_TRUE(is_ok(lock));
+    for (int i = 0; i < 3; ++i) ASSERT_TRUE(gets_key(i, "r"));
+    server(0).restart();
+    ASSERT_TRUE(gets_key(0, "r"));
+    // Rule H4 asks for a round that begins after the holder has seen the key.
+    for (int round = 0; round < 20; ++round) ASSERT_TRUE(is_ok(lock->extend(60s).get()));
+    server(1).kill9();
+    EXPECT_TRUE(fails_with(Errc::no_quorum, lock->extend(60s).get()));
+}
+
 TEST_F(Restarts, more_locks_than_the_backlog_come_back) {
     start(1);
     ServiceOptions options = for_short_ttls();

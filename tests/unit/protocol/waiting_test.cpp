@@ -181,7 +181,8 @@ TEST_F(waiting, a_notification_during_an_attempt_counts_once) {
     ask(0ms);
     push({0, 1}, 1ms);
     fail(2ms, {.refused = true, .subscribed = all});
-    refuse(2ms, all);
+    ASSERT_EQ(next(2ms).step, Step::ask);
+    fail(2ms, {.refused = true, .subscribed = all});
     EXPECT_EQ(due(2ms), 2ms + 10s);
 }
 
