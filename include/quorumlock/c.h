@@ -30,7 +30,7 @@
  * Open a new service in the child. Freeing the old objects there is possible and changes nothing on
  * the servers.
  *
- * Times are in milliseconds. */
+ * Times are in milliseconds. An object may be NULL only where a comment allows that. */
 /* clang-format on */
 #ifndef QUORUMLOCK_C_H
 #define QUORUMLOCK_C_H
