@@ -143,6 +143,9 @@ class Sentinels(Deployment):
 
     def cut_off(self):
         old = self.primary()
+        # A Sentinel that has learned of the frozen replica would wait for it, and leave the new primary without the other.
+        for place in self.sentinels:
+            assert self.cli(place, "SENTINEL", "SET", "main", "parallel-syncs", "2") == "OK"
         connect = self.isolate(old)
         self.until_moved_from(old)
 
