@@ -8,7 +8,8 @@ run in a loop and two long jobs go on. A database outside Redis shows whether tw
 Then come planned failovers by the recipes of docs/operations/choosing-servers.md, also beside the
 command of 0.2.0. These must never give two holders.
 
-The servers have default settings. A primary that is cut off has the two that this page asks for."""
+The servers have default settings. A primary that is cut off has the two that this page asks for, and its
+Sentinels reconfigure two replicas at once."""
 import contextlib
 import itertools
 import os
