@@ -512,6 +512,7 @@ static ql_service_options service_options(Arguments *in, napi_value given) {
     options.events = integer(in, get(in, given, "events"));
     options.prefix = text(in, get(in, given, "prefix"));
     options.password_requests = integer(in, get(in, given, "passwordRequests"));
+    options.outage_grace = duration(in, get(in, given, "outageGrace"));
     // end generated service options
     return options;
 }

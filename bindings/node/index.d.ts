@@ -47,6 +47,8 @@ export interface ConnectOptions {
   label?: string
   /** [none] All keys on the servers begin with it, such as 'app:'. Clients that share locks need the same prefix. */
   prefix?: string
+  /** [5000] How long calls keep trying after an outage of the servers has begun. */
+  outageGrace?: number
   // end generated service options
   /** Gets the name of a server, and returns its password. It is called before each connect, and once a minute. */
   passwordProvider?: (node: string) => string | PromiseLike<string>

@@ -12,7 +12,7 @@ const hasLibuv = process.versions.bun || process.versions.deno ? 0 : 1
 
 // begin generated names
 const serviceTimes = ['maxTtl', 'nodeTimeout', 'connectTimeout', 'minValidity', 'drainTimeout', 'fenceRetention',
-  'retryDelay', 'retryDelayMax']
+  'retryDelay', 'retryDelayMax', 'outageGrace']
 const serviceValues = ['driftFactor', 'maxBacklog', 'restartGuard', 'clientName', 'label', 'prefix']
 const restartGuards = ['automatic', 'strict', 'off']
 const eventModes = ['print', 'queue', 'debug']

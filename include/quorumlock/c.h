@@ -149,6 +149,8 @@ typedef struct ql_service_options {
     const char *prefix;
     /* [0] 1: you supply the passwords of the Redis servers. See ql_next_password_request(). */
     int64_t password_requests;
+    /* [5000] How long calls keep trying after an outage of the servers has begun. */
+    int64_t outage_grace;
 } ql_service_options;
 
 /* Why a call without a ticket failed. */

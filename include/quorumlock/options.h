@@ -162,6 +162,11 @@ struct ServiceOptions {
     /// and calls may overlap. If it fails or is slow, the node keeps its last password. The first
     /// operations wait up to 10 s for it. So does the destructor, unless you set `loop`.
     PasswordProvider password_provider{};
+    /// How long calls keep trying after the service has lost its majority of the servers. It counts
+    /// from the start of the outage, so later calls fail at once. A call with a `wait` keeps that
+    /// limit. Others try for at most half of their TTL, and at most node_timeout if you set that.
+    /// 0 .. 60 s. Zero: calls fail at once.
+    Nanos outage_grace = std::chrono::seconds(5);
 };
 
 }  // namespace quorumlock

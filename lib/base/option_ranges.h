@@ -42,6 +42,7 @@ inline constexpr std::array kTimes{
     Time{"retry_delay_max", &ServiceOptions::retry_delay_max, Nanos{0}, kMaxPause, false,
          &ServiceOptions::retry_delay},
     Time{"drain_timeout", &ServiceOptions::drain_timeout, Nanos{0}, kMaxPause},
+    Time{"outage_grace", &ServiceOptions::outage_grace, Nanos{0}, kMaxPause},
 };
 
 /// In a constant expression, a field without a row does not compile.

@@ -37,9 +37,10 @@ constexpr std::array kOperationArguments{"name",  "ttl",     "wait",   "renew_ev
                                          "slots", "permits", "shared", "run_key",     "parallel",
                                          "delay", "period",  "token",  "by",          "password"};
 constexpr std::array kServiceArguments{
-    "max_ttl",       "node_timeout",    "connect_timeout", "min_validity",    "drain_timeout",
-    "retry_delay",   "fence_retention", "drift_factor",    "retry_delay_max", "max_backlog",
-    "restart_guard", "client_name",     "label",           "events",          "prefix"};
+    "max_ttl",         "node_timeout", "connect_timeout", "min_validity",
+    "drain_timeout",   "retry_delay",  "fence_retention", "drift_factor",
+    "retry_delay_max", "max_backlog",  "restart_guard",   "client_name",
+    "label",           "events",       "prefix",          "outage_grace"};
 
 bool begins_with_word(std::string_view message, std::string_view word) {
     return message.starts_with(word) && message.substr(word.size()).starts_with(' ');

@@ -86,6 +86,7 @@ Result<ServiceOptions> service_options(const ql_service_options& all) {
     set(options.fence_retention, all.fence_retention);
     set(options.retry_delay, all.retry_delay);
     set(options.retry_delay_max, all.retry_delay_max);
+    set(options.outage_grace, all.outage_grace);
     if (all.drift_factor != 0) options.drift_factor = all.drift_factor;
     if (all.drift_factor == static_cast<double>(QL_ZERO)) options.drift_factor = 0;
     if (all.max_backlog != 0) options.max_backlog = all.max_backlog;

@@ -20,6 +20,7 @@ internal sealed partial class Setting
         ("ClientName", (options, setting) => options.ClientName = setting.Text()),
         ("Label", (options, setting) => options.Label = setting.Text()),
         ("Prefix", (options, setting) => options.Prefix = setting.Text()),
+        ("OutageGrace", (options, setting) => options.OutageGrace = setting.Time()),
         ("Debug", (options, setting) => options.Debug = setting.Flag()),
     };
 }

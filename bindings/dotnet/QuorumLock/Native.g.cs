@@ -133,6 +133,7 @@ internal static class Native
         public ql_event_mode events;
         [MarshalAs(UnmanagedType.LPUTF8Str)] public string? prefix;
         public long password_requests;
+        public long outage_grace;
     }
 
     public struct ql_error

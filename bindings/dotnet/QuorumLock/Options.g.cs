@@ -36,6 +36,8 @@ public sealed partial record LockServiceOptions
     public string? Label { get; set; }
     /// <summary>All keys on the servers begin with it, such as "app:". Clients that share locks need the same prefix. Default: none.</summary>
     public string? Prefix { get; set; }
+    /// <summary>How long calls keep trying after an outage of the servers has begun. Default: 5 s.</summary>
+    public TimeSpan? OutageGrace { get; set; }
 
     internal ql_service_options ToNative() => new()
     {
@@ -54,6 +56,7 @@ public sealed partial record LockServiceOptions
         client_name = ClientName is null ? null : Arguments.Text(ClientName, "clientName"),
         label = Label is null ? null : Arguments.Text(Label, "label"),
         prefix = Prefix is null ? null : Arguments.Text(Prefix, "prefix"),
+        outage_grace = Arguments.Time(OutageGrace),
     };
 }
 
@@ -130,5 +133,5 @@ public sealed partial record JobOptions
 
 internal static partial class Arguments
 {
-    private const string OptionsOfSeveralWords = "max_ttl|node_timeout|connect_timeout|min_validity|drain_timeout|fence_retention|retry_delay|retry_delay_max|drift_factor|max_backlog|restart_guard|client_name|renew_every|max_hold|run_key";
+    private const string OptionsOfSeveralWords = "max_ttl|node_timeout|connect_timeout|min_validity|drain_timeout|fence_retention|retry_delay|retry_delay_max|drift_factor|max_backlog|restart_guard|client_name|outage_grace|renew_every|max_hold|run_key";
 }

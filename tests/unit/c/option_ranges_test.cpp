@@ -22,6 +22,7 @@ TEST(OptionRanges, each_time_of_the_c_interface_has_its_range) {
         {"min_validity", &ql_service_options::min_validity},
         {"retry_delay", &ql_service_options::retry_delay},
         {"retry_delay_max", &ql_service_options::retry_delay_max},
+        {"outage_grace", &ql_service_options::outage_grace},
         {"drain_timeout", &ql_service_options::drain_timeout}};
     constexpr Nanos kStep = std::chrono::milliseconds(1);
     for (const option_ranges::Time& option : option_ranges::kTimes) {

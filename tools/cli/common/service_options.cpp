@@ -80,7 +80,7 @@ Result<void> restart_guard(ServiceOptions& o, std::string_view shown, std::strin
     return {};
 }
 
-constexpr std::array<ServiceOption, 14> kOptions{{
+constexpr std::array<ServiceOption, 15> kOptions{{
     {"prefix", "all keys on the servers begin with this, such as app: [none]", prefix},
     {"max-ttl", "the length of the quarantine after a restart, 10ms..24h [60s]",
      time_flag<&ServiceOptions::max_ttl>},
@@ -101,6 +101,8 @@ constexpr std::array<ServiceOption, 14> kOptions{{
      time_flag<&ServiceOptions::retry_delay_max>},
     {"drain-timeout", "how long to wait at exit for releases [while servers reply]",
      time_flag<&ServiceOptions::drain_timeout>},
+    {"outage-grace", "how long calls keep trying after an outage has begun [5s]",
+     time_flag<&ServiceOptions::outage_grace>},
     {"max-backlog", "commands that may wait for an unresponsive node [1024]", max_backlog},
     {"client-name", "shown by CLIENT LIST on the servers [quorumlock]", client_name},
     {"label", "shown to others who want the lock, with host and process id [quorumlock]", label},

@@ -98,7 +98,7 @@ std::vector<Finding> try_on_node(int node, const std::string& uri, const DoctorT
     options.restart_guard = RestartGuard::off;
     options.node_timeout = std::max(options.node_timeout, options.connect_timeout);
     options.max_ttl = ServiceOptions{}.max_ttl;
-    options.min_validity = options.fence_retention = Nanos{0};
+    options.min_validity = options.fence_retention = options.outage_grace = Nanos{0};
     options.drain_timeout = options.connect_timeout;
     options.on_warning = [](std::string_view) {};
     auto service = LockService::open(std::vector<std::string>{uri}, std::move(options));

@@ -99,7 +99,7 @@ EVENTS_DEBUG = 2
 ELECTED = 1
 TERM_LOST = 2
 SERVICE_TIMES = ["max_ttl", "node_timeout", "connect_timeout", "min_validity", "drain_timeout",
-                 "fence_retention", "retry_delay", "retry_delay_max"]
+                 "fence_retention", "retry_delay", "retry_delay_max", "outage_grace"]
 
 
 class ServiceOptions(Structure):
@@ -108,7 +108,8 @@ class ServiceOptions(Structure):
                 ("fence_retention", c_int64), ("retry_delay", c_int64),
                 ("retry_delay_max", c_int64), ("drift_factor", c_double), ("max_backlog", c_size_t),
                 ("restart_guard", c_int), ("client_name", c_char_p), ("label", c_char_p),
-                ("events", c_int), ("prefix", c_char_p), ("password_requests", c_int64)]
+                ("events", c_int), ("prefix", c_char_p), ("password_requests", c_int64),
+                ("outage_grace", c_int64)]
 
 
 class Error(Structure):

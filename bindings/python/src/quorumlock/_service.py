@@ -529,6 +529,7 @@ def connect(
     connect_timeout: Time | None = None,
     min_validity: Time | None = None,
     drain_timeout: Time | None = None,
+    outage_grace: Time | None = None,
     fence_retention: Time | None = None,
     drift_factor: float | None = None,
     restart_guard: str = "automatic",
@@ -550,6 +551,7 @@ def connect(
     connect_timeout: [1 s] How long the first operations wait for the connections.
     min_validity: [0 s] A lock that would be valid for less than this is not acquired.
     drain_timeout: [while the servers reply] How long closing may take.
+    outage_grace: [5 s] How long calls keep trying after an outage of the servers has begun.
     fence_retention: [a minute] How long the servers remember the fencing token of an unused lock.
     drift_factor: [0.01] By how much the speeds of two clocks may differ.
     restart_guard: [automatic] A server that restarts may have lost its locks, so it grants none

@@ -3,8 +3,8 @@
 #include "support.h"
 
 static ql_service_options to_ql_service_options(jni_scope *scope, jlongArray numbers, jobjectArray texts) {
-    jlong given[17];
-    (*scope->env)->GetLongArrayRegion(scope->env, numbers, 0, 17, given);
+    jlong given[18];
+    (*scope->env)->GetLongArrayRegion(scope->env, numbers, 0, 18, given);
     ql_service_options all = {0};
     all.size = sizeof all;
     all.max_ttl = (int64_t)given[1];
@@ -23,6 +23,7 @@ static ql_service_options to_ql_service_options(jni_scope *scope, jlongArray num
     all.events = (ql_event_mode)given[14];
     all.prefix = jni_text_at(scope, texts, 15);
     all.password_requests = (int64_t)given[16];
+    all.outage_grace = (int64_t)given[17];
     return all;
 }
 

@@ -38,7 +38,8 @@ final class Native {
     static final int SERVICE_EVENTS = 14;
     static final int SERVICE_PREFIX = 15;
     static final int SERVICE_PASSWORD_REQUESTS = 16;
-    static final int SERVICE_OPTIONS = 17;
+    static final int SERVICE_OUTAGE_GRACE = 17;
+    static final int SERVICE_OPTIONS = 18;
     static final int ACQUIRE_SIZE = 0;
     static final int ACQUIRE_TTL = 1;
     static final int ACQUIRE_WAIT = 2;
@@ -56,7 +57,7 @@ final class Native {
     static final String OPTION_NAMES = String.join("",
             "max_ttl|node_timeout|connect_timeout|min_validity|drain_timeout|fence_retention|retry_delay|",
             "retry_delay_max|drift_factor|max_backlog|restart_guard|client_name|password_requests|",
-            "renew_every|max_hold|no_fence|run_key");
+            "outage_grace|renew_every|max_hold|no_fence|run_key");
 
     private Native() {}
 

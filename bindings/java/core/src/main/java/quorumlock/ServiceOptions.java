@@ -121,5 +121,11 @@ public final class ServiceOptions {
         texts[Native.SERVICE_PREFIX] = Arguments.text("prefix", prefix);
         return this;
     }
+
+    /** How long calls keep trying after an outage of the servers has begun. Default: 5 s. */
+    public ServiceOptions outageGrace(Duration outageGrace) {
+        numbers[Native.SERVICE_OUTAGE_GRACE] = Arguments.time("outageGrace", outageGrace);
+        return this;
+    }
     // end generated options
 }

@@ -242,6 +242,17 @@ public class QuorumlockProperties {
         this.prefix = prefix;
     }
 
+    /** How long calls keep trying after an outage of the servers has begun. Default: 5 s. */
+    private Duration outageGrace;
+
+    public Duration getOutageGrace() {
+        return outageGrace;
+    }
+
+    public void setOutageGrace(Duration outageGrace) {
+        this.outageGrace = outageGrace;
+    }
+
     ServiceOptions applyTo(ServiceOptions options) {
         Optional.ofNullable(maxTtl).ifPresent(options::maxTtl);
         Optional.ofNullable(nodeTimeout).ifPresent(options::nodeTimeout);
@@ -257,6 +268,7 @@ public class QuorumlockProperties {
         Optional.ofNullable(clientName).ifPresent(options::clientName);
         Optional.ofNullable(label).ifPresent(options::label);
         Optional.ofNullable(prefix).ifPresent(options::prefix);
+        Optional.ofNullable(outageGrace).ifPresent(options::outageGrace);
         return options;
     }
     // end generated options
