@@ -8,7 +8,8 @@ import releases
 from packages import built
 from project import ROOT, output_of
 
-pytestmark = [pytest.mark.ci, pytest.mark.parametrize("version", releases.each_of("0.2.0", "0.5.2", *releases.RECENT))]
+pytestmark = [pytest.mark.ci,
+              pytest.mark.parametrize("version", releases.each_of("0.2.0", "0.5.2", "0.6.0", *releases.RECENT))]
 
 # Tests before 0.7.0 that expect a result that was wrong: the name, and what is right.
 CORRECTED = {
@@ -50,7 +51,7 @@ def old_bindings(version, directory):
     old = directory / "old/bindings"
     for path in (old / "scenarios.json", old / "node/tests.mjs", *old.glob("python/tests/test_*.py")):
         text = path.read_text()
-        for before, after in (CLOSED_IN_A_BLOCK | ({} if version == "0.7.0" else CORRECTED_STEPS | LONGER_TTLS)).items():
+        for before, after in (CLOSED_IN_A_BLOCK | ({} if version >= "0.7.0" else CORRECTED_STEPS | LONGER_TTLS)).items():
             text = text.replace(before, after)
         path.write_text(text)
     return old
@@ -62,7 +63,7 @@ def test_python(version, directory):
     output_of(sys.executable, "-m", "pip", "--python", interpreter, "install", "--quiet", "--no-compile",
               "-c", ROOT / "tests/constraints.txt", "pytest", "anyio", "uvloop", "gevent", "pyuwsgi", built("python", directory))
     output_of(interpreter, "-m", "pytest", "-q", "-p", "no:cacheprovider",
-              *(f"--deselect=tests/{name}" for name in CORRECTED["python"] if version != "0.7.0"),
+              *(f"--deselect=tests/{name}" for name in CORRECTED["python"] if version < "0.7.0"),
               cwd=old_bindings(version, directory) / "python")
 
 
