@@ -129,6 +129,21 @@ def test_nobody_gets_a_lock_while_two_endpoints_claim_to_be_the_primary() -> Non
             assert new.command("EXISTS", "job") == 1
 
 
+def test_a_replica_that_refuses_info_is_not_taken_for_a_primary() -> None:
+    with Servers(2, *QUICK_SYNC) as (replica, primary):
+        follow(replica, primary)
+        uri = auto(replica, primary, login="app:secret@")
+        for each in (replica, primary):
+            each.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all", "-@connection", "-role")
+        for each in (replica, primary):
+            each.command("ACL", "SETUSER", "app", "-info")
+            assert run(uri, "job", "--wait", "1m").returncode == 0
+        replica.command("REPLICAOF", "NO", "ONE")
+        until(lambda: "may both be primaries" in run(uri).stderr)
+        follow(primary, replica)
+        assert run(uri, "job", "--wait", "1m").returncode == 0
+
+
 def test_two_endpoints_of_one_server_are_one_primary() -> None:
     with Server() as server:
         assert run(f"{auto(server)},localhost:{server.port}/3", "job", "--wait", "1m").returncode == 0

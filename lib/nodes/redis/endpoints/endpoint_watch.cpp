@@ -17,6 +17,16 @@ constexpr Nanos kEndpointPoll = std::chrono::seconds(1);
 constexpr const char* kCluster = "a cluster";
 constexpr const char* kReplica = "is a replica";
 
+/// Returns the reply to HELLO as a line of INFO, if it shows that the server is not a primary.
+std::string_view lesser_role_in(const resp::Value& hello) {
+    for (std::size_t i = 0; hello.type == resp::Type::array && i + 1 < hello.size; i += 2) {
+        const std::string_view key = hello.elements[i].text, value = hello.elements[i + 1].text;
+        if (key == "mode" && value == "sentinel") return "redis_mode:sentinel\n";
+        if (key == "role" && value == "replica") return "role:replica\n";
+    }
+    return "";
+}
+
 }  // namespace
 
 EndpointWatch::EndpointWatch(const NodeUri& uri, Nanos limit, env::Env& env, Events& events)
@@ -97,11 +107,14 @@ void EndpointWatch::decide() {
         return events_.on_no_primary({all.kind, "no endpoint is a primary: " + all.text});
     }
     if (const Link* const rival = rival_of(found->claim)) {  // Rule G2
+        const bool hidden = found->info.empty() || rival->info.empty();
         return events_.on_no_primary(
             {CauseClass::busy,
              found->access.label + " and " + rival->access.label +
-                 " both claim to be the primary, so neither has the vote. Make one a replica, or "
-                 "give each independent server a URI of its own"});
+                 (hidden ? " may both be primaries, so neither has the vote. Allow INFO on both"
+                         : " both claim to be the primary, so neither has the vote. Make the "
+                           "outdated one a replica, which erases its data, or give each "
+                           "independent server a URI of its own")});
     }
     if (found->claim == kCluster) return events_.on_cluster();
     trusted_ = found->claim;
@@ -150,6 +163,11 @@ void EndpointWatch::Link::ask(std::string bytes) {
 
 void EndpointWatch::Link::on_reply(const resp::Value& reply) {
     if (phase == Phase::slots) return judge(reply.type == resp::Type::array && reply.size > 0);
+    if (phase == Phase::hello) {
+        info += lesser_role_in(reply);  // Rule G2
+        phase = Phase::slots;
+        return;
+    }
     const bool refused = reply.type == resp::Type::error;
     if (phase == Phase::idle ||
         (refused && (phase == Phase::login || !classify(reply.text).forbidden())))
@@ -159,8 +177,8 @@ void EndpointWatch::Link::on_reply(const resp::Value& reply) {
     if (--infos_due > 0) return;
     // One endpoint without a role is used as it is, because it may be a proxy for a cluster.
     if (!info_field(info, "role").empty() || all.links_.size() == 1) return judge(false);
-    phase = Phase::slots;
-    session.write(resp::command({"CLUSTER", "SLOTS"}));
+    phase = Phase::hello;  // HELLO needs no permission.
+    session.write(resp::command({"HELLO", "2"}) + resp::command({"CLUSTER", "SLOTS"}));
 }
 
 void EndpointWatch::Link::judge(bool has_slots) {

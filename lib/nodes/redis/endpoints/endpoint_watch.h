@@ -43,7 +43,7 @@ class EndpointWatch final : public PrimaryWatch {
         NodeUri access;
         RedisSession session;
         env::TimerOf<&Link::on_alarm> alarm{*this};
-        enum class Phase : std::uint8_t { off, login, info, slots, idle } phase = Phase::off;
+        enum class Phase : std::uint8_t { off, login, info, hello, slots, idle } phase = Phase::off;
         /// The primary that it says it is, or kCluster. Empty: neither, and `cause` says why.
         std::string claim;
         Cause cause;
