@@ -163,8 +163,16 @@ typedef struct ql_error {
  * environment variable QUORUMLOCK_NODES. Does not wait for the servers. Returns NULL on an error;
  * `error` may be NULL. */
 ql_service *ql_open(const char *uris, const ql_service_options *options, ql_error *error);
+/* Stops the service gracefully. New and waiting calls get QL_CLOSED, and elections end. Every held
+ * lock stays held and renewed until you release it. Done when the last one has ended, so don't wait
+ * for it under a lock. Events continue as after ql_await_closed(). You may call it again.
+ *
+ * `timeout`: 0 is 25 s, and QL_ZERO is zero. After that, the result is QL_TIMED_OUT, and its
+ * message names the locks that are left. They stay held, even after ql_close() or
+ * ql_service_free(). */
+ql_ticket *ql_shutdown(ql_service *service, int64_t timeout);
 /* Ends all open operations with QL_CLOSED, and releases bare handles and the locks of
- * ql_table_acquire(). The result says on which servers locks may remain until their ttl ends.
+ * ql_table_acquire(). QL_TIMED_OUT: no majority has confirmed that, so locks may remain.
  *
  * It does not wait for running work: a block of ql_begin_block(), a job, a hold of
  * ql_table_enter(), or a term. Such a lock stays held, renewed and usable until you give it up. */
@@ -184,8 +192,8 @@ void ql_service_free(ql_service *service);
  * Call it when the process exits, so that its locks don't stay until their TTL:
  * atexit(ql_close_all). The services are not freed, so other threads may still use them. */
 void ql_close_all(void);
-/* The same if other threads may work until the process is gone. The locks of their work expire
- * after half a second. */
+/* The same if other threads may work until the process is gone. Their locks count as lost, but the
+ * servers keep others out until half a second after the lock is freed or the process is gone. */
 void ql_close_all_soon(void);
 /* 1 in a forked child process, which must open a service of its own. */
 int ql_inherited(const ql_service *service);

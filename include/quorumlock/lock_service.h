@@ -278,9 +278,16 @@ class LockService {
     /// Errors: `invalid_argument` lists the nodes that refuse it. They keep their former password.
     Operation<void> set_password(std::string_view password, std::string_view node = {});
 
+    /// Stops the service gracefully. New and waiting calls get `closed`, and elections end. Every
+    /// held lock stays held and renewed until you release it. Done when the last one has ended, so
+    /// don't wait for it under a lock. You may call it again, also after close().
+    ///
+    /// Errors: `timed_out` names the locks that are still held after `timeout`. They stay held,
+    /// even if you then close or destroy the service. Otherwise those of close().
+    Operation<void> shutdown(Nanos timeout = std::chrono::seconds(25));
     /// Ends all open operations with `closed`, and releases each Lock that you keep yourself. For
-    /// how long that takes, see ServiceOptions::drain_timeout. An error says on which nodes locks
-    /// may remain until their ttl ends. Further calls have no effect.
+    /// how long that takes, see ServiceOptions::drain_timeout. It fails with `timed_out` if no
+    /// majority confirms the releases, and warns of a minority. Further calls have no effect.
     ///
     /// It does not wait for running work: with_lock(), execute(), once(), a locked Mutex, or a
     /// leader's function, whose term ends. Such a lock stays held and renewed until its work has

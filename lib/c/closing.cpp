@@ -30,6 +30,8 @@ class Ending {
         has_ended_ ? ticket.end(Result<void>()) : awaiters_.add(ticket);
     }
 
+    void serve_until_end() noexcept { is_awaited_ = true; }
+
     /// Without ql_await_closed(), a program expects these to end although its work still runs.
     void on_closed() noexcept {
         if (!is_awaited_) stop_serving();
@@ -107,6 +109,13 @@ void on_opened(ql_service& service) {
 
 }  // namespace quorumlock::c
 
+ql_ticket* ql_shutdown(ql_service* service, int64_t timeout) {
+    service->ending->serve_until_end();
+    return c::ticket_for(service->desk, "", [&](auto&) {
+        return timeout == 0 ? service->locks.shutdown() : service->locks.shutdown(c::ms(timeout));
+    });
+}
+
 ql_ticket* ql_close(ql_service* service) {
     return c::close_service(*service, Closing::Kind::by_user);
 }
@@ -124,7 +133,7 @@ ql_ticket* ql_await_closed(ql_service* service) {
 }
 
 void ql_close_all() { c::close_all_services(Closing::Kind::now); }
-void ql_close_all_soon() { c::close_all_services(Closing::Kind::at_exit); }
+void ql_close_all_soon() { c::close_all_services(Closing::Kind::before_exit); }
 
 void ql_service_free(ql_service* service) {
     if (service == nullptr) return;

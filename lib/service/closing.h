@@ -20,12 +20,16 @@ struct Closing {
     enum class Kind : std::uint8_t {
         by_user,        ///< Releases bare handles. The service lingers for the other locks.
         by_host,        ///< Bare handles count as work, because the user has closed nothing.
+        shutdown,       ///< The same, and the call waits until the service has ended. Rule R10.
         now,            ///< No work runs any more, so its locks are released too.
         at_exit,        ///< Work may run until the process is gone: its locks get kExitGrace.
+        before_exit,    ///< The same, but the grace is renewed while the work and the process last.
         under_work,     ///< The service cannot linger, so the locks of work expire with their TTL.
         out_of_memory,  ///< Nobody has asked for it, so that goes for all locks.
     };
-    bool may_linger() const noexcept { return kind <= Kind::by_host; }
+    bool may_linger() const noexcept { return kind <= Kind::shutdown; }
+    bool spares_handles() const noexcept { return kind == Kind::by_host || kind == Kind::shutdown; }
+    bool exits() const noexcept { return kind == Kind::at_exit || kind == Kind::before_exit; }
 
     Kind kind = Kind::by_user;
     std::uint32_t exiting =

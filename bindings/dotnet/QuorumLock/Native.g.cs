@@ -253,6 +253,7 @@ internal static class Native
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_code_name(LockError @code);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_version();
     [DllImport(Library, ExactSpelling = true)] public static extern ServicePointer ql_open([MarshalAs(UnmanagedType.LPUTF8Str)] string? @uris, in ql_service_options @options, out ql_error @error);
+    [DllImport(Library, ExactSpelling = true)] public static extern nint ql_shutdown(ServicePointer @service, long @timeout);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_close(ServicePointer @service);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_close_for_host(ServicePointer @service);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_close_now(ServicePointer @service);

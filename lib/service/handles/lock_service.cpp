@@ -354,6 +354,15 @@ Operation<void> LockService::set_password(std::string_view password, std::string
 
 Operation<void> LockService::close() { return ServiceState::close(state(), {}); }
 
+Operation<void> LockService::shutdown(Nanos timeout) {
+    return ServiceState::start<void>(state(), Verb::close, [&](auto& call, auto&) {
+        call.closing = {detail::Closing::Kind::shutdown};
+        call.wait = detail::bounded_wait(timeout);
+        if (timeout < Nanos{0})
+            call.refuse(Error(Errc::invalid_argument, "timeout must not be negative"));
+    });
+}
+
 Error detail::ended_early_error(const Lock& lock) {
     if (Core::was_closed(lock)) return closed_error();
     return with_name(lock.resource(),

@@ -25,6 +25,9 @@ constexpr Nanos kGrace = std::chrono::milliseconds(100);
 /// How often close() checks whether the nodes have answered.
 constexpr Nanos kDrainStep = std::chrono::milliseconds(1);
 
+/// Well before Docker kills a program that does not stop.
+constexpr Nanos kWarnOfLingeringAfter = std::chrono::seconds(5);
+
 /// Rule G5: the service begins to run, so the holders' head start is over even if it was cut short.
 void end_head_start(Context& context) {
     protocol::Quarantines& quarantines = context.servers().quarantines();
@@ -182,6 +185,8 @@ void Core::start(OperationState& operation) {
     }
     operation.deadline = operation.started + operation.wait;
     if (operation.verb == Verb::close) {
+        if (operation.closing.kind == Closing::Kind::shutdown)
+            env_.arm(operation.timer(), operation.deadline);
         start_close(operation.closing);
     } else if (closed_ && !(lingers_ && is_for_work(operation))) {
         operations_.fail(operation, closed());
@@ -245,6 +250,7 @@ void Core::list_nodes(OperationState& operation) {
 }
 
 void Core::on_operation_timer(OperationState& operation) {
+    if (operation.verb == Verb::close) return on_shutdown_limit(operation);
     if (std::exchange(operation.pause, {}) > Nanos{0}) return admit(operation);
     if (operation.waiting_for_nodes) {
         std::vector<NodeReport> lines;
@@ -303,12 +309,15 @@ void Core::close_locks(const Closing& how) {
             end_for_close(operation);
     });
     held_.close(how);
+    lingers_ = lingers_ || held_.is_in_exit_grace();
     acquirer_.close();
     context_.front().on_lingering(lingers_);
     if (lingers_) {
         context_.phase = before;
+        env_.arm(lingering_timer_, env_.event_now() + kWarnOfLingeringAfter);
         return;
     }
+    env_.disarm(lingering_timer_);
     restarts_.close();
     password_requests_.close();
 }
@@ -325,7 +334,7 @@ bool Core::is_for_work(const OperationState& operation) const {
 bool Core::has_work() {
     bool has_calls = false;
     operations_.each([&](OperationState& each) { has_calls |= each.verb != Verb::close; });
-    return has_calls || held_.lingers();
+    return has_calls || held_.lingers() || held_.is_in_exit_grace();
 }
 
 void Core::mute() noexcept {
@@ -400,33 +409,60 @@ bool Core::await_releases() {
         }
     }
     // A minority of the servers keeps nobody from the lock, so it gets only a moment to reply.
-    const bool minority =
-        std::ssize(lines) <= context_.node_count() - protocol::quorum(context_.node_count());
-    const Instant end = drain_->end(minority ? moment : Nanos::max());
+    const Instant end = drain_->end(is_minority(lines) ? moment : Nanos::max());
     // So does a leader that was told to stop: most have stopped by then.
     const bool is_busy = !lines.empty() || restarts_.is_sharing() || acquirer_.is_leaving() ||
-                         held_.lingers_for_term() || (lingers_ && !held_.lingers());
+                         held_.lingers_for_term() ||
+                         (lingers_ && !held_.lingers() && !held_.is_in_exit_grace());
     if (is_busy && env_.event_now() < end) {
         env_.arm(phase_timer_, std::min(end, env_.event_now() + kDrainStep));
         return true;
     }
-    left_behind_.reset();
-    if (!lines.empty()) {
-        left_behind_ = Error(Errc::timed_out,
-                             std::string("closed, but some locks may stay until they expire: ") +
-                                 (minority ? "a minority of the nodes has not answered, which "
-                                             "keeps nobody from these locks"
-                                           : "not every node answered within drain_timeout"),
-                             std::move(lines));
+    unconfirmed_ = std::move(lines);
+    if (!is_minority(unconfirmed_) || destroyed_) return false;
+    for (const NodeReport& line : unconfirmed_) {
+        context_.notice(line.node +
+                        " had not confirmed all releases when the service closed. The "
+                        "other servers have, so these locks are free");
     }
     return false;
+}
+
+bool Core::is_minority(const std::vector<NodeReport>& nodes) const {
+    return std::ssize(nodes) <= context_.node_count() - protocol::quorum(context_.node_count());
 }
 
 void Core::finish_close() {
     operations_.each([&](OperationState& closer) {
         if (closer.verb != Verb::close) return;
-        operations_.complete(closer, left_behind_ ? Result<void>(*left_behind_) : Result<void>());
+        if (lingers_ && closer.closing.kind == Closing::Kind::shutdown) return;  // Rule R10
+        // Some frameworks kill the process next, so a later warning would never appear.
+        if (lingers_ && closer.closing.kind == Closing::Kind::by_user && !destroyed_)
+            warn_of_lingering();
+        if (is_minority(unconfirmed_)) return operations_.complete(closer, Result<void>());
+        operations_.fail(closer, Error(Errc::timed_out,
+                                       "closed, but some locks may stay until they expire: not "
+                                       "every node answered within drain_timeout",
+                                       unconfirmed_));
     });
+}
+
+/// Rule R10. If only releases are left, they have limits of their own.
+void Core::on_shutdown_limit(OperationState& operation) {
+    const std::string names = held_.lingering_names(false);
+    if (names.empty()) return;
+    operations_.fail(
+        operation,
+        Error(Errc::timed_out, "the shutdown timed out, and these locks are still held: " + names));
+}
+
+void Core::warn_of_lingering() {
+    const std::string names = held_.lingering_names(true);
+    if (names.empty()) return;
+    const std::string text =
+        "the service is closed, but keeps these locks until the program releases them: " + names;
+    context_.notice(text);
+    if (is_muted() && observations() == nullptr && !settings_.options.on_warning) env_.warn(text);
 }
 
 }  // namespace quorumlock::detail

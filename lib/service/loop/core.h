@@ -82,7 +82,12 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     static bool was_given_up(const Lock& lock) noexcept;
 
     /// The LockService is being destroyed. Call it before the close starts.
-    void on_destroyed() { held_.warn_of_held(); }
+    void on_destroyed() {
+        destroyed_ = true;
+        held_.warn_of_held();
+    }
+    /// The nodes that had not confirmed all releases when a close stopped waiting.
+    const std::vector<NodeReport>& unconfirmed() const noexcept { return unconfirmed_; }
     /// From now on, no observer, on_warning or password provider is called.
     void mute() noexcept;
     bool is_muted() const noexcept { return context_.muted; }
@@ -120,6 +125,9 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     void end_for_close(OperationState& operation);
     bool await_releases();
     void consider_closed();
+    bool is_minority(const std::vector<NodeReport>& nodes) const;
+    void on_shutdown_limit(OperationState& operation);
+    void warn_of_lingering();
 
     // Each part calls only those above it.
     Context context_;
@@ -142,7 +150,9 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     Instant phase_end_{};
     bool quorum_seen_ = false;
     std::optional<Drain> drain_;  ///< Set while a close waits for the servers.
-    std::optional<Error> left_behind_;
+    std::vector<NodeReport> unconfirmed_;
+    env::TimerOf<&Core::warn_of_lingering> lingering_timer_{*this};
+    bool destroyed_ = false;
     bool out_of_memory_ = false;
     bool closed_ = false;   ///< New calls get `closed`.
     bool lingers_ = false;  ///< It is closed, but still looks after the locks of running work.

@@ -17,7 +17,7 @@
 //   kAskedAgain: pauses of up to 4 s, jittered by a quarter. A client that could not ask at all
 //   does so within kFound: pauses of up to 5 s, jittered likewise, and a connect_timeout of up to 2
 //   s for each address and request. These bounds hold by any clock.
-// - If close() returns ok, nothing is left behind. If it names nodes, keys may be left only there.
+// - After close(), keys may be left only on the nodes that its error or its warnings name.
 // - A key that outlives its lease because its server's clock was set back does not count. No client
 //   can know of it.
 // - At the end of a run none of our keys is left, except for detached locks and those of dead

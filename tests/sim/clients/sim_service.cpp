@@ -91,11 +91,11 @@ void SimService::when_ended(std::function<void(const Result<void>&)> then) {
 
 void SimService::closed(const Result<void>& result, Leftovers& leftovers) {
     std::uint32_t named = 0;
-    if (!result) {
-        for (const NodeReport& line : result.error().nodes()) {
-            named |= 1U << std::stoi(line.node.substr(4));
-        }
-    }
+    // A minority is named in warnings.
+    const auto& lines =
+        result ? instances_.back().state->core().unconfirmed() : result.error().nodes();
+    for (const NodeReport& line : lines) named |= 1U << std::stoi(line.node.substr(4));
+    QL_CHECK(!result || 2 * lines.size() < node_count());
     leftovers.closed(process_.index(), number_, named);
     locks_.reset();
 }

@@ -149,27 +149,46 @@ class Deployments final : private FaultEvents {
         demand(!is_calm() || now() <= std::max(its.waits_since, ended_at_) + kSecond, "progress",
                "the successor starts late");
         its.works = true;
-        const Kind kind = luck_.pick(std::array{Kind::by_user, Kind::by_host, Kind::at_exit});
-        // A host cannot know about the block.
-        if (kind != Kind::by_host) (void)detail::begin_block(its.block);
+        const Kind kind = luck_.pick(std::array{Kind::by_user, Kind::by_host, Kind::shutdown,
+                                                Kind::at_exit, Kind::before_exit});
+        // These two also keep a lock whose work they don't know of.
+        if (kind != Kind::by_host && kind != Kind::shutdown) (void)detail::begin_block(its.block);
         later(its, luck_.scaled(kMilli, kTtl), [this, &its, kind] { close(its, kind); });
     }
 
     void close(Instance& its, Kind kind) {
-        its.exits = kind == Kind::at_exit;
+        its.exits = detail::Closing{kind}.exits();
         note(its, its.exits ? "exits" : "closes its service");
         if (its.exits && its.lock().remaining() > Nanos(kSecond))
             its.safe_until = now() + 400 * kMilli;
         LockService& locks = service(its.process).locks();
-        (void)detail::ServiceRef(locks).close({kind});
+        if (kind == Kind::shutdown) {
+            shut_down(its);
+        } else {
+            (void)detail::ServiceRef(locks).close({kind});
+        }
         locks.try_acquire("other").then([this, &its](const Result<Lock>& lock) {
             demand(!lock && lock.error().code() == Errc::closed, "answers",
                    "a closed service takes a call");
             demand(!its.candidacy || !its.candidacy->leads(), "leaders",
                    "a term outlasts its service");
         });
-        later(its, luck_.scaled(kMilli, its.exits ? 300 * kMilli : 3 * kTtl),
+        later(its, luck_.scaled(kMilli, kind == Kind::at_exit ? 300 * kMilli : 3 * kTtl),
               [this, &its] { end(its); });
+    }
+
+    void shut_down(Instance& its) {
+        const Time limit = luck_.scaled(kMilli, 4 * kTtl);
+        const auto judge = [this, &its, limit, began = now()](const Result<void>& result) {
+            const Time took = now() - began;
+            const bool named = !result && result.error().message().ends_with("held: \"r\"");
+            demand(named || !(its.lock().held() || (is_calm() && its.works)), "answers",
+                   "a shutdown ends without naming a held lock");
+            demand(!named || took >= limit * 9 / 10, "answers", "a shutdown gives up early");
+            demand(!is_calm() || ((result || named) && took <= limit + kSecond), "deadlines",
+                   "a shutdown fails, or outlasts its limit");
+        };
+        service(its.process).locks().shutdown(Nanos(limit)).then(judge);
     }
 
     void end(Instance& its) {

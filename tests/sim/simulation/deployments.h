@@ -1,6 +1,6 @@
-// Deployments: services are closed, and processes exit, in the middle of a block, a job or a term.
-// Rule R6. Nobody may get the lock while that work runs. Without faults, the work also keeps its
-// lock to the end, and the successor starts within a second.
+// Deployments: services are closed or shut down, and processes exit, in the middle of a block, a
+// job or a term. Rules R6 and R10. Nobody may get the lock while that work runs. Without faults,
+// the work also keeps its lock to the end, and the successor starts within a second.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// A lock lasts as long as the work under it, whatever happens to its service. Rules R6 and Y1.
+// A lock lasts as long as the work under it, whatever happens to its service. Rules R6, R10 and Y1.
 #include <atomic>
 #include <future>
 #include <memory>
@@ -24,7 +24,9 @@ namespace {
 struct WorkWorld : ServiceWorld {
     using Kind = detail::Closing::Kind;
 
-    WorkWorld() : ServiceWorld(3, {}, true) { open(); }
+    explicit WorkWorld(ServiceOptions options = {}) : ServiceWorld(3, std::move(options), true) {
+        open();
+    }
     Lock take(const std::string& name, detail::Use use, Nanos ttl = 10s) {
         Lock lock = after(0s, locks->acquire(name, {.ttl = ttl, .renew = true})).value();
         detail::ServiceRef::set_use(lock, use);
@@ -53,6 +55,82 @@ TEST(Work, outlasts_a_close_and_the_service_ends_with_it) {
     EXPECT_TRUE(world.after(10ms, detail::end_block(block)));
     EXPECT_EQ(world.holding("block"), 0);
     EXPECT_TRUE(ended);
+}
+
+TEST(Shutdown, waits_for_every_lock_and_at_its_limit_names_them_and_takes_none) {
+    WorkWorld world({.prefix = "app:"});
+    Lock bare = world.take("bare", detail::Use::handle);
+    Lock block = world.take("block", detail::Use::work);
+    auto waiting = world.locks->acquire("block", {.wait = 1h});
+    auto patient = world.locks->shutdown(Nanos::max());
+    auto usual = world.locks->shutdown();
+    EXPECT_EQ(world.after(24s, std::move(waiting)).error().code(), Errc::closed);
+    EXPECT_FALSE(usual.done());
+    const Error late = world.after(1s, std::move(usual)).error();
+    EXPECT_EQ(late.code(), Errc::timed_out);
+    EXPECT_THAT(late.message(), ::testing::EndsWith(R"(held: "bare", "block")"));
+    ASSERT_TRUE(world.close(WorkWorld::Kind::by_user));
+    EXPECT_TRUE(world.after(1min, block.release()));
+    EXPECT_TRUE(bare.held());
+    EXPECT_FALSE(patient.done());
+    bare = Lock();
+    EXPECT_TRUE(world.after(10ms, std::move(patient)));
+    EXPECT_EQ(world.holding("app:bare"), 0);
+    EXPECT_TRUE(world.after(0s, world.locks->shutdown(0s)));
+}
+
+TEST(Shutdown, refuses_a_negative_limit_and_shortens_a_long_list) {
+    WorkWorld world;
+    EXPECT_EQ(world.after(0s, world.locks->shutdown(-1s)).error().code(), Errc::invalid_argument);
+    std::vector<Lock> held(23);
+    for (int i = 0; Lock & each : held) each = world.take(std::to_string(++i), detail::Use::handle);
+    EXPECT_THAT(world.after(1ms, world.locks->shutdown(0s)).error().message(),
+                ::testing::EndsWith(" and 3 more"));
+}
+
+TEST(Shutdown, and_a_close_only_warn_of_a_minority) {
+    for (const bool closes : {false, true}) {
+        for (const bool is_minority : {false, true}) {
+            std::string log;
+            WorkWorld world({.on_warning = [&](std::string_view line) { log += line; }});
+            world.nodes[1]->undo_hangs = true;
+            world.nodes[2]->undo_hangs = !is_minority;
+            (void)world.take("r", detail::Use::handle);
+            const auto result =
+                world.after(2s, closes ? world.locks->close() : world.locks->shutdown(0s));
+            EXPECT_EQ(result.has_value(), is_minority);
+            EXPECT_EQ(log.starts_with("node1 had not confirmed"), is_minority) << log;
+        }
+    }
+}
+
+TEST(Work, that_keeps_a_closed_service_alive_is_named_once) {
+    for (const auto kind : {WorkWorld::Kind::by_user, WorkWorld::Kind::by_host}) {
+        std::vector<std::string> log;
+        WorkWorld world({.on_warning = [&](std::string_view line) { log.emplace_back(line); }});
+        const Lock block = world.take("block", detail::Use::work);
+        const Lock tick = world.take("tick", detail::Use::until_expiry);
+        ASSERT_TRUE(world.close(kind));
+        EXPECT_EQ(log.empty(), kind == WorkWorld::Kind::by_host);
+        world.env.advance(1min);
+        EXPECT_THAT(log, ::testing::ElementsAre(::testing::EndsWith(R"(: "block")")));
+    }
+}
+
+TEST(Work, keeps_others_out_until_it_or_the_exiting_process_has_ended) {
+    for (const bool ends : {false, true}) {
+        WorkWorld world;
+        Lock block = world.take("block", detail::Use::work);
+        for (int i = 0; i < 2; ++i) ASSERT_TRUE(world.close(WorkWorld::Kind::before_exit));
+        EXPECT_FALSE(block.held());
+        world.env.advance(20s);
+        EXPECT_EQ(world.holding("block"), 3);
+        if (ends) block = Lock();
+        if (!ends) (void)world.close(WorkWorld::Kind::at_exit);
+        world.env.advance(600ms);
+        EXPECT_EQ(world.holding("block"), 0);
+        EXPECT_FALSE(world.nodes[0]->ready());
+    }
 }
 
 TEST(Work, that_loses_its_lock_after_a_close_is_notified) {

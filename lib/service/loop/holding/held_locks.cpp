@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -335,6 +336,7 @@ void HeldLocks::on_handle_dropped(Lease& lease) {
 void HeldLocks::let_go(Lease& lease) {
     const bool detached = lease.hold() == Hold::detached;
     observe_hold_end(lease, detached ? HoldEnd::detached : HoldEnd::dropped);
+    exit_grace_.end(lease);
     if (context_.phase == ServicePhase::closed) {
         rounds_.forget(lease);
     } else if (!is_releasing(lease) && !lease.release_queued) {
@@ -404,7 +406,7 @@ bool HeldLocks::linger(const Closing& how, env::Timer& ended) {
     lingering_ = lingering_terms_ = 0;
     lingered_ = &ended;
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        const bool is_spared = how.kind == Closing::Kind::by_host && lease->is_looked_after;
+        const bool is_spared = how.spares_handles() && lease->is_looked_after;
         lease->settle_use(is_spared ? Use::work : Use::closed);
         if (!how.may_linger() || !is_in_use(*lease)) continue;
         ++lingering_;
@@ -428,20 +430,38 @@ void HeldLocks::close(const Closing& how) {
         const bool works = was != Hold::let_go && lease->use() == Use::work;
         const bool stays = (was == Hold::held && how.kind == Kind::out_of_memory) ||
                            (was != Hold::let_go && lease->use() == Use::until_expiry) ||
-                           (works && how.kind != Kind::now && how.kind != Kind::at_exit);
-        const bool needs_grace = works && was == Hold::held && how.kind == Kind::at_exit &&
+                           (works && how.kind != Kind::now && !how.exits());
+        const bool needs_grace = works && was == Hold::held && how.exits() &&
                                  (how.exiting == 0 || lease->worker != how.exiting);
         lose(*lease, Hold::closed);
         if (!works) lease->settle(Hold::closed);  // If it was lost before. Work must hear of that.
         if (stays || lease->hold() == Hold::detached) {
             rounds_.forget(*lease);
+        } else if (needs_grace && settings_.abilities.swap) {
+            exit_grace_.begin(*lease);
         } else {
-            if (needs_grace && settings_.abilities.swap)
-                lease->kept_until = env_.event_now() + kExitGrace;
             rounds_.undo(*lease);
         }
         leases_.recycle_if_unused(*lease);
     }
+    if (how.kind != Kind::before_exit) exit_grace_.end_all();
+}
+
+std::string HeldLocks::lingering_names(bool only_work) const {
+    constexpr std::size_t kMaxNames = 20;
+    std::set<std::string_view> names;
+    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        if (lease->hold() == Hold::held && (!only_work || lease->use() == Use::work))
+            names.insert(lease->resource().substr(settings_.options.prefix.size()));
+    }
+    std::string text;
+    std::size_t shown = 0;
+    for (const std::string_view name : names) {
+        if (shown == kMaxNames)
+            return text + " and " + std::to_string(names.size() - shown) + " more";
+        text += (shown++ == 0 ? "\"" : ", \"") + printable(std::string(name)) + '"';
+    }
+    return text;
 }
 
 }  // namespace quorumlock::detail

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "lib/service/loop/acquiring/acquirer.h"
 #include "lib/service/loop/context.h"
 #include "lib/service/loop/gauge_watch.h"
+#include "lib/service/loop/holding/exit_grace.h"
 #include "lib/service/loop/operations.h"
 #include "lib/service/loop/rounds/downgrade.h"
 #include "lib/service/loop/rounds/leases.h"
@@ -44,6 +46,9 @@ class HeldLocks final : private LeaseEvents,
     bool lingers_for_term() const noexcept { return lingers() && lingering_terms_ > 0; }
     /// Call it next. All other locks are lost, and `how` decides what happens to their keys.
     void close(const Closing& how);
+    bool is_in_exit_grace() const noexcept { return exit_grace_.lasts(); }
+    /// Lists the locks that the service lingers for, for a message. Empty if there are none.
+    std::string lingering_names(bool only_work) const;
     /// Warns if the program still has a bare handle although it destroys the service.
     void warn_of_held();
 
@@ -82,6 +87,7 @@ class HeldLocks final : private LeaseEvents,
     Acquirer& acquirer_;
     RestartWatch& restarts_;
     Pool<Downgrade> downgrades_;
+    ExitGrace exit_grace_{context_, rounds_};
     Instant reconnect_at_{};  ///< A failed renewal makes the nodes reconnect, but not before this.
     bool warned_ = false;
     std::size_t lingering_ = 0;  ///< The locks that a closed service still looks after.

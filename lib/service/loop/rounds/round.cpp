@@ -51,19 +51,24 @@ Extension& Rounds::extension(Lease& lease, Extension::Events& events) {
     return again ? static_cast<Extension&>(*lease.round) : take(extensions_, lease, events);
 }
 
-void Rounds::undo(Lease& lease) {
-    if (lease.stays) return forget(lease);
+std::optional<Token> Rounds::undo(Lease& lease) {
+    if (lease.stays) {
+        forget(lease);
+        return std::nullopt;
+    }
     voters_.notes.remove(lease);
     if (lease.kept_until != Instant{} && !lease.may_hold.empty()) {  // Rule R8
         std::optional<Token> kept = fresh_token(voters_.env);
         if (kept && lease.token().shared()) kept = kept->for_reader();
         voters_.swaps.keep(lease, lease.may_hold, kept, voters_.notes.in_kept_key(lease),
                            lease.kept_until);
-        return forget(lease);
+        forget(lease);
+        return kept;
     }
     lease.may_hold.each(
         [&](int i) { voters_.node(i).undo(lease.resource(), lease.token(), lease.ttl); });
     forget(lease);
+    return std::nullopt;
 }
 
 void Rounds::forget(Lease& lease) {

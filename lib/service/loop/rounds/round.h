@@ -241,7 +241,8 @@ class Rounds {
         return take(releases_, lease, events);
     }
     /// Undoes what may be on the nodes, in the background (rule A6). Then forgets the token.
-    void undo(Lease& lease);
+    /// Returns the token that takes its place if the lease has `kept_until`.
+    std::optional<Token> undo(Lease& lease);
     /// Ends the lease's round. The nodes keep the lock.
     void forget(Lease& lease);
 
