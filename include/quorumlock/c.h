@@ -692,6 +692,10 @@ ql_code ql_begin_block(ql_lock *lock);
 /* From now on, neither closing the service nor exiting releases this lock. Use it for a lock that
  * is meant to last for its TTL. You can still release it yourself. */
 void ql_keep_until_expiry(ql_lock *lock);
+/* If an exit or a close releases this lock within `time` from now, the servers keep it for the rest
+ * of that time. Where ql_release_after() would refuse that, it stays until it expires. Your own
+ * release is not affected. Each call replaces the last one. */
+void ql_keep_at_exit(ql_lock *lock, int64_t time);
 /* Ends a block of work: releases the lock, and says whether it was held until now.
  *   QL_OK: it was, even if the servers don't reply to the release. Also if you have released,
  *   detached or handed it over before.

@@ -206,6 +206,10 @@ void ql_keep_until_expiry(ql_lock* lock) {
     for (const Lock& each : lock->locks) ServiceRef::set_use(each, detail::Use::until_expiry);
 }
 
+void ql_keep_at_exit(ql_lock* lock, int64_t time) {
+    for (const Lock& each : lock->locks) ServiceRef::keep_at_exit(each, c::ms(time));
+}
+
 ql_ticket* ql_lost(ql_lock* lock) {
     return c::new_ticket(lock->desk,
                          [&](ql_ticket& ticket) { lock->watches.add(ticket, lock->locks); });

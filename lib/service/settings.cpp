@@ -159,6 +159,15 @@ std::optional<Error> check_unattended(Nanos ttl, const ServiceOptions& options) 
                "; use a shorter TTL, or hold the lock in a running program");
 }
 
+std::optional<Error> check_delay(Nanos delay, const Settings& settings) {
+    if (delay > limits::kMaxTtl)
+        return Error(Errc::invalid_argument, "delay is too long; it may be at most 24 h");
+    if (settings.abilities.swap) return check_unattended(delay, settings.options);
+    return Error(Errc::unsupported,
+                 "these nodes cannot change when a lock expires; Redis and Valkey can. To keep it "
+                 "until its TTL expires, detach it");
+}
+
 std::optional<Error> check_extend(Nanos ttl, const Settings& settings) {
     if (settings.abilities.extend) return check_ttl(ttl);
     return Error(Errc::unsupported, "a " + settings.unable + " node cannot extend a lock");

@@ -68,6 +68,8 @@ std::optional<Error> check_resource(std::string_view resource, const Settings& s
 std::optional<Error> check_ttl(Nanos ttl);
 /// For a lock that has this time left, and that no holder will confirm. Rule E9.
 std::optional<Error> check_unattended(Nanos ttl, const ServiceOptions& options);
+/// For a delayed release. Rule R8.
+std::optional<Error> check_delay(Nanos delay, const Settings& settings);
 std::optional<Error> check_extend(Nanos ttl, const Settings& settings);
 std::optional<Error> check_inspect(const Settings& settings);
 std::optional<Error> check_marks(const Settings& settings);

@@ -354,6 +354,7 @@ internal static class Native
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_release(LockPointer @lock);
     [DllImport(Library, ExactSpelling = true)] public static extern LockError ql_begin_block(LockPointer @lock);
     [DllImport(Library, ExactSpelling = true)] public static extern void ql_keep_until_expiry(LockPointer @lock);
+    [DllImport(Library, ExactSpelling = true)] public static extern void ql_keep_at_exit(LockPointer @lock, long @time);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_end_block(LockPointer @lock);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_release_after(LockPointer @lock, long @delay);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_lost(LockPointer @lock);

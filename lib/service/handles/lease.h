@@ -87,6 +87,9 @@ class Lease : public ListHook<Lease> {
         return outlasts && use_.compare_exchange_strong(known, wanted) ? wanted : known;
     }
 
+    /// A close that would release the lock before this time delays the release. Rule R6.
+    std::atomic<Instant> exit_keeps_until{};
+
     /// Of an adopted lock, otherwise null. The handle owns it. Rule P3.
     std::atomic<Lock*> claim{nullptr};
 
@@ -116,6 +119,7 @@ class Lease : public ListHook<Lease> {
         release_queued = false;
         stays = false;
         kept_until = {};
+        exit_keeps_until.store({}, std::memory_order_relaxed);
         with_successors = false;
         lacks_votes = false;
         is_term = false;

@@ -59,15 +59,6 @@ std::optional<Error> check_downgrade(const detail::Lease& lease, const nodes::Ab
     return Error(Errc::unsupported, "these nodes cannot downgrade a lock; Redis and Valkey can");
 }
 
-std::optional<Error> check_delay(Nanos delay, const detail::Settings& settings) {
-    if (delay > limits::kMaxTtl)
-        return Error(Errc::invalid_argument, "delay is too long; it may be at most 24 h");
-    if (settings.abilities.swap) return detail::check_unattended(delay, settings.options);
-    return Error(Errc::unsupported,
-                 "these nodes cannot change when a lock expires; Redis and Valkey can. To keep it "
-                 "until its TTL expires, detach it");
-}
-
 }  // namespace
 
 Lock::Lock(Lock&& other) noexcept : lease_(std::exchange(other.lease_, nullptr)) {}
@@ -221,6 +212,14 @@ std::optional<Error> detail::Core::check_detach(const Lock& lock) {
 
 void detail::Core::keep_on_nodes(const Lock& lock) noexcept {
     lock.lease_->keep->post([lease = lock.lease_] { lease->stays = true; });
+}
+
+void detail::Core::keep_at_exit(const Lock& lock, Nanos time) noexcept {
+    Lease* const lease = lock.lease_;
+    if (lease == nullptr) return;
+    if (lease->basis) keep_at_exit(*lease->basis, time);
+    const Instant now = lease->keep->env().now();
+    lease->exit_keeps_until = now + std::clamp(time, Nanos{0}, Nanos::max() / 2);
 }
 
 void detail::Core::keep_for(const Lock& lock, Nanos delay) noexcept {

@@ -136,6 +136,10 @@ void ServiceRef::end_renewals_by(const Lock& lock, Instant end) noexcept {
 
 void ServiceRef::keep_on_nodes(const Lock& lock) noexcept { Core::keep_on_nodes(lock); }
 
+void ServiceRef::keep_at_exit(const Lock& lock, Nanos time) noexcept {
+    Core::keep_at_exit(lock, time);
+}
+
 bool ServiceRef::set_use(const Lock& lock, Use use) noexcept { return Core::set_use(lock, use); }
 
 bool ServiceRef::was_lost(const Lock& lock) noexcept { return Core::was_lost(lock); }

@@ -115,6 +115,8 @@ class ServiceRef {
     static void end_renewals_by(const Lock& lock, Instant end) noexcept;
     /// From now on only release() releases the lock: not its destructor, nor closing the service.
     static void keep_on_nodes(const Lock& lock) noexcept;
+    /// See ql_keep_at_exit().
+    static void keep_at_exit(const Lock& lock, Nanos time) noexcept;
     /// Says what the program does with the lock. Returns false if closing has released it before.
     static bool set_use(const Lock& lock, Use use) noexcept;
     /// Returns true if the service has found the lock lost, and not because it was closed.

@@ -69,6 +69,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     static void detach(Lock& lock) noexcept;
     /// Sets Lease::stays.
     static void keep_on_nodes(const Lock& lock) noexcept;
+    static void keep_at_exit(const Lock& lock, Nanos time) noexcept;
     /// A delayed release follows. The service may close before its round.
     static void keep_for(const Lock& lock, Nanos delay) noexcept;
     /// See ServiceRef::rest_on().

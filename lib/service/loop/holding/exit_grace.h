@@ -2,6 +2,7 @@
 // moment, so the keys never last longer than kExitGrace. On the loop. Rule R6.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -17,7 +18,7 @@ class ExitGrace final : private nodes::AnswerEvents {
     /// Releases the lock with a delay, and postpones the delay's end until end() or end_all().
     void begin(Lease& lease) {
         const NodeSet nodes = lease.may_hold;
-        lease.kept_until = context_.env().event_now() + kExitGrace;
+        lease.kept_until = std::max(lease.kept_until, context_.env().event_now() + kExitGrace);
         if (const auto token = rounds_.undo(lease)) kept_.push_back({&lease, *token, nodes});
         arm();
     }

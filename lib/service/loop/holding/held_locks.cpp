@@ -428,13 +428,17 @@ void HeldLocks::close(const Closing& how) {
         lease->next_extension = nullptr;
         const Hold was = lease->hold();
         const bool works = was != Hold::let_go && lease->use() == Use::work;
+        const Instant until = lease->exit_keeps_until;
+        const bool is_kept = was == Hold::held && until > env_.event_now();
         const bool stays = (was == Hold::held && how.kind == Kind::out_of_memory) ||
+                           (is_kept && check_delay(until - env_.event_now(), settings_)) ||
                            (was != Hold::let_go && lease->use() == Use::until_expiry) ||
                            (works && how.kind != Kind::now && !how.exits());
         const bool needs_grace = works && was == Hold::held && how.exits() &&
                                  (how.exiting == 0 || lease->worker != how.exiting);
         lose(*lease, Hold::closed);
         if (!works) lease->settle(Hold::closed);  // If it was lost before. Work must hear of that.
+        if (is_kept && !stays) lease->kept_until = until;
         if (stays || lease->hold() == Hold::detached) {
             rounds_.forget(*lease);
         } else if (needs_grace && settings_.abilities.swap) {
