@@ -146,11 +146,12 @@ void Line::doubt(Instant by) noexcept { doubt_at_ = std::min(doubt_at_, by); }
 /// Rules S4 and S5: the lowest number that a quorum allows, or all of fewer nodes that have
 /// replied.
 int Line::of_quorum(const Numbers& by_node) const noexcept {
-    QL_CHECK(!(called_ | behind_).empty());
     Numbers sorted{};
     auto* end = sorted.data();
     (called_ | behind_).each([&](int node) { *end++ = by_node[static_cast<std::size_t>(node)]; });
-    auto* const wanted = std::min(end, sorted.data() + quorum(nodes_)) - 1;
+    const auto count = std::min<std::ptrdiff_t>(end - sorted.data(), quorum(nodes_));
+    QL_CHECK(count > 0);
+    auto* const wanted = sorted.data() + count - 1;
     std::nth_element(sorted.data(), wanted, end);
     return *wanted;
 }
