@@ -71,7 +71,7 @@ int UvEnv::open(uv_loop_t* loop) {
         if (const int error = need_descriptors(); error != 0) return error;
         os::prepare_libuv();
         auto own = std::make_unique<uv_loop_t>();
-        if (const int error = uv_loop_init(own.get()); error != 0) return -error;
+        if (const int error = os::open_loop(*own); error != 0) return -error;
         own_loop_ = std::move(own);
         loop = own_loop_.get();
     }

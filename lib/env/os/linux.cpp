@@ -1,10 +1,13 @@
 // os.h, alarm.h, sentry.h and a part of sockets.h with Linux's own calls.
+#include <linux/filter.h>
 #include <linux/futex.h>
+#include <linux/seccomp.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -15,6 +18,7 @@
 #include <cerrno>
 #include <chrono>
 #include <climits>
+#include <system_error>
 #include <utility>
 
 #include "lib/base/check.h"
@@ -22,6 +26,7 @@
 #include "lib/env/os/os.h"
 #include "lib/env/os/sentry.h"
 #include "lib/env/os/sockets.h"
+#include "lib/env/system.h"
 
 quorumlock::Instant quorumlock::BootClock::now() noexcept {
     timespec now{};
@@ -39,6 +44,17 @@ int descriptor_of(const uv_handle_t* handle) noexcept {
     int fd = -1;
     (void)uv_fileno(handle, &fd);
     return fd;
+}
+
+void deny_io_uring_to_this_thread() noexcept {
+    constexpr unsigned kIoUringSetup = 425;  // Older C libraries have no name for it.
+    sock_filter steps[]{BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+                        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, kIoUringSetup, 0, 1),
+                        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS),
+                        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+    const sock_fprog filter{std::size(steps), steps};
+    (void)prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L);
+    (void)prctl(PR_SET_SECCOMP, long{SECCOMP_MODE_FILTER}, &filter, 0L, 0L);
 }
 
 }  // namespace
@@ -137,6 +153,20 @@ long count_threads() noexcept {
     struct stat tasks {};
     if (stat("/proc/self/task", &tasks) != 0 || tasks.st_nlink < 2) return 0;
     return static_cast<long>(tasks.st_nlink - 2);
+}
+
+/// From 1.45 on, libuv gives a loop an io_uring, and has no option against it. Closing the ring
+/// interrupts (EINTR) each thread that made or used it, such as a caller that borrowed the loop.
+int open_loop(uv_loop_t& loop) try {
+    if (uv_version() < 0x012d00) return uv_loop_init(&loop);
+    int error = 0;
+    start_thread("ql-open", [&] {
+        deny_io_uring_to_this_thread();
+        error = uv_loop_init(&loop);
+    }).join();
+    return error;
+} catch (const std::system_error&) {
+    return uv_loop_init(&loop);  // The runner reports the lack of threads.
 }
 
 /// libuv closes its descriptors with a raw system call. The sanitizer would miss that, and report a

@@ -32,6 +32,7 @@ void Alarm::set(Instant when) noexcept {
 
 void Alarm::close(uv_close_cb closed) noexcept { uv_close(handle(), closed); }
 
+int open_loop(uv_loop_t& loop) { return uv_loop_init(&loop); }
 int close_loop(uv_loop_t& loop) noexcept { return uv_loop_close(&loop); }
 
 Sentry::~Sentry() { QL_CHECK(fd_ < 0 && timer_fd_ < 0); }
