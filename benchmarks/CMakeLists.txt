@@ -6,7 +6,6 @@ quorumlock_program(quorumlock_contender SOURCES contention/contender.cpp)
 quorumlock_program(quorumlock_sets SOURCES contention/sets.cpp)
 quorumlock_program(quorumlock_alloc_count SOURCES alloc_count.cpp alloc_count_malloc.cpp LIBRARIES ${wire_libraries})
 
-find_package(benchmark REQUIRED)
 file(GLOB micro_sources CONFIGURE_DEPENDS micro_*.cpp)
 quorumlock_program(quorumlock_micro SOURCES ${micro_sources}
                    LIBRARIES benchmark::benchmark benchmark::benchmark_main ${wire_libraries})

@@ -5,9 +5,7 @@ set(CMAKE_C_STANDARD 99)
 file(GLOB example_sources CONFIGURE_DEPENDS *.cpp *.c)
 # Where there are no tests there may be no GoogleTest.
 set(test_examples own_node testing testing_with_the_double)
-if(QUORUMLOCK_TESTS)
-    find_package(GTest REQUIRED)
-else()
+if(NOT QUORUMLOCK_TESTS)
     list(FILTER example_sources EXCLUDE REGEX "/(own_node|testing[a-z_]*)\\.cpp$")
 endif()
 pkg_check_modules(QUORUMLOCK_SQLITE QUIET IMPORTED_TARGET sqlite3)
@@ -40,7 +38,6 @@ foreach(source IN LISTS example_sources)
                           OUTPUT_NAME ${name})
     if(QUORUMLOCK_TESTS)
         set(command example_${name})
-        find_package(Python3 3.8 REQUIRED COMPONENTS Interpreter)
         if(name STREQUAL "to_a_collector")  # beside a receiver, which checks what came
             set(command ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/otlp_receiver.py
                         --run $<TARGET_FILE:example_${name}>)

@@ -1,10 +1,8 @@
-find_package(GTest REQUIRED)
 include(GoogleTest)
 
 # Tests probe locks on purpose. integration/test_mistakes.py checks the warnings.
 add_compile_definitions(QUORUMLOCK_NO_MISTAKE_WARNINGS)
 
-pkg_check_modules(QUORUMLOCK_SQLITE REQUIRED IMPORTED_TARGET sqlite3>=3.25)  # window functions
 set(test_libraries GTest::gmock GTest::gtest PkgConfig::QUORUMLOCK_SQLITE
     ${QUORUMLOCK_LIBUV_TARGET} ${QUORUMLOCK_HIREDIS_TARGET} OpenSSL::SSL OpenSSL::Crypto)
 

@@ -30,7 +30,7 @@ elseif(QUORUMLOCK_UNITY)
     set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/quorumlock_cli_parts.dir/Unity/unity_bench_cxx.cxx
                                 PROPERTIES COMPILE_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O2> SKIP_PRECOMPILE_HEADERS ON)
 endif()
-if(QUORUMLOCK_TESTS AND QUORUMLOCK_UNITY)
+if(quorumlock_wants_tests AND QUORUMLOCK_UNITY)
     target_precompile_headers(quorumlock_cli_parts PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <chrono> <future> <variant>)
 endif()
 

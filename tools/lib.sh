@@ -52,6 +52,15 @@ is_installed() {
     dpkg-query -W -f '${db:Status-Abbrev}' "$1" 2>/dev/null | grep -q '^ii'
 }
 
+# can_sudo PACKAGE...: sudo may ask for a password, but only if the user sees the question.
+can_sudo() {
+    command -v sudo >/dev/null || return
+    sudo -n true 2>/dev/null && return
+    [ -t 1 ] || [ -t 2 ] || return
+    echo "sudo is needed to install $*" >&2
+    sudo true
+}
+
 # need_packages NAME...: installs what is missing, or says in one line what to install.
 need_packages() {
     if ! command -v dpkg-query >/dev/null; then
@@ -65,9 +74,8 @@ need_packages() {
     [ ${#missing[@]} -eq 0 ] && return
     local as_root=()
     if [ "$(id -u)" -ne 0 ]; then
-        if sudo -n true 2>/dev/null; then
-            as_root=(sudo -n)
-        else
+        as_root=(sudo)
+        if ! can_sudo "${missing[@]}"; then
             die "please install, then try again: sudo apt-get install ${missing[*]}"
         fi
     fi
@@ -91,18 +99,20 @@ need_packages() {
     fi
 }
 
+# Python writes the man pages.
+BUILD_PACKAGES=(g++ cmake ninja-build pkg-config libuv1-dev libhiredis-dev libssl-dev libcli11-dev nlohmann-json3-dev python3)
 # shellcheck disable=SC2034  # for those who source this
-BUILD_PACKAGES=(g++ cmake ninja-build pkg-config ccache libuv1-dev libhiredis-dev libssl-dev
-    libsqlite3-dev libcli11-dev nlohmann-json3-dev libgtest-dev libgmock-dev libbenchmark-dev liblua5.1-0-dev
-    liblua5.4-dev redis-server python3)
-# shellcheck disable=SC2034
 {
-    TEST_PACKAGES=("${BUILD_PACKAGES[@]}" iproute2 openssl python3-pip)
+    TEST_PACKAGES=("${BUILD_PACKAGES[@]}" redis-server libgtest-dev libgmock-dev libsqlite3-dev liblua5.1-0-dev liblua5.4-dev
+        iproute2 openssl python3-pip)
     # tools/test runs the entries of ctest with these labels, except those that need Dapr or take long.
     # .ci/run runs all others.
     EVERYDAY_LABELS='^(unit|conformance|integration|sim)$'
     LEFT_TO_CI='^(conformance|integration|sim)\..*([Dd]apr|StaleWriter.a_holder_without_a_fencing_token|FaultTable)|^integration\.Operations'
 }
+
+# The scripts in .ci set STRICT_BUILD=ON. For everybody else, a warning never stops a build.
+CMAKE_OPTIONS=("-DQUORUMLOCK_WERROR=${STRICT_BUILD:-OFF}" -DQUORUMLOCK_TESTS=ON)
 
 # build PRESET [TARGET...]: configures and builds; says how to repeat what failed.
 build() {
@@ -113,9 +123,9 @@ build() {
     local log=$ROOT/build/$preset.configure.log
     mkdir -p "$ROOT/build"
     cd "$ROOT" || return
-    if ! cmake --preset "$preset" >"$log" 2>&1; then
+    if ! cmake --preset "$preset" "${CMAKE_OPTIONS[@]}" >"$log" 2>&1; then
         cat "$log"
-        echo "FAILED to configure; repeat with: cmake --preset $preset"
+        echo "FAILED to configure; repeat with: cmake --preset $preset ${CMAKE_OPTIONS[*]}"
         return 1
     fi
     if ! cmake --build "build/$preset" -j "$JOBS" "${targets[@]}"; then

@@ -1,7 +1,5 @@
 # The simulation: main/ is the program that runs seeds, self/ and truth/ are its tests, and the other
 # directories are the simulated world.
-pkg_check_modules(QUORUMLOCK_LUA REQUIRED IMPORTED_TARGET GLOBAL lua5.1)
-pkg_check_modules(QUORUMLOCK_LUA54 REQUIRED IMPORTED_TARGET lua5.4)
 
 # The servers alone: a kind of the conformance suite too.
 file(GLOB redis_sources CONFIGURE_DEPENDS redis/*.cpp)
@@ -30,7 +28,6 @@ foreach(library IN ITEMS quorumlock_sim_redis quorumlock_sim_world)
 endforeach()
 target_precompile_headers(quorumlock_sim_world PRIVATE <algorithm> <deque> <map> <set> <quorumlock/named_locks.h>)
 
-find_package(CLI11 REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS main/*.cpp)
 quorumlock_program(quorumlock_sim SOURCES ${sources} LIBRARIES quorumlock_sim_world CLI11::CLI11)
 quorumlock_unity(quorumlock_sim 0)
