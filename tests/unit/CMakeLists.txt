@@ -5,7 +5,7 @@ quorumlock_test_code(unit_tests)
 file(GLOB protocol_tests CONFIGURE_DEPENDS protocol/*.cpp)
 set_source_files_properties(${protocol_tests} env/loopback.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(QUORUMLOCK_PORTABLE)
-    set_property(SOURCE env/clock_test.cpp APPEND PROPERTY COMPILE_DEFINITIONS QUORUMLOCK_PORTABLE)
+    set_property(SOURCE env/clock_test.cpp env/host_threads_test.cpp APPEND PROPERTY COMPILE_DEFINITIONS QUORUMLOCK_PORTABLE)
 endif()
 
 add_test(NAME unit.out_of_memory COMMAND out_of_memory)
