@@ -22,30 +22,40 @@ function(quorumlock_test_code target)
     quorumlock_reuse(${target} quorumlock_test_headers)
 endfunction()
 
-# quorumlock_tests(label TIMEOUT seconds SOURCES file... [LIBRARIES target...]) makes the program <label>_tests.
+function(quorumlock_entries program label filter seconds)
+    gtest_discover_tests(${program} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 TEST_FILTER ${filter} NO_PRETTY_VALUES
+                         TEST_PREFIX ${label}. PROPERTIES LABELS ${label} TIMEOUT ${seconds})
+endfunction()
+
+# quorumlock_tests(label TIMEOUT seconds [EXCEPT filter] SOURCES file... [LIBRARIES target...]) makes the program <label>_tests.
 # Each case is an entry of ctest, except in suites named Full..., which tools/test --full runs.
 function(quorumlock_tests label)
-    cmake_parse_arguments(PARSE_ARGV 1 arg "" "TIMEOUT" "SOURCES;LIBRARIES")
+    cmake_parse_arguments(PARSE_ARGV 1 arg "" "TIMEOUT;EXCEPT" "SOURCES;LIBRARIES")
     set(name ${label}_tests)
     quorumlock_program(${name} SOURCES ${arg_SOURCES} LIBRARIES ${arg_LIBRARIES} ${test_libraries} GTest::gmock_main)
     target_compile_definitions(${name} PRIVATE QUORUMLOCK_PROJECT="${PROJECT_SOURCE_DIR}")
     if(QUORUMLOCK_SANITIZE)  # Some tests start the command a hundred times, beside compilers.
         math(EXPR arg_TIMEOUT "4 * ${arg_TIMEOUT}")
     endif()
-    gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 TEST_FILTER "-Full*"
-                         TEST_PREFIX ${label}. PROPERTIES LABELS ${label} TIMEOUT ${arg_TIMEOUT})
+    quorumlock_entries(${name} ${label} "-Full*:${arg_EXCEPT}" ${arg_TIMEOUT})
 endfunction()
 
 set(cli_parts $<TARGET_NAME_IF_EXISTS:quorumlock_cli_parts>)
 
-# The script tests (test_*.py) need no entry: tools/pytest finds them.
+file(CONFIGURE OUTPUT script_entries.cmake @ONLY CONTENT [[
+set(root "@PROJECT_SOURCE_DIR@")
+set(build "@PROJECT_BINARY_DIR@")
+include("${root}/tests/scripts.cmake")
+]])
+set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/script_entries.cmake)
+
 add_subdirectory(support)
 list(PREPEND test_libraries quorumlock_test_support)
 foreach(directory IN ITEMS unit conformance integration sim fuzz model mutants)
     add_subdirectory(${directory})
 endforeach()
 
-# What tools/test builds: first for the script tests, which then run while the rest compiles.
+# What the script tests without a mark need, and what tools/test builds.
 add_custom_target(for_scripts)
 foreach(target IN ITEMS quorumlock_cli quorumlock_alone quorumlock_cli_alone contender clock_shift moving_name)
     if(TARGET ${target})
@@ -53,8 +63,10 @@ foreach(target IN ITEMS quorumlock_cli quorumlock_alone quorumlock_cli_alone con
     endif()
 endforeach()
 add_custom_target(everyday)
-add_dependencies(everyday for_scripts unit_tests conformance_tests integration_tests sim_tests lua54_tests quorumlock_sim
-                 out_of_memory)
+add_dependencies(everyday for_scripts unit_tests conformance_tests quorumlock_sim out_of_memory)
+if(TARGET command_tests)
+    add_dependencies(everyday command_tests)
+endif()
 
 # For .ci/sanitizers: the library's tests that start threads.
 if(QUORUMLOCK_SANITIZE STREQUAL "thread")
@@ -66,8 +78,7 @@ if(QUORUMLOCK_SANITIZE STREQUAL "thread")
             list(APPEND sources ${source})
         endif()
     endforeach()
-    quorumlock_program(threaded_tests SOURCES ${sources} LIBRARIES ${test_libraries} GTest::gmock_main)
-    target_compile_definitions(threaded_tests PRIVATE QUORUMLOCK_PROJECT="${PROJECT_SOURCE_DIR}")
+    quorumlock_tests(threaded TIMEOUT 120 SOURCES ${sources})
     quorumlock_test_code(threaded_tests)
     quorumlock_unity_by_directory(threaded_tests)
     set_source_files_properties(unit/env/loopback.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -102,14 +102,8 @@ need_packages() {
 # Python writes the man pages.
 BUILD_PACKAGES=(g++ cmake ninja-build pkg-config libuv1-dev libhiredis-dev libssl-dev libcli11-dev nlohmann-json3-dev python3)
 # shellcheck disable=SC2034  # for those who source this
-{
-    TEST_PACKAGES=("${BUILD_PACKAGES[@]}" redis-server libgtest-dev libgmock-dev libsqlite3-dev liblua5.1-0-dev liblua5.4-dev
-        iproute2 openssl python3-pip)
-    # tools/test runs the entries of ctest with these labels, except those that need Dapr or take long.
-    # .ci/run runs all others.
-    EVERYDAY_LABELS='^(unit|conformance|integration|sim)$'
-    LEFT_TO_CI='^(conformance|integration|sim)\..*([Dd]apr|StaleWriter.a_holder_without_a_fencing_token|FaultTable)|^integration\.Operations'
-}
+TEST_PACKAGES=("${BUILD_PACKAGES[@]}" redis-server libgtest-dev libgmock-dev libsqlite3-dev liblua5.1-0-dev liblua5.4-dev
+    iproute2 openssl python3-pip)
 
 # The scripts in .ci set STRICT_BUILD=ON. For everybody else, a warning never stops a build.
 CMAKE_OPTIONS=("-DQUORUMLOCK_WERROR=${STRICT_BUILD:-OFF}" -DQUORUMLOCK_TESTS=ON)
@@ -136,40 +130,21 @@ build() {
 
 # run_tests PRESET [CTEST ARGUMENT...]: adds to PASSED, FAILED and SKIPPED.
 run_tests() {
-    local preset=$1
-    shift
-    local folder=$ROOT/build/$preset log=$ROOT/build/$preset.ctest.log status=0
-    say_when "ctest in build/$preset: $*"
+    local results=$ROOT/build/$1.results.xml status=0 passed=0 failed=0 skipped=0 launcher=() names
     cd "$ROOT" || return
-    UBSAN_OPTIONS=print_stacktrace=1 TSAN_OPTIONS=second_deadlock_stack=1 \
-        ctest --test-dir "$folder" -j $TEST_JOBS --output-on-failure --no-tests=error \
-        "$@" </dev/null 2>&1 | tee "$log" | show_progress || status=1
-    local total failed skipped
-    total=$(sed -n 's/.* tests failed out of \([0-9]*\)$/\1/p' "$log" | tail -n 1)
-    failed=$(sed -n 's/.*, \([0-9]*\) tests failed out of .*/\1/p' "$log" | tail -n 1)
-    skipped=$(grep -c '^[[:space:]]*[0-9]* - .* (Skipped)$' "$log" || true)
-    total=${total:-0} failed=${failed:-0}
-    PASSED=$((PASSED + total - failed - skipped))
-    SKIPPED=$((SKIPPED + skipped))
-    # ctest may fail without a failed test, e.g. when a program cannot even list its tests.
-    [ $status -ne 0 ] && [ "$failed" -eq 0 ] && failed=1
-    FAILED=$((FAILED + failed))
-    if [ "$failed" -ne 0 ]; then
-        note_failures "ctest in $preset" < <(sed -n '/^The following tests FAILED/,$s/^[[:space:]]*[0-9]* - //p' "$log")
-        echo "FAILED $failed in $preset; see build/$preset.ctest.log; repeat with:"
-        echo "  ctest --test-dir build/$preset --rerun-failed --output-on-failure"
-    fi
-}
-
-# run_pytest NAME [ARGUMENT...]: the same for script tests, with their output in build/NAME.pytest.log.
-run_pytest() {
-    local log=$ROOT/build/$1.pytest.log status=0
-    shift
-    cd "$ROOT" || return
-    say_when "tools/pytest $*"
-    tools/pytest -q --color=no --durations=10 "$@" 2>&1 | tee "$log" || status=$?
-    add_counts $status "$(tail -n 1 "$log")"
-    [ $status -eq 0 ] || note_failures pytest < <(sed -n 's/^\(FAILED\|ERROR\) \(.*\.py\)/\2/p' "$log")
+    say_when "ctest --preset $*"
+    rm -f "$results"
+    # The runtime of older sanitizers needs it: see cmake/target_options.cmake.
+    if [[ $1 == *san ]] && setarch -R true 2>/dev/null; then launcher=(setarch -R); fi
+    "${launcher[@]}" ctest -j "$TEST_JOBS" --output-junit "$results" --preset "$@" 2>&1 |
+        tee "$ROOT/build/$1.ctest.log" | show_progress || status=$?
+    { read -r passed failed skipped || status=1; mapfile -t names; } < <(tools/results.py "$results")
+    add_counts $status "$passed passed, $failed failed, $skipped skipped"
+    [ $status -ne 0 ] || return 0
+    [ ${#names[@]} -gt 0 ] || FAILURES+=("ctest --preset $*")
+    # Each line is the command that repeats a test. Its parameters follow a space.
+    names=("${names[@]%% *}")
+    FAILURES+=("${names[@]/#/ctest --preset $1 -R }")
 }
 
 # run_level SCRIPT: the same for a script that ends with `finish`.
@@ -178,15 +153,7 @@ run_level() {
     mkdir -p "$ROOT/build"
     "$1" 2>&1 | tee "$log" || status=$?
     add_counts $status "$(tail -n 2 "$log")"
-    [ $status -eq 0 ] || note_failures "${1##*/}" < <(sed -n 's/^failed: //p' "$log")
-}
-
-# note_failures WHERE: reads the names of failed tests.
-note_failures() {
-    local names
-    mapfile -t names
-    [ ${#names[@]} -gt 0 ] || names=("no test is named")
-    FAILURES+=("${names[@]/#/$1: }")
+    mapfile -t -O ${#FAILURES[@]} FAILURES < <(sed -n 's/^failed: //p' "$log")
 }
 
 # add_counts EXIT_CODE SUMMARY: a run that failed counts, whatever its summary says.
@@ -198,45 +165,15 @@ add_counts() {
     FAILED=$((FAILED + ($1 != 0 && failed == 0 ? 1 : failed)))
 }
 
-# run_program PRESET PROGRAM [EXCEPT]: all tests of a GoogleTest program, in a few processes. A process for each test
-# takes twice as long.
-run_program() {
-    local folder=$ROOT/build/$1 program=$2 shards=$TEST_JOBS shard line passed=0 skipped=0 failed=0
-    local logs=$folder/$program.log launcher=() pids=()
-    say_when "$program of build/$1"
-    mkdir -p "$folder"
-    # The runtime of older sanitizers needs it: see cmake/target_options.cmake.
-    if setarch -R true 2>/dev/null; then launcher=(setarch -R); fi
-    for ((shard = 0; shard < shards; ++shard)); do
-        (cd "$folder/tests" && GTEST_TOTAL_SHARDS=$shards GTEST_SHARD_INDEX=$shard \
-            UBSAN_OPTIONS=print_stacktrace=1 TSAN_OPTIONS=second_deadlock_stack=1 \
-            timeout 1200 "${launcher[@]}" "$folder/bin/$program" --gtest_brief=1 --gtest_filter="-Full*:${3:-}") \
-            </dev/null >"$logs.$shard" 2>&1 &
-        pids+=($!)
-    done
-    for ((shard = 0; shard < shards; ++shard)); do
-        local status=0 bad
-        wait "${pids[$shard]}" || status=$?
-        line=$(sed -n 's/^\[  PASSED  \] \([0-9]*\) tests\{0,1\}\.$/\1/p' "$logs.$shard" | tail -n 1)
-        passed=$((passed + ${line:-0}))
-        line=$(sed -n 's/^\[  SKIPPED \] \([0-9]*\) tests\{0,1\}.*$/\1/p' "$logs.$shard" | tail -n 1)
-        skipped=$((skipped + ${line:-0}))
-        [ $status -eq 0 ] && continue
-        bad=$(grep -c '^\[  FAILED  \] .* ms)$' "$logs.$shard" || true)
-        failed=$((failed + (bad > 0 ? bad : 1)))
-        note_failures "$program in $1" < <(sed -n 's/^\[  FAILED  \] \(.*\) ([0-9]* ms)$/\1/p' "$logs.$shard")
-        tail -n 60 "$logs.$shard"
-        echo "FAILED: $program in $1, exit code $status; see $logs.$shard"
-    done
-    echo "$program: $passed passed, $failed failed, $skipped skipped"
-    PASSED=$((PASSED + passed)) FAILED=$((FAILED + failed)) SKIPPED=$((SKIPPED + skipped))
-}
-
-# Leaves out the lines of tests that passed, but for one in a hundred as a sign of life.
+# Of the tests that pass, it shows one every few seconds, and those that took 10 s or more.
 show_progress() {
-    awk '/^ *Start +[0-9]+:/ { next }
-         / Passed +[0-9.]+ sec$/ { if (++n % 100 == 0) { print n " passed so far"; fflush() } next }
-         { print; fflush() }'
+    local line next=0
+    while IFS= read -r line; do
+        [[ $line =~ ^\ *Start\ +[0-9]+: ]] && continue
+        [[ $line == *' Passed '*' '?.??' sec' ]] && ((SECONDS < next)) && continue
+        next=$((SECONDS + 5))
+        printf '%s\n' "$line"
+    done
 }
 
 # step NAME COMMAND...: a step that is no test of ctest counts as one.
@@ -255,44 +192,6 @@ step() {
 # check NAME COMMAND...: a step that also counts when it passes.
 check() {
     if step "$@"; then PASSED=$((PASSED + 1)); fi
-}
-
-# beside NICENESS FUNCTION: runs it in the background, with its output in build/FUNCTION.log. Tests with
-# real servers mostly wait, so compilers run beside them.
-declare -A running=()
-beside() {
-    mkdir -p "$ROOT/build"
-    rm -f "$ROOT/build/$2.counts"
-    trap stop_running EXIT
-    set -m # A process group of its own, so that it can be stopped as a whole.
-    count_apart "$1" "$2" >"$ROOT/build/$2.log" 2>&1 &
-    running[$2]=$!
-    set +m
-}
-count_apart() {
-    local self=$BASHPID
-    renice -n "$1" -p "$self" &>/dev/null || true
-    PASSED=0 FAILED=0 SKIPPED=0 FAILURES=()
-    "$2"
-    say_when "$2 has finished"
-    printf '%s\n' "$PASSED $FAILED $SKIPPED" "${FAILURES[@]}" >"$ROOT/build/$2.counts"
-}
-stop_running() {
-    for group in "${running[@]}"; do kill -- "-$group" 2>/dev/null || true; done
-}
-
-# await FUNCTION...: prints the output of each, and counts its results.
-await() {
-    local name passed failed skipped
-    for name in "$@"; do
-        say_when "waiting for build/$name.log"
-        wait "${running[$name]}" || true
-        unset "running[$name]"
-        cat "$ROOT/build/$name.log"
-        read -r passed failed skipped <"$ROOT/build/$name.counts" || passed=0 failed=1 skipped=0
-        PASSED=$((PASSED + passed)) FAILED=$((FAILED + failed)) SKIPPED=$((SKIPPED + skipped))
-        [ "$failed" -eq 0 ] || note_failures "$name" < <(tail -n +2 "$ROOT/build/$name.counts")
-    done
 }
 
 # finish [--with-skipped]: prints the counts, and fails if a test has. The option puts all of them on the last line.

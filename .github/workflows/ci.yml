@@ -29,6 +29,27 @@ jobs:
       # The sanitizers turn off address randomization, which Docker's default profile forbids.
       - run: docker run --rm --init --security-opt seccomp=unconfined --volume "$PWD:/src" --workdir /src quorumlock-dev .ci/${{ matrix.script }}
 
+  ubuntu:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: tools/quickstart
+      - run: tools/test
+
+  debian-13:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The script clones it.
+          persist-credentials: false
+      - run: docker build --tag quorumlock-dev .devcontainer
+      - run: docker run --rm --init --privileged --volume "$PWD:/src" --workdir /src quorumlock-dev .ci/debian
+
   other-systems:
     runs-on: ubuntu-24.04
     timeout-minutes: 60

@@ -1,5 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
-quorumlock_tests(conformance TIMEOUT 120 SOURCES ${sources})
+quorumlock_tests(conformance TIMEOUT 120 EXCEPT Dapr/* SOURCES ${sources})
+quorumlock_entries(conformance_tests dapr Dapr/* 480)
 quorumlock_test_code(conformance_tests)
 
 # Under the address sanitizer, these tests run on the portable implementation of lib/env/os.

@@ -6,9 +6,11 @@ import pytest
 from other_servers import SERVERS, folder_of
 from project import BIN, output_of
 
+pytestmark = pytest.mark.ci
+
 
 # Some of these packages cannot speak TLS.
-@pytest.mark.parametrize("cases", [pytest.param("Redis/*/redis_x3", marks=pytest.mark.ci, id="some"),
+@pytest.mark.parametrize("cases", [pytest.param("Redis/*/redis_x3", id="some"),
                                    pytest.param("Redis/*-*tls*", marks=pytest.mark.full, id="all")])
 @pytest.mark.parametrize("server", SERVERS)
 def test_the_suite_passes(server, cases):

@@ -236,7 +236,7 @@ def paste(page, arguments, environment):
         if "cmake --install" in line:
             install_line(arguments, line, folder)
     # What these do, this test has done.
-    lines = [line for line in lines if not line.startswith("tools/") and "cmake --install" not in line]
+    lines = [line for line in lines if not line.startswith(("tools/", "cmake -B")) and "cmake --install" not in line]
     lines = [line for line in lines if "/path/to/clone" not in line]  # These take minutes: see test_ways.py.
     ended = subprocess.run(["bash", "-ec", 'eval "$(quorumlock cluster up --export)"\nset -x\n' + "".join(lines)],
                            cwd=folder, timeout=240, env=environment, capture_output=True, text=True)
@@ -256,7 +256,7 @@ def install_line(arguments, line, folder):
     tools = folder / "tools"
     tools.mkdir()
     (tools / "cmake").symlink_to(shutil.which(str(arguments.cmake)))
-    run(shutil.which("bash"), "-ec", line.replace("build/release", str(arguments.build)),
+    run(shutil.which("bash"), "-ec", line.replace("--install build", f"--install '{arguments.build}'"),
         env={"PATH": str(tools), "DESTDIR": str(folder)})
     if not (folder / "usr/local/bin/quorumlock").exists():
         fail(f"nothing is in /usr/local after: {line}")

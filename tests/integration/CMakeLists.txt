@@ -7,9 +7,14 @@ quorumlock_test_code(quorumlock_fault_rows)
 target_link_libraries(quorumlock_fault_rows PUBLIC ${test_libraries})
 add_dependencies(quorumlock_fault_rows contender clock_shift)
 target_compile_definitions(quorumlock_fault_rows PUBLIC
-    QUORUMLOCK_CONTENDER="$<TARGET_FILE:contender>" QUORUMLOCK_CLOCK_SHIFT="$<TARGET_FILE:clock_shift>")
+    QUORUMLOCK_CONTENDER="$<TARGET_FILE:contender>"
+    # For a shell. LD_PRELOAD cannot hold a path with a space.
+    "QUORUMLOCK_PRELOAD_CLOCK_SHIFT=\"LD_LIBRARY_PATH='$<TARGET_FILE_DIR:clock_shift>' LD_PRELOAD=libclock_shift.so\"")
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp faults/*_test.cpp)
+# The command's main paths are a program of their own, for tools/test.
+file(GLOB main_paths cli_lead_test.cpp cli_lock_test.cpp cli_once_test.cpp cli_run_test.cpp)
+list(REMOVE_ITEM sources ${main_paths})
 quorumlock_tests(integration TIMEOUT 120 SOURCES ${sources} LIBRARIES quorumlock_fault_rows)
 quorumlock_test_code(integration_tests)
 add_dependencies(integration_tests early_exit moving_name)
@@ -20,8 +25,12 @@ if(TARGET example_fence_file)
     target_compile_definitions(integration_tests PRIVATE QUORUMLOCK_EXAMPLES="$<TARGET_FILE_DIR:example_fence_file>")
 endif()
 if(TARGET quorumlock_cli)
-    add_dependencies(integration_tests quorumlock_cli)
-    target_compile_definitions(integration_tests PRIVATE QUORUMLOCK_CLI_PATH="$<TARGET_FILE:quorumlock_cli>")
+    quorumlock_tests(command TIMEOUT 120 SOURCES ${main_paths})
+    quorumlock_test_code(command_tests)
+    foreach(program IN ITEMS command_tests integration_tests)
+        add_dependencies(${program} quorumlock_cli)
+        target_compile_definitions(${program} PRIVATE QUORUMLOCK_CLI_PATH="$<TARGET_FILE:quorumlock_cli>")
+    endforeach()
 
     file(GLOB sources CONFIGURE_DEPENDS faults/main/*.cpp)
     quorumlock_program(quorumlock_faults SOURCES ${sources} LIBRARIES quorumlock_fault_rows quorumlock_cli_parts)

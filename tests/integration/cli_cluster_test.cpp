@@ -198,8 +198,8 @@ TEST_F(CliCluster, up_prints_a_line_for_the_shell) {
     const std::string dir = dir_.file("c");
     Process shell(
         {"sh", "-ec",
-         "eval \"$(" + cli_path() + " cluster up --count 3 --export --dir " + dir + ")\"; " +
-             cli_path() + " run r -- echo mine; " + cli_path() + " cluster down --dir " + dir},
+         "eval \"$(" + cli_word() + " cluster up --count 3 --export --dir " + dir + ")\"; " +
+             cli_word() + " run r -- echo mine; " + cli_word() + " cluster down --dir " + dir},
         cli_options());
     const CliEnd end = end_of(shell);
     EXPECT_EQ(end.how, "exit code 0") << end.err;

@@ -350,7 +350,7 @@ class CliDoctorClock : public CliDoctor {
     /// A server with a shifted wall clock. `setting`: see clock_shift.cpp.
     std::unique_ptr<RedisServer> shifted(const std::string& setting) {
         forget_first_start();
-        const std::string script = script_in(dir_, "export LD_PRELOAD=" QUORUMLOCK_CLOCK_SHIFT " " +
+        const std::string script = script_in(dir_, "export " QUORUMLOCK_PRELOAD_CLOCK_SHIFT " " +
                                                        setting + "\nexec redis-server \"$@\"");
         return std::make_unique<RedisServer>(RedisOptions{.program = script});
     }

@@ -204,9 +204,8 @@ TEST(CliJobsFailover, a_success_is_recorded_however_far_the_new_clock_is_behind)
         SCOPED_TRACE(seconds);
         const TempDir dir;
         const std::string program = dir.write(
-            "server",
-            std::string("#!/bin/sh\nLD_PRELOAD=" QUORUMLOCK_CLOCK_SHIFT " CLOCK_SHIFT_S=-") +
-                seconds + " exec redis-server \"$@\"\n");
+            "server", std::string("#!/bin/sh\n" QUORUMLOCK_PRELOAD_CLOCK_SHIFT " CLOCK_SHIFT_S=-") +
+                          seconds + " exec redis-server \"$@\"\n");
         std::filesystem::permissions(program, std::filesystem::perms::owner_all);
         RedisServer primary({.config = {"repl-diskless-sync-delay 0"}});
         const RedisServer replica({.replica_of = primary.port(), .program = program});

@@ -21,6 +21,9 @@ inline std::string cli_path() {
     return path != nullptr ? path : QUORUMLOCK_CLI_PATH;
 }
 
+/// The same as one word of a shell script.
+inline std::string cli_word() { return '"' + cli_path() + '"'; }
+
 inline std::vector<std::string> cli_argv(const std::vector<std::string>& args) {
     std::vector<std::string> argv{cli_path()};
     argv.insert(argv.end(), args.begin(), args.end());

@@ -245,7 +245,7 @@ TEST(CliRun, starts_its_command_when_nobody_reads_its_messages) {
     const std::string text(static_cast<std::size_t>(::fcntl(full[1], F_SETPIPE_SZ, 4096)), 'x');
     ASSERT_EQ(::write(full[1], text.data(), text.size()), std::ssize(text));
     EXPECT_EQ(ran({"sh", "-c",
-                   "exec " + cli_path() + " lead x --nodes memory: -- sh -c 'exit 5' 2>&" +
+                   "exec " + cli_word() + " lead x --nodes memory: -- sh -c 'exit 5' 2>&" +
                        std::to_string(full[1])})
                   .how,
               "exit code 5");

@@ -114,7 +114,7 @@ TEST_F(CliSeveral, what_cannot_be_meant_is_refused) {
     EXPECT_THAT(message({"a", "--also", "a"}), HasSubstr("the name a was given twice"));
     EXPECT_THAT(message({"a", "--also", "b", "--slots", "2"}), HasSubstr("exclude each other"));
     const std::string inner =
-        "exec " + cli_path() + " run s --slots 2 --nodes " + joined(uris()) + " -- true";
+        "exec " + cli_word() + " run s --slots 2 --nodes " + joined(uris()) + " -- true";
     EXPECT_THAT(cli(run({"s", "--slots", "2"}, inner)).err,
                 HasSubstr("this command already runs under the lock s"));
 }

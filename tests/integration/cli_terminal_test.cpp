@@ -18,7 +18,7 @@ std::vector<std::string> run_script(const std::string& script) {
 std::vector<std::string> shell() { return {"bash", "--norc", "--noprofile", "-i"}; }
 
 std::string run_line(const std::string& script, const std::string& flags = "") {
-    return cli_path() + " run x --nodes memory: " + flags + " -- sh -c '" + script + "'\n";
+    return cli_word() + " run x --nodes memory: " + flags + " -- sh -c '" + script + "'\n";
 }
 
 TEST(CliTerminal, the_command_reads_from_the_terminal) {
@@ -32,7 +32,7 @@ TEST(CliTerminal, the_command_reads_from_the_terminal) {
 TEST(CliTerminal, the_command_asks_for_a_password_although_stdin_is_a_file) {
     OnTerminal shell(
         {"sh", "-c",
-         cli_path() + " run x --nodes memory: -- sh -c 'read line </dev/tty; echo \"got $line\"'"
+         cli_word() + " run x --nodes memory: -- sh -c 'read line </dev/tty; echo \"got $line\"'"
                       " </dev/null; read line; echo \"then $line\""});
     EXPECT_TRUE(shell.shows("memory: exists only in this process"));
     shell.type("hello\n");
@@ -43,7 +43,7 @@ TEST(CliTerminal, the_command_asks_for_a_password_although_stdin_is_a_file) {
 
 TEST(CliTerminal, a_background_job_does_not_take_the_terminal_from_its_script) {
     OnTerminal shell({"sh", "-c",
-                      cli_path() +
+                      cli_word() +
                           " run x --nodes memory: -- sh -c 'echo asks; read line </dev/tty' &"
                           " read line; echo \"got $line\""});
     ASSERT_TRUE(shell.shows("asks"));
@@ -140,7 +140,7 @@ TEST(CliTerminal, ctrl_c_ends_the_whole_script_that_runs_us) {
 
 TEST(CliTerminal, is_as_before_when_a_signal_has_ended_the_command) {
     OnTerminal shell({"sh", "-c",
-                      "modes=$(stty -g); " + cli_path() +
+                      "modes=$(stty -g); " + cli_word() +
                           " run x --nodes memory: -- sh -c 'stty raw -echo; kill -TERM $$'; "
                           "[ \"$modes\" = \"$(stty -g)\" ] && echo the same"});
     EXPECT_TRUE(shell.shows("the same"));

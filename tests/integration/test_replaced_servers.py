@@ -43,7 +43,8 @@ def test_fencing_tokens_grow_after_the_promotion_of_a_replica_whose_clock_is_beh
         return int(output_of(COMMAND, "run", "row", "--wait", "1m", "--nodes", server.uri, "--", "printenv", "QUORUMLOCK_FENCE"))
 
     with monkeypatch.context() as patch:
-        patch.setenv("LD_PRELOAD", str(BIN / "libclock_shift.so"))
+        patch.setenv("LD_LIBRARY_PATH", str(BIN))  # LD_PRELOAD cannot hold a path with a space.
+        patch.setenv("LD_PRELOAD", "libclock_shift.so")
         patch.setenv("CLOCK_SHIFT_S", "-8")
         replica = Server()
     with replica, Server("--repl-diskless-sync-delay", "0") as primary:

@@ -10,6 +10,7 @@ import pytest
 import releases
 from project import BUILD, ROOT, output_of
 
+pytestmark = pytest.mark.ci
 DEFINITIONS = {"0.1.0": ["-DQUORUMLOCK_COMPAT_0_1"], "0.2.0": [], "0.5.2": [], "0.6.0": [], "0.7.0": [], "0.8.0": []}
 COUNTS = {"0.1.0": 22, "0.2.0": 23, "0.5.2": 23, "0.6.0": 21, "0.7.0": 21, "0.8.0": 22}
 COMMON = "chrono coroutine functional future iostream map memory optional stop_token string thread vector".split()

@@ -48,8 +48,8 @@ RedisOptions with_own_clock(World& world, int i) {
     const std::string clock = world.dir().write(
         "clock", std::string(reinterpret_cast<const char*>(&right), sizeof right));
     const std::string script = world.dir().write(
-        "server", "#!/bin/sh\nexport LD_PRELOAD=" QUORUMLOCK_CLOCK_SHIFT " CLOCK_SHIFT_FILE=" +
-                      clock + "\nexec redis-server \"$@\"\n");
+        "server", "#!/bin/sh\nexport " QUORUMLOCK_PRELOAD_CLOCK_SHIFT " CLOCK_SHIFT_FILE=" + clock +
+                      "\nexec redis-server \"$@\"\n");
     std::filesystem::permissions(script, std::filesystem::perms::owner_all);
     return {.program = script};
 }

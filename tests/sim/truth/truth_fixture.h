@@ -17,13 +17,6 @@ class Truth : public ::testing::Test {
     explicit Truth(const quorumlock::testing::RedisOptions& options = {})
         : real(options), twins(real, options.password) {}
 
-    void SetUp() override {
-        const std::string server = twins.configure({"INFO", "server"});
-        if (server.find("redis_version:7.0.15\r\n") == std::string::npos) {
-            GTEST_SKIP() << "Redis 7.0.15 is simulated, and here is another";
-        }
-    }
-
     void same(int who, const Command& words) {
         const Step step{who, words};
         const std::string difference = twins.step(step);

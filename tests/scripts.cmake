@@ -1,0 +1,92 @@
+# The entries for script tests and long checks. CTest reads this file at each start, with `root` and `build` set.
+cmake_policy(VERSION 3.23)
+
+# The tests without a mark in these files belong to tools/test.
+set(everyday integration.test_bindings integration.test_dotnet)
+# These take minutes, so they start first.
+set(long "^upgrade[.]|^checks[.]|test_(bindings|consumer|dotnet|failovers|java|procedures|site)")
+
+# entry(NAME LABELS COMMAND...). An entry with the label ci or full runs only if `ctest -C` asks for that level.
+function(entry name labels)
+    add_test(${name} ${ARGN})
+    set_tests_properties(${name} PROPERTIES LABELS "${labels}" WORKING_DIRECTORY ${root} ENVIRONMENT TEST_BUILD=${build}
+                         TIMEOUT 86400)
+    if(name MATCHES "${long}")
+        set_tests_properties(${name} PROPERTIES COST 200)
+    endif()
+    if((ci IN_LIST labels AND NOT CTEST_CONFIGURATION_TYPE MATCHES "^(ci|full)$") OR
+       (full IN_LIST labels AND NOT CTEST_CONFIGURATION_TYPE STREQUAL "full"))
+        set_tests_properties(${name} PROPERTIES DISABLED ON)
+    endif()
+endfunction()
+
+function(pytest_entry name level file marks)
+    string(REGEX MATCH "^[a-z]+" directory ${file})
+    string(REPLACE conformance integration directory ${directory})  # That label is the suite itself.
+    list(JOIN marks " and " marks)
+    if(NOT marks)
+        set(marks "full or not full")
+    endif()
+    set(labels scripts ${directory} ${level})
+    if(file MATCHES "test_(bindings|old_packages)")  # Each of their tests is a whole suite.
+        set(parallel -n2)
+    endif()
+    entry(${name} "${labels}" ${root}/tools/pytest -q --color=no ${parallel} -m ${marks} tests/${file})
+    set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 5)  # The file has no test at this level.
+    if(name MATCHES "^install.*full$")  # They share build/packages and build/linking.
+        set_tests_properties(${name} PROPERTIES DEPENDS checks.packages RESOURCE_LOCK packages)
+    endif()
+endfunction()
+
+# A file has an entry for each mark that it mentions. Its last entry takes all tests that are left.
+function(pytest_entries file)
+    string(REGEX REPLACE "[.]py$" "" name ${file})
+    string(REPLACE / . name ${name})
+    file(READ ${root}/tests/${file} text)
+    set(left)
+    foreach(level IN ITEMS full ci)
+        if(text MATCHES "\npytestmark = .?pytest.mark.${level}")
+            pytest_entry(${name}.${level} ${level} ${file} "${left}")
+            return()
+        elseif(text MATCHES "mark[.]${level}|releases[.]each_of")
+            set(marks ${level} ${left})
+            pytest_entry(${name}.${level} ${level} ${file} "${marks}")
+            list(APPEND left "not ${level}")
+        endif()
+    endforeach()
+    if(name IN_LIST everyday)
+        set(label everyday)
+    endif()
+    pytest_entry(${name} "${label}" ${file} "${left}")
+endfunction()
+
+file(GLOB_RECURSE files RELATIVE ${root}/tests ${root}/tests/test_*.py)
+list(FILTER files EXCLUDE REGEX "^install/cross/")  # See checks.other_systems.
+foreach(file IN LISTS files)
+    pytest_entries(${file})
+endforeach()
+
+# These only compute, so they give way to the tests with real servers.
+function(check name level)
+    entry(checks.${name} "checks;${level}" nice -n 10 ${ARGN})
+endfunction()
+set(jobs 2)
+if(DEFINED ENV{JOBS})
+    set(jobs $ENV{JOBS})
+endif()
+check(lint ci tools/lint)
+check(current_gcc ci .ci/current_gcc)
+set_tests_properties(checks.lint checks.current_gcc PROPERTIES COST 300)
+check(lint_old_files full tools/lint --old)
+check(newest full tools/newest)
+check(mutants full tools/mutants --jobs ${jobs})
+check(fuzzing full tools/fuzz --seconds 60 --jobs ${jobs})
+check(fresh_seeds full ${build}/bin/quorumlock_sim --fresh --seeds 100000)
+check(larger_models full ${build}/bin/model_tests --gtest_filter=Full*)
+check(rule_models full ${build}/bin/rule_models)
+check(packages full tools/package --all)
+check(other_systems full tests/install/cross/run build/packages)
+set_tests_properties(checks.other_systems PROPERTIES DEPENDS checks.packages RESOURCE_LOCK packages)
+
+entry(integration.long_runs "integration;full" ${build}/bin/integration_tests --gtest_filter=Full*)
+entry(integration.table_of_faults "integration;full" ${build}/bin/quorumlock_faults)

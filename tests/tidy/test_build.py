@@ -1,0 +1,50 @@
+"""A user's build needs little, and CTest neither loses a test nor hides a failure."""
+
+import json
+import subprocess
+from collections import Counter
+
+import pytest
+from project import ROOT, output_of
+
+pytestmark = pytest.mark.ci
+PRINT_MARKS = """
+def pytest_itemcollected(item):
+    print("marks", item.nodeid.partition("::")[0], *(name for name in ("ci", "full") if item.get_closest_marker(name)))
+"""
+
+
+def test_missing_libraries_stop_only_a_build_that_demands_them(tmp_path):
+    configure = ["cmake", "-S", ROOT, "-B", tmp_path, *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in ("GTest", "benchmark"))]
+    printed = output_of(*configure)
+    assert "The tests are not built" in printed and "The benchmarks are not built" in printed
+    demanded = subprocess.run([*configure, "-DQUORUMLOCK_TESTS=ON"], text=True, capture_output=True, check=False)
+    assert demanded.returncode != 0 and "GoogleTest" in demanded.stderr and "-DQUORUMLOCK_TESTS=OFF" in demanded.stderr
+
+
+def test_each_script_test_has_one_entry_at_its_level(tmp_path, monkeypatch):
+    (tmp_path / "CTestTestfile.cmake").write_text(f'set(root "{ROOT}")\ninclude("{ROOT}/tests/scripts.cmake")\n')
+    entries = Counter()
+    for entry in json.loads(output_of("ctest", "--show-only=json-v1", "-L", "scripts", cwd=tmp_path))["tests"]:
+        level = entry["name"].rpartition(".")[2]
+        entries[entry["command"][-1], level if level in ("ci", "full") else ""] += 1
+    (tmp_path / "print_marks.py").write_text(PRINT_MARKS)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    collected = output_of(ROOT / "tools/pytest", "--collect-only", "-qqs", "-p", "print_marks", cwd=ROOT)
+    tests = [line.split()[1:] for line in collected.splitlines() if line.startswith("marks ")]
+    assert len(tests) > 300
+    assert {file for file, *marks in tests if entries[f"tests/{file}", marks[-1] if marks else ""] != 1} == set()
+
+
+def test_every_outcome_is_counted(tmp_path):
+    (tmp_path / "CTestTestfile.cmake").write_text("""
+        add_test(passes true)
+        add_test(fails false)
+        add_test(not_built no-such-program)
+        add_test(skips sh -c "exit 77")
+        set_tests_properties(skips PROPERTIES SKIP_RETURN_CODE 77)
+        add_test(script echo "5 passed, 2 skipped, 9 deselected in 61.00s (0:01:01)")
+        add_test(bad_script sh -c "echo 2 failed, 1 passed, 1 error in 0.1s && false")""")
+    subprocess.run(["ctest", "--output-junit", "results.xml"], cwd=tmp_path, check=False)
+    printed = output_of(ROOT / "tools/results.py", tmp_path / "results.xml")
+    assert printed.splitlines() == ["7 5 3", "fails", "not_built", "bad_script"]

@@ -1,0 +1,41 @@
+#!/usr/bin/env python3
+"""Counts the tests in a JUnit file of CTest. An entry that ran pytest counts as that run's tests.
+
+The first line of the output is `PASSED FAILED SKIPPED`. The others name the entries that failed.
+"""
+
+import re
+import sys
+from collections import Counter
+from xml.etree import ElementTree
+
+
+def outcome_of(entry: ElementTree.Element) -> str:
+    if entry.get("status") == "run":
+        return "passed"
+    # CTest also writes <skipped> for a program that it could not start.
+    on_purpose = any(reason.get("message", "").startswith("SKIP_") for reason in entry.iter("skipped"))
+    return "skipped" if on_purpose or entry.get("status") == "disabled" else "failed"
+
+
+def counts_of(entry: ElementTree.Element) -> Counter[str]:
+    last_line = entry.findtext("system-out", "").strip().rpartition("\n")[2]
+    if not re.match(r"\d+ \w+(, \d+ \w+)* in [\d.]+s", last_line):
+        return Counter([outcome_of(entry)])
+    counts = Counter({word: int(number) for number, word in re.findall(r"(\d+) (\w+)", last_line)})
+    if outcome_of(entry) == "failed":
+        counts["failed"] = max(1, counts["failed"] + counts["error"] + counts["errors"])
+    return counts
+
+
+def main() -> None:
+    entries = list(ElementTree.parse(sys.argv[1]).iter("testcase"))
+    total = sum(map(counts_of, entries), Counter[str]())
+    print(total["passed"], total["failed"], total["skipped"])
+    for entry in entries:
+        if outcome_of(entry) == "failed":
+            print(entry.get("name"))
+
+
+if __name__ == "__main__":
+    main()
