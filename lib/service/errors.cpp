@@ -7,6 +7,7 @@
 #include <quorumlock/options.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/shell_word.h"
 #include "lib/protocol/split.h"
 
 namespace quorumlock::detail {
@@ -223,8 +224,8 @@ std::string expiry_text(std::optional<Nanos> left) {
 
 std::string leftover_advice(std::string_view what, std::string_view name) {
     return "; the servers disagree about " + std::string(what) +
-           ". If nobody holds it, quorumlock break " + printable(std::string(name)) +
-           " removes its keys";
+           ". If nobody holds it, remove its keys with: quorumlock break " +
+           (name.starts_with('-') ? "-- " : "") + shell_word(name, "NAME");
 }
 
 Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,

@@ -61,7 +61,7 @@ TEST_F(CliList, shows_all_locks_and_their_holders_and_nothing_else) {
     EXPECT_EQ(end.how, "exit code 0");
     EXPECT_EQ(end.err, "");
     EXPECT_THAT(end.out,
-                ContainsRegex("\norders:1 +.*, pid [0-9]+ .ann. +[0-9]+ m?s +0 +4[0-9] s +5 of 5 "
+                ContainsRegex("\norders:1 +.*, a script .ann. +[0-9]+ m?s +0 +4[0-9] s +5 of 5 "
                               "+[0-9]{16}\norders:2 "));
     EXPECT_THAT(names(), ElementsAre("orders:1", "orders:2", "{b}", "{crawler}:0"));
     EXPECT_THAT(names({"orders:*"}), ElementsAre("orders:1", "orders:2"));

@@ -154,9 +154,10 @@ TEST_F(CliLock, inspect_is_a_table_for_people) {
     server(4).kill9();
     const std::string out = with_nodes({"inspect", "a"}).out;
     EXPECT_THAT(
-        out, MatchesRegex("a is held by .*, pid [0-9]+ .quorumlock., for [0-9]+ m?s so far\n4 of 5 "
+        out, MatchesRegex("a is held by .*, a script .quorumlock., for [0-9]+ m?s so far\n4 of 5 "
                           "servers have the lock, for 2[0-9] s more unless it is "
-                          "renewed\nNODE +STATE +TIME LEFT +LAST FENCING TOKEN +CAUSE\n.*"));
+                          "renewed\nnothing renews .* may still be working\n"
+                          "NODE +STATE +TIME LEFT +LAST FENCING TOKEN +CAUSE\n.*"));
     EXPECT_THAT(out, ContainsRegex(server(0).label() + "  held +2[0-9] s +[0-9]{16}\n"));
     EXPECT_THAT(out, ContainsRegex(server(4).label() + "  no reply +- +- +.*refused"));
     EXPECT_THAT(out, Not(HasSubstr(token)));

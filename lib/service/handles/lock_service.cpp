@@ -68,7 +68,7 @@ Result<std::vector<nodes::NodeUri>> parse_uris(const std::vector<std::string>& u
 }
 
 /// Adds the host and the process to the label, so that nobody has to write them there.
-std::optional<Error> complete_label(std::string& label) {
+std::optional<Error> complete_label(std::string& label, const std::string& holder) {
     const std::string source = label.empty() ? "QUORUMLOCK_LABEL" : "label";
     if (label.empty()) label = without_line_end(env::read_variable(source).bytes);
     if (label.empty() || label == detail::kAnonymous) return std::nullopt;
@@ -76,7 +76,7 @@ std::optional<Error> complete_label(std::string& label) {
         return Error(Errc::invalid_argument,
                      source + " must be up to 64 bytes of text without control characters");
     }
-    label = env::this_process() + " (" + label + ")";
+    label = (holder.empty() ? env::this_process() : holder) + " (" + label + ")";
     return std::nullopt;
 }
 
@@ -134,7 +134,7 @@ Result<LockService> LockService::open(std::vector<std::string> uris, ServiceOpti
 
 Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceOptions options,
                                          const NodeWatch& watch, bool admits_unguarded,
-                                         std::optional<int> database) {
+                                         std::optional<int> database, const std::string& holder) {
     if (uris.empty() && options.nodes.empty()) {
         uris = detail::split_uris(env::read_variable("QUORUMLOCK_NODES").bytes);
     }
@@ -142,7 +142,7 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
         *text = without_line_end(*text);
     auto checked = detail::check_options(options);
     if (!checked) return std::move(checked).error();
-    if (auto error = complete_label(options.label)) return *std::move(error);
+    if (auto error = complete_label(options.label, holder)) return *std::move(error);
     if (auto error = check_prefix(options.prefix)) return *std::move(error);
     auto parsed = parse_uris(uris, options.password_provider != nullptr);
     if (!parsed) return std::move(parsed).error();

@@ -165,9 +165,9 @@ using NodeWatch =
 /// For our own measurements. Calls `watch` for the node of each URI, in order. If `watch` is empty,
 /// this does the same as LockService::open().
 /// `admits_unguarded`: even `strict` takes servers that may hide a restart. Take no lock then.
-/// `database` replaces that of each URI.
+/// `database` replaces that of each URI. `holder` replaces the host and process before the label.
 Result<LockService> open_watched(std::vector<std::string> uris, ServiceOptions options,
                                  const NodeWatch& watch, bool admits_unguarded = false,
-                                 std::optional<int> database = {});
+                                 std::optional<int> database = {}, const std::string& holder = {});
 
 }  // namespace quorumlock::detail

@@ -40,7 +40,7 @@ TEST_F(LeftoverKeys, a_try_for_a_slot_names_the_slot_that_they_block) {
     leave(2, 'b', "{s}:1");
     const auto refused = world.after(5s, world.open().acquire_slot("s", 2));
     ASSERT_FALSE(refused);
-    EXPECT_THAT(refused.error().message(), ::testing::HasSubstr("quorumlock break {s}:1"));
+    EXPECT_THAT(refused.error().message(), ::testing::HasSubstr("quorumlock break '{s}:1'"));
 }
 
 TEST_F(LeftoverKeys, a_paused_try_does_not_count_a_grant_that_an_older_client_may_have_removed) {

@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/shell_word.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/servers/uris.h"
@@ -114,7 +115,8 @@ std::string workload_warning(const ordered_json& before, const std::string& old_
                                 " with the options of " + old_name;
     if (!differ("names") || old_options["names"] != "reused") return warning;
     const bool needs_workers = differ("threads") && member(old_options, "threads") == 0;
-    const std::string workers = one_line(old_options.value("workers", ordered_json(1)).dump());
+    const std::string workers =
+        shell_word(old_options.value("workers", ordered_json(1)).dump(), "N");
     return warning + ", including --reuse-names" + (needs_workers ? " --workers " + workers : "");
 }
 

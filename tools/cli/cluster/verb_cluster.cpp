@@ -16,6 +16,7 @@
 #include <quorumlock/lock_service.h>
 #include <quorumlock/observer.h>
 
+#include "lib/base/shell_word.h"
 #include "tools/cli/cluster/server.h"
 #include "tools/cli/common/number_option.h"
 #include "tools/cli/common/output.h"
@@ -110,7 +111,8 @@ std::string count_text(std::size_t count) {
 
 /// The command to type for the servers in this directory.
 std::string command(const char* verb, const std::string& dir) {
-    const std::string option = dir == default_cluster_dir() ? "" : " --dir " + dir;
+    const std::string option =
+        dir == default_cluster_dir() ? "" : " --dir " + shell_word(dir, "DIRECTORY");
     return std::string("quorumlock cluster ") + verb + option;
 }
 
@@ -122,9 +124,10 @@ std::string text_of(const ordered_json& made) {
                       [](const ordered_json& node) { return node["running"] == true; }));
     const std::string dir = made["dir"];
     if (running == 0) {
-        return "no server runs in " + dir + "; to start some: " + command("up", dir) + "\n";
+        return "no server runs in " + one_line(dir) + "; to start some: " + command("up", dir) +
+               "\n";
     }
-    std::string text = count_text(running) + " in " + dir;
+    std::string text = count_text(running) + " in " + one_line(dir);
     if (running < nodes.size()) {
         text += ", and " + std::to_string(nodes.size() - running) +
                 " stopped or frozen; to start all: " + command("up", dir);
@@ -190,9 +193,10 @@ int run_up(const Context& context, const ClusterFlags& flags) {
     const int before = count - static_cast<int>(started.size());
     if (!started.empty()) record_first_start(servers);
     if (before > 0 && before < count / 2 + 1) {
-        context.notice(count_text(started.size()) +
-                       " started again, and may have lost locks that are still in use. New locks "
-                       "may be refused for 62 s (at once: quorumlock run --restart-guard off ...)");
+        context.notice(
+            count_text(started.size()) +
+            " started again, and may have lost locks that are still in use. New locks "
+            "may be refused for 62 s; if no lock is in use, --restart-guard off skips that");
     }
     const std::string line = made["export"].get<std::string>() + "\n";
     return print(context, made, flags.only_export ? line : text_of(made), kOk);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "lib/base/encoding.h"
+#include "lib/base/shell_word.h"
 #include "tools/cli/bench/bench.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/examples.h"
@@ -268,6 +269,11 @@ bool split_command(std::vector<std::string>& arguments, Context& context) {
     return true;
 }
 
+/// An argument as part of a command that a message suggests.
+std::string retyped(const std::string& given, const char* placeholder) {
+    return shown(given) == given ? shell_word(given, placeholder) : placeholder;
+}
+
 /// Hides secrets in the parser's message, which repeats arguments and the values of flags.
 std::string without_secrets(std::string message, const std::vector<std::string>& arguments) {
     for (std::string_view given : arguments) {
@@ -339,13 +345,14 @@ static int explain(const CLI::Error& wrong, CLI::App& app, const Context& contex
     if (lacks_dashes && !extra.empty() && !extra.front().starts_with('-')) {
         return context.usage(verb, "\"--\" is missing before the command; write: quorumlock " +
                                        verb + (verb == "lead" ? " NAME" : " RESOURCE") +
-                                       " [OPTIONS] -- " + shown(extra.front()) + " ...");
+                                       " [OPTIONS] -- " + retyped(extra.front(), "COMMAND") +
+                                       " ...");
     }
     if (verb == "run" && !extra.empty() && !extra.front().starts_with('-')) {
         return context.usage(verb, shown(extra.front()) +
                                        ": one name is expected here; to hold several locks, "
                                        "write --also " +
-                                       shown(extra.front()));
+                                       retyped(extra.front(), "NAME"));
     }
     if (verb == "cluster" && app.get_subcommand("cluster")->get_subcommands().empty()) {
         return context.usage(verb, "write: quorumlock cluster up, status or down");

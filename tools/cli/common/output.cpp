@@ -22,6 +22,11 @@ std::string dump(const ordered_json& object) {
     return object.dump(-1, ' ', true, ordered_json::error_handler_t::replace) + "\n";
 }
 
+/// Has room for a command with the longest name, because a cut command would do something else.
+std::string uncut_line(std::string_view text) {
+    return printable(std::string(text), 5 * limits::kMaxResourceBytes);
+}
+
 }  // namespace
 
 std::string base64(std::string_view bytes) {
@@ -107,7 +112,7 @@ std::string error_text(std::string_view verb, const Error& error, int exit_code,
         for (const NodeReport& report : error.nodes()) {
             object["nodes"].push_back({{"node", report.node},
                                        {"vote", node_vote_name(report.vote)},
-                                       {"cause", one_line(report.cause)}});
+                                       {"cause", uncut_line(report.cause)}});
         }
         if (error.code() == Errc::contended && error.holder_remaining()) {
             object["holder_remaining_ms"] = in_milliseconds(*error.holder_remaining());
@@ -121,14 +126,14 @@ std::string error_text(std::string_view verb, const Error& error, int exit_code,
     for (const NodeReport& report : error.nodes()) {
         if (report.kind == CauseClass::not_needed) continue;
         text += "  " + one_line(report.node) + ": " + node_vote_name(report.vote) + ": " +
-                one_line(report.cause) + "\n";
+                uncut_line(report.cause) + "\n";
     }
     return text;
 }
 
 std::string notice_text(const std::string& verb, std::string_view text, bool json) {
-    if (json) return dump({{"notice", one_line(text)}, {"verb", verb}});
-    return "quorumlock: " + verb + ": " + one_line(text) + "\n";
+    if (json) return dump({{"notice", uncut_line(text)}, {"verb", verb}});
+    return "quorumlock: " + verb + ": " + uncut_line(text) + "\n";
 }
 
 }  // namespace quorumlock::cli

@@ -12,6 +12,7 @@
 
 #include "lib/base/bounds.h"
 #include "lib/base/text.h"
+#include "lib/env/system.h"
 #include "lib/service/errors.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/verbs.h"
@@ -21,6 +22,8 @@ namespace {
 
 using nlohmann::ordered_json;
 using nodes::SetKind;
+
+constexpr std::string_view kScript = " a script";
 
 /// A holder's note, or a reader's time alone, or "~" and the counter that a first reader left.
 LockHolder read_note(std::string_view note, Nanos wall) {
@@ -202,6 +205,12 @@ std::int64_t calls_of(const std::vector<LockWaiter>& waiters) {
     for (const LockWaiter& waiter : waiters) calls += waiter.calls;
     return calls;
 }
+
+std::string this_script() {
+    return std::string(cut(env::this_process(), ',').before).append(",").append(kScript);
+}
+
+bool is_script(const LockHolder& holder) { return cut(holder.who, ',').after.starts_with(kScript); }
 
 std::string holder_text(const LockHolder& holder, bool is_reader) {
     std::string text = holder.kind == detail::HolderKind::kept ? "kept on purpose by " : "";

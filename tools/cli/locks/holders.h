@@ -52,6 +52,11 @@ std::optional<std::vector<LockWaiter>> waiters_of(const nodes::FoundLocks& found
                                                   const std::string& name, Nanos wall);
 std::int64_t calls_of(const std::vector<LockWaiter>& waiters);
 
+/// The holder of a lock from `acquire`: "host7, a script". It names no process, because this one
+/// exits at once, and its parent may be a subshell that does too.
+std::string this_script();
+bool is_script(const LockHolder& holder);
+
 /// For a table: "leader host7, pid 4711", for example.
 std::string holder_text(const LockHolder& holder, bool is_reader = false);
 /// "12 s", "< 12 s" or "unknown".

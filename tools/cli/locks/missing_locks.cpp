@@ -6,6 +6,7 @@
 
 #include <quorumlock/token.h>
 
+#include "lib/base/shell_word.h"
 #include "lib/base/text.h"
 #include "tools/cli/common/own_loop.h"
 #include "tools/cli/servers/lock_searches.h"
@@ -45,11 +46,29 @@ std::string_view majority_token(const std::vector<nodes::LockKey>& keys) {
     return {};
 }
 
-std::vector<LockSearches::Server> search_all_prefixes(const Settings& settings,
-                                                      nodes::FoundLocks& found) {
+struct AllPrefixes {
+    std::vector<LockSearches::Server> servers;
+    std::string omitted;  ///< The prefix that the names lack.
+};
+
+AllPrefixes search_all_prefixes(const Settings& settings, nodes::FoundLocks& found) {
     auto servers = search_every_server(settings, true, found);
+    if (!servers.empty()) return {std::move(servers), ""};
     // This user may read only the locks of its own prefix.
-    return servers.empty() ? search_every_server(settings, false, found) : servers;
+    return {search_every_server(settings, false, found), settings.service.prefix};
+}
+
+/// The command that removes this key and no other. `prefix` is the configured one.
+std::string removal_of(std::string_view key, std::string_view token, std::string_view prefix) {
+    std::string options = " --token " + shell_word(token, "TOKEN");
+    if (!prefix.empty()) {
+        if (!key.starts_with(prefix)) prefix = "";
+        key.remove_prefix(prefix.size());
+        options += " --prefix " + shell_word(prefix, "PREFIX");
+    }
+    const std::string name = shell_word(key, "NAME", std::string::npos);
+    return "quorumlock break" +
+           (key.starts_with('-') ? options + " -- " + name : " " + name + options);
 }
 
 bool survives_no_restart(const Settings& settings) {
@@ -72,7 +91,7 @@ bool may_be_added(const nodes::FoundLocks& found, const nodes::FoundLock& lock, 
 void MissingLocks::look_early(const Settings& settings) {
     if (std::exchange(looked_early_, true)) return;
     nodes::FoundLocks found;
-    if (!survives_no_restart(settings) && !search_all_prefixes(settings, found).empty())
+    if (!survives_no_restart(settings) && !search_all_prefixes(settings, found).servers.empty())
         note_locks(found);
 }
 
@@ -103,7 +122,8 @@ std::optional<std::vector<NodeReport>> MissingLocks::look(const Settings& settin
     std::vector<NodeReport> obstacles;
     if (survives_no_restart(settings)) return obstacles;
     nodes::FoundLocks found;
-    const auto servers = search_all_prefixes(settings, found);
+    const AllPrefixes searched = search_all_prefixes(settings, found);
+    const auto& servers = searched.servers;
     if (servers.empty()) return std::nullopt;
     note_locks(found);
     std::set<Gap> gaps;
@@ -123,12 +143,13 @@ std::optional<std::vector<NodeReport>> MissingLocks::look(const Settings& settin
             const bool in_the_way = !token.empty() && key.end && *key.end > long_after &&
                                     (Token::parse(key.token()) || key.token() == kReaders.view());
             if (in_the_way || (token.empty() && is_leftover(name, lock, node, long_after))) {
-                report(node, std::string(key.token()) + name,
-                       "has a key of the lock " + printable(name, 100) + " for " +
-                           rough_duration(*key.end - lock.seen) +
-                           " more, which no majority has; if no program holds that key, remove "
-                           "it with: quorumlock break " +
-                           printable(name, 100) + " --token " + one_line(key.token()));
+                report(
+                    node, std::string(key.token()) + name,
+                    "has a key of the lock " + printable(name, 100) + " for " +
+                        rough_duration(*key.end - lock.seen) +
+                        " more, which no majority has; if no program holds that key, remove "
+                        "it with: " +
+                        removal_of(searched.omitted + name, key.token(), settings.service.prefix));
             } else if (!token.empty() && !may_be_added(found, lock, node)) {
                 report(node, token + name,
                        "lacks the lock " + printable(name, 100) +

@@ -5,11 +5,13 @@
 #include <memory>
 
 #include "lib/service/errors.h"
+#include "lib/service/handles/service_state.h"
 #include "lib/service/settings.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/interruptible.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/warnings.h"
+#include "tools/cli/locks/holders.h"
 #include "tools/cli/verbs.h"
 
 namespace quorumlock::cli {
@@ -43,7 +45,8 @@ int run_acquire(const Context& context, const AcquireFlags& flags) {
     SignalSource signals({SIGINT, SIGTERM, SIGHUP, SIGQUIT});
     if (auto good = signals.check(); !good) return context.fail("acquire", good.error());
     Warnings warnings(context, *settings, false);
-    auto service = LockService::open(settings->nodes, settings->service);
+    auto service =
+        detail::open_watched(settings->nodes, settings->service, {}, false, {}, this_script());
     if (!service) return context.fail("acquire", service.error());
     std::stop_source stop;
     std::optional<int> interrupted_by;
@@ -107,7 +110,7 @@ Result<Nanos> parse_ttl(const std::string& text, const ServiceOptions& options, 
                          " is not less than --ttl, which is " + format_duration(*ttl));
     }
     if (auto error = detail::check_unattended(*ttl, options); error && !renewed) {
-        return Error(error->code(), "--ttl: " + error->message() + ", such as `quorumlock run`");
+        return Error(error->code(), "--ttl: " + error->message() + ", such as quorumlock run");
     }
     return ttl;
 }

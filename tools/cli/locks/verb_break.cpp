@@ -16,6 +16,7 @@
 #include <quorumlock/telemetry/otlp.h>
 #include <quorumlock/token.h>
 
+#include "lib/base/shell_word.h"
 #include "lib/base/text.h"
 #include "lib/base/token_family.h"
 #include "lib/service/slot_name.h"
@@ -148,7 +149,7 @@ Error not_broken(std::string why) { return Error(Errc::not_held, std::move(why))
 
 Error semaphore_error(const std::string& name) {
     return not_broken(one_line(name) + " is a semaphore: break one slot at a time, such as " +
-                      one_line(detail::slot_name(name, 0)) +
+                      shell_word(detail::slot_name(name, 0), "'{NAME}:0'") +
                       " for slot 0; inspect shows their holders");
 }
 
@@ -176,7 +177,8 @@ Result<Target> choose(const BreakFlags& flags, const Inspection& seen) {
     if (token.empty()) {
         std::string all;
         for (const auto& [each, votes] : tokens) {
-            const std::string word = each == kReaders.view() ? kAllReaders : one_line(each);
+            const std::string word =
+                each == kReaders.view() ? kAllReaders : shell_word(each, "TOKEN");
             all += (all.empty() ? "" : ", ") + word + " on " + std::to_string(votes);
         }
         return not_broken("no holder has a quorum (" + all + "): choose one with --token");
@@ -185,10 +187,11 @@ Result<Target> choose(const BreakFlags& flags, const Inspection& seen) {
         return not_broken(one_line(flags.resource) + " is not held by " + shortened(token));
     }
     if (!Token::parse(token) && token != kReaders.view()) {
-        return Error(Errc::unsupported,
-                     "the key " + one_line(flags.resource) + " holds \"" + shortened(token) +
-                         "\", which is not a quorumlock token: another program set it; find out "
-                         "which one, then delete the key by hand on each node");
+        return Error(
+            Errc::unsupported,
+            "the key " + one_line(flags.resource) + " holds \"" + shortened(token) +
+                "\", which is not a quorumlock token: another program set it; find out "
+                "which one, and delete the key by hand only if that program does not need it");
     }
     return target_of(token, seen);
 }
@@ -203,6 +206,9 @@ bool confirmed(const std::string& resource, const Target& target) {
         effect = "Nothing is stuck. Without the lock, the work may run again too early.";
     } else if (!all.empty() && all.front().kind == detail::HolderKind::leader) {
         effect = "Another candidate takes over at once, while this one leads until it notices.";
+    } else if (std::ranges::any_of(all, is_script)) {
+        effect =
+            "The script may still be working. It notices nothing until it extends or releases.";
     }
     std::fprintf(stderr, "%s is held by %s on %s, %s.\n%s Break it? [y/N] ",
                  one_line(resource).c_str(), evicted_text(target).c_str(),

@@ -129,6 +129,9 @@ std::string summary(const std::string& resource, const Sight& sight, const LockD
     if (seen.remaining) text += " unless it is renewed";
     if (details.holder && details.holder->kind == detail::HolderKind::leader)
         text += "\na leader holds its lock for as long as it runs";
+    if (details.holder && is_script(*details.holder))
+        text +=
+            "\nnothing renews a lock from quorumlock acquire, so its script may still be working";
     return text;
 }
 
