@@ -6,8 +6,12 @@
 #include <cerrno>
 #include <chrono>
 #include <string>
+#include <thread>
 #include <utility>
 
+#include <quorumlock/jobs.h>
+
+#include "lib/base/shell_word.h"
 #include "lib/base/text.h"
 #include "lib/recipes/stored_run.h"
 #include "tools/cli/common/durations.h"
@@ -18,6 +22,12 @@ namespace quorumlock::cli {
 namespace {
 
 Nanos wall_now() { return std::chrono::system_clock::now().time_since_epoch(); }
+
+bool has_key_of(const RunRecord& run, const RunFlags& flags) {
+    const std::string key = printable(flags.run_key.value_or(""));
+    return run.key == key ||
+           (run.key.ends_with("...") && key.starts_with(run.key.substr(0, run.key.size() - 3)));
+}
 
 }  // namespace
 
@@ -99,12 +109,35 @@ void explain_skip(const Context& context, const RunPlan& plan, const RunFlags& f
     context.notice(text + ", or now with --again");
 }
 
+bool has_begun_elsewhere(LockService& service, const RunPlan& plan, const RunFlags& flags) {
+    const auto is_current = [&](const RunRecord& run) {
+        return has_key_of(run, flags) && run.age + run.waited < detail::counts_for(plan.once_per);
+    };
+    // A run records its start just after it has got the lock.
+    for (int look = 0; look < 5; ++look) {
+        if (look > 0) std::this_thread::sleep_for(std::chrono::milliseconds(200));
+        const auto history = job_history(service, flags.resource).get();
+        if (!history) return false;
+        if (std::ranges::any_of(history->runs, is_current)) return true;
+    }
+    return false;
+}
+
+std::string missed_period_text(const RunFlags& flags) {
+    return std::string(
+               "the job is missing a period. If the holder hangs, stop it with SIGTERM, and limit "
+               "future runs with --max-hold. If the job leaves a daemon such as gpg-agent, add "
+               "--background=leave. To see its runs: quorumlock jobs ") +
+           (flags.resource.starts_with('-') ? "-- " : "") + shell_word(flags.resource, "NAME", 200);
+}
+
 void record(const Context& context, const RunFlags& flags, detail::JobTurn& turn, Lock& lock,
             const Ending& ending) {
     const bool ran = ending.exec_error == 0;
     detail::JobResult result;
     // A command that was asked to end may exit with 0 before its work is done.
-    result.succeeded = ran && ending.exit_code == 0 && !ending.lock_lost && !ending.asked_to_end;
+    result.succeeded = ending.had_succeeded ||
+                       (ran && ending.exit_code == 0 && !ending.lock_lost && !ending.asked_to_end);
     result.counts_anyway = ran && flags.count_failures;
     result.exit_code = ran                           ? ending.exit_code
                        : ending.exec_error == ENOENT ? kNotFound

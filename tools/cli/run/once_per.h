@@ -18,6 +18,11 @@ OnceOptions once_options_of(const RunPlan& plan, const RunFlags& flags);
 void explain_skip(const Context& context, const RunPlan& plan, const RunFlags& flags,
                   const Run& earlier);
 
+/// Whether the run that this call stands for has started, less than a period ago.
+bool has_begun_elsewhere(LockService& service, const RunPlan& plan, const RunFlags& flags);
+/// What to do if another holder keeps the job from running.
+std::string missed_period_text(const RunFlags& flags);
+
 /// Records the run. `lock` is the turn's lock, which must not have been released yet.
 void record(const Context& context, const RunFlags& flags, detail::JobTurn& turn, Lock& lock,
             const Ending& ending);

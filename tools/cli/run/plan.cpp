@@ -104,7 +104,7 @@ Result<void> plan_min_hold(const RunFlags& flags, RunPlan& plan) {
     if (!min_hold) return std::move(min_hold).error();
     if (service.restart_guard == RestartGuard::strict && *min_hold > service.max_ttl) {
         return Error(Errc::invalid_argument,
-                     "--min-hold: strict guards a lock that no program looks after only for "
+                     "--min-hold: strict guards a lock that no program renews only for "
                      "--max-ttl, which is " +
                          format_duration(service.max_ttl));
     }

@@ -311,6 +311,10 @@ void Supervisor::enforce(Instant now) {
     if (now >= look_at_) look_at_leftovers(now);
     if (now >= name_at_) {
         name_at_ = Instant::max();
+        // Not decided at its exit: it may have exited on a signal that reaches us a moment later.
+        // An explicit `wait` says that the background processes are part of the work.
+        ending_.had_succeeded = ending_.exit_code == 0 && !ending_.asked_to_end &&
+                                options_.background == Background::by_result;
         const std::vector<RunningProcess> left = descendants(command_.ancestor());
         if (!left.empty()) {  // They may have ended just now.
             options_.on_notice(

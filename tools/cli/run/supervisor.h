@@ -35,6 +35,8 @@ struct Ending {
     bool interrupted = false;   ///< The command had the terminal, and Ctrl-C ended it.
     bool asked_to_end = false;  ///< This program got SIGTERM, SIGINT or SIGQUIT.
     bool unhealthy = false;     ///< It was stopped because its checks failed.
+    /// It had exited with 0 under the lock, and only the processes that it left were still running.
+    bool had_succeeded = false;
 };
 
 struct SupervisorOptions {

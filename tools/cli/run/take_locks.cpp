@@ -154,6 +154,29 @@ std::function<bool(int)> signals_that_stop(const Context& context) {
     };
 }
 
+std::vector<Reminder> reminders_of(const Context& context, const RunPlan& plan,
+                                   const RunFlags& flags, std::function<void()> explain) {
+    std::vector<Reminder> all;
+    if (plan.acquire.wait > Nanos{0}) all.push_back({std::chrono::seconds(1), std::move(explain)});
+    if (plan.once_per > Nanos{0} && plan.acquire.wait > plan.once_per) {
+        all.push_back({plan.once_per, [&context, &flags] {
+                           context.notice("still waiting for the lock, so " +
+                                          missed_period_text(flags));
+                       }});
+    }
+    return all;
+}
+
+/// Returns the exit code. --quiet hides another holder, unless that makes a job miss its period.
+int report_refusal(const Context& context, const RunPlan& plan, const RunFlags& flags,
+                   LockService& service, const Error& error) {
+    const bool contended = error.code() == Errc::contended;
+    if (contended && plan.once_per > Nanos{0} && !has_begun_elsewhere(service, plan, flags))
+        return context.fail(context.chosen_verb, with_advice(error, missed_period_text(flags)));
+    if (contended && flags.quiet) return context.conflict_exit_code;
+    return context.fail(context.chosen_verb, with_wait_advice(error, plan.acquire.wait));
+}
+
 }  // namespace
 
 std::optional<int> take_locks(const Context& context, const RunPlan& plan, const RunFlags& flags,
@@ -172,20 +195,17 @@ std::optional<int> take_locks(const Context& context, const RunPlan& plan, const
     std::stop_source stop;
     std::optional<int> interrupted_by;
     std::optional<Error> foreign;
-    std::function<void()> on_long_wait;
     bool explained = false;
-    if (plan.acquire.wait > Nanos{0}) {
-        on_long_wait = [&] {
-            if (std::exchange(explained, true)) return;
-            foreign = foreign_key_of(flags, service);
-            if (foreign) {
-                stop.request_stop();
-            } else if (!flags.quiet) {
-                if (leads(context)) meanwhile.warnings.show();
-                context.notice(why_waiting(context, flags, service, refusals));
-            }
-        };
-    }
+    const auto reminders = reminders_of(context, plan, flags, [&] {
+        if (std::exchange(explained, true)) return;
+        foreign = foreign_key_of(flags, service);
+        if (foreign) {
+            stop.request_stop();
+        } else if (!flags.quiet) {
+            if (leads(context)) meanwhile.warnings.show();
+            context.notice(why_waiting(context, flags, service, refusals));
+        }
+    });
     // The last term may have taken a SIGCHLD, and left the wake-up of its loss.
     (void)meanwhile.command.take_status();
     meanwhile.signals.wake().clear();
@@ -195,7 +215,7 @@ std::optional<int> take_locks(const Context& context, const RunPlan& plan, const
     };
     const auto wait = [&](auto asked) {
         return wait_interruptibly(std::move(asked), stop, meanwhile.signals, interrupted_by,
-                                  on_long_wait, stops);
+                                  reminders, stops);
     };
     auto locks =
         plan.once_per > Nanos{0}
@@ -208,9 +228,7 @@ std::optional<int> take_locks(const Context& context, const RunPlan& plan, const
         const bool contended = locks.error().code() == Errc::contended;
         if (contended && !foreign) foreign = foreign_key_of(flags, service);
         if (foreign) return context.fail(context.chosen_verb, *foreign);
-        if (contended && flags.quiet) return context.conflict_exit_code;
-        return context.fail(context.chosen_verb,
-                            with_wait_advice(locks.error(), plan.acquire.wait));
+        return report_refusal(context, plan, flags, service, locks.error());
     }
     taken.locks = *std::move(locks);
     if (!taken.locks.empty()) return std::nullopt;

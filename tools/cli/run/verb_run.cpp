@@ -205,7 +205,7 @@ void add_options(CLI::App& verb, RunFlags& flags, const char* ttl) {
         ->type_name("all|command");
     verb.add_flag("-q,--quiet", flags.quiet,
                   "print only errors and what keeps the lock after the command; nothing when "
-                  "another holder has the lock");
+                  "another holder has the lock, unless a job misses its period");
 }
 
 }  // namespace
