@@ -187,3 +187,28 @@ def test_the_report_of_a_sweep_charts_latency_against_rate(tmp_path):
     assert page["headline"].lower() == run["ramp"].lower()
     assert page["lead"] == "No rate of this sweep held."
     assert page["charts"] >= 3
+
+
+@pytest.mark.parametrize("options", [["--rate", "50", "--json"], [], ["--contended"]], ids=" ".join)
+def test_an_outage_in_the_warm_up_is_reported(options):
+    with Servers(1) as servers, subprocess.Popen([COMMAND, "bench", "--nodes", servers.nodes, "--warmup", "1000000000", *options],
+                                                 stdout=subprocess.PIPE, text=True) as bench:
+        wait_for_acquires(servers[0], 1)
+        servers[0].freeze()
+        time.sleep(1)
+        servers[0].resume()
+        bench.terminate()
+        said = bench.communicate(timeout=60)[0]
+    assert json.loads(said)["warmup_unavailable_seconds"] >= 0.5 if "--json" in options else "outage in the warm-up" in said
+
+
+@pytest.mark.parametrize(("limit", "options"), [
+    ("-v 2000000", "--threads 4096"), ("-v 2000000", "--contended --threads 4096"), ("-n 64", "--contended --processes 70")])
+def test_a_run_that_cannot_start_its_workers_says_so(limit, options):
+    limited = ["bash", "-c", f'ulimit -s 8192 {limit} && exec "$@"', "bash", COMMAND]
+    if subprocess.run([*limited, "--version"], capture_output=True, check=False).returncode != 0:
+        pytest.skip("a sanitizer needs more address space")
+    ended = subprocess.run([*limited, "bench", "--nodes", "memory:", *options.split()],
+                           capture_output=True, text=True, check=False, timeout=60)
+    assert (ended.returncode, ended.stdout) == (64, "")
+    assert "cannot start its threads or processes" in ended.stderr

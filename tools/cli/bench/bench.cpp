@@ -6,6 +6,7 @@
 #include <csignal>
 #include <fstream>
 #include <memory>
+#include <system_error>
 
 #include <nlohmann/json.hpp>
 
@@ -119,9 +120,13 @@ BenchReport run_service(const Context& context, const Settings& settings, const 
     BenchErrors errors(window, waits ? 1 : BenchErrors::kMostOutages);
     std::atomic<std::uint64_t> ended{0};
     BenchReport report;
-    {
+    try {
         const Progress progress(ended, "cycles");
+        window.outages.start(bench_now());
         report = run_mode({*service, plan, errors, ended, window, servers, record});
+    } catch (const std::system_error& error) {
+        window.start_error = error.code().value();
+        window.end(bench_now());
     }
     record.settle(bench_now());
     report.rss_kib = resident_kib();
@@ -259,7 +264,15 @@ int run_cycles(const Context& context, const Settings& settings, const BenchPlan
     } else {
         report = run_plan(context, settings, plan, window, record);
     }
+    if (const int error = window.start_error; error != 0) {
+        return context.usage("bench", "cannot start its threads or processes: " +
+                                          std::generic_category().message(error) +
+                                          "; use fewer --threads or --processes, or raise the "
+                                          "limits on processes, memory and open files");
+    }
     if (plan.contended && window.seconds() > 0) record.began = window.from();
+    record.warmup_outage =
+        window.outages.time_before(record.began != 0 ? record.began : bench_now(), plan.idle());
     if (record.began != 0) {
         const std::int64_t ended = record.began + static_cast<std::int64_t>(report.seconds * 1e9);
         record.outages = window.outages.between(record.began, ended, plan.idle());
@@ -278,6 +291,7 @@ int run_cycles(const Context& context, const Settings& settings, const BenchPlan
     } else if (report.latency.count() > 0 || !record.outages.empty()) {
         print_people(report, record);
     }
+    if (!context.json) std::fputs(warmup_text(record).c_str(), stdout);
     if (html.wanted()) html.write(bench_page(std::move(document), record));
     if (hdr.wanted()) {
         const auto length = static_cast<std::int64_t>(report.seconds * 1e9);
@@ -361,6 +375,8 @@ void choose_workload(const CLI::App& verb, BenchFlags& flags) {
     if (given("--hold-time")) plan.warmup = 20;
     if (given("--pause")) plan.warmup = 100;
     if (!given("--cycles") || paced) plan.warmup_seconds = std::max(0.1, plan.seconds);
+    // At a low rate, the warm-up would still last when the user stops a server.
+    if (paced) plan.warmup_seconds = std::min(plan.warmup_seconds, 1.0);
 }
 
 CLI::Option* add_rate(CLI::App* verb, BenchFlags& flags) {
@@ -422,7 +438,8 @@ void add_bench(CLI::App& app, Context& context) {
         ->excludes(workers, threads, cycles, rate, contended, pause);
     verb->add_option("--warmup", plan.warmup,
                      "cycles that each process runs before the count starts [500; "
-                     "with --hold-time: 20; with --pause: 100; but no longer than --seconds]");
+                     "with --hold-time: 20; with --pause: 100; but no longer than --seconds, or 1s "
+                     "with --rate]");
     add_bench_compare(*verb, context);
     verb->footer(kBenchFooter);
     verb->callback([&context, flags, verb] {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "tools/cli/bench/restarter.h"
+#include "tools/cli/bench/thread_group.h"
 #include "tools/cli/bench/worker.h"
 
 namespace quorumlock::cli {
@@ -38,7 +39,7 @@ class ContendedBench final : public CycleWorker::Events {
         if (plan_.warmup == 0) arrive(bench_now());
         std::vector<std::jthread> threads;
         if (plan_.threads > 0) {
-            for (int i = 0; i < plan_.threads; ++i) threads.emplace_back([this] { work(); });
+            threads = start_threads(plan_.threads, [this](int) { work(); });
         } else {
             active_ = plan_.workers;
             for (int i = 0; i < plan_.workers; ++i) {

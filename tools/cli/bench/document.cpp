@@ -174,6 +174,7 @@ ordered_json bench_document(const BenchReport& report, BenchRecord& record, cons
     ordered_json document = totals_json(report);
     document["failed"] = record.failed.total().count();
     put_outages(document, record.outages);
+    document["warmup_unavailable_seconds"] = in_milliseconds(Nanos(record.warmup_outage)) / 1e3;
     if (!record.steps.empty()) {
         document["steps"] = ramp_json(record.steps);
         document["ramp"] = ramp_verdict(record.steps);

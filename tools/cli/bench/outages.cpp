@@ -4,6 +4,11 @@
 
 namespace quorumlock::cli {
 
+void OutageWatch::start(std::int64_t now) noexcept {
+    std::int64_t never = 0;
+    started_.compare_exchange_strong(never, now);
+}
+
 void OutageWatch::granted(std::int64_t now, std::int64_t idle) noexcept {
     // Most grants only read, so that fast threads don't compete for this memory.
     constexpr std::int64_t kPrecision = 1'000'000;
@@ -11,6 +16,7 @@ void OutageWatch::granted(std::int64_t now, std::int64_t idle) noexcept {
     do {
         if (now < last + kPrecision) return;
     } while (!last_.compare_exchange_weak(last, now, std::memory_order_relaxed));
+    if (last == 0) last = started_;
     const Gap gap{last + idle, now, failed_.exchange(0, std::memory_order_relaxed)};
     if ((last == 0 && gap.failed == 0) || !gap.counts()) return;
     if (const std::size_t index = count_.fetch_add(1); index < gaps_.size()) gaps_[index] = gap;
@@ -28,6 +34,15 @@ std::vector<Outage> OutageWatch::between(std::int64_t began, std::int64_t ended,
     add({last_grant() + idle, ended, failed_.load()});
     std::ranges::sort(all, {}, &Outage::from);
     return all;
+}
+
+std::int64_t OutageWatch::time_before(std::int64_t began, std::int64_t idle) const {
+    if (started_ == 0) return 0;
+    const Gap open{std::max(last_grant(), started_.load()) + idle, began, failed_.load()};
+    std::int64_t sum = open.counts() ? began - open.from : 0;
+    for (std::size_t i = 0; i < std::min(count_.load(), gaps_.size()); ++i)
+        sum += std::min(gaps_[i].until, began) - std::min(gaps_[i].from, began);
+    return sum < kShortestWithFailure ? 0 : sum;
 }
 
 }  // namespace quorumlock::cli

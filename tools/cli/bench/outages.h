@@ -29,6 +29,8 @@ class OutageWatch {
     /// A gap counts from this length, or from the second one if a cycle failed in it.
     static constexpr std::int64_t kShortest = 500'000'000, kShortestWithFailure = 10'000'000;
 
+    /// A process is about to start its first cycle.
+    void start(std::int64_t now) noexcept;
     void granted(std::int64_t now, std::int64_t idle) noexcept;
     void failed() noexcept { failed_.fetch_add(1, std::memory_order_relaxed); }
     /// 0 before the first grant.
@@ -36,6 +38,8 @@ class OutageWatch {
 
     /// The outages between these times, in order. Call it after all cycles have ended.
     std::vector<Outage> between(std::int64_t began, std::int64_t ended, std::int64_t idle) const;
+    /// How much of the outages lies before `began`.
+    std::int64_t time_before(std::int64_t began, std::int64_t idle) const;
 
   private:
     struct Gap {
@@ -46,7 +50,7 @@ class OutageWatch {
         }
     };
 
-    std::atomic<std::int64_t> last_{0};
+    std::atomic<std::int64_t> started_{0}, last_{0};
     std::atomic<std::uint64_t> failed_{0};  ///< Since the last grant.
     std::atomic<std::size_t> count_{0};
     std::array<Gap, 4096> gaps_{};  ///< Later ones show only as failed or slow cycles.

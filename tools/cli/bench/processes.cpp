@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
+#include <cerrno>
 #include <string>
 #include <vector>
 
@@ -94,8 +94,13 @@ BenchReport run_in_processes(int count, BenchWindow& window, BenchRecord& record
     std::fflush(nullptr);
     for (int i = 0; i < count; ++i) {
         int ends[2];
-        if (pipe(ends) != 0) std::abort();
+        if (pipe(ends) != 0) {
+            window.start_error = errno;
+            missing();
+            break;
+        }
         const pid_t pid = fork();
+        if (pid < 0) window.start_error = errno;
         if (pid == 0) {
             close(ends[0]);
             run_child(ends[1], body);

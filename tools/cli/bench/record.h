@@ -50,7 +50,8 @@ struct BenchRecord {
     Timeline acquire, release;  ///< They include those that failed.
     std::vector<ServerRecord> servers;
     std::vector<RampStep> steps;
-    std::vector<Outage> outages;  ///< Filled in after all processes have ended.
+    std::vector<Outage> outages;     ///< Filled in after all processes have ended.
+    std::int64_t warmup_outage = 0;  ///< Likewise: the length of those before `began`.
 
     /// Failed cycles that are not counted yet. Those of one millisecond share an entry.
     std::deque<std::pair<CycleTimes, std::uint64_t>> unsettled;

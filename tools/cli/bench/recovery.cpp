@@ -121,6 +121,12 @@ std::string outages_text(const std::vector<Outage>& outages) {
     return text;
 }
 
+std::string warmup_text(const BenchRecord& record) {
+    if (record.warmup_outage == 0) return "";
+    return "outage in the warm-up: locks were unavailable for " + span_text(record.warmup_outage) +
+           ", which the other figures leave out; to measure it, add --warmup 0\n";
+}
+
 void put_outages(nlohmann::ordered_json& document, const std::vector<Outage>& outages) {
     document["unavailable_seconds"] = rounded_seconds(total_length(outages));
     document["outage_count"] = outages.size();

@@ -15,6 +15,8 @@ void explain_outages(BenchRecord& record);
 
 /// Lines for the longest few. Empty if there are none.
 std::string outages_text(const std::vector<Outage>& outages);
+/// A line about the outages before the counting began. Empty if there were none.
+std::string warmup_text(const BenchRecord& record);
 /// Adds "unavailable_seconds", "outage_count", and the longest hundred as "outages".
 void put_outages(nlohmann::ordered_json& document, const std::vector<Outage>& outages);
 

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "tools/cli/bench/plan.h"
+#include "tools/cli/bench/thread_group.h"
 
 namespace quorumlock::cli {
 
@@ -15,12 +16,7 @@ class ThreadsBench {
         : run_(run), plan_(run.plan), warm_(plan_.threads, WarmUpEnd{this}) {}
 
     BenchReport run() {
-        std::vector<std::jthread> threads;
-        threads.reserve(static_cast<std::size_t>(plan_.threads));
-        for (int i = 0; i < plan_.threads; ++i) {
-            threads.emplace_back([this, i] { work(i); });
-        }
-        threads.clear();
+        start_threads(plan_.threads, [this](int i) { work(i); }).clear();
         run_.servers.stop(bench_now());
         report_.mode = "threads";
         report_.seconds = static_cast<double>(bench_now() - counted_from_) / 1e9;

@@ -38,7 +38,8 @@ class BenchWindow {
     /// Sleeps until `when`, or until the window is over.
     void wait_until(std::int64_t when) const;
 
-    std::atomic<int> inside{0};  ///< How many hold the contended resource now.
+    std::atomic<int> inside{0};       ///< How many hold the contended resource now.
+    std::atomic<int> start_error{0};  ///< The errno, if a thread or a process could not start.
     OutageWatch outages;
 
   private:
