@@ -122,6 +122,13 @@ TEST(DoctorFindings, a_primary_that_is_cut_off_must_stop_by_itself) {
     EXPECT_EQ(not_in_order(judge({primary("sentinel", "0")}, {}), 0), "warning role");
 }
 
+TEST(DoctorFindings, the_only_replica_must_not_be_needed_for_writes) {
+    DoctorNode node = primary("sentinel", "1");
+    node.redis->min_replicas = 1;
+    node.redis->max_lag = 10;
+    EXPECT_EQ(not_in_order(judge({node}, {}), 0), "warning failover");
+}
+
 TEST(DoctorFindings, a_managed_endpoint_is_not_advised_to_remove_its_replicas) {
     const DoctorNode node = primary("redis", "1");
     EXPECT_EQ(not_in_order(judge({node}, {}), 0), "note failover") << "CONFIG GET is refused";

@@ -29,7 +29,8 @@ const char* shown_as(Whose whose) {
 const char* advice_for(Whose whose) {
     switch (whose) {
         case Whose::server:
-            return "renew the server's certificate (CONFIG SET tls-cert-file)";
+            return "renew the server's certificate (CONFIG SET tls-cert-file FILE tls-key-file "
+                   "FILE)";
         case Whose::authority:
         case Whose::ca:
             return "replace the CA in three steps: add the new one to ca= of all clients, replace "

@@ -10,6 +10,8 @@ namespace {
 /// Names the part of the URI that the cause is about. Null if it is about none.
 const char* uri_advice(std::string_view cause) {
     const auto has = [cause](std::string_view part) { return cause.find(part) != cause.npos; };
+    if (has("neither has the vote"))
+        return "unless a failover is under way, leave only one primary in the list";
     if (has("map="))
         return "start it, make it announce a reachable address, or use map= in the node URI";
     if (has("sentinel_password"))
@@ -22,7 +24,8 @@ const char* uri_advice(std::string_view cause) {
     if (has("forwarded port"))
         return "use rediss://, or check the forwarding and the server's bind setting";
     if (has("rediss://") || has("redis://")) return "fix the scheme or the port in the node URI";
-    if (has("DENIED")) return "give the server a password, and put that into the node URI";
+    if (has("DENIED"))
+        return "give the server and all its clients a password, and put that into the node URI";
     if (has(" password") || has("password_") || has("database number"))
         return "fix the user, the password or the database in the node URI";
     return nullptr;
@@ -101,6 +104,7 @@ void judge_cluster(int index, const DoctorNode& node, const DoctorTerms& terms, 
     for (const DoctorNode& member : node.members) {
         std::vector<Finding> own;
         judge_redis(index, member, terms, alone, own);
+        judge_failover(index, member, terms, alone, own);
         for (Finding& finding : own) {
             if (finding.severity != Severity::ok) {
                 finding.means = member.label + ": " + finding.means;
@@ -141,6 +145,7 @@ std::vector<Finding> judge(const std::vector<DoctorNode>& nodes, const DoctorTer
             judge_redis(index, node, terms, alone, findings);
             judge_certificates(index, node, terms, findings);
         }
+        judge_failover(index, node, terms, alone, findings);
     }
     judge_set(nodes, terms, findings);
     judge_records(nodes, terms, findings);

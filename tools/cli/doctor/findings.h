@@ -21,6 +21,11 @@ struct Finding {
     std::string advice;  ///< What to do; empty: nothing.
 };
 
+/// A restart with this setting only in the file would load an empty log instead of the snapshot.
+inline constexpr std::string_view kAppendOnlyAdvice =
+    "run CONFIG SET appendonly yes and CONFIG REWRITE (if you only edit redis.conf, the next "
+    "restart loses all data)";
+
 /// What the findings depend on besides the answers.
 struct DoctorTerms {
     ServiceOptions service;
@@ -40,6 +45,12 @@ void judge_server(int index, const DoctorNode& node, const DoctorTerms& terms, b
                   std::vector<Finding>& findings);
 void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms,
                   std::vector<Finding>& findings);
+/// The part of judge_server() that also applies to a replica.
+void judge_settings(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
+                    std::vector<Finding>& findings);
+/// Judges whether locks would work after a failover. Call it after the node's other checks.
+void judge_failover(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
+                    std::vector<Finding>& findings);
 /// Judges when its certificates expire (doctor_certificates.cpp), even if it was not reached.
 void judge_certificates(int index, const DoctorNode& node, const DoctorTerms& terms,
                         std::vector<Finding>& findings);

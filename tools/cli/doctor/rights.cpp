@@ -1,6 +1,7 @@
 // What a server's ACL lets this user do, and what does not work without the missing rights.
 #include <array>
 
+#include "lib/base/text.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/doctor/findings.h"
@@ -65,6 +66,28 @@ Severity weight(const Need& need, const DoctorTerms& terms) {
     return need.fence_only && !terms.fence ? Severity::note : need.severity;
 }
 
+/// The pattern for this key. A byte that an ACL or a quoted word cannot have becomes a wildcard.
+std::string key_rule(std::string_view key) {
+    std::string rule = "~";
+    for (const char c : key) {
+        if (c == '*' || c == '?' || c == '[') rule += '\\';
+        rule += c <= ' ' || c > '~' || c == '\'' || c == '\\' ? '?' : c;
+    }
+    return rule;
+}
+
+/// The command means the same in a shell and in redis-cli.
+std::string grant_advice(const std::string& user, const std::string& rule, std::string_view said) {
+    if (said.starts_with("ERR unknown") || said.starts_with("unsupported"))
+        return "the server, and any proxy before it, must have this command";
+    const std::string word = rule.size() > 600    ? "RULE"
+                             : is_name(rule, "+") ? rule
+                                                  : "'" + rule + "'";
+    return "run this on the server and its replicas, and then ACL SAVE or CONFIG REWRITE: ACL "
+           "SETUSER " +
+           (is_name(user, "-_.:@") && user.size() <= 200 ? user : "USER") + " " + word;
+}
+
 }  // namespace
 
 void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms,
@@ -75,7 +98,7 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
         findings.push_back(
             {index, "rights", severity,
              "lacks " + std::string(what) + ": " + follows + " (" + one_line(said) + ")",
-             "ACL SETUSER ... " + std::string(what)});
+             grant_advice(facts.user, std::string(what), said)});
     };
     for (const Need& need : kNeeds) {
         const std::string& said = facts.refused[static_cast<std::size_t>(need.right)];
@@ -88,36 +111,36 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
     }
     if (!facts.counter_refused.empty()) {
         const std::string& resource = terms.questions.resource;
-        std::string key = "quorumlock:fence:*";
+        std::string rule = key_rule(terms.service.prefix) + "quorumlock:fence:*";
         std::string follows = kNoFence;
         if (resource.empty()) {
             follows +=
                 "; if this user may use only the counters of its own locks, check one of them with "
                 "--resource";
         } else {
-            key = nodes::counter_of(terms.service.prefix + resource);
+            rule =
+                key_rule(terms.service.prefix + nodes::counter_of(terms.service.prefix + resource));
         }
-        lacks(terms.fence ? Severity::error : Severity::note, "~" + terms.service.prefix + key,
-              follows, facts.counter_refused);
+        lacks(terms.fence ? Severity::error : Severity::note, rule, follows, facts.counter_refused);
     }
     // A user who is confined to its own locks is advised to use --resource above.
     const bool confined = terms.questions.resource.empty() && !facts.counter_refused.empty();
     if (!facts.line_refused.empty() && !confined) {
-        lacks(Severity::note, "~" + terms.service.prefix + "quorumlock:writer:*", kNoOrder,
+        lacks(Severity::note, key_rule(terms.service.prefix) + "quorumlock:writer:*", kNoOrder,
               facts.line_refused);
     }
     if (!facts.channel_refused.empty()) {
         lacks(Severity::note, "&__redis__:invalidate", kNoWake, facts.channel_refused);
     }
     if (!facts.resource_refused.empty()) {
-        lacks(Severity::error, "~" + terms.service.prefix + terms.questions.resource,
+        lacks(Severity::error, key_rule(terms.service.prefix + terms.questions.resource),
               "this user may not use this lock's key", facts.resource_refused);
     }
     if (!facts.place_refused.empty()) {
-        std::string places = detail::slot_name(terms.questions.resource, 0);
+        std::string places =
+            key_rule(terms.service.prefix + detail::slot_name(terms.questions.resource, 0));
         places.back() = '*';
-        lacks(Severity::note, "~" + terms.service.prefix + places, "no semaphores (--slots)",
-              facts.place_refused);
+        lacks(Severity::note, places, "no semaphores (--slots)", facts.place_refused);
     }
     if (findings.size() == before) {
         findings.push_back(

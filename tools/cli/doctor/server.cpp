@@ -41,12 +41,21 @@ class ServerJudge {
         role();
         version();
         writes();
+        storage();
+    }
+
+    void judge_settings() {
+        if (facts_.info.empty()) return;
+        version();
+        storage();
+    }
+
+  private:
+    void storage() {
         persistence();
         eviction();
         memory();
     }
-
-  private:
     void say(const char* check, Severity severity, std::string means, std::string advice = "") {
         findings_.push_back({index_, check, severity, std::move(means), std::move(advice)});
     }
@@ -95,7 +104,8 @@ class ServerJudge {
                        "before 0.8.0, may get the wrong one"
                      : "SELECT is refused in a script, so a lock may have two holders") +
                 (refused ? ", and strict refuses this server" : ""),
-            "use database 0, with --prefix");
+            "stop all clients, and then move them to database 0, with --prefix; jobs forget their "
+            "runs");
     }
 
     /// If a certificate is refused or expired, the connection fails, and reach says why.
@@ -109,7 +119,8 @@ class ServerJudge {
                     ? "TLS accepts the certificate of any server of its CA (verify=ca)"
                     : "TLS accepts any certificate (verify=none): anybody on the network path can "
                       "read and change the traffic",
-                "remove verify= from the node URI, so that the certificate is checked in full");
+                "remove verify= from the node URI, so that the certificate is checked in full; try "
+                "that with doctor first");
         }
         if (!node_.over_network) return say("transport", Severity::ok, "loopback or a socket file");
         say("transport", Severity::warning,
@@ -124,7 +135,7 @@ class ServerJudge {
             return say("role", Severity::error,
                        "is a replica of " + one_line(info("master_host")) + ":" +
                            one_line(info("master_port")) + ", and replicas never vote",
-                       "name the primary, or better an independent server");
+                       "name the primary");
         }
         if (is.empty()) return unknown("role", "whether it is a primary", "role");
         if (!facts_.count("connected_slaves")) {
@@ -145,37 +156,10 @@ class ServerJudge {
                        has +
                            ": a failover loses the locks that were not copied yet, and they can "
                            "get a second holder",
-                       "remove the replicas, or make sure that nothing promotes one");
+                       "check the fencing token where you write; if it stores only locks, remove "
+                       "the replicas");
         }
         say("role", Severity::ok, has);
-        // A cluster's primary stops by itself if it cannot reach most of the others.
-        if (node_.kind != "cluster") cut_off();
-    }
-
-    /// Checks whether this primary stops granting locks when it is cut off. With `needed` replicas
-    /// it is a majority, so the others cannot choose another primary while it has them.
-    void cut_off() {
-        const bool strict = terms_.service.restart_guard == RestartGuard::strict;
-        const std::int64_t needed = (count("connected_slaves") + 1) / 2;
-        const std::string advice =
-            "set min-replicas-to-write " + std::to_string(needed) + " and min-replicas-max-lag 10";
-        if (!facts_.min_replicas || !facts_.max_lag) {
-            return say("failover", Severity::note,
-                       "it is not known whether a primary that is cut off from its replicas stops "
-                       "granting locks, because CONFIG GET is refused",
-                       "allow +config|get, or ask the provider; if you run the server, " + advice);
-        }
-        const bool stops = *facts_.min_replicas >= needed && *facts_.max_lag > 0;
-        if (stops && *facts_.max_lag <= 10) {
-            return say("failover", Severity::ok,
-                       "a primary that is cut off from its replicas stops granting locks after " +
-                           std::to_string(*facts_.max_lag) + " s");
-        }
-        say("failover", strict ? Severity::error : Severity::warning,
-            "a primary that is cut off from its replicas keeps granting locks " +
-                (stops ? "for " + std::to_string(*facts_.max_lag) + " s " : std::string()) +
-                "while another server has taken its place",
-            advice);
     }
 
     void version() {
@@ -222,9 +206,10 @@ class ServerJudge {
         say("persistence", known ? Severity::error : Severity::warning,
             how + " and --restart-guard off: a restart " + (known ? "loses" : "may lose") +
                 " held locks, and then grants them again",
-            aof && !known
-                ? "allow +config|get, to be sure of appendfsync always"
-                : "set appendonly yes and appendfsync always, or use --restart-guard auto");
+            aof && !known ? "run doctor as an administrator, to be sure of appendfsync always"
+                          : "use --restart-guard auto; or run CONFIG SET appendfsync always, which "
+                            "slows all writes, and then " +
+                                std::string(kAppendOnlyAdvice));
     }
 
     /// Promises a quarantine only if clients can see what it is for. `how`: its persistence.
@@ -257,7 +242,7 @@ class ServerJudge {
             return say("eviction", Severity::warning,
                        "its maxmemory-policy is unknown: INFO does not report it; a full server "
                        "may evict held locks",
-                       "ask the provider for noeviction; many use volatile-lru");
+                       "ask the provider for a server with noeviction; many use volatile-lru");
         }
         if (policy == "noeviction") {
             return say("eviction", Severity::ok, "maxmemory-policy noeviction");
@@ -269,7 +254,8 @@ class ServerJudge {
                  : facts_.count("maxmemory") ? "once maxmemory is set, "
                                              : "maxmemory is unknown; if it is set, ") +
                 "a full server evicts held locks",
-            "set maxmemory-policy noeviction");
+            "if it is also a cache, give the locks another server; otherwise set maxmemory-policy "
+            "noeviction, also on its replicas, so that a full server refuses writes");
     }
 
     void memory() {
@@ -319,8 +305,8 @@ class ServerJudge {
                 " key(s) without an expiry time, or longer than 24 h, so not set by these "
                 "clients: " +
                 names + "; " + looked,
-            "find out what set them, then delete them by hand (DEL); for a lock, use `quorumlock "
-            "break NAME`");
+            "find out what set them: they may be another program's data. Delete only those that "
+            "nothing needs (DEL); for a lock, use quorumlock break NAME");
     }
 
     void lock() {
@@ -344,6 +330,11 @@ class ServerJudge {
 void judge_server(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                   std::vector<Finding>& findings) {
     ServerJudge(index, node, terms, alone, findings).judge();
+}
+
+void judge_settings(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
+                    std::vector<Finding>& findings) {
+    ServerJudge(index, node, terms, alone, findings).judge_settings();
 }
 
 }  // namespace quorumlock::cli

@@ -22,6 +22,9 @@ using std::chrono::seconds;
 
 constexpr Nanos kRefused = seconds(10);  ///< Rule F5.
 constexpr Nanos kWorthAWord = seconds(1);
+constexpr std::string_view kChangeList =
+    "; follow \"Add or remove a server\" in the manual, or clients with different lists can hold "
+    "the same lock";
 
 std::string seconds_text(Nanos time) {
     char text[32];
@@ -83,33 +86,35 @@ class SetJudge {
                 return say(-1, "size", Severity::note,
                            "one server may fail; whether it has is unknown to clients, so a lock "
                            "can then have two holders for up to its TTL",
-                           "use three independent servers");
+                           "use three independent servers" + std::string(kChangeList));
             }
             if (settings && terms_.service.restart_guard == RestartGuard::strict) {
                 const Nanos span =
                     protocol::quarantine_span(terms_.service.max_ttl, settings->drift_ppm) +
                     kCutOffPrimaryGrants;
-                return say(-1, "size", Severity::note,
-                           "one server may fail; after that, no lock can be taken or renewed for " +
-                               seconds_text(span),
-                           "to go on at once, use three independent servers");
+                return say(
+                    -1, "size", Severity::note,
+                    "one server may fail; after that, no lock can be taken or renewed for " +
+                        seconds_text(span),
+                    "to go on at once, use three independent servers" + std::string(kChangeList));
             }
             return say(-1, "size", Severity::note,
                        "one server may fail; after that, a lock can have two holders for up to its "
                        "ttl",
-                       "check the fencing token where you write, or use --restart-guard strict");
+                       "check the fencing token where you write, or use --restart-guard strict, "
+                       "with which running jobs lose their locks in a failover");
         }
         if (count == 1) {
-            return say(-1, "size", Severity::note,
-                       "one node: when it is down, no lock can be taken",
-                       "three nodes survive the loss of one, five of two");
+            return say(
+                -1, "size", Severity::note, "one node: when it is down, no lock can be taken",
+                "three nodes survive the loss of one, five of two" + std::string(kChangeList));
         }
         if (count % 2 == 0) {
             return say(-1, "size", Severity::warning,
                        std::to_string(count) + " nodes survive the loss of " +
                            std::to_string(count - quorum_of(count)) + ", as " +
                            std::to_string(count - 1) + " do: the last one gains nothing",
-                       "use an odd number");
+                       "use an odd number" + std::string(kChangeList));
         }
         say(-1, "size", Severity::ok,
             std::to_string(count) + " nodes survive the loss of " +
@@ -223,7 +228,7 @@ class SetJudge {
             return say(static_cast<int>(i), "clock", Severity::warning,
                        is + (nodes_.size() == 1 ? "" : ", and another server agrees with it") +
                            ": this machine's clock is probably wrong",
-                       "correct this machine's clock; synchronize all clocks, by NTP for example");
+                       "correct this machine's clock; " + std::string(kSetClocks));
         }
         say(static_cast<int>(i), "clock", Severity::error,
             is + ": more than 10 s, so it has no vote for resources that are new to it",
@@ -337,7 +342,8 @@ class SetJudge {
         say(-1, "guard", Severity::error,
             "no lock can be taken for " + seconds_text(waits[needed - others - 1]) +
                 ", because most servers started recently",
-            "wait; to grant locks at once, add --restart-guard off if no lock was held before");
+            "wait; to grant locks at once, add --restart-guard off for this time only, if no lock "
+            "was held before");
     }
 
     /// Says that no server is young only if each of them has reported its age.
@@ -355,7 +361,9 @@ class SetJudge {
         say(-1, "guard", Severity::ok, "no server has just started");
     }
 
-    static constexpr const char* kSetClocks = "synchronize the clocks, by NTP for example";
+    static constexpr const char* kSetClocks =
+        "synchronize the clocks by NTP, but don't step a server's clock while it has locks: they "
+        "would expire early";
 
     const std::vector<DoctorNode>& nodes_;
     const DoctorTerms& terms_;

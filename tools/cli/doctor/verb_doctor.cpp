@@ -62,6 +62,7 @@ int run_doctor(const Context& context, const DoctorQuestions& questions) {
 
 void add_doctor(CLI::App& app, Context& context) {
     auto questions = std::make_shared<DoctorQuestions>();
+    questions->standbys = true;
     CLI::App* verb = app.add_subcommand("doctor", "Check whether these nodes are fit for locks");
     verb->add_option("--resource", questions->resource, "check the permissions for this lock too")
         ->type_name("NAME");

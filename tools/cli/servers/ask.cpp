@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <list>
 #include <map>
 #include <memory>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "tools/cli/common/own_loop.h"
 #include "tools/cli/servers/redis_checkup.h"
 #include "tools/cli/servers/server_count.h"
+#include "tools/cli/servers/standbys.h"
 #include "tools/cli/servers/uris.h"
 
 namespace quorumlock::cli {
@@ -25,8 +27,27 @@ bool is_loopback(const std::string& address) {
            address.starts_with("::ffff:127.") || address.starts_with('/');
 }
 
+/// A certificate that is in our own file is listed there, and not as the server's too.
+std::vector<DoctorCertificate> certificates_of(const env::TlsOptions& tls,
+                                               const nodes::RedisFacts& facts) {
+    using Whose = DoctorCertificate::Whose;
+    const env::TlsFileCertificates files = env::file_certificates(tls);
+    std::vector<DoctorCertificate> all;
+    for (const env::TlsCertificate& shown : facts.certificates) {
+        if (all.empty()) {
+            all.push_back({Whose::server, shown});
+        } else if (std::find(files.ca.begin(), files.ca.end(), shown) == files.ca.end()) {
+            all.push_back({Whose::authority, shown});
+        }
+    }
+    for (const env::TlsCertificate& own : files.own) all.push_back({Whose::client, own});
+    for (const env::TlsCertificate& ca : files.ca) all.push_back({Whose::ca, ca});
+    return all;
+}
+
 class Checkups final : private nodes::CheckupEvents {
   public:
+    explicit Checkups(bool with_standbys) : standbys_due_(with_standbys) {}
     Result<void> open() { return loop_.open(); }
     void start(nodes::NodeUri uri, nodes::CheckupOptions options) {
         nodes::CheckupEvents& events = *this;
@@ -41,13 +62,45 @@ class Checkups final : private nodes::CheckupEvents {
         ++open_;
         clusters_.back()->question.ask();
     }
-    std::vector<DoctorNode> members(std::size_t cluster) const {
+    /// Asks each Sentinel or cluster member in the URI of this node.
+    void start_seeds(std::size_t node, const nodes::NodeUri& uri, Nanos limit) {
+        if (!standbys_due_ || uri.automatic || uri.seeds.size() < 2) return;
+        nodes::CheckupEvents& events = *this;
+        for (const HostAndPort& seed : uri.seeds) {
+            nodes::NodeUri one = uri;
+            one.seeds = {seed};
+            ++open_;
+            seeds_[node].emplace_back(std::move(one), limit, loop_.env(), events);
+        }
+    }
+    void add_failed_seeds(std::vector<DoctorNode>& all) const {
+        for (const auto& [node, seeds] : seeds_) {
+            for (const SeedCheckup& seed : seeds) {
+                if (!seed.failure().empty()) all[node].failed_seeds.push_back(seed.failure());
+            }
+        }
+    }
+    std::vector<DoctorNode> standbys(std::size_t i) {
+        std::vector<DoctorNode> all;
+        for (const nodes::RedisCheckup& checkup : standbys_[i]) {
+            DoctorNode& one = all.emplace_back();
+            one.label = checkup.uri().label;
+            one.kind = checkup.uri().in_cluster ? "cluster" : "redis";
+            one.redis = checkup.facts();
+            one.wall = wall();
+            if (const auto& tls = checkup.uri().tls)
+                one.certificates = certificates_of(*tls, checkup.facts());
+        }
+        return all;
+    }
+    std::vector<DoctorNode> members(std::size_t cluster) {
         std::vector<DoctorNode> members;
         for (const std::size_t i : clusters_[cluster]->members) {
             DoctorNode member;
             member.label = all_[i]->uri().label;
             member.kind = "cluster";
             member.redis = facts(i);
+            member.standbys = standbys(i);
             members.push_back(std::move(member));
         }
         return members;
@@ -91,10 +144,25 @@ class Checkups final : private nodes::CheckupEvents {
         std::vector<std::size_t> members;
     };
 
+    void start_standbys() {
+        nodes::CheckupEvents& events = *this;
+        for (std::size_t i = 0; i < all_.size(); ++i) {
+            if (all_[i]->facts().failed.kind != CauseClass::none) continue;
+            nodes::CheckupOptions options = all_[i]->options();
+            options.scan_pattern.clear();
+            options.clock_span = Nanos{0};
+            for (nodes::NodeUri& uri : standbys_of(*all_[i])) {
+                standbys_[i].emplace_back(std::move(uri), options, loop_.env(), events).start();
+                ++open_;
+            }
+        }
+    }
+
     /// The servers are counted last and in turn, so that the many connections disturb no
     /// measurement, and need few files.
     void on_checked() override {
-        if (--open_ > 0) return;
+        if (--open_ == 0 && std::exchange(standbys_due_, false)) start_standbys();
+        if (open_ > 0) return;
         nodes::CheckupEvents& events = *this;
         for (std::size_t i = 0; i < all_.size(); ++i) {
             if (all_[i]->facts().failed.kind != CauseClass::none || counts_.contains(i)) continue;
@@ -108,7 +176,10 @@ class Checkups final : private nodes::CheckupEvents {
     OwnLoop loop_;
     std::vector<std::unique_ptr<nodes::RedisCheckup>> all_;
     std::vector<std::unique_ptr<Cluster>> clusters_;
-    std::map<std::size_t, nodes::ServerCount> counts_;  ///< By the index in all_.
+    std::map<std::size_t, nodes::ServerCount> counts_;                ///< By the index in all_.
+    std::map<std::size_t, std::list<nodes::RedisCheckup>> standbys_;  ///< Likewise.
+    std::map<std::size_t, std::list<SeedCheckup>> seeds_;             ///< By node.
+    bool standbys_due_;
     int open_ = 0;
 };
 
@@ -131,24 +202,6 @@ const char* kind_of(const nodes::NodeUri& uri) {
     if (uri.by_sentinel()) return "sentinel";
     if (uri.is_cluster()) return "cluster";
     return uri.kind == nodes::NodeUri::Kind::memory ? "memory" : "redis";
-}
-
-/// A certificate that is in our own file is listed there, and not as the server's too.
-std::vector<DoctorCertificate> certificates_of(const env::TlsOptions& tls,
-                                               const nodes::RedisFacts& facts) {
-    using Whose = DoctorCertificate::Whose;
-    const env::TlsFileCertificates files = env::file_certificates(tls);
-    std::vector<DoctorCertificate> all;
-    for (const env::TlsCertificate& shown : facts.certificates) {
-        if (all.empty()) {
-            all.push_back({Whose::server, shown});
-        } else if (std::find(files.ca.begin(), files.ca.end(), shown) == files.ca.end()) {
-            all.push_back({Whose::authority, shown});
-        }
-    }
-    for (const env::TlsCertificate& own : files.own) all.push_back({Whose::client, own});
-    for (const env::TlsCertificate& ca : files.ca) all.push_back({Whose::ca, ca});
-    return all;
 }
 
 nodes::CheckupOptions options_for(const ServiceOptions& service, const DoctorQuestions& questions) {
@@ -176,7 +229,7 @@ Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
     auto uris = parse_nodes(settings.nodes);
     if (!uris) return std::move(uris).error();
     find_clusters(*uris, settings.service.connect_timeout);
-    Checkups checkups;
+    Checkups checkups(questions.standbys);
     if (auto opened = checkups.open(); !opened) return std::move(opened).error();
 
     std::vector<DoctorNode> all;
@@ -185,12 +238,13 @@ Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
     std::vector<std::size_t> clusters;
     for (std::size_t i = 0; i < uris->size(); ++i) {
         const nodes::NodeUri& uri = (*uris)[i];
-        DoctorNode node;
+        DoctorNode& node = all.emplace_back();
         node.label = uri.label;
         node.kind = kind_of(uri);
         node.identity = uri.identity();
-        all.push_back(std::move(node));
-        if (uri.tls) all.back().tls = uri.tls->verify;
+        node.is_list = uri.automatic && uri.seeds.size() > 1;
+        checkups.start_seeds(i, uri, settings.service.connect_timeout);
+        if (uri.tls) node.tls = uri.tls->verify;
         const std::string_view kind = all.back().kind;
         if (kind == "cluster") {
             checkups.start_cluster(uri, options_for(settings.service, questions));
@@ -206,9 +260,11 @@ Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
         places.push_back(i);
     }
     checkups.wait();
+    checkups.add_failed_seeds(all);
     for (std::size_t i = 0; i < places.size(); ++i) {
         DoctorNode& node = all[places[i]];
         node.redis = checkups.facts(i);
+        node.standbys = checkups.standbys(i);
         node.wall = checkups.wall();
         if (const auto& tls = (*uris)[places[i]].tls) {
             node.certificates = certificates_of(*tls, *node.redis);

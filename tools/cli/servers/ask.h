@@ -19,6 +19,7 @@ namespace quorumlock::cli {
 struct DoctorQuestions {
     std::string resource;      ///< Checks the rights on this lock's keys; empty: none.
     std::string scan_pattern;  ///< Empty: no SCAN.
+    bool standbys = false;     ///< Fills in DoctorNode::standbys and failed_seeds.
     std::size_t scan_limit = 10'000;
     int certificate_days = 30;  ///< Warns about certificates that expire sooner.
 };
@@ -48,6 +49,12 @@ struct DoctorNode {
     std::optional<nodes::RedisFacts> redis;  ///< redis, sentinel: those of the primary.
     std::vector<DoctorNode> members;         ///< cluster: its primaries.
     NodeInfo reported;                       ///< All other kinds: what the service reports.
+    bool is_list = false;                    ///< redis: the URI has several endpoints.
+    /// The servers that a failover may promote: the other endpoints of a list, or the replicas that
+    /// Sentinels or a cluster manage.
+    std::vector<DoctorNode> standbys;
+    /// The Sentinels or cluster members in the URI that lead to no server, and why.
+    std::vector<std::string> failed_seeds;
 
     bool answered() const;
 };

@@ -95,6 +95,7 @@ void RedisCheckup::on_connected() {
     if (const env::TlsServer* const tls = session.tls().get()) {
         facts_.certificates = tls->certificates();
     }
+    if (!uri.user.empty()) facts_.user = uri.user;
     facts_.asked = env_.now();
     ask_first();
     ask_rights();
@@ -117,6 +118,7 @@ void RedisCheckup::ask_first() {
     ask({Part::appendfsync}, {"CONFIG", "GET", "appendfsync"});
     ask({Part::save}, {"CONFIG", "GET", "save"});
     ask({Part::min_replicas}, {"CONFIG", "GET", "min-replicas-*"});
+    ask({Part::sentinels}, {"PUBSUB", "NUMSUB", "__sentinel__:hello"});
     if (options_.tag.empty())
         ask({Part::record}, {"GET", options_.prefix + std::string(kRecordPrefix)});
 }
@@ -234,12 +236,10 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
             }
             break;
         case Part::min_replicas:
-            for (std::size_t i = 0; reply.type == resp::Type::array && i + 1 < reply.size; i += 2) {
-                const std::string_view name = reply.elements[i].text;
-                auto& value =
-                    name == "min-replicas-to-write" ? facts_.min_replicas : facts_.max_lag;
-                value = number(reply.elements[i + 1].text);
-            }
+            return take_min_replicas(reply);
+        case Part::sentinels:
+            if (reply.is_array_of({resp::Type::string, resp::Type::integer}))
+                facts_.sentinels = reply.elements[1].integer;
             break;
         case Part::record:
             if (reply.type == resp::Type::string) take_record(reply.text);
@@ -258,6 +258,14 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
                 facts_.odd_keys.push_back({name, reply.integer});
             }
         }
+    }
+}
+
+void RedisCheckup::take_min_replicas(const resp::Value& reply) {
+    for (std::size_t i = 0; reply.type == resp::Type::array && i + 1 < reply.size; i += 2) {
+        const std::string_view name = reply.elements[i].text;
+        auto& value = name == "min-replicas-to-write" ? facts_.min_replicas : facts_.max_lag;
+        value = number(reply.elements[i + 1].text);
     }
 }
 

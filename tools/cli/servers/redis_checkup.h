@@ -51,6 +51,7 @@ class RedisCheckup final : private QuestionEvents {
     const std::vector<std::string>& addresses() const noexcept {
         return questions_.session().addresses();
     }
+    const CheckupOptions& options() const noexcept { return options_; }
     Nanos time_limit() const noexcept { return options_.time_limit; }
     /// A key that nobody else uses.
     const std::string& probe_key() const noexcept { return probe_key_; }
@@ -68,6 +69,7 @@ class RedisCheckup final : private QuestionEvents {
         appendfsync,
         save,
         min_replicas,
+        sentinels,
         record,
         clock,
         scan,
@@ -88,6 +90,7 @@ class RedisCheckup final : private QuestionEvents {
     void ask_clock();
     void ask_scan();
     void take_right(Right right, const resp::Value& reply);
+    void take_min_replicas(const resp::Value& reply);
     void take_record(std::string_view value);
     void take_keys(const resp::Value& reply);
     void take_clock(const resp::Value& reply);

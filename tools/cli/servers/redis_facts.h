@@ -76,6 +76,9 @@ struct RedisFacts {
     std::optional<std::string> save;  ///< The same: when it writes snapshots. Empty: never.
     /// The same: min-replicas-to-write, and min-replicas-max-lag in seconds.
     std::optional<std::int64_t> min_replicas, max_lag;
+    /// How many Sentinels watch it. nullopt: PUBSUB NUMSUB is refused.
+    std::optional<std::int64_t> sentinels;
+    std::string user = "default";  ///< The ACL user that has asked.
     /// For each Right: why it was refused, in the server's words; empty: it is allowed.
     std::array<std::string, kRights> refused;
     /// Why the counters' keys are refused. With CheckupOptions::resource: the key of its counter.
