@@ -22,8 +22,9 @@ import time
 
 import pytest
 import releases
-from deployments import Cluster, Endpoint, Sentinels, running
-from project import BIN, ROOT, until
+from deployments import Cluster, Endpoint, Replicas, Sentinels, running
+from project import BIN, COMMAND, ROOT, until
+from redis_proxy import Proxy
 
 MAX_TTL_MS = 2000
 PAGE = ROOT / "docs/operations/choosing-servers.md"
@@ -168,20 +169,21 @@ class Holders:
     JOB = 'a=$(date +%s%N); sleep 0.1; echo "$QUORUMLOCK_FENCE $a $(date +%s%N) $0" >> jobs'
     LEAD = 'echo "$QUORUMLOCK_FENCE" >> terms; exec sleep 86400'
 
-    def __init__(self, commands, uri, folder):
+    def __init__(self, commands, uri, folder, ttls=("10s", "5s")):
+        lead_ttl, self.job_ttl = ttls
         self.folder, self.running, self.failed = pathlib.Path(folder), True, []
         self.ahead = time.time_ns() - now()
         for name in "jobs", "terms":
             (self.folder / name).touch()
-        self.leaders = [subprocess.Popen([commands["new"], "--nodes", uri, "lead", "{r0}lead", "-q", "--", "sh", "-c",
-                                          self.LEAD], cwd=folder) for _ in range(2)]
+        self.leaders = [subprocess.Popen([commands["new"], "--nodes", uri, "lead", "{r0}lead", "--ttl", lead_ttl, "-q", "--",
+                                          "sh", "-c", self.LEAD], cwd=folder) for _ in range(2)]
         self.threads = [threading.Thread(target=self.loop, args=(*each, uri)) for each in commands.items()]
         for thread in self.threads:
             thread.start()
 
     def loop(self, version, command, uri):
         while self.running:
-            ended = subprocess.run([command, "--nodes", uri, "run", "{r0}auto", "--ttl", "5s", "--wait", "1m", "-q", "--",
+            ended = subprocess.run([command, "--nodes", uri, "run", "{r0}auto", "--ttl", self.job_ttl, "--wait", "1m", "-q", "--",
                                     "sh", "-c", self.JOB, version], cwd=self.folder, check=False, text=True, capture_output=True)
             if ended.returncode != 0:
                 self.failed.append(f"{version}: exit code {ended.returncode}: {ended.stderr}")
@@ -273,3 +275,39 @@ def test_planned_failovers_never_give_two_holders(kind, count, old):
     with running(KINDS[kind]) as deployment:
         trial.strike(deployment, deployment.folder)
         assert not trial.wrong
+
+
+@pytest.mark.parametrize(("kind", "by_proxy"), [
+    pytest.param(Sentinels, True, marks=pytest.mark.ci), pytest.param(Replicas, False, marks=pytest.mark.ci),
+    pytest.param(Sentinels, False, marks=pytest.mark.full), pytest.param(Replicas, True, marks=pytest.mark.full)])
+def test_a_rolling_upgrade_behind_a_proxy_or_a_list_never_has_two_primaries(kind, by_proxy):
+    with (running(kind, (*settings_for_cut_off(), "--repl-diskless-sync-delay", "0")) as deployment,
+          Proxy(deployment.primary()[1], summarises=False) as proxy):
+        def check_that_only_one_grants(old):
+            if any(deployment.is_primary(place) for place in deployment.servers if place != old):
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    assert subprocess.run([COMMAND, "acquire", "late", "--nodes", "redis://{}:{}".format(*old)],
+                                          capture_output=True, check=False, timeout=1.5).returncode != 0
+
+        def jobs_run():
+            count = len(holders.holds())
+            until(lambda: len(holders.holds()) > count + 3)
+
+        deployment.after_step = check_that_only_one_grants
+        deployment.lead_to = lambda place: setattr(proxy, "upstream_port", place[1])
+        uri = proxy.uri if by_proxy else "redis+auto://" + ",".join("{}:{}".format(*place) for place in deployment.servers)
+        # The checks between the steps lengthen the pause.
+        holders = Holders({"new": COMMAND, "other": COMMAND}, uri, deployment.folder, ttls=("1m", "15s"))
+        try:
+            until(holders.terms)
+            jobs_run()
+            deployment.upgrade("redis-server")
+            jobs_run()
+        finally:
+            same_leader = holders.stop()
+        assert same_leader
+        assert not holders.failed
+        assert all(before[1] <= after[0] and before[2] < after[2] for before, after in itertools.pairwise(sorted(holders.holds())))
+        new = deployment.primary()
+        deployment.restart(new)
+        assert deployment.is_primary(new)

@@ -1,5 +1,6 @@
 """Real Sentinels, a cluster and a name that moves, with the operations that fail them over."""
 import contextlib
+import itertools
 import pathlib
 import re
 import shutil
@@ -9,7 +10,7 @@ import tempfile
 import time
 
 import other_servers
-from project import BIN, until
+from project import BIN, ROOT, until
 from redis_servers import HOST, Server, free_port
 
 OLD = "redis-server"
@@ -19,6 +20,14 @@ ADMIN = "admin on nopass ~* &* +@all".split()
 def newer():
     """The server that a rolling upgrade brings."""
     return str(other_servers.folder_of("redis-8.8") / "redis-server") if shutil.which("micromamba") else OLD
+
+
+def documented_failover(set_up):
+    """The rows of the manual's table, as (where, commands, what to wait for)."""
+    page = (ROOT / "docs/operations/choosing-servers.md").read_text().partition("## Rolling upgrades")[2]
+    rows = re.search(rf"(?m)^\| {set_up} \|.*(\n\| \|.*)*", page)[0].splitlines()
+    cells = [[cell.strip() for cell in row.split("|")[2:5]] for row in rows]
+    return [(where, re.findall("`(.*?)`", commands), wait) for where, commands, wait in cells]
 
 
 @contextlib.contextmanager
@@ -52,8 +61,55 @@ class Deployment:
     def start_server(self, place, *options, program=OLD):
         # Loopback connections come from HOST, whichever address a server has.
         own_address = ("--replica-announce-ip", place[0]) if place[0] != HOST else ()
-        self.start(place, *own_address, "--dbfilename", f"{place[0]}-{place[1]}.rdb", "--user", *ADMIN,
-                   *self.options, *options, program=program)
+        words = (*own_address, "--dbfilename", f"{place[0]}-{place[1]}.rdb", "--user", *ADMIN, *self.options, *options)
+        self.file_of(place).write_text("".join(" " + (str(word) or '""') for word in words).replace(" --", "\n") + "\n")
+        self.start(place, self.file_of(place), program=program)
+
+    def file_of(self, place):
+        return self.folder / f"{place[0]}-{place[1]}.conf"
+
+    def restart(self, place, program=OLD):
+        """With the role that its file gives it."""
+        self.shut_down(place)
+        self.start(place, self.file_of(place), program=program)
+
+    def is_in_sync(self, place):
+        return "master_link_status:up" in self.cli(place, "INFO", "replication")
+
+    def offset(self, place):
+        return int(re.search(r"master_repl_offset:(\d+)", self.cli(place, "INFO", "replication"))[1])
+
+    def after_step(self, old):
+        """A test may look at the servers between the steps of a failover."""
+
+    def fail_over(self, rows, old, new, sentinel=None):
+        """Carries out rows of documented_failover(). `new` returns the new primary."""
+        places = {"the old primary": [old], "a Sentinel": [sentinel], "a replica of each primary": [new()],
+                  "the other replicas": [p for p in self.servers if p not in (old, new())], "every server": self.servers}
+        waits = {"": lambda: True, "it names the new primary": lambda: new() != old,
+                 "the replicas have caught up": lambda: self.offset(old) <= min(map(self.offset, self.servers)),
+                 "the roles have changed": lambda: self.is_primary(new()) and self.is_in_sync(old)}
+        for where, commands, wait in rows:
+            for place, command in itertools.product(places[where], commands):
+                words = command.replace("NAME", "main").replace("HOST PORT", "{} {}".format(*new())).split()
+                # A server refuses a failover until it has heard from its restarted replicas.
+                until(lambda place=place, words=words: self.cli(place, *words).startswith("OK"))
+            until(waits[wait])
+            self.after_step(old)
+
+    def lead_to(self, place):
+        """Moves the name or the proxy, if there is one."""
+
+    def upgrade_around(self, old, fail_over, program):
+        """The manual's rolling upgrade."""
+        for place in self.servers:
+            if place != old:
+                self.restart(place, program)
+                until(lambda place=place: self.is_in_sync(place))
+        fail_over()
+        self.restart(old, program)
+        assert not self.is_primary(old), "the old primary is back as a second one"
+        until(lambda: self.is_in_sync(old))
 
     def start_replica(self, place, primary, program=OLD):
         self.start_server(place, "--replicaof", f"{primary[0]} {primary[1]}", program=program)
@@ -163,29 +219,41 @@ class Sentinels(Deployment):
                    self.cli(p, "SENTINEL", "REPLICAS", "main").count("master-link-status\nok") == 2 for p in self.sentinels)
 
     def planned_failover(self, number, pause=False):
-        """The old primary keeps running, and accepts writes until Sentinel demotes it. `pause`: the recipe for 0.2.0."""
+        """Without `pause`, the old primary accepts writes until Sentinel demotes it."""
         old = self.primary()
-        if pause:
-            assert self.cli(old, "CLIENT", "PAUSE", "60000", "WRITE") == "OK"
-        until(lambda: self.cli(self.sentinels[number % 3], "SENTINEL", "FAILOVER", "main") == "OK")
+        rows = [row for row in documented_failover("Sentinel") if pause or row[0] == "a Sentinel"]
+        self.fail_over(rows, old, lambda: self.primary(number % 3), self.sentinels[number % 3])
+        self.lead_to(self.primary(number % 3))
         until(lambda: all(self.primary(each) != old for each in range(3)))
-        if pause:
-            self.kill(old)
-            self.start_replica(old, self.primary())
 
-    def upgrade(self):
-        program, old = newer(), self.primary()
-        for place in self.servers:
-            if place != old:
-                self.shut_down(place)
-                self.start_replica(place, old, program)
-        self.planned_failover(0)
-        until(lambda: not self.is_primary(old))  # Until then it accepts writes.
-        self.shut_down(old)
-        self.start_replica(old, self.primary(), program)
+    def upgrade(self, program=None):
+        self.upgrade_around(self.primary(), lambda: until(self.is_whole) and self.planned_failover(0, pause=True), program or newer())
 
 
-class Endpoint(Deployment):
+class Replicas(Deployment):
+    """A primary and two replicas, which clients know as a list of endpoints."""
+
+    def set_up(self):
+        self.servers = [(HOST, free_port()) for _ in range(3)]
+        self.start_server(self.servers[0])
+        for place in self.servers[1:]:
+            self.start_replica(place, self.servers[0])
+        self.uri = "redis+auto://" + ",".join(f"{HOST}:{p}" for _, p in self.servers)
+
+    def primary(self):
+        return next(filter(self.is_primary, self.servers))
+
+    def planned_failover(self, _number):
+        old = self.primary()
+        new = next(place for place in self.servers if place != old)
+        self.fail_over(documented_failover("neither"), old, lambda: new)
+        self.lead_to(new)
+
+    def upgrade(self, program=None):
+        self.upgrade_around(self.primary(), lambda: self.planned_failover(0), program or newer())
+
+
+class Endpoint(Replicas):
     """A name that a provider moves from a primary to one of its two replicas. Clients may do little."""
     events = ("failover", "cut off", "rolling upgrade")
 
@@ -229,21 +297,6 @@ class Endpoint(Deployment):
             connect()
             self.cli(old, "REPLICAOF", *map(str, self.now_at))
         return restore
-
-    def upgrade(self):
-        program, old = newer(), self.now_at
-        for place in self.servers:
-            if place != old:
-                self.shut_down(place)
-                self.start_replica(place, old, program)
-        until(lambda: self.cli(old, "FAILOVER") == "OK")
-        new = until(lambda: next((p for p in self.servers if p != old and self.is_primary(p)), None))
-        self.lead_to(new)
-        for place in self.servers:
-            if place != new:
-                self.cli(place, "REPLICAOF", *map(str, new))
-        self.shut_down(old)
-        self.start_replica(old, new, program)
 
 
 class Cluster(Deployment):
@@ -318,14 +371,16 @@ class Cluster(Deployment):
         until(self.is_whole)
 
     def planned_failover(self, _number):
-        primary = self.owner()
+        replica = self.replace(self.owner())
+        until(lambda: self.owner() == replica)
+
+    def replace(self, primary):
         replica = next(p for p in self.servers if f"master_port:{primary[1]}" in self.cli(p, "INFO", "replication").split())
         # A server stands for election only once in four times cluster-node-timeout.
         time.sleep(max(0, self.may_stand.get(replica, 0) - time.monotonic()))
         self.may_stand[replica] = time.monotonic() + 63
-        assert self.cli(replica, "CLUSTER", "FAILOVER") == "OK"
-        until(lambda: all(self.is_primary(p) == (p == replica) for p in (primary, replica)))
-        until(lambda: self.owner() == replica)
+        self.fail_over(documented_failover("Cluster"), primary, lambda: replica)
+        return replica
 
     def upgrade(self):
         program, primaries = newer(), self.primaries()
@@ -334,9 +389,8 @@ class Cluster(Deployment):
             self.shut_down(place)
             self.start_member(place, program)
             until(self.is_whole)
-        for place in replicas:
-            self.cli(place, "CLUSTER", "FAILOVER")
-            until(lambda place=place: self.is_primary(place))
+        for place in primaries:
+            self.replace(place)
         for place in primaries:
             until(self.is_whole)
             self.shut_down(place)
