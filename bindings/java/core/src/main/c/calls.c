@@ -131,6 +131,11 @@ JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlOpen(JNIEnv *env, jclass type, 
     return result;
 }
 
+JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlShutdown(JNIEnv *env, jclass type, jlong service, jlong timeout) {
+    jlong result = (jlong)(intptr_t)ql_shutdown((ql_service *)(intptr_t)service, (int64_t)timeout);
+    return result;
+}
+
 JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlClose(JNIEnv *env, jclass type, jlong service) {
     jlong result = (jlong)(intptr_t)ql_close((ql_service *)(intptr_t)service);
     return result;
@@ -587,6 +592,10 @@ JNIEXPORT jint JNICALL Java_quorumlock_Native_qlBeginBlock(JNIEnv *env, jclass t
 
 JNIEXPORT void JNICALL Java_quorumlock_Native_qlKeepUntilExpiry(JNIEnv *env, jclass type, jlong lock) {
     ql_keep_until_expiry((ql_lock *)(intptr_t)lock);
+}
+
+JNIEXPORT void JNICALL Java_quorumlock_Native_qlKeepAtExit(JNIEnv *env, jclass type, jlong lock, jlong time) {
+    ql_keep_at_exit((ql_lock *)(intptr_t)lock, (int64_t)time);
 }
 
 JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlEndBlock(JNIEnv *env, jclass type, jlong lock) {

@@ -51,6 +51,19 @@ final class Connection {
         } catch (LockException some) {
             LOG.log(Level.WARNING, some.getMessage());
         }
+        awaitThreads();
+    }
+
+    void shutdown(long timeout) {
+        Long ticket = service.use(it -> Native.qlShutdown(it, timeout), null);
+        if (ticket != null) {
+            tickets.await(ticket, Results::check);
+        }
+        awaitThreads();
+    }
+
+    /** Waits for those that no running work keeps alive. */
+    private void awaitThreads() {
         Tickets.awaitUpTo(PATIENCE, CompletableFuture.allOf(
                 elections.stream().map(Election::resignedIfIdle).toArray(CompletableFuture<?>[]::new)));
         if (workEnded.use(Native::qlResult, Native.QL_OK) != Native.QL_PENDING) {

@@ -12,7 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 /**
  * A candidate in a leader election. At most one leads at a time. After a loss, it is a candidate again.
  *
- * <p>If the listener throws or the servers refuse this process, it logs the error, gives up its term, and stands again after a growing
+ * <p>If the listener throws or the servers refuse this process, it logs the error, gives up its term, and rejoins after a growing
  * pause. But if your program waits for such an error, the election ends with it. It does so while a thread is in
  * {@link #awaitLeadership}, or if the listener overrides {@link Listener#failed}.
  */

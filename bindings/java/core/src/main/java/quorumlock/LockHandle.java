@@ -195,6 +195,18 @@ public final class LockHandle implements AutoCloseable {
         }, null);
     }
 
+    /**
+     * If an exit or closing the service releases this lock within {@code time} from now, the servers keep it for the rest of that time.
+     * Where {@link #releaseAfter} would refuse that, it stays until it expires. Your own release is not affected.
+     */
+    public void keepAtExit(Duration time) {
+        long given = Arguments.time("time", time);
+        use(lock -> {
+            Native.qlKeepAtExit(lock, given);
+            return null;
+        }, null);
+    }
+
     /** Gives the lock up without releasing it. It expires with its TTL, unless its token releases it. */
     public void detach() {
         use(Native::qlTryDetach, 0);

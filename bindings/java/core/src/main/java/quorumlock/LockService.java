@@ -258,6 +258,18 @@ public final class LockService implements AutoCloseable {
     }
 
     /**
+     * Stops the service, and waits until your program has released all its locks. New and waiting acquires fail with CLOSED, and
+     * leaders are interrupted. Every held lock stays held and renewed. Call it in a shutdown hook, and not under a lock, for which it
+     * would wait. An interrupt does not end the wait, and stays set.
+     *
+     * @throws LockException TIMED_OUT, which names the locks that are still held after {@code timeout}, and takes none away. Also if
+     *     too few servers confirm the releases.
+     */
+    public void shutdown(Duration timeout) {
+        connection.shutdown(Arguments.time("timeout", timeout));
+    }
+
+    /**
      * Releases the locks of handles, and fails open and new operations with CLOSED. Running work keeps its lock, which is renewed until
      * the work ends: a mutex, a job, a leader's code, or the work of {@link #withLockAsync}. This method does not wait for that work.
      * The service's threads stop after it.

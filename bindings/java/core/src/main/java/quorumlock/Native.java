@@ -73,6 +73,7 @@ final class Native {
     record RunRecord(String by, String runKey, String outcome, int exitCode, long started, long duration) {}
     record History(RunRecord lastSuccess, RunRecord lastFailure, int overdue, int failing) {}
     static native long qlOpen(byte[] uris, long[] numbers, byte[][] texts);
+    static native long qlShutdown(long service, long timeout);
     static native long qlClose(long service);
     static native long qlCloseForHost(long service);
     static native long qlAwaitClosed(long service);
@@ -145,6 +146,7 @@ final class Native {
     static native long qlRelease(long lock);
     static native int qlBeginBlock(long lock);
     static native void qlKeepUntilExpiry(long lock);
+    static native void qlKeepAtExit(long lock, long time);
     static native long qlEndBlock(long lock);
     static native long qlReleaseAfter(long lock, long delay);
     static native long qlLost(long lock);

@@ -7,10 +7,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import org.junit.jupiter.api.Test;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -28,16 +30,31 @@ class ManualTest extends WithServers {
         assertThat(output).contains("shipping with the fencing token");
     }
 
-    @Test
-    void theRecipeForSigtermFinishesItsWorkAndThenReleases() throws Exception {
-        Process java = start("bindings/java/README.md", example -> example.contains("addShutdownHook"), "");
-        BufferedReader output = java.inputReader();
-        assertThat(output.lines().anyMatch("exporting"::equals)).isTrue();
-        java.toHandle().destroy();
-        locks.acquire("export", Duration.ofSeconds(15)).close();
-        assertThat(output.ready()).isTrue();
-        assertThat(output.lines()).contains("exported");
-        assertThat(java.waitFor()).isEqualTo(143);
+    @ParameterizedTest
+    @ValueSource(strings = {"CONT", "STOP", "KILL"})
+    void theRecipeForSigtermKeepsEachKindOfLockUntilItsWorkEnds(String signalToOneServer) throws Exception {
+        Process java = start("bindings/java/README.md", example -> example.contains("addShutdownHook"),
+                "try (LockService own = locks) { Way.workInAll(own, \"" + directory + "\"); }");
+        try {
+            BufferedReader output = java.inputReader();
+            assertThat(output.lines().filter(line -> line.startsWith("works ")).limit(Way.values().length)).hasSameSizeAs(Way.values());
+            servers.signal(signalToOneServer, 0);
+            List<CompletableFuture<Void>> successors = Stream.of(Way.values()).map(way -> way.successor(locks)).toList();
+            java.toHandle().destroy();
+            assertThat(output.lines().anyMatch("the waiter got CLOSED"::equals)).isTrue();
+            Thread.sleep(1000);
+            for (Way way : Way.values()) {
+                assertThat(successors.get(way.ordinal())).as(way.name()).isNotDone();
+                long end = System.nanoTime();
+                Files.createFile(directory.resolve(way.name()));
+                assertThat(successors.get(way.ordinal())).as(way.name()).succeedsWithin(Duration.ofSeconds(6)); // Less than any TTL.
+                System.out.println(way + ": the successor began " + (System.nanoTime() - end) / 1_000_000 + " ms after the work");
+            }
+            assertThat(output.lines()).noneMatch(line -> line.contains("Exception"));
+            assertThat(java.waitFor()).isEqualTo(143);
+        } finally {
+            java.destroyForcibly();
+        }
     }
 
     private Process start(String page, Predicate<String> wanted, String end) throws Exception {

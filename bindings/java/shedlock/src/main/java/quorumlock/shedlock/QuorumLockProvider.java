@@ -68,11 +68,11 @@ public final class QuorumLockProvider implements ExtensibleLockProvider, AutoClo
 
     /**
      * Lets the lock of each task that still runs outlast an exit, until its {@code lockAtMostFor} ends. Such a task can still unlock.
-     * Without this call, an exit releases the lock unless the task has a {@code lockAtLeastFor}.
+     * Without this call, an exit leaves the lock only for the rest of {@code lockAtLeastFor}.
      */
     @Override
     public void close() {
-        held.forEach(TaskLock::keepAtExit);
+        held.forEach(TaskLock::keepUntilExpiry);
     }
 
     private Optional<LockHandle> acquire(LockConfiguration task) {

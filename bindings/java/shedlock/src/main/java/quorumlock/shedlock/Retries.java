@@ -9,7 +9,10 @@ import java.util.function.Supplier;
 import quorumlock.ErrorCode;
 import quorumlock.LockException;
 
-/** Repeats a call during an outage. ShedLock makes each call only once, and relies on a client that waits for its server. */
+/**
+ * Repeats a call after the service has given up, as it does after outageGrace or nodeTimeout, or if it has never reached the servers.
+ * ShedLock makes each call only once, so a nightly task would miss a day.
+ */
 final class Retries {
     private static final Duration PATIENCE = Duration.ofSeconds(10);
     private static final Set<ErrorCode> OUTAGE = EnumSet.of(ErrorCode.NO_QUORUM, ErrorCode.TIMED_OUT, ErrorCode.EXPIRED);

@@ -79,16 +79,14 @@ final class TaskLock {
         step();
     }
 
-    void keepAtExit() {
+    void keepUntilExpiry() {
         lock.keepUntilExpiry();
     }
 
     private void follow(LockConfiguration next) {
         task = next;
         stepAfter(next.getLockAtMostFor().compareTo(longestTtl) > 0 ? longestTtl.dividedBy(4) : null);
-        if (!next.getLockAtLeastFor().isZero()) {
-            keepAtExit(); // An exit must not cut that time short.
-        }
+        lock.keepAtExit(left(next.getLockAtLeastUntil()));
     }
 
     private void step() {
@@ -129,7 +127,7 @@ final class TaskLock {
         try {
             lock.detach();
         } catch (IllegalArgumentException refusedByTheStrictGuard) {
-            keepAtExit();
+            keepUntilExpiry();
         }
     }
 
