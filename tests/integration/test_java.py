@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 from cache import CACHE
+from deployments import Cluster, running
 from maven import JAVA, compiled, jars
 from other_servers import from_conda
 from project import BUILD, ROOT, lacks, output_of, until
@@ -41,6 +42,13 @@ def jdk_with_virtual_threads():
 @pytest.mark.ci
 def test_package(tmp_path):
     print(output_of(ROOT / "bindings/java/test", f"-Dnatives={NATIVES}", f"-Doutput={tmp_path}", f"-DnewJdk={jdk_with_virtual_threads()}"))
+
+
+@pytest.mark.full
+def test_the_successor_of_a_stopped_program_starts_within_a_second(tmp_path):
+    printed = output_of(ROOT / "bindings/java/test", f"-Dnatives={NATIVES}", f"-Doutput={tmp_path}", "-pl", "core", "-Dtest=ManualTest#theRecipe*")
+    gaps = [int(gap) for gap in re.findall(r"began (\d+) ms after", printed)]
+    assert gaps and max(gaps) < 1000, printed
 
 
 @pytest.fixture(scope="module")
@@ -188,27 +196,43 @@ def steps(directory):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("way", ["the pools wait", "own beans", "the exit stops the work"])
+@pytest.mark.parametrize("way", ["the pools wait", "own beans", "the exit stops the work", "the recipe", "the recipe, one server down"])
 @pytest.mark.parametrize(("boot", "shedlock"), VERSIONS)
 def test_a_successor_starts_when_the_work_of_a_stopped_instance_ends(repository, tmp_path, boot, shedlock, way):
-    waits = way != "the exit stops the work"
+    waits = way in ("the pools wait", "own beans")
     command = [*program("Deployed", repository, tmp_path, boot, shedlock), "--quorumlock.max-ttl=4s", f"--own-beans={way == 'own beans'}",
-               f"--patience={120 if waits else 6}", "--spring.lifecycle.timeout-per-shutdown-phase=1s",
+               f"--patience={120 if waits else 1}", "--spring.lifecycle.timeout-per-shutdown-phase=1s",
                f"--spring.task.scheduling.shutdown.await-termination={waits}",
                f"--spring.task.scheduling.shutdown.await-termination-period={120 if waits else 0}s"]
+    if "recipe" in way:
+        recipe = re.search(r"```properties\n([^`]*shutdown-timeout[^`]*)```", (ROOT / "bindings/java/README.md").read_text())[1]
+        command += [f"--{line}" for line in recipe.splitlines()]
     old, new = tmp_path / "old", tmp_path / "new"
     with Servers(3) as servers, started(command, old, servers) as first:
-        until(lambda: len(steps(old)) == 3)
+        until(lambda: len(steps(old)) == 4)
         with started(command, new, servers):
+            if "down" in way:
+                servers[0].kill()
             first.terminate()
-            if waits:
+            if way != "the exit stops the work":
                 time.sleep(6)  # Longer than the TTL.
+                assert first.poll() is None
                 (old / "stop").touch()
             first.wait(120)
-            until(lambda: len(steps(new)) == 3)
+            until(lambda: len(steps(new)) == 4)
     gaps = {kind: round(steps(new)[kind][0] - times[-1], 3) for kind, times in steps(old).items()}
     print(gaps)
     assert all(0 < gap < 1 for gap in gaps.values()), gaps
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("boot", "shedlock"), VERSIONS)
+def test_queued_calls_get_locks_until_their_pool_has_drained(repository, tmp_path, boot, shedlock):
+    with Server() as server:
+        printed = output_of(*program("Draining", repository, tmp_path, boot, shedlock), f"--quorumlock.nodes={server.uri}",
+                            "--spring.task.execution.shutdown.await-termination=true",
+                            "--spring.task.execution.shutdown.await-termination-period=2m")
+    assert printed.count("sent mail") == 100
 
 
 @pytest.mark.full
@@ -248,3 +272,20 @@ def test_one_property_shares_the_server_of_spring_data(repository, tmp_path, boo
         with Server(configuration, "--sentinel") as sentinel:
             output_of(*command, *properties("spring.data.redis.sentinel", master="main", nodes=f"{HOST}:{sentinel.port}", password="own&only"))
         assert primary.command("EXISTS", "shared") == 1
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("boot", "shedlock"), [("3.0.13", "6.6.1"), ("3.4.5", "6.6.1"), ("4.0.0", "7.10.1"), *VERSIONS])
+def test_spring_data_sees_the_locks_whatever_its_version_makes_of_the_properties(repository, tmp_path, boot, shedlock):
+    configuration = tmp_path / "sentinel.conf"
+    with Server() as first, Server() as second, running(Cluster) as cluster:
+        configuration.write_text(f"sentinel monitor main {HOST} {second.port} 1\n")
+        with Server(configuration, "--sentinel") as sentinel:
+            settings = [{"url": first.uri, "database": 3}, {"url": f"{first.uri}/2"}, {"url": f"{first.uri}/2", "database": 3},
+                        {"host": HOST, "port": first.port, "database": 3, "masterreplica_nodes": f"{HOST}:{second.port}"},
+                        {"url": f"{first.uri}/2", "database": 3, "sentinel_master": "main", "sentinel_nodes": f"{HOST}:{sentinel.port}"},
+                        {"url": first.uri, "cluster_nodes": cluster.uri.split("/")[2]}]
+            printed = output_of(*program("Migrating", repository, tmp_path, boot, shedlock),
+                                *(" ".join(["--quorumlock.use-spring-data-redis=true", *properties("spring.data.redis", **each)])
+                                  for each in settings))
+    assert re.findall(r"sees the lock: (\w+)", printed) == ["true"] * len(settings), printed

@@ -67,6 +67,12 @@
       <version>${integration.version}</version>
       <scope>provided</scope>
     </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-starter-data-redis</artifactId>
+      <version>${boot.version}</version>
+      <scope>provided</scope>
+    </dependency>
     <!-- Only for the compiler, which reads the annotations of Actuator's classes. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>

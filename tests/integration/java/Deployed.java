@@ -22,7 +22,7 @@ import quorumlock.LockService;
 import quorumlock.ServiceOptions;
 import quorumlock.shedlock.QuorumLockProvider;
 
-/** Works under three kinds of lock until the file "stop" exists, and prints the time of each step. */
+/** Works under four kinds of lock until the file "stop" exists, and prints the time of each step. */
 @SpringBootApplication
 @EnableScheduling
 @EnableSchedulerLock(defaultLockAtMostFor = "6h")
@@ -62,7 +62,7 @@ public class Deployed {
     }
 
     @Scheduled(fixedDelay = 100)
-    @SchedulerLock(name = "task")
+    @SchedulerLock(name = "task", lockAtLeastFor = "1s")
     public void task() {
         work("task");
     }
@@ -70,6 +70,7 @@ public class Deployed {
     @Bean
     ApplicationRunner others(ThreadPoolTaskExecutor pool, LockService locks, LockRegistry registry) {
         return arguments -> {
+            locks.elect("leader", (election, term) -> work("leader"));
             pool.submit(() -> {
                 registry.obtain("mutex").lock();
                 work("mutex");

@@ -1,32 +1,56 @@
 package quorumlock.spring.boot;
 
+import java.lang.System.Logger.Level;
+import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.config.DestructionAwareBeanPostProcessor;
 import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.beans.factory.support.MergedBeanDefinitionPostProcessor;
 import org.springframework.beans.factory.support.RootBeanDefinition;
+import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
+import org.springframework.core.PriorityOrdered;
+import quorumlock.LockException;
 import quorumlock.LockService;
 
 /**
- * Spring destroys beans while pools may still run work, and it would call close() as if the user had. This closes each service for the
- * host instead, whoever declared it. ShedLock's provider then needs no closing.
+ * Closes each service in Spring's place, whoever declared it. Spring would call close() as if the user had, and perhaps before its pools
+ * have drained. It creates this bean before the pools, and so destroys it after them. ShedLock's provider needs no closing.
  */
-final class HostShutdown implements MergedBeanDefinitionPostProcessor, DestructionAwareBeanPostProcessor {
+final class HostShutdown implements MergedBeanDefinitionPostProcessor, DestructionAwareBeanPostProcessor, DisposableBean, PriorityOrdered {
+    private static final System.Logger LOG = System.getLogger("quorumlock");
     /** As a text, because the class cannot be loaded without ShedLock. */
     private static final String PROVIDER = "quorumlock.shedlock.QuorumLockProvider";
 
-    private final Set<String> services = ConcurrentHashMap.newKeySet();
+    /** For the name of each bean that this closes. */
+    private final Map<String, Boolean> isSingleton = new ConcurrentHashMap<>();
+    private final Set<LockService> due = ConcurrentHashMap.newKeySet();
+    private volatile Duration timeout = Duration.ZERO;
+
+    void setTimeout(Duration timeout) {
+        if (timeout.isNegative()) {
+            throw new InvalidConfigurationPropertyValueException("quorumlock.shutdown-timeout", timeout, "It must not be negative.");
+        }
+        this.timeout = timeout;
+    }
+
+    @Override
+    public int getOrder() {
+        return LOWEST_PRECEDENCE;
+    }
 
     @Override
     public void postProcessMergedBeanDefinition(RootBeanDefinition definition, Class<?> type, String name) {
         String method = definition.getDestroyMethodName();
         // With an empty name, the application closes the bean itself.
-        boolean springCloses = method == null || List.of("close", AbstractBeanDefinition.INFER_METHOD).contains(method);
+        boolean springCloses = method == null || List.of("close", "closeForHost", AbstractBeanDefinition.INFER_METHOD).contains(method);
         if (springCloses && (type == LockService.class || type.getName().equals(PROVIDER))) {
             definition.registerExternallyManagedDestroyMethod("close");
-            services.add(name);
+            definition.registerExternallyManagedDestroyMethod("closeForHost");
+            isSingleton.put(name, definition.isSingleton());
         }
     }
 
@@ -37,8 +61,29 @@ final class HostShutdown implements MergedBeanDefinitionPostProcessor, Destructi
 
     @Override
     public void postProcessBeforeDestruction(Object bean, String name) {
-        if (bean instanceof LockService locks && services.contains(name)) {
-            locks.closeForHost();
+        if (bean instanceof LockService locks && isSingleton.containsKey(name)) {
+            if (isSingleton.get(name)) {
+                due.add(locks);
+            } else {
+                locks.closeForHost(); // Its scope may end long before the application does.
+            }
+        }
+    }
+
+    @Override
+    public void destroy() {
+        if (timeout.isZero()) {
+            due.forEach(LockService::closeForHost);
+            return;
+        }
+        long start = System.nanoTime();
+        for (LockService locks : due) {
+            Duration left = timeout.minusNanos(System.nanoTime() - start);
+            try {
+                locks.shutdown(left.isNegative() ? Duration.ZERO : left);
+            } catch (LockException late) {
+                LOG.log(Level.WARNING, late.getMessage());
+            }
         }
     }
 }

@@ -5,6 +5,8 @@ import java.lang.System.Logger.Level;
 import java.time.Duration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -39,6 +41,12 @@ public class QuorumlockAutoConfiguration {
         return new HostShutdown();
     }
 
+    /** The post-processor exists before the properties can be bound. */
+    @Bean
+    SmartInitializingSingleton quorumlockShutdownTimeout(HostShutdown shutdown, QuorumlockProperties properties) {
+        return () -> shutdown.setTimeout(properties.getShutdownTimeout());
+    }
+
     @Bean
     static ConfigurationPropertiesBindHandlerAdvisor quorumlockSpellings(Environment environment) {
         return handler -> new Spellings(handler, environment);
@@ -55,7 +63,7 @@ public class QuorumlockAutoConfiguration {
                         "List the servers, such as redis://a,redis://b,redis://c, or set quorumlock.use-spring-data-redis=true."
                                 + " In a test, memory: needs no server.");
             }
-            SpringDataRedis redis = new SpringDataRedis(context);
+            SpringDataRedis redis = new SpringDataRedis(context, SpringBootVersion.getVersion());
             uris = redis.uri();
             options = redis.options();
         } else if (properties.isUseSpringDataRedis()) {

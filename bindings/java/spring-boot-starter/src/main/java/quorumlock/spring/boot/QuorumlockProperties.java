@@ -28,6 +28,9 @@ public class QuorumlockProperties {
     /** How long a dead process keeps the locks of the LockRegistry, and so its leadership. Default: 30 s. */
     private Duration registryTtl;
 
+    /** How long a shutdown waits for locks that are still held after Spring's pools have drained. */
+    private Duration shutdownTimeout = Duration.ZERO;
+
     public boolean isEnabled() {
         return enabled;
     }
@@ -74,6 +77,14 @@ public class QuorumlockProperties {
 
     public void setRegistryTtl(Duration registryTtl) {
         this.registryTtl = registryTtl;
+    }
+
+    public Duration getShutdownTimeout() {
+        return shutdownTimeout;
+    }
+
+    public void setShutdownTimeout(Duration shutdownTimeout) {
+        this.shutdownTimeout = shutdownTimeout;
     }
 
     // begin generated options

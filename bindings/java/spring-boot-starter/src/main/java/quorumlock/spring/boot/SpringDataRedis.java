@@ -1,10 +1,12 @@
 package quorumlock.spring.boot;
 
+import java.lang.System.Logger.Level;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,8 +22,10 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.StringUtils;
 import quorumlock.ServiceOptions;
 
-/** Reads "spring.data.redis.*" as Spring Boot does, and makes one node of it. It needs no class of Spring Data. */
+/** Reads "spring.data.redis.*" as the running Spring Boot does, and makes one node of it. It also works without Spring Data. */
 final class SpringDataRedis {
+    private static final System.Logger LOG = System.getLogger("quorumlock");
+    private static final String FACTORY = "org.springframework.data.redis.connection.RedisConnectionFactory";
     private static final String PREFIX = "spring.data.redis.";
     private static final Duration LONGEST_TIMEOUT = Duration.ofMinutes(1);
     /** Of Spring Boot 3 and 4. */
@@ -31,8 +35,10 @@ final class SpringDataRedis {
 
     private final ApplicationContext context;
     private final Binder binder;
+    private final int[] boot;
 
-    SpringDataRedis(ApplicationContext context) {
+    SpringDataRedis(ApplicationContext context, String bootVersion) {
+        this.boot = Stream.of(bootVersion.split("\\.")).limit(2).mapToInt(Integer::parseInt).toArray();
         this.context = context;
         this.binder = Binder.get(context.getEnvironment());
     }
@@ -50,24 +56,19 @@ final class SpringDataRedis {
         refuseOtherDetails();
         Map<String, String> query = new LinkedHashMap<>();
         Optional<URI> url = text("url").map(SpringDataRedis::parse);
-        int database = url.isPresent() ? databaseOf(url.get()) : value("database", Integer.class).orElse(0);
+        Location location = location(url);
+        int database = database(location, url);
         String kind = "+auto";
-        String servers = url.map(given -> given.getHost() + (given.getPort() < 0 ? "" : ":" + given.getPort()))
-                .orElseGet(() -> bracketed(text("host").orElse("localhost")) + ":" + value("port", Integer.class).orElse(6379));
-        if (text("sentinel.master").isPresent() || nodes("sentinel").isPresent()) {
+        String servers = String.join(",", location.servers());
+        if (!location.master().isEmpty()) {
             kind = "+sentinel";
-            servers = nodes("sentinel").orElseThrow(() -> missing("sentinel.nodes")) + "/"
-                    + encoded(text("sentinel.master").orElseThrow(() -> missing("sentinel.master")));
+            servers += "/" + encoded(location.master());
             text("sentinel.username").ifPresent(user -> query.put("sentinel_user", user));
             text("sentinel.password").ifPresent(password -> query.put("sentinel_password", password));
-        } else if (nodes("cluster").isPresent()) {
-            servers = nodes("cluster").get();
-            database = 0;
-        } else if (nodes("masterreplica").isPresent()) {
-            servers = nodes("masterreplica").get();
         }
         boolean hasBundle = value("ssl.enabled", Boolean.class).orElse(text("ssl.bundle").isPresent());
-        boolean tls = hasBundle || url.filter(given -> given.getScheme().equals("rediss")).isPresent();
+        boolean tls = hasBundle || url.filter(given -> given.getScheme().equals("rediss")).isPresent()
+                || !isAtLeast(3, 1) && value("ssl", Boolean.class).orElse(false);
         text("ssl.bundle").filter(name -> hasBundle).ifPresent(name -> query.putAll(bundle(name)));
         if (tls && !value("ssl.verify-hostname", Boolean.class).orElse(true)) {
             query.put("verify", "ca");
@@ -75,6 +76,46 @@ final class SpringDataRedis {
         return (tls ? "rediss" : "redis") + kind + "://" + login(url) + servers + (database == 0 ? "" : "/" + database)
                 + query.entrySet().stream().map(option -> option.getKey() + "=" + encoded(option.getValue()))
                         .collect(Collectors.joining("&", query.isEmpty() ? "" : "?", ""));
+    }
+
+    private Location location(Optional<URI> url) {
+        int database = databaseOf(url.filter(given -> isAtLeast(3, 5)));
+        if (text("sentinel.master").isPresent() || nodes("sentinel").isPresent()) {
+            return new Location(nodes("sentinel").orElseThrow(() -> missing("sentinel.nodes")),
+                    text("sentinel.master").orElseThrow(() -> missing("sentinel.master")), database);
+        }
+        if (nodes("cluster").isPresent()) {
+            return new Location(nodes("cluster").get(), "", 0);
+        }
+        if (nodes("masterreplica").isPresent()) {
+            if (isAtLeast(4, 0)) {
+                return new Location(nodes("masterreplica").get(), "", database);
+            }
+            String ignored = "Spring Boot 3 ignores " + PREFIX + "masterreplica.nodes; to use those servers, set quorumlock.nodes";
+            if (url.isEmpty() && text("host").isEmpty()) {
+                throw new IllegalArgumentException(ignored); // On localhost, each instance would have locks of its own.
+            }
+            LOG.log(Level.WARNING, ignored);
+        }
+        String server = url.map(given -> given.getHost() + (given.getPort() < 0 ? "" : ":" + given.getPort()))
+                .orElseGet(() -> bracketed(text("host").orElse("localhost")) + ":" + value("port", Integer.class).orElse(6379));
+        return new Location(List.of(server), "", database);
+    }
+
+    private int database(Location location, Optional<URI> url) {
+        int used = ClassUtils.isPresent(FACTORY, getClass().getClassLoader())
+                ? Factories.databaseOn(location, nodes("masterreplica").equals(Optional.of(location.servers())), context)
+                : location.database();
+        if (used != databaseOf(url) && nodes("cluster").isEmpty()) {
+            LOG.log(Level.WARNING, "the locks use database " + used + ", as Spring Data Redis does here, and not database "
+                    + databaseOf(url) + " of " + PREFIX + (url.isPresent() ? "url" : "database")
+                    + "; all programs that share a lock need the same one");
+        }
+        return used;
+    }
+
+    private boolean isAtLeast(int... version) {
+        return Arrays.compare(boot, version) >= 0;
     }
 
     /** Such a bean overrides the properties, so the locks would be on another server than the application's data. */
@@ -131,16 +172,17 @@ final class SpringDataRedis {
         return new IllegalArgumentException(PREFIX + name + " is missing");
     }
 
-    private static int databaseOf(URI url) {
-        return url.getPath().length() < 2 ? 0 : Integer.parseInt(url.getPath().substring(1));
+    private int databaseOf(Optional<URI> url) {
+        return url.map(URI::getPath).map(path -> path.length() < 2 ? 0 : Integer.parseInt(path.substring(1)))
+                .or(() -> value("database", Integer.class)).orElse(0);
     }
 
-    private Optional<String> nodes(String kind) {
+    private Optional<List<String>> nodes(String kind) {
         List<String> nodes = binder.bind(PREFIX + kind + ".nodes", Bindable.listOf(String.class)).orElse(List.of());
-        return nodes.stream().map(String::strip).map(node -> {
+        return Optional.of(nodes.stream().map(String::strip).map(node -> {
             int colon = node.lastIndexOf(':');
             return colon < 0 ? node : bracketed(node.substring(0, colon)) + node.substring(colon);
-        }).reduce((left, right) -> left + "," + right);
+        }).toList()).filter(all -> !all.isEmpty());
     }
 
     private static String bracketed(String host) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.BeforeEach;
@@ -13,13 +14,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.DisposableBean;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.autoconfigure.data.redis.RedisAutoConfiguration;
 import org.springframework.boot.autoconfigure.data.redis.RedisConnectionDetails;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.integration.support.locks.ExpirableLockRegistry;
 import quorumlock.ErrorCode;
 import quorumlock.LockHandle;
@@ -79,7 +83,7 @@ class StarterTest {
 
     @ParameterizedTest
     @CsvSource({"max-ttl,2d", "retry-delay-max,1ms", "drift-factor,2", "prefix,a*", "client-name,a b", "nodes,nonsense://",
-            "registry-ttl,1ms"})
+            "registry-ttl,1ms", "outage-grace,-1s"})
     void anErrorNamesTheProperty(String name, String value) {
         runner.withPropertyValues("quorumlock." + name + "=" + value)
                 .run(context -> assertThat(context).getFailure().rootCause().hasMessageContaining("quorumlock." + name));
@@ -96,9 +100,46 @@ class StarterTest {
                 | redis+sentinel://a.invalid:1/m/1?sentinel_password=s%26
             """)
     void thePropertiesOfSpringDataBecomeOneNode(String properties, String uri) {
-        new ApplicationContextRunner()
-                .withPropertyValues(("spring.data.redis." + properties.replace(" ", " spring.data.redis.")).split(" "))
-                .run(context -> assertThat(new SpringDataRedis(context).uri()).isEqualTo(uri));
+        springData(properties).run(context -> assertThat(new SpringDataRedis(context, "4.2.0").uri()).isEqualTo(uri));
+    }
+
+    private static ApplicationContextRunner springData(String properties) {
+        return new ApplicationContextRunner()
+                .withPropertyValues(("spring.data.redis." + properties.replace(" ", " spring.data.redis.")).split(" "));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            3.4.5     | url=redis://a.invalid database=3                | redis+auto://a.invalid/3     | 1
+            3.4.5     | url=redis://a.invalid/2                         | redis+auto://a.invalid       | 1
+            3.4.5     | url=redis://a.invalid/2 database=2              | redis+auto://a.invalid/2     | 0
+            3.5.0-RC1 | url=redis://a.invalid database=3                | redis+auto://a.invalid       | 0
+            3.5.0     | host=a.invalid masterreplica.nodes=b.invalid:1  | redis+auto://a.invalid:6379  | 1
+            3.0.13    | host=a.invalid ssl=true                         | rediss+auto://a.invalid:6379 | 0
+            """)
+    void theyMeanWhatTheyMeanToTheRunningVersion(String boot, String properties, String uri, int surprises) {
+        springData(properties).run(context -> assertThat(new SpringDataRedis(context, boot).uri()).isEqualTo(uri));
+        assertThat(warnings).hasSize(surprises);
+    }
+
+    @Test
+    void theApplicationsOwnFactoryDecidesTheDatabaseAndMustUseTheServer() {
+        springData("port=1 database=3").withBean(LettuceConnectionFactory.class, () -> new LettuceConnectionFactory("127.0.0.1", 1))
+                .run(context -> assertThat(new SpringDataRedis(context, "3.5.0").uri()).isEqualTo("redis+auto://localhost:1"));
+        springData("port=1").withBean("own", LettuceConnectionFactory.class, () -> new LettuceConnectionFactory("127.0.0.1", 2))
+                .run(context -> assertThatThrownBy(new SpringDataRedis(context, "3.5.0")::uri).hasMessageContaining("[own]"));
+        springData("masterreplica.nodes=a.invalid:1")
+                .run(context -> assertThatThrownBy(new SpringDataRedis(context, "3.5.0")::uri).hasMessageContaining("masterreplica"));
+    }
+
+    /** Lettuce connects only at its first command. */
+    @ParameterizedTest
+    @ValueSource(strings = {"database=1", "host=::1 port=1", "url=redis://[::1]:1/2", "cluster.nodes=[::1]:1 database=1",
+            "sentinel.master=m sentinel.nodes=A.invalid:26379 database=2", "url=redis://a.invalid:6379"})
+    void theFactoryOfSpringBootAgreesWithTheProperties(String properties) {
+        springData(properties).run(plain -> springData(properties).withConfiguration(AutoConfigurations.of(RedisAutoConfiguration.class))
+                .run(full -> assertThat(new SpringDataRedis(full, "3.5.0").uri()).isEqualTo(new SpringDataRedis(plain, "3.5.0").uri())));
+        assertThat(warnings).isEmpty();
     }
 
     @Test
@@ -118,6 +159,35 @@ class StarterTest {
             registry.expireUnusedOlderThan(0);
             assertThat(context.getBean(LockService.class).tryAcquire("a")).isEmpty();
             registry.obtain("a").unlock();
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "close", "closeForHost"})
+    void aPoolThatIsOlderThanTheServiceGetsLocksWhileItDrains(String destroyMethodOfOwnService) {
+        CompletableFuture<LockService> locks = new CompletableFuture<>();
+        CompletableFuture<LockHandle> last = new CompletableFuture<>();
+        ApplicationContextRunner all = runner.withBean("pool", DisposableBean.class,
+                () -> () -> last.complete(locks.join().acquire("queued", Duration.ofMinutes(1))));
+        if (!destroyMethodOfOwnService.isEmpty()) {
+            all = all.withBean(LockService.class, () -> LockService.open("memory:"),
+                    definition -> definition.setDestroyMethodName(destroyMethodOfOwnService));
+        }
+        all.run(context -> locks.complete(context.getBean(LockService.class)));
+        assertThat(last).isCompletedWithValueMatching(LockHandle::isHeld);
+        assertThatThrownBy(() -> locks.join().tryAcquire("b")).hasFieldOrPropertyWithValue("code", ErrorCode.CLOSED);
+        last.join().close();
+    }
+
+    @Test
+    void aShutdownNamesTheLocksThatOutlastItsTimeout() {
+        runner.withPropertyValues("quorumlock.shutdown-timeout=-1s")
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("quorumlock.shutdown-timeout"));
+        runner.withPropertyValues("quorumlock.shutdown-timeout=0.1s").run(context -> {
+            try (LockHandle lock = context.getBean(LockService.class).acquire("slow", Duration.ofMinutes(1))) {
+                context.close();
+                assertThat(warnings).anyMatch(line -> line.contains("timed out") && line.contains(lock.name()));
+            }
         });
     }
 
