@@ -46,7 +46,7 @@ def test_package_on_the_newest_long_term_release(sdk):
 @pytest.mark.full
 @pytest.mark.parametrize("runtime", [[], ["--newest"]], ids=["oldest", "newest"])
 def test_the_successor_of_a_stopped_host_starts_within_a_second(sdk, runtime):
-    printed = output_of(HERE / "test", *runtime, "StopTests.A_web_host")
+    printed = output_of(HERE / "test", *runtime, "StopTests")
     gaps = [float(gap) for gap in re.findall(r"began (\S+) s after", printed)]
     assert gaps and max(gaps) < 1, printed
 

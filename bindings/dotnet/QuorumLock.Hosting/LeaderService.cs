@@ -23,7 +23,7 @@ public abstract class LeaderService : BackgroundService
     /// <summary>
     /// The leader's work. It is called for each term. If it returns early, this instance still leads. If it throws, another
     /// instance leads, and the host stops as after any failed background service, with the exit code 1. If the host ignores
-    /// such failures, this instance stands again after a pause.
+    /// such failures, this instance rejoins the election after a pause.
     /// </summary>
     /// <param name="term">Has the fencing token.</param>
     /// <param name="cancellationToken">Cancelled when the term is lost, or the host stops.</param>

@@ -61,7 +61,7 @@ public sealed class Election : IAsyncDisposable
 
     /// <summary>
     /// Completes when this process no longer takes part. Once you have read it, the election ends with the exception of the
-    /// leader's work, or if the servers refuse this client. Until then, the process logs a failure and stands again.
+    /// leader's work, or if the servers refuse this client. Until then, the process logs a failure and rejoins the election.
     /// </summary>
     public Task Completion
     {

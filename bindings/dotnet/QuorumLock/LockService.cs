@@ -52,6 +52,29 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
     internal HostOfService? Host { get; set; }
 
     /// <summary>
+    /// Stops the service, and waits until your program has released all its locks. New and waiting acquires throw an
+    /// <see cref="ObjectDisposedException"/>, and leaders are cancelled. Every held lock stays held and renewed, even if you then
+    /// dispose of the service. You may also call this after a host has disposed of it.
+    /// </summary>
+    /// <param name="timeout">How long to wait for the locks. It may be <see cref="Timeout.InfiniteTimeSpan"/>.</param>
+    /// <exception cref="LockException">
+    /// TimedOut: the message names the locks that are still held, and none is taken away. Also if too few servers confirm the releases.
+    /// </exception>
+    public async Task ShutdownAsync(TimeSpan timeout)
+    {
+        nint started;
+        try
+        {
+            started = ql_shutdown(service, Time(timeout));
+        }
+        catch (ObjectDisposedException)
+        {
+            return; // The service is freed only after its last lock.
+        }
+        await Ticket.CheckAsync(Ticket.WaitAsync(started)).ConfigureAwait(false);
+    }
+
+    /// <summary>
     /// Ends all open calls with an <see cref="ObjectDisposedException"/>, and releases the locks of handles. It does not wait for
     /// running work: a function that you passed to the service keeps its lock until it returns.
     /// </summary>

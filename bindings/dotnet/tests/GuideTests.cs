@@ -17,8 +17,6 @@ internal static class GuideTests
 
         builder.Services.AddHealthChecks().AddDistributedLock();
 
-        builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(25));
-
         await using var app = builder.Build();
         await app.StartAsync();
         await Until(() => work.IsDone);

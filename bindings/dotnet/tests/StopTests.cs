@@ -10,6 +10,8 @@ namespace Tests;
 /// <summary>Stops real processes as a deployment does.</summary>
 internal static class StopTests
 {
+    private static readonly string[] SignalsToOneServer = { "CONT", "STOP", "KILL" };
+
     public static async Task A_web_host_keeps_the_locks_of_work_that_outlasts_its_shutdown()
     {
         await using var servers = await Servers.Start(3);
@@ -35,20 +37,9 @@ internal static class StopTests
         }
     }
 
-    public static async Task The_recipes_of_the_guide_finish_their_work_and_release_its_lock()
-    {
-        await using var servers = await Servers.Start(1);
-        await using var locks = Open(servers.Uris);
-        await Ready(locks);
-        foreach (string kind in new[] { "console", "worker" })
-        {
-            using var instance = new Instance(kind, servers);
-            await Until(() => instance.Steps("began").Any());
-            await instance.Terminate();
-            Equal(0, await instance.ExitCode());
-            True(instance.Steps("began").Count() == instance.Steps("ended").Count() && await IsFree(locks, "orders"), kind);
-        }
-    }
+    public static Task The_recipe_for_a_host_keeps_each_kind_of_lock_until_its_work_ends() => Task.WhenAll(SignalsToOneServer.Select(each => Stop("host", each)));
+
+    public static Task The_recipe_without_a_host_does_so_too() => Task.WhenAll(SignalsToOneServer.Select(each => Stop("console", each)));
 
     public static async Task A_claim_outlasts_the_exit_and_a_failed_leader_exits_with_1()
     {
@@ -58,6 +49,32 @@ internal static class StopTests
         using var instance = new Instance("failing", servers);
         Equal(1, await instance.ExitCode());
         True((await locks.InspectAsync("tick")).Remaining > TimeSpan.FromMinutes(10) && await IsFree(locks, "failing"));
+    }
+
+    private static async Task Stop(string recipe, string signal)
+    {
+        await using var servers = await Servers.Start(3);
+        await using var locks = Open(servers.Uris);
+        await Ready(locks);
+        using var instance = new Instance(recipe, servers);
+        await Until(() => Ways.All.Append("began").All(way => instance.Steps(way).Any()));
+        await servers.Signal(0, signal);
+        var successors = Ways.All.ToDictionary(way => way, way => Ways.Successor(way, locks));
+        await instance.Terminate();
+        await Until(() => instance.Steps("refused").Any());
+        await Task.Delay(1000);
+        long end = Stopwatch.GetTimestamp();
+        await instance.Process.StandardInput.WriteLineAsync();
+        foreach (var (way, successor) in successors)
+        {
+            double gap = (await successor.WaitAsync(Ways.LessThanATtl) - end) / (double)Stopwatch.Frequency;
+            Console.WriteLine($"{recipe}, {signal}, {way}: the successor began {gap:0.00} s after the work");
+            True(gap > 0, way);
+        }
+        await instance.Process.WaitForExitAsync().WaitAsync(Ways.LessThanATtl); // And so before the recipe's limit.
+        Equal(0, await instance.ExitCode());
+        True(Ways.All.All(way => instance.Steps(way).Count() == 2));
+        True(instance.Steps("began").Count() == instance.Steps("ended").Count() && await IsFree(locks, "orders"));
     }
 
     private sealed class Instance : IDisposable
@@ -100,7 +117,7 @@ internal static class Instances
 
     public static async Task<int> Run(string kind, string servers)
     {
-        await (kind switch { "web" => Web(servers), "console" => ConsoleProgram(servers), "worker" => Worker(servers), _ => Failing(servers) });
+        await (kind switch { "web" => Web(servers), "console" => ConsoleProgram(servers), "host" => HostProgram(servers), _ => Failing(servers) });
         return Environment.ExitCode;
     }
 
@@ -160,12 +177,45 @@ internal static class Instances
             stopping.Cancel();
         });
         await using var service = new LockService(servers);
+        try { await WorkAsync(service).WaitAsync(stopping.Token); }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested) { }
+        try { await service.ShutdownAsync(TimeSpan.FromSeconds(25)); }
+        catch (LockException error) { Console.Error.WriteLine(error.Message); }
+    }
+
+    private static async Task HostProgram(string servers)
+    {
+        var builder = Builder(servers);
+        builder.Services.AddHostedService<Orders>().AddHostedService<Unseen>();
+        builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(15));
+        var app = builder.Build();
+        var service = app.Services.GetRequiredService<LockService>();
+        await app.RunAsync();
+        try { await service.ShutdownAsync(TimeSpan.FromSeconds(10)); }
+        catch (LockException error) { Console.Error.WriteLine(error.Message); }
+    }
+
+    /// <summary>Works in every way until a line arrives, and processes orders until the service refuses them.</summary>
+    private static async Task WorkAsync(LockService service)
+    {
+        await Ready(service);
+        var line = Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning);
+        foreach (string way in Ways.All)
+        {
+            _ = Ways.Hold(way, service, async () =>
+            {
+                Print(way);
+                await line;
+                Print(way);
+            });
+        }
         try
         {
-            while (true) await service.RunAsync("orders", _ => ProcessOrderAsync(), cancellationToken: stopping.Token);
+            while (true) await service.RunAsync("orders", _ => ProcessOrderAsync());
         }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        finally
         {
+            Print("refused");
         }
     }
 
@@ -176,9 +226,6 @@ internal static class Instances
         .ConfigureServices(configure)
         .Build();
 
-    private static Task Worker(string servers) => WorkerHost(servers, services =>
-        services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(25)).AddHostedService<Orders>()).RunAsync();
-
     private static async Task Failing(string servers)
     {
         var app = WorkerHost(servers, services => services.AddSingleton<Work>().AddHostedService<LifeTests.Failing>());
@@ -187,6 +234,17 @@ internal static class Instances
         True(await locks.TryAcquireLockAsync("tick", 3600));
         await app.RunAsync();
         GC.KeepAlive(locks);
+    }
+
+    /// <summary>Starts work that the host does not know of.</summary>
+    private sealed class Unseen : BackgroundService
+    {
+        private readonly LockService service;
+        private readonly IHostApplicationLifetime lifetime;
+
+        public Unseen(LockService service, IHostApplicationLifetime lifetime) => (this.service, this.lifetime) = (service, lifetime);
+
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.FromResult(lifetime.ApplicationStarted.Register(() => _ = WorkAsync(service)));
     }
 
     private sealed class Stubborn : LeaderService
