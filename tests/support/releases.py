@@ -25,6 +25,10 @@ def each_of(*versions):
     return [pytest.param(version, marks=pytest.mark.ci if version in RECENT else pytest.mark.full) for version in versions]
 
 
+def since(first):
+    return list(COMMITS)[list(COMMITS).index(first):]
+
+
 def sources(version):
     def unpack(directory):
         archive = subprocess.run(["git", "archive", COMMITS[version]], cwd=ROOT, capture_output=True, check=False)

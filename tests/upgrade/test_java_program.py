@@ -1,20 +1,34 @@
-"""A program that was compiled for the jars of version 0.7.0 runs with today's classes."""
+"""Today's Java classes have the interfaces of the released versions, and run programs that were compiled for those."""
 
 import os
 import re
 import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
 import releases
+from cache import cached
 from maven import JAVA, compiled, jars
 from project import BUILD, ROOT, lacks, output_of
 from redis_servers import Servers
 
 pytestmark = pytest.mark.ci
-# The Spring Integration of that version's users, and the one that today's registry is compiled against.
-THEIRS = ("net.javacrumbs.shedlock:shedlock-core:6.6.1", "org.springframework.integration:spring-integration-core:6.5.10")
-OURS = (THEIRS[0], "org.springframework.integration:spring-integration-core:7.2.0")
+# What all four artifacts need. Of Spring Boot 4, that is only the health package.
+FRAMEWORKS = ("net.javacrumbs.shedlock:shedlock-core:6.6.1", "org.springframework.boot:spring-boot-starter-actuator:3.5.16",
+              "org.springframework.boot:spring-boot-starter-data-redis:3.5.16", "org.springframework.boot:spring-boot:3.5.16",
+              "org.springframework.integration:spring-integration-core:6.5.10", "org.springframework.boot:spring-boot-health:4.2.0")
+# From version 0.8.0 on, the registry is compiled against this.
+INTEGRATION_7 = ("net.javacrumbs.shedlock:shedlock-core:6.6.1", "org.springframework.integration:spring-integration-core:7.2.0")
+JAPICMP = "com.github.siom79.japicmp:japicmp:0.23.1"
+
+# For each program: its version, what it prints, the locks that its exit frees, and those that it leaves.
+PROGRAMS = {
+    "Released": ("0.7.0", ["taken [a, b] true", "contended true", "held true", "given up true", "failed disk full", "leads true",
+                           "holds true 2", "ran true", "ran false", "free after close true"],
+                 ["mutex", "open", "unlocked"], ["finished", "running"]),
+    "Released08": ("0.8.0", ["held false true", "paid", "held true"], ["bare", "stage", "late", "cut", "hosted"], ["least", "claimed"]),
+}
 
 
 @pytest.fixture(scope="module")
@@ -25,30 +39,51 @@ def library():
     return found[0]
 
 
-def classes(root, artifacts, directory):
-    sources = [path for module in ("core", "shedlock", "spring-integration")
-               for path in (root / "bindings/java" / module / "src/main").rglob("*.java")]
-    return compiled(sources, jars(*artifacts), directory)
+def dependencies(version):
+    """Without wildcards, which japicmp does not expand."""
+    first = [] if version == "0.7.0" else Path(jars(*INTEGRATION_7)).parent.glob("spring-integration-core*.jar")
+    return ":".join(map(str, [*first, *Path(jars(*FRAMEWORKS)).parent.glob("*.jar")]))
 
 
-def public_members(directory):
-    listing = output_of("javap", "-public", *sorted(directory.rglob("*.class")))
-    return {(name, member) for name, body in re.findall(r"(?ms)^public [a-z ]*(?:class|interface) ([\w.$]+).*?\{$(.*?)^\}", listing)
-            for member in body.splitlines()}
+def jar(root, version, directory):
+    classes = compiled(root.glob("bindings/java/*/src/main/**/*.java"), dependencies(version), directory / "classes")
+    return Path(shutil.make_archive(directory / "all", "zip", classes)).rename(directory / "all.jar")
 
 
-def test_its_calls_exist_and_it_sees_the_same(library, tmp_path):
-    old = classes(releases.sources("0.7.0"), THEIRS, tmp_path / "old")
-    new = classes(ROOT, OURS, tmp_path / "new")
-    released = public_members(old)
-    assert len(released) > 200
-    assert released - public_members(new) == set()
+def released(version):
+    return cached(f"jar-{version}", releases.COMMITS[version], lambda to: jar(releases.sources(version), version, to)) / "all.jar"
 
-    program = compiled([Path(__file__).parent / "programs/Released.java"], f"{old}:{jars(*THEIRS)}", tmp_path / "program")
+
+@pytest.fixture(scope="module")
+def today(library, tmp_path_factory):
+    return jar(ROOT, "today", tmp_path_factory.mktemp("today"))
+
+
+def japicmp(old, new):
+    """Both get the same frameworks, so that it reports only our changes."""
+    return subprocess.run([*JAVA, "-cp", jars(JAPICMP), "japicmp.JApiCmp", "--old", old, "--new", new,
+                           "--old-classpath", dependencies("today"), "--new-classpath", dependencies("today"), "--only-incompatible",
+                           "--error-on-binary-incompatibility", "--error-on-source-incompatibility"],
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+
+
+@pytest.mark.parametrize("version", releases.since("0.7.0"))
+def test_japicmp_finds_no_break_of_a_released_interface(today, version):
+    result = japicmp(released(version), today)
+    assert result.returncode == 0, result.stdout
+
+
+def test_japicmp_finds_a_method_that_is_gone(today):
+    result = japicmp(today, released("0.7.0"))
+    assert result.returncode != 0 and re.search(r"REMOVED METHOD.*withLockAsync", result.stdout), result.stdout
+
+
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_a_released_program_sees_the_same(library, today, tmp_path, name):
+    version, lines, freed, left = PROGRAMS[name]
+    program = compiled([Path(__file__).parent / f"programs/{name}.java"], f"{released(version)}:{dependencies(version)}", tmp_path)
     with Servers(1) as servers:
-        output = output_of(*JAVA, f"-Dquorumlock.library={library}", "-cp", f"{program}:{new}:{jars(*THEIRS)}", "Released",
+        output = output_of(*JAVA, f"-Dquorumlock.library={library}", "-cp", f"{program}:{today}:{dependencies(version)}", name,
                            env={**os.environ, "QUORUMLOCK_NODES": servers.nodes}, timeout=300)
-        left = [name for name in ("mutex", "open", "unlocked", "finished", "running") if servers[0].command("EXISTS", name)]
-    assert output.splitlines() == ["taken [a, b] true", "contended true", "held true", "given up true", "failed disk full", "leads true",
-                                   "holds true 2", "ran true", "ran false", "free after close true"]
-    assert left == ["finished", "running"]
+        assert [key for key in freed + left if servers[0].command("EXISTS", key)] == left
+    assert output.splitlines() == lines
