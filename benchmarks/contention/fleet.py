@@ -27,8 +27,9 @@ sys.path.append(str(ROOT / "benchmarks/peers"))
 import install  # noqa: E402
 from servers import DelayedRedis, Etcd, Redis  # noqa: E402
 
-__all__ = ["DelayedRedis", "Fleet", "Library", "peers"]
+__all__ = ["DelayedRedis", "Fleet", "Library", "Redis", "etcd", "install", "redisson", "with_redisson"]
 
+HERE = pathlib.Path(__file__).parent
 Processes = list[subprocess.Popen[bytes]]
 
 
@@ -41,19 +42,31 @@ class Library:
     warm_up: float = 0  #: Extra seconds, for a compiler that works at run time.
 
 
+def build_beside_driver(place: pathlib.Path, source: pathlib.Path, compiler: str) -> None:
+    """The driver of benchmarks/peers brings the libraries."""
+    install.install(place.name, str(ROOT / "build"), str(place))
+    shutil.copy(source, place)
+    install.run(f"{compiler} {source.name}", str(place), None)
+
+
+def with_redisson(directory: pathlib.Path, source: pathlib.Path) -> tuple[str, list[str]]:
+    """Compiles a program. Returns the library's name and version, and the command."""
+    java = directory / "java"
+    build_beside_driver(java, source, "javac -cp 'lib/*'")
+    return f"Redisson {install.version('redisson', java)}", ["java", "-cp", f"{java}/lib/*:{java}", source.stem]
+
+
 @functools.cache
-def peers(directory: pathlib.Path) -> list[Library]:
-    """Builds their contenders beside the drivers of benchmarks/peers, which bring the libraries."""
-    build, go, java = str(ROOT / "build"), directory / "go", directory / "java"
-    [etcd] = install.install("etcd", build, str(directory / "etcd"))
-    for place, source, compiler in ((go, "contender.go", "go build"), (java, "Contender.java", "javac -cp 'lib/*'")):
-        install.install(place.name, build, str(place))
-        shutil.copy(pathlib.Path(__file__).with_name(source), place)
-        install.run(f"{compiler} {source}", str(place), None)
-    return [Library(f"etcd {install.version('etcd-server', directory / 'etcd')}", [str(go / "contender")],
-                    lambda: Etcd(etcd), peer=True),
-            Library(f"Redisson {install.version('redisson', java)}", ["java", "-cp", f"{java}/lib/*:{java}", "Contender"],
-                    lambda: Redis(1), peer=True, warm_up=8)]
+def redisson(directory: pathlib.Path) -> Library:
+    return Library(*with_redisson(directory, HERE / "Contender.java"), lambda: Redis(1), peer=True, warm_up=8)
+
+
+@functools.cache
+def etcd(directory: pathlib.Path) -> Library:
+    [server] = install.install("etcd", str(ROOT / "build"), str(directory / "etcd"))
+    build_beside_driver(directory / "go", HERE / "contender.go", "go build")
+    return Library(f"etcd {install.version('etcd-server', directory / 'etcd')}", [str(directory / "go/contender")],
+                   lambda: Etcd(server), peer=True)
 
 
 class Fleet:

@@ -6,6 +6,7 @@ import argparse
 import contextlib
 import dataclasses
 import json
+import pathlib
 import statistics
 import sys
 import time
@@ -16,7 +17,7 @@ import tables
 from measuring import RunFailed
 
 from . import load, network
-from .fleet import Fleet, Library, peers
+from .fleet import Fleet, Library, Redis, etcd, redisson
 from .history import History
 
 Figures = dict[str, float]
@@ -94,12 +95,14 @@ class Workload:
     peers_in: str | None = None  #: The peers take part in the cases whose titles contain this.
     seconds: float = 4
     rounds: int = 3
+    servers: int = 5  #: Of quorumlock.
+    peers: tuple[Callable[[pathlib.Path], Library], ...] = (etcd, redisson)
 
     def libraries(self, title: str, options: argparse.Namespace) -> list[Library]:
         builds = {"quorumlock": options.bin, "the other build": options.against}
-        ours = [Library(name, [str(place / "quorumlock_contender")]) for name, place in builds.items() if place]
+        ours = [Library(name, [str(place / "quorumlock_contender")], partial(Redis, self.servers)) for name, place in builds.items() if place]
         compared = options.peers and self.peers_in is not None and self.peers_in in title
-        return ours + (peers(options.peers) if compared else [])
+        return ours + [peer(options.peers) for peer in self.peers if compared]
 
     def __call__(self, name: str, options: argparse.Namespace) -> bool:
         cases = {title: self.libraries(title, options) for title in self.cases if options.case in title}
@@ -125,6 +128,8 @@ ORDER = "rate passing mean_ms spread commands_each"
 WORKLOADS: dict[str, Callable[[str, argparse.Namespace], bool]] = {
     "order": Workload({f"{count} processes": partial(contend, processes=count, hold_ms=1) for count in (8, 64, 256)},
                       ORDER, peers_in=""),
+    "fair": Workload({f"{count} processes": partial(contend, processes=count, hold_ms=1) for count in (8, 64, 256)},
+                     ORDER, peers_in="", servers=1, peers=(redisson,)),
     "arrivals": Workload({f"{count} processes": partial(contend, processes=count, hold_ms=5, rest_ms=10) for count in (8, 64, 256)},
                          ORDER, peers_in=""),
     "waiting": Workload({f"held for {ms} ms": partial(contend, processes=8, workers=4, hold_ms=ms) for ms in (0, 2, 20)},

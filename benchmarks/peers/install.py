@@ -26,6 +26,10 @@ LANGUAGES = {
         python3 -m venv .
         bin/pip install -q --disable-pip-version-check redlock-py pottery redis "$BUILD"/python/*.whl
         bin/pip list --format freeze > versions""", ["bin/python", "driver.py"]),
+    "redis-py": ([], """
+        python3 -m venv .
+        bin/pip install -q --disable-pip-version-check redis
+        bin/pip list --format freeze > versions""", ["bin/python"]),
     "node": (["driver.mjs"], """
         echo '{}' > package.json
         npm install --silent --no-audit --no-fund redlock redis-semaphore ioredis "$BUILD"/node/*.tgz

@@ -1,0 +1,1 @@
+"""The workload `outages`: what callers notice when the servers stall or disconnect."""
