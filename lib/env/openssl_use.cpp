@@ -4,10 +4,13 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdlib>
 #include <thread>
 
 #include <openssl/crypto.h>
 #include <openssl/ssl.h>
+
+#include "lib/env/os/plug_in.h"
 
 namespace quorumlock::env {
 
@@ -64,6 +67,8 @@ void end_uses() {
     while (uses != 0) std::this_thread::yield();
 }
 
+bool is_cleaned_up() noexcept { return OPENSSL_init_crypto(0, nullptr) != 1; }
+
 #if OPENSSL_VERSION_MAJOR >= 4
 /// OpenSSL 4 frees its data in a destructor of its library, if the host called OPENSSL_cleanup().
 /// This runs before that, but after the destructors of static services, which release their locks.
@@ -71,7 +76,13 @@ void end_uses() {
 
 bool watch_for_cleanup() noexcept { return true; }
 #else
-bool watch_for_cleanup() noexcept { return OPENSSL_atexit(end_uses) == 1; }
+/// OpenSSL cannot forget a handler, so a plug-in adds its own only when the process exits.
+bool watch_for_cleanup() noexcept {
+    const auto watch = [] {
+        if (plug_in::stay_if_exiting() && !is_cleaned_up()) OPENSSL_atexit(end_uses);
+    };
+    return plug_in::is_this() ? std::atexit(watch) == 0 : OPENSSL_atexit(end_uses) == 1;
+}
 #endif
 
 bool initialise() noexcept {
@@ -84,7 +95,7 @@ OpensslUse::OpensslUse() noexcept {
     if (over) return;
     begin_use();
     static const bool initialised = initialise();
-    allowed_ = initialised && !over;
+    allowed_ = initialised && !over && !(plug_in::is_this() && is_cleaned_up());
     if (!allowed_) end_use();
 }
 

@@ -7,14 +7,27 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "lib/base/text.h"
+#include "lib/env/os/plug_in.h"
 #include "lib/recipes/lock_table.h"
 #include "lib/service/handles/service_ref.h"
 
 namespace quorumlock {
+
+namespace {
+
+std::optional<pthread_key_t> thread_key;
+
+/// The host's threads outlive a plug-in.
+[[gnu::destructor(102)]] void delete_thread_key() {
+    if (thread_key && !env::plug_in::stay_if_exiting()) ::pthread_key_delete(*thread_key);
+}
+
+}  // namespace
 
 class Mutex::State : public std::enable_shared_from_this<State> {
   public:
@@ -134,7 +147,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         static const pthread_key_t key = [] {
             pthread_key_t made{};
             if (::pthread_key_create(&made, on_thread_exit) != 0) throw std::bad_alloc();
-            return made;
+            return thread_key.emplace(made);
         }();
         if (void* const known = ::pthread_getspecific(key)) return *static_cast<Thread*>(known);
         auto thread = std::make_unique<Thread>();

@@ -17,6 +17,7 @@
 #include "lib/env/caller_guard.h"
 #include "lib/env/os/exit.h"
 #include "lib/env/os/os.h"
+#include "lib/env/os/plug_in.h"
 #include "lib/env/socket.h"
 
 namespace quorumlock::env {
@@ -110,8 +111,10 @@ std::thread start_thread(const char* name, std::function<void()> run) {
     const SignalsBlocked blocked;  // A new thread inherits the mask.
     std::thread thread([work = std::move(run)] {
         const OwnThreadMark mark;
+        plug_in::report_end_of_this_thread();
         work();
     });
+    plug_in::count_thread();
     os::name_thread(thread.native_handle(), name);
     return thread;
 }

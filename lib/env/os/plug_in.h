@@ -1,0 +1,25 @@
+// A plug-in that contains the library must leave nothing that calls its code after dlclose(). Only
+// glibc unloads it: musl and macOS keep it loaded, and on Windows it pins itself.
+#pragma once
+
+#include <pthread.h>
+
+namespace quorumlock::env::plug_in {
+
+#ifdef __GLIBC__
+/// True if dlopen() has loaded this code.
+bool is_this() noexcept;
+/// For exit handlers and destructors. Returns false if dlclose() runs them. If exit() does, the
+/// code stays loaded from now on, because a later handler of the host may call dlclose().
+bool stay_if_exiting() noexcept;
+/// Unloading waits for our threads. Their starter calls the first, and each thread the second.
+void count_thread() noexcept;
+void report_end_of_this_thread() noexcept;
+#else
+inline bool is_this() noexcept { return false; }
+inline bool stay_if_exiting() noexcept { return true; }
+inline void count_thread() noexcept {}
+inline void report_end_of_this_thread() noexcept {}
+#endif
+
+}  // namespace quorumlock::env::plug_in

@@ -1,0 +1,84 @@
+#include "lib/env/os/plug_in.h"
+
+#ifdef __GLIBC__
+#include <dlfcn.h>
+#include <semaphore.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstdlib>
+
+#include "lib/env/system.h"
+
+namespace quorumlock::env::plug_in {
+
+namespace {
+
+constexpr auto kLongestUnload = std::chrono::seconds(30);  // A name look-up may take this long.
+
+const char* file = nullptr;
+bool exiting = false, unloading = false;
+std::atomic<long> threads{0};
+sem_t ended;
+pthread_key_t end_key;
+
+void forget_threads() noexcept {
+    threads = 0;
+    sem_init(&ended, 0, 0);
+}
+
+long running_threads() noexcept {
+    while (sem_trywait(&ended) == 0) --threads;
+    return threads;
+}
+
+[[gnu::constructor(101)]] void on_load() {
+    Dl_info info{};
+    void *self = nullptr, *thread_locals = nullptr;
+    if (dladdr1(&ended, &info, &self, RTLD_DL_LINKMAP) == 0) return;
+    // Code that is loaded with the program has its thread-locals from the start.
+    if (dlinfo(self, RTLD_DI_TLS_DATA, &thread_locals) != 0 || thread_locals != nullptr) return;
+    // The C library itself reports the end of a thread, so no instruction of ours follows.
+    auto* const post = reinterpret_cast<void (*)(void*)>(reinterpret_cast<void (*)()>(sem_post));
+    if (pthread_key_create(&end_key, post) != 0) return;
+    file = info.dli_fname;
+    forget_threads();
+    pthread_atfork(nullptr, nullptr, forget_threads);
+    exiting = std::atexit([] { stay_if_exiting(); }) != 0;
+}
+
+/// dlclose() runs this before the exit handlers and static destructors, and exit() after them.
+[[gnu::destructor]] void note_unloading() { unloading = is_this() && !exiting; }
+
+/// This runs last, when static and lingering services have been closed.
+[[gnu::destructor(101)]] void await_threads() {
+    if (!unloading) return;
+    const auto end = std::chrono::steady_clock::now() + kLongestUnload;
+    while (running_threads() > 0 && std::chrono::steady_clock::now() < end)
+        std::this_thread::sleep_for(std::chrono::microseconds(200));
+    if (threads > 0)
+        warn_on_stderr("a plug-in is unloaded while its threads run; destroy its services first");
+    pthread_key_delete(end_key);
+}
+
+}  // namespace
+
+bool is_this() noexcept { return file != nullptr; }
+
+bool stay_if_exiting() noexcept {
+    if (unloading) return false;
+    if (is_this() && !exiting) dlopen(file, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
+    return exiting = true;
+}
+
+void count_thread() noexcept {
+    ++threads;
+    if (is_this()) running_threads();  // The semaphore must not overflow.
+}
+
+void report_end_of_this_thread() noexcept {
+    if (is_this()) pthread_setspecific(end_key, &ended);
+}
+
+}  // namespace quorumlock::env::plug_in
+#endif

@@ -1,0 +1,74 @@
+// A plug-in that contains the library. Each function returns true if it did its work.
+#include <quorumlock/lock_service.h>
+#include <quorumlock/mutex.h>
+
+#include <future>
+#include <mutex>
+#include <thread>
+
+using namespace std::chrono_literals;
+using quorumlock::Lock;
+using quorumlock::LockService;
+using quorumlock::Result;
+
+namespace {
+
+/// Its service is destroyed while the work still runs.
+struct Worker {
+    bool start() {
+        thread = std::jthread([this](const std::stop_token& stop) {
+            const auto work = [&](Lock&) {
+                began.set_value();
+                while (!stop.stop_requested()) std::this_thread::sleep_for(1ms);
+            };
+            (void)locks.with_lock("plugged", {.wait = 20s}, work);
+        });
+        return began.get_future().wait_for(30s) == std::future_status::ready;
+    }
+
+    std::promise<void> began;
+    std::jthread thread;
+    LockService locks = LockService::open().value();
+};
+
+}  // namespace
+
+extern "C" {
+
+bool use_a_lock() {
+    LockService locks = LockService::open().value();
+    const Result<Lock> lock = locks.acquire("plugged", {.wait = 20s}).get();
+    return lock.has_value();
+}
+
+bool use_a_static_lock() {
+    static LockService locks = LockService::open().value();
+    static const Result<Lock> lock = locks.acquire("plugged", {.wait = 20s, .renew = true}).get();
+    return lock.has_value();
+}
+
+bool use_a_worker() { return Worker().start(); }
+
+bool use_a_static_worker() {
+    static Worker worker;
+    return worker.start();
+}
+
+bool use_a_mutex() {
+    LockService locks = LockService::open().value();
+    quorumlock::Mutex mutex(locks, "plugged");
+    const std::scoped_lock guard(mutex);
+    return mutex.held();
+}
+
+bool use_a_slow_resolver() {
+    LockService locks = LockService::open("redis://slow.test", {.connect_timeout = 10ms}).value();
+    const Result<Lock> lock = locks.acquire("plugged", {.wait = 10ms}).get();
+    return !lock.has_value();
+}
+
+bool use_a_service_forever() {
+    static auto* const locks = new LockService(LockService::open().value());
+    return locks->with_lock("plugged", {.wait = 20s}, [](Lock&) {}).has_value();
+}
+}
