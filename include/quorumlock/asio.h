@@ -16,6 +16,8 @@
 
 #include <quorumlock/detail/asio_waits.h>
 #include <quorumlock/detail/asio_with_lock.h>
+#include <quorumlock/detail/gcc_12.h>
+#include <quorumlock/detail/run_under_lock.h>
 #include <quorumlock/lock_service.h>
 
 namespace quorumlock {
@@ -47,12 +49,25 @@ class AsioLocks {
     /// it.
     ///
     /// Errors: those of acquire(), and the work did not start. Or `lost`, after the work has ended.
+    ///
+    /// With gcc 12, give `work` a name. That compiler destroys the captures of a lambda twice if it
+    /// is written inside a co_await expression, so a temporary with a destructor gets a warning.
+#ifdef QUORUMLOCK_DESTROYS_TWICE
+    template <class F, class T = typename std::invoke_result_t<std::decay_t<F>&, Lock&>::value_type>
+    [[nodiscard, gnu::always_inline]] QUORUMLOCK_ASIO::awaitable<Result<T>> with_lock(
+        std::string_view resource, AcquireOptions options, F&& work) const {
+        if constexpr (!std::is_trivially_destructible_v<F>) detail::warn_of_a_temporary();
+        return detail::asio_with_lock<T>(*this, std::string(resource), options,
+                                         std::forward<F>(work));
+    }
+#else
     template <class F, class T = typename std::invoke_result_t<F&, Lock&>::value_type>
     [[nodiscard]] QUORUMLOCK_ASIO::awaitable<Result<T>> with_lock(std::string_view resource,
                                                                   AcquireOptions options,
                                                                   F work) const {
         return detail::asio_with_lock<T>(*this, std::string(resource), options, std::move(work));
     }
+#endif
 #endif
 
     /// LockService::acquire(). Completes with a Result<Lock>.
@@ -102,6 +117,13 @@ class AsioLocks {
             token, false,
             [its = std::move(operation)](const auto& reply) mutable { its.then(reply); });
     }
+#ifdef QUORUMLOCK_DESTROYS_TWICE
+    template <class T, class Token>
+    [[gnu::always_inline]] auto async_get(detail::NameFirst<T>&& operation, Token&& token) const {
+        if constexpr (!std::is_invocable_v<Token, Result<T>>) detail::warn_of_a_temporary();
+        return async_get(Operation<T>(std::move(operation)), std::forward<Token>(token));
+    }
+#endif
 
     /// Completes with the error `lost` when the lock is lost. It does not complete if you release
     /// the lock, so cancel it then. To stop your work after a loss, use with_lock().

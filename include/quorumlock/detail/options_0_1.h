@@ -1,8 +1,5 @@
 // With QUORUMLOCK_COMPAT_0_1, the options of an acquire have the field `stop`, as in version 0.1.
 // The library's own struct must not change, so in your code the name stands for the struct below.
-//
-// With gcc 12, don't write `{.stop = token}` inside a co_await expression: that compiler destroys
-// the token twice.
 #pragma once
 
 #include <quorumlock/detail/standard.h>
@@ -10,6 +7,7 @@
 #include <chrono>
 #include <stop_token>
 
+#include <quorumlock/detail/gcc_12.h>
 #include <quorumlock/options.h>
 #include <quorumlock/result.h>
 
@@ -30,7 +28,11 @@ struct AcquireOptions_0_1 {
     Renewal renew{};
     bool fence = true;
     bool shared = false;
+#ifdef QUORUMLOCK_DESTROYS_TWICE
+    detail::StopTokenField stop{};
+#else
     std::stop_token stop{};
+#endif
 
     AcquireOptions without_stop() const noexcept {
         return {.ttl = ttl, .wait = wait, .renew = renew, .fence = fence, .shared = shared};

@@ -13,6 +13,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <quorumlock/detail/gcc_12.h>
 #include <quorumlock/detail/open_operation.h>
 #include <quorumlock/execution.h>
 #include <quorumlock/lock.h>
@@ -193,7 +194,7 @@ auto run_later(std::string_view resource, Operation<RunHoldPtr> asked, F&& f) {
 
 // ---- gcc 12 ----
 
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
+#ifdef QUORUMLOCK_DESTROYS_TWICE
 /// gcc 12 destroys the captures of a lambda twice when the lambda is written inside a co_await
 /// expression. An operation that was started with such a lambda needs a name to be awaited.
 template <class T>
