@@ -19,24 +19,29 @@ inline constexpr Nanos kDefaultRetention = std::chrono::minutes(1);
 /// must not outlive those of other clients.
 constexpr bool may_start_unchecked(Nanos retention) { return retention <= kDefaultRetention; }
 
-/// Guesses whether the next name is new. A wrong guess costs a round trip, so it pays while more
-/// than three of four names are new.
+/// Guesses whether the next name is new. A wrong guess costs a round trip, so beside a near
+/// server it pays while more than three of four names are new. Across a network it must be rare.
 class NameGuess {
   public:
     static constexpr int kNeeded = 32;
+    static constexpr int kNeededInARow = 200;
+    static constexpr Nanos kFar = std::chrono::microseconds(750);
 
     void note(bool was_new) noexcept {
         score_ = std::clamp(score_ + (was_new ? 1 : -3), 0, 2 * kNeeded);
+        in_a_row_ = was_new ? std::min(in_a_row_ + 1, kNeededInARow) : 0;
     }
-    bool expects_new() const noexcept { return score_ >= kNeeded; }
+    bool expects_new(Nanos round_trip) const noexcept {
+        return round_trip < kFar ? score_ >= kNeeded : in_a_row_ == kNeededInARow;
+    }
 
     /// A name that was guessed wrongly is likely to come again. Another one may replace it.
     void note_known(std::string_view name) noexcept {
         const std::uint32_t hash = hash_of(name);
         known_[hash % known_.size()] = hash;
     }
-    bool expects_new(std::string_view name) const noexcept {
-        if (!expects_new()) return false;
+    bool expects_new(std::string_view name, Nanos round_trip) const noexcept {
+        if (!expects_new(round_trip)) return false;
         const std::uint32_t hash = hash_of(name);
         return known_[hash % known_.size()] != hash;
     }
@@ -49,6 +54,7 @@ class NameGuess {
     }
 
     int score_ = 0;
+    int in_a_row_ = 0;
     std::array<std::uint32_t, 251> known_{};
 };
 

@@ -98,8 +98,8 @@ requests::Any RedisSender::choose_acquire(const Ask& ask) {
     // answer TIME with its own clock.
     if (ask.fence && !shared && !asked_for_import_ && connector_.ready() &&
         !connector_.server().before_6_2 && !connector_.behind_proxy()) {
-        const std::int64_t start =
-            commands_.plain_start(names_.expects_new(ask.resource), proposal, clock_, now);
+        const bool is_new = names_.expects_new(ask.resource, clock_.trip());
+        const std::int64_t start = commands_.plain_start(is_new, proposal, clock_, now);
         if (start > 0) return requests::PlainAcquire{.proposal = start, .asked = now};
     }
     using Count = requests::ScriptAcquire::Count;

@@ -40,6 +40,7 @@ class ServerClock {
     void correct(std::int64_t ms, Instant asked);
     /// An acquire was answered after this time.
     void note_trip(Nanos took) noexcept { trip_ += (took - trip_) / 8; }
+    Nanos trip() const noexcept { return trip_; }
     /// Reads this machine's wall clock again.
     void read_own();
 

@@ -89,10 +89,24 @@ TEST(NameGuess, holds_with_one_known_name_in_ten_and_ends_with_reused_names) {
     protocol::NameGuess guess;
     for (int i = 0; i < 1000; ++i) {
         guess.note(i % 10 != 0);
-        ASSERT_TRUE(i < 70 || guess.expects_new());
+        ASSERT_TRUE(i < 70 || guess.expects_new(200us));
     }
     for (int i = 0; i < 11; ++i) guess.note(false);
-    EXPECT_FALSE(guess.expects_new());
+    EXPECT_FALSE(guess.expects_new(200us));
+}
+
+TEST(NameGuess, is_wrong_less_than_once_in_200_across_a_network_whatever_the_pattern) {
+    for (const int period : {2, 5, 33, 100, 201, 1000}) {
+        protocol::NameGuess guess;
+        int wrong = 0, right = 0;
+        for (int i = 1; i <= 10'000; ++i) {
+            const bool is_new = i % period != 0;
+            if (guess.expects_new(1ms)) ++(is_new ? right : wrong);
+            guess.note(is_new);
+        }
+        EXPECT_LT(wrong, 50) << period;
+        EXPECT_EQ(right, period == 1000 ? 7990 : 0) << period;
+    }
 }
 
 TEST_F(PlainAcquireTest, the_script_that_follows_has_the_same_note) {
