@@ -40,12 +40,12 @@ class Redis(MeasuredServers, Group):
 
 
 class DelayedRedis(Redis):
-    """Five servers behind quorumlock_delay, which also counts the round trips."""
+    """Servers behind quorumlock_delay, which also counts the round trips."""
 
-    def __init__(self, program, microseconds):
+    def __init__(self, program, microseconds, count=5):
         self.microseconds = microseconds
         self.proxy = None
-        super().__init__(5)
+        super().__init__(count)
         try:
             self.proxy = subprocess.Popen([program, str(microseconds), *super().uris()], text=True,
                                           stdin=subprocess.PIPE, stdout=subprocess.PIPE)

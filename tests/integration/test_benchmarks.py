@@ -18,6 +18,7 @@ import tables
 import wire
 from contention.history import History
 from measuring import MeasuredServers
+from outages.workload import Call, Outcome, outcome
 from servers import DelayedRedis
 
 pytestmark = pytest.mark.ci
@@ -49,6 +50,24 @@ def test_contention_is_measured(workload, case, figure, tmp_path):
 def test_names_are_counted_in_round_trips(tmp_path):
     [[trips]] = run("trips", tmp_path, "--case", "2 free names").values()
     assert trips > 0.9
+
+
+def test_a_release_that_is_not_awaited_saves_its_round_trip(tmp_path):
+    [cycles] = run("distance", tmp_path, "--case", "20 ms, one", "--rounds", "10").values()
+    assert min(release for _, release in cycles["drop"]) < 0.02 <= min(map(min, cycles["release"]))
+
+
+@pytest.mark.full
+def test_only_a_long_outage_fails_calls_on_any_route(tmp_path):
+    routes = run("outages", tmp_path)
+    assert [[bool(event["errors"]) for event in route["quorumlock"]] for route in routes.values()] == [[False, False, False, True]] * 6
+
+
+def test_recovery_lasts_until_the_last_client_has_stopped_failing():
+    patient, flapping = [Call(1, 3.5, "")], [Call(2, 2, "down"), Call(3, 3, ""), Call(4, 4, "again"), Call(5, 5, "")]
+    assert outcome([patient], 0, 3, 9) == Outcome([], 0.5)
+    assert outcome([patient, flapping], 0, 3, 9) == Outcome(["down", "again"], 2)
+    assert outcome([[Call(1)]], 0, 3, 9) == Outcome(["it has not returned"], None)
 
 
 def test_a_starved_waiter_shows_in_the_figures():

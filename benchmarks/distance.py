@@ -1,0 +1,81 @@
+"""The workload `distance`: one client behind a delay, while another has used a fifth of its names."""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import json
+import pathlib
+import random
+import statistics
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+
+import tables
+from contention.fleet import DelayedRedis
+from measuring import RunFailed
+
+CASES = {f"{ms} ms, {title}": (ms, count) for ms in (1, 20) for count, title in ((1, "one server"), (5, "five servers"))}
+ENDINGS = {"release": "awaited", "drop": "not awaited"}
+WARM_UP = 40
+CYCLES = 200  # For each ending.
+PAUSE = 0.003
+
+Cycles = list[tuple[float, float]]  # The seconds of an acquire, and of its release.
+
+
+@contextlib.contextmanager
+def client(program: pathlib.Path, nodes: str) -> Iterator[Callable[[str], float]]:
+    with subprocess.Popen([program, nodes], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        def step(line: str) -> float:
+            assert process.stdout
+            print(line, file=process.stdin, flush=True)
+            if not (reply := process.stdout.readline()):
+                raise RunFailed(f"{program} has exited")
+            return float(reply)
+
+        yield step
+
+
+def measure(programs: pathlib.Path, servers: DelayedRedis, count: int) -> dict[str, Cycles]:
+    """The endings take turns. The other client has no delay."""
+    found: dict[str, Cycles] = {ending: [] for ending in ENDINGS}
+    luck, program = random.Random(1), programs / "quorumlock_steps"
+    with client(program, ",".join(servers.uris())) as ours, client(program, servers.nodes) as other:
+        for number, ending in enumerate(list(ENDINGS) * (WARM_UP // 2 + count), -WARM_UP):
+            if number >= 0 and luck.random() < 0.2:
+                other(f"acquire {number}")
+                other("release")
+            time.sleep(PAUSE)
+            acquire = ours(f"acquire {number}")
+            time.sleep(PAUSE)
+            release = ours(ending)
+            if number >= 0:
+                found[ending].append((acquire, release))
+    return found
+
+
+def rows(title: str, found: dict[str, Cycles]) -> list[list[str]]:
+    acquires = statistics.quantiles([acquire for cycles in found.values() for acquire, _ in cycles], n=100, method="inclusive")
+    both = {ending: statistics.median(map(sum, cycles)) for ending, cycles in found.items()}
+    first = [title, f"{1000 * acquires[49]:.1f}", f"{1000 * acquires[98]:.1f}"]
+    return [[*(first if ending == "release" else [""] * 3), ENDINGS[ending], f"{1000 * seconds:.1f}", f"{seconds / both['release']:.2f}"]
+            for ending, seconds in both.items()]
+
+
+def workload(name: str, options: argparse.Namespace) -> bool:
+    results = {}
+    for title, (ms, count) in CASES.items():
+        for suffix, programs in (("", options.bin), (", the other build", options.against)):
+            if programs and options.case in title:
+                with contextlib.closing(DelayedRedis(options.bin / "quorumlock_delay", 1000 * ms, count)) as servers:
+                    results[title + suffix] = measure(programs, servers, options.rounds or CYCLES)
+    if not results:
+        raise RunFailed(f"--case: {name} has only these: {'; '.join(CASES)}")
+    table = tables.markdown(["round trip", "acquire: p50, ms", "p99, ms", "release", "both: p50, ms", "ratio"],
+                            [row for title, found in results.items() for row in rows(title, found)])
+    print(table)
+    tables.save(options.save, f"{name}.md", table)
+    tables.save(options.save, f"{name}.json", json.dumps(results))
+    return True
