@@ -93,7 +93,7 @@ TEST_F(CliBreak, a_semaphore_is_broken_slot_by_slot) {
     acquired("{a}:0");
     const CliEnd end = with_nodes({"break", "a", "--yes"});
     EXPECT_EQ(end.how, "exit code 1");
-    EXPECT_THAT(end.err, HasSubstr("break one slot at a time, such as {a}:0"));
+    EXPECT_THAT(end.err, HasSubstr("break one slot at a time, such as '{a}:0'"));
     EXPECT_EQ(with_nodes({"break", "{a}:0", "--yes"}).how, "exit code 0");
 }
 

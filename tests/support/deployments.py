@@ -259,7 +259,7 @@ class Endpoint(Replicas):
 
     def set_up(self):
         self.options = (*self.options, "--user", *"default on nopass ~* &* +@all -config -client|kill".split())
-        port, library = free_port(), str(BIN / "libmoving_name.so")
+        port = free_port()
         self.servers = [(f"127.0.0.{i}", port) for i in (2, 3, 4)]
         self.start_server(self.servers[0])
         for place in self.servers[1:]:
@@ -267,7 +267,8 @@ class Endpoint(Replicas):
         self.name = self.folder / "name"
         self.lead_to(self.servers[0])
         # The address sanitizer would refuse to come after this library.
-        self.variables = {"LD_PRELOAD": library, "MOVING_NAME": str(self.name), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        self.variables = {"LD_LIBRARY_PATH": str(BIN), "LD_PRELOAD": "libmoving_name.so", "MOVING_NAME": str(self.name),
+                          "ASAN_OPTIONS": "verify_asan_link_order=0"}
         self.uri = f"redis://endpoint.test:{port}"
 
     def lead_to(self, place):
