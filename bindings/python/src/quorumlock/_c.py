@@ -160,6 +160,7 @@ class History(Structure):
 code_name = _function("ql_code_name", c_char_p, c_int)
 version = _function("ql_version", c_char_p)
 open = _function("ql_open", Service, c_char_p, POINTER(ServiceOptions), POINTER(Error), library=_blocking)
+shutdown = _function("ql_shutdown", Ticket, c_void_p, c_int64)
 close = _function("ql_close", Ticket, c_void_p)
 close_for_host = _function("ql_close_for_host", Ticket, c_void_p)
 close_now = _function("ql_close_now", Ticket, c_void_p)

@@ -88,6 +88,7 @@ class Connection:
         self.log = EventLog(self.service)
         self._passwords = None if provider is None else Passwords(self.service, provider)
         self.successors: list[Connection] = []  # In a forked child, the first one replaces this.
+        self.shut_down_by: int | None = None  # The thread that has called shutdown().
         _connections.add(self)
         if parent_process():
             Finalize(None, _release_all_in_child, exitpriority=-100)  # After its own children.

@@ -45,6 +45,7 @@ class Election(_c.Unique):
         self._error: Exception | None = None
         self._ended = False
         self._warned_process = 0
+        self._block_thread: int | None = None  # It does the leader's work in a `with` block.
         # The program finds out whether it leads.
         self._heeded = on_elected is not None or on_term is not None
         its_name = text("name", name)
@@ -52,7 +53,8 @@ class Election(_c.Unique):
         if not self._election:
             raise MemoryError
         connection.log.follow()
-        threading.Thread(target=self._run, name="quorumlock-election", daemon=True).start()
+        self._thread = threading.Thread(target=self._run, name="quorumlock-election", daemon=True)
+        self._thread.start()
 
     @question
     def leads(self) -> bool:
@@ -83,11 +85,18 @@ class Election(_c.Unique):
 
     def resign(self) -> None:
         """Stops taking part. If this process leads, another one can lead at once. Waits for
-        a function of the election if one is running. None is called after that."""
+        a function of the election if one is running. None is called after that. If such a function
+        resigns, it keeps the lock until it returns."""
         self._ended = True
         if _c.inherited(self._connection.service):
             return
         self._stop.set()
+        if threading.current_thread() is self._thread:
+            self._notify()
+        else:
+            self._release()
+
+    def _release(self) -> None:
         with self._calls:  # The leader's loop keeps the lock until it has stopped.
             resigned = _c.resign(self._election)
             self._notify()
@@ -97,6 +106,8 @@ class Election(_c.Unique):
         return self.leads()
 
     def __enter__(self) -> Election:
+        if self._on_elected is None and self._on_term is None:
+            self._block_thread = threading.get_ident()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *error: object) -> None:
@@ -132,6 +143,8 @@ class Election(_c.Unique):
                 pass
         finally:  # Also after sys.exit() in a function, which ends only this thread.
             self.resign()
+            if not _c.inherited(self._connection.service):
+                self._release()
 
     def _follow(self) -> bool:
         """Handles one event. Returns False if the election has ended."""
@@ -139,6 +152,8 @@ class Election(_c.Unique):
             self._connection.get(_c.await_election(self._election))
             event = _c.next_election_event(self._election, term := _c.c_uint64())
             self._call(event, term.value)
+            if event == _c.TERM_LOST:
+                self._await_block()
         except Exception as error:
             if self._ended:
                 return False
@@ -150,6 +165,15 @@ class Election(_c.Unique):
             self._notify()
             return again
         return True
+
+    def _await_block(self) -> None:
+        """A shutdown leaves the lock to the `with` block of another thread, which may be in a step."""
+        if self._block_thread is None or self._connection.shut_down_by in (None, self._block_thread):
+            return
+        self._error = Closed("the service is closed")
+        with self._changed:
+            self._changed.notify_all()
+            self._changed.wait_for(lambda: self._ended)
 
     def _call(self, event: int, term: int) -> None:
         stop = self._stop = threading.Event()

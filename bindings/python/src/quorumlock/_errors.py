@@ -43,7 +43,7 @@ class NoQuorum(LockError):
 
 
 class TimedOut(LockError):
-    """The wait ended before enough servers had replied. Try again later."""
+    """The wait ended before enough servers had replied, or shutdown() before all locks were released."""
 
     code = "timed_out"
 

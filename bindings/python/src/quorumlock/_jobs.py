@@ -136,6 +136,7 @@ class Job:
         self._connection.wait(turn := _c.once(*self._arguments))
         if not _c.must_run(turn):
             return _run_of(turn, ran=False)
+        work = _pools.Work(None)
         try:
             result = _call(self._function, self._begin(turn))
             check_has_run(result, "use aonce()")
@@ -143,7 +144,8 @@ class Job:
             if work.may_need_this_thread() and work.stalls():
                 return self._leave_running(turn, work)
         except BaseException:
-            self._connection.wait(_c.end_job(turn, False))
+            if end := self._fail(turn, work):
+                self._connection.wait(end)
             raise
         return self._finish(turn, work)
 
@@ -154,7 +156,7 @@ class Job:
         if not _c.must_run(turn):
             return _run_of(turn, ran=False)
         lock = self._begin(turn)
-        watch = CancelOnLoss(lock)
+        watch, work = CancelOnLoss(lock), _pools.Work(None)
         try:
             result = _call(self._function, lock)
             if isinstance(result, Awaitable):
@@ -172,8 +174,8 @@ class Job:
                 for each in waits:
                     each.result()
         except BaseException as error:
-            loss, end = watch.end(error), _c.end_job(turn, False)
-            if not isinstance(error, GeneratorExit):  # Otherwise the event loop is gone.
+            loss, end = watch.end(error), self._fail(turn, work)
+            if end and not isinstance(error, GeneratorExit):  # Otherwise the event loop is gone.
                 await self._connection.wait_async(end)
             if loss is not None:
                 raise loss from error
@@ -193,22 +195,33 @@ class Job:
         try:
             work.wait()
         except BaseException:
-            self._connection.wait(_c.end_job(turn, False))
+            if end := self._fail(turn, work):
+                self._connection.wait(end)
             raise
         return _run_of(self._connection.get(_c.end_job(turn, True)), ran=True)
 
-    def _leave_running(self, turn: _c.Ticket, work: _pools.Work) -> Run:
-        """Frees this thread for the job's futures. The run keeps its lock until they are done."""
+    def _fail(self, turn: _c.Ticket, work: _pools.Work) -> Any:
+        """Ends the run, and returns that ticket. Futures outlast an exit or a cancellation of their
+        caller: then they decide the run, and this returns None."""
+        if work.done():
+            return _c.end_job(turn, False)
+        self._finish_later(turn, work)
+        return None
 
+    def _finish_later(self, turn: _c.Ticket, work: _pools.Work) -> None:
         def finish() -> None:
             try:
                 self._finish(turn, work)
             except Exception:
                 logger.exception("quorumlock: %r failed after once() had returned", self._name)
 
+        work.then(finish)
+
+    def _leave_running(self, turn: _c.Ticket, work: _pools.Work) -> Run:
+        """Frees this thread for the job's futures. The run keeps its lock until they are done."""
         left = Run(True, f"{socket.gethostname()}, pid {os.getpid()}", self._started, timedelta())
         _left_running.jobs += ((self, left, work),)
-        work.then(finish)
+        self._finish_later(turn, work)
         return left
 
     def _in_the_way(self) -> Run | None:

@@ -486,11 +486,27 @@ class LockService(_c.Unique):
             if size < len(buffer):
                 return buffer.value.decode(errors="replace")
 
+    def shutdown(self, timeout: Time | None = 25) -> None:
+        """Stops the service gracefully. New and waiting calls raise Closed, and elections end. Every
+        held lock stays held and renewed until you release it, and this waits for that. So don't call
+        it under a lock, or in a signal handler, which may have interrupted such work.
+
+        After `timeout` (None: no limit), TimedOut names the locks that are left. They stay held."""
+        self._ask(self._begin_shutdown, timeout)
+
+    async def ashutdown(self, timeout: Time | None = 25) -> None:
+        await self._aask(self._begin_shutdown, timeout)
+
+    def _begin_shutdown(self, service: _c.Service, timeout: Time | None) -> Any:
+        if (limit := ms("timeout", inf if timeout is None else timeout)) > 0 or limit == _c.ZERO:
+            self._connect().shut_down_by = threading.get_ident()
+        return _c.shutdown(service, limit)
+
     def close(self) -> None:
         """Ends what still waits with Closed, and releases each Lock that is not in a `with` block.
         A block, a mutex, a job or a leader's function keeps its lock until it has ended, and
-        close() does not wait for that. When the process exits, all locks are released. An error
-        says on which servers locks may remain until they expire."""
+        close() does not wait for that. When the process exits, all locks are released. TimedOut
+        means that no majority has confirmed the releases. See also shutdown()."""
         self._ask(_c.close)
 
     async def aclose(self) -> None:
