@@ -23,7 +23,8 @@
 #define CALLS(X) \
     X(ACQUIRE, acquire) X(ACQUIRE_ALL, acquireAll) X(ADOPT, adopt) X(ONCE, once) X(END_JOB, endJob) \
     X(JOB_HISTORY, jobHistory) X(INSPECT, inspect) X(OBSERVE_LEADER, observeLeader) X(NODES, nodes) \
-    X(CLOSE, close) X(AWAIT_CLOSED, awaitClosed) X(EXTEND_TOKEN, extendToken) X(RELEASE_TOKEN, releaseToken) \
+    X(SHUTDOWN, shutdown) X(CLOSE, close) X(AWAIT_CLOSED, awaitClosed) \
+    X(EXTEND_TOKEN, extendToken) X(RELEASE_TOKEN, releaseToken) \
     X(BREAK_LOCK, breakLock) X(SET_PASSWORD, setPassword) X(PASSWORD_REQUEST, passwordRequest) \
     X(EXTEND, extend) X(DOWNGRADE, downgrade) X(RELEASE, release) X(RELEASE_AFTER, releaseAfter) \
     X(END_BLOCK, endBlock) X(LOST, lost) X(AWAIT_ELECTION, awaitElection) X(RESIGN, resign)
@@ -672,6 +673,8 @@ static ql_ticket *ask_service(Call call, Service *service, Arguments *in) {
             return ql_observe_leader(locks, name, text(in, at[2]));
         case NODES:
             return ql_nodes(locks);
+        case SHUTDOWN:
+            return ql_shutdown(locks, duration(in, at[1]));
         case CLOSE:
             return ql_close(locks);
         case AWAIT_CLOSED:

@@ -158,8 +158,12 @@ export interface Locks extends AsyncDisposable, Emitter<Record<LockEvent['kind']
   once(name: string, period: number, job: (lock: Lock) => unknown, options?: OnceOptions): Promise<Run>
   /** The last runs of a job, and whether it is overdue. */
   jobHistory(name: string): Promise<JobHistory>
-  /** Takes part in the election `name`. A leader that dies is replaced after `ttl` (10000). */
-  elect(name: string, options?: { ttl?: number }): Election
+  /**
+   * Takes part in the election `name`. A leader that dies is replaced after `ttl` (10000).
+   * With `rejoin: true`, the process is a candidate again after an `error`, following a pause of 1 to 16 s.
+   * By default it rejoins only if `error` has no listener.
+   */
+  elect(name: string, options?: { ttl?: number, rejoin?: boolean }): Election
   /**
    * Yields who leads the election `name`, and then each change, without taking part. `holder` is null
    * while nobody leads, and `heldBy` shows the leader's label. Asks the servers twice a second.
@@ -187,9 +191,15 @@ export interface Locks extends AsyncDisposable, Emitter<Record<LockEvent['kind']
   /** The EventEmitter's once(). */
   once(kind: LockEvent['kind'], listener: (event: LockEvent) => void): this
   /**
-   * Ends all open operations with the error `closed`, and releases the locks of acquire(). The function
-   * of using() or once(), and a listener of `elected`, keep their lock until they have finished.
-   * This does not wait for them.
+   * Stops the service gracefully. New and waiting calls fail with `closed`, and elections end. Every held
+   * lock stays held until you release it, and this waits for that, so don't await it under a lock.
+   * After `timeout` (25000), the error `timed_out` names the locks that are left. They stay held.
+   */
+  shutdown(options?: { timeout?: number }): Promise<void>
+  /**
+   * Ends all open operations with the error `closed`, and releases the locks of acquire(). An `await using`
+   * block, the function of using() or once(), and an election's listeners keep their lock until they have
+   * finished. This does not wait for them.
    */
   close(): Promise<void>
 }
@@ -213,7 +223,10 @@ export interface Election extends AsyncDisposable, Emitter<ElectionEvents> {
   readonly leads: boolean
   /** A number that is larger for every new leader. 0: this process does not lead. */
   readonly term: number
-  /** Stops taking part. If this process leads, another one can lead at once. */
+  /**
+   * Stops taking part, and aborts the term's signal. Another process leads when your listeners have finished.
+   * This waits at most 0.1 s for them, so a listener may await it.
+   */
   resign(): Promise<void>
 }
 
@@ -222,7 +235,7 @@ export interface ElectionEvents {
   elected: (term: number, signal: AbortSignal) => void
   /** It no longer leads. Not emitted after resign(). */
   lost: () => void
-  /** It no longer takes part: an option or a password is wrong, or a listener threw or rejected. */
+  /** An option or a password is wrong, or a listener threw or rejected. See `rejoin` for what follows. */
   error: (error: Error) => void
 }
 

@@ -170,6 +170,21 @@ const services = new Set()
 // Not every way to end a process runs the addon's own clean-up.
 process.on('exit', () => services.forEach(({ handle }) => native.end(handle)))
 
+/**
+ * After its shutdown hooks, NestJS removes its listener and raises SIGTERM again. That ends the work which
+ * close() has left running, so its locks are released first. The signal then has its usual effect.
+ */
+function releaseBeforeSigterm(service) {
+  // The signal does not kill the first process of a container.
+  if (process.pid === 1 || service.onSigterm !== undefined || !services.has(service)) return
+  process.prependOnceListener('SIGTERM', service.onSigterm = () => {
+    if (process.listenerCount('SIGTERM') > 0) return
+    for (const each of services) if (each.closed !== undefined) native.end(each.handle)
+    process.kill(process.pid, 'SIGTERM')
+  })
+  service.closed.then(() => process.off('SIGTERM', service.onSigterm))
+}
+
 /** Waits for the operation in this slot. */
 function done(service, slot, signal) {
   if (typeof slot !== 'number') return slot // The service has ended, and this is the result.
@@ -359,7 +374,17 @@ class Lock {
   [beginBlock]() { value(native.beginBlock(this.#handle)) }
 
   /** Releases the lock unless you did. Throws `lost` if it was lost before. */
-  [asyncDispose]() { return this.#ask(native.endBlock) }
+  #endBlock() { return this.#ask(native.endBlock) }
+
+  /** `await using` reads this at the declaration, which is where its block begins. */
+  get [asyncDispose]() {
+    if (#handle in this) native.beginBlock(this.#handle)
+    return Lock.#dispose
+  }
+
+  set [asyncDispose](value) { Object.defineProperty(this, asyncDispose, { value, writable: true, configurable: true }) }
+
+  static #dispose() { return this.#endBlock() }
 }
 
 // ---- leader election ----
@@ -370,21 +395,46 @@ const isAbort = (error, signal) =>
 
 const warnOfElection = (mistake) => warnOnce('QUORUMLOCK_ELECTION', `${mistake} Listen for the event "elected", or ask \`leads\`.`)
 
+/** The listeners of one term. They keep its lock until they have finished. */
+class Work {
+  #count = 0
+  #waiters = []
+
+  get runs() { return this.#count > 0 }
+
+  run(listener) {
+    const end = () => { if (--this.#count === 0) this.#waiters.splice(0).forEach((resolve) => resolve()) }
+    let result
+    this.#count++
+    try {
+      result = listener()
+      return typeof result?.then === 'function' ? Promise.resolve(result).finally(end) : undefined
+    } finally {
+      if (typeof result?.then !== 'function') end()
+    }
+  }
+
+  /** Call it only while the work runs. */
+  finished() { return new Promise((resolve) => this.#waiters.push(resolve)) }
+}
+
 class Election extends EventEmitter {
   #service
   #handle
   #resigned = false
-  #term = null // { number, end: an AbortController, work: the results of its listeners }
-  #onResign
+  #rejoin
+  #term = null // { number, end: an AbortController, failed }
+  #work = null // Set while the lock of its term may be held.
   #keepAlive = setInterval(() => {}, 3600_000)
   #ended
   #asked = false
   #announce = null // Set while no listener knows of the current term.
 
-  constructor(service, name, ttl) {
+  constructor(service, name, ttl, rejoin) {
     super({ captureRejections: true })
     this.name = name
     this.#service = service
+    this.#rejoin = rejoin
     this.#handle = native.elect(service.handle, name, ttl)
     warnOfOtherEvents(this, ['elected', 'lost'])
     this.on('newListener', (event) => {
@@ -445,9 +495,12 @@ class Election extends EventEmitter {
 
   /** A process that survives an unhandled error, and has other work, must not be left without its candidate. */
   #standsAgain() {
-    if (this.#resigned || this.listenerCount('error') > 0 || !native.standAgain(this.#handle)) return false
-    this.#keepAlive.unref()
-    if (this.#term === null || this.#service.closed !== undefined) return true
+    const rejoins = this.#rejoin ?? this.listenerCount('error') === 0
+    if (this.#resigned || !rejoins || !native.standAgain(this.#handle)) return false
+    if (!this.#rejoin) this.#keepAlive.unref()
+    if (this.#term === null) return true
+    this.#term.failed = true
+    if (this.#work.runs || this.#service.closed !== undefined) return true
     native.electionEvent(this.#handle)
     this.#endTerm()
     done(this.#service, native.awaitElection(this.#service.handle, this.#handle)) // This releases the lock.
@@ -471,33 +524,44 @@ class Election extends EventEmitter {
   }
 
   async #handleEvent() {
+    if (this.#term === null && this.#work?.runs) return await this.#awaitWork()
     await ask(this.#service, this.name, native.awaitElection, this.#handle)
     const { elected, lost } = this.#resigned ? {} : native.electionEvent(this.#handle)
     if (elected !== undefined) this.#begin(elected)
     if (lost === undefined) return
-    const { work } = this.#term
+    const work = this.#work
+    if (!this.#term.failed && this.#service.closed === undefined) this.#work = null // The lock is gone.
     this.#endTerm()
-    if (!this.#resigned) this.emit('lost')
-    if (this.#resigned || this.#service.closed === undefined) return
+    if (!this.#resigned) this.#emitAsWork(work, 'lost')
+  }
+
+  async #awaitWork() {
+    const keptAlive = this.#keepAlive.hasRef()
+    const message = `This process no longer leads "${this.name}", but keeps the lock until its listeners have ` +
+      'finished. Let them return when the signal of "elected" is aborted.'
+    const warning = setTimeout(warnOnce, 5000, 'QUORUMLOCK_ELECTION', message, message).unref()
     this.#keepAlive.unref()
-    await new Promise((resolve) => {
-      this.#onResign = resolve
-      Promise.all(work).then(resolve)
-    })
-    this.#keepAlive.ref() // Until the election has ended, which is next.
+    await this.#work.finished()
+    clearTimeout(warning)
+    if (keptAlive) this.#keepAlive.ref()
+  }
+
+  /** emit() would hide the promises. */
+  #emitAsWork(work, event, ...values) {
+    for (const listener of this.rawListeners(event)) {
+      work.run(() => listener.apply(this, values))
+        ?.catch((error) => this[EventEmitter.captureRejectionSymbol](error, event, ...values))
+    }
   }
 
   #begin(number) {
-    const { end: { signal }, work } = this.#term = { number, end: new AbortController(), work: [] }
+    const { end: { signal } } = this.#term = { number, end: new AbortController(), failed: false }
+    this.#work = new Work()
     this.#keepAlive.ref()
-    const failed = (error) => this[EventEmitter.captureRejectionSymbol](error, 'elected', number, signal)
     this.#announce = () => {
       if (!native.leads(this.#handle) || this.listenerCount('elected') === 0) return
       this.#announce = null
-      // emit() would hide the promises.
-      for (const listener of this.rawListeners('elected')) {
-        work.push(Promise.resolve(listener.call(this, number, signal)).catch(failed))
-      }
+      this.#emitAsWork(this.#work, 'elected', number, signal)
     }
     this.#announce()
   }
@@ -508,15 +572,18 @@ class Election extends EventEmitter {
     term?.end.abort()
   }
 
-  #leave() {
+  async #leave() {
     this.#endTerm()
-    return done(this.#service, native.resign(this.#service.handle, this.#handle))
+    if (this.#work?.runs) await this.#awaitWork()
+    await done(this.#service, native.resign(this.#service.handle, this.#handle))
   }
 
   async resign() {
     this.#resigned = true
-    this.#onResign?.()
-    await Promise.all([this.#leave(), this.#ended])
+    const left = Promise.all([this.#leave(), this.#ended])
+    // Most listeners stop at once. One that awaits this call cannot.
+    if (this.#work?.runs) await Promise.race([this.#work.finished(), new Promise((resolve) => setTimeout(resolve, 100))])
+    if (!this.#work?.runs) await left
   }
 
   async [asyncDispose]() {
@@ -574,13 +641,19 @@ class Locks extends EventEmitter {
     if (!Array.isArray(name)) {
       const slot = native.acquire(service.handle, text(name, 'the name'), acquireOptions(options, renewsByDefault))
       const handle = value(await done(service, slot, signal), name)
-      return new Lock(service, handle, slots ? namesOf(handle) : [name])
+      return this.#granted(handle, slots ? namesOf(handle) : [name])
     }
     if (slots) refuse('slots is for a single name, not for several')
     inRange(name.length, 'names')
     const names = Array.from(name, (each) => text(each, 'a name'))
     const slot = native.acquireAll(service.handle, names.join('\0'), acquireOptions(options, renewsByDefault), names.length)
-    return new Lock(service, value(await done(service, slot, signal), names), names)
+    return this.#granted(value(await done(service, slot, signal), names), names)
+  }
+
+  /** A grant may cross the close() that releases it. */
+  #granted(handle, names) {
+    if (this.#service.releasesHandles) throw new LockError({ error: 'closed', message: 'the service is closed' })
+    return new Lock(this.#service, handle, names)
   }
 
   adopt(handover, options = {}, work = undefined) {
@@ -592,7 +665,7 @@ class Locks extends EventEmitter {
     check(options, ['ttl', 'renew'])
     if (types.isUint8Array(handover)) handover = new TextDecoder().decode(handover)
     const handle = await ask(this.#service, handover, native.adopt, text(handover, 'the handover'), acquireOptions(options))
-    return new Lock(this.#service, handle, namesOf(handle))
+    return this.#granted(handle, namesOf(handle))
   }
 
   tryAcquire(name, options = {}, work = undefined) {
@@ -677,7 +750,8 @@ class Locks extends EventEmitter {
 
   elect(name, options = {}, work = undefined) {
     checkNoFunction(work, 'elect()', 'listen for the event "elected"')
-    return new Election(this.#service, text(name, 'the name'), ttlOf(check(options, ['ttl']).ttl))
+    const { ttl, rejoin } = check(options, ['ttl', 'rejoin'])
+    return new Election(this.#service, text(name, 'the name'), ttlOf(ttl), rejoin === undefined ? undefined : flag(rejoin, 'rejoin'))
   }
 
   async *observeLeader(name, options = {}) {
@@ -721,12 +795,26 @@ class Locks extends EventEmitter {
     return native.metrics(this.#service.handle) ?? ''
   }
 
-  async close() {
+  async shutdown(options = {}) {
+    const timeout = time(check(options, ['timeout']).timeout, 'timeout')
+    if (timeout < 0) refuse('timeout must not be negative', RangeError)
+    await this.#close(native.shutdown, timeout)
+  }
+
+  close() {
+    return this.#close(native.close)
+  }
+
+  async #close(call, timeout) {
     const service = this.#service
+    service.releasesHandles ??= call === native.close
     service.closed ??= Promise.resolve(done(service, native.awaitClosed(service.handle)))
       .then(() => services.delete(service))
-    const slot = native.close(service.handle)
-    if (typeof slot === 'number') value(await done(service, slot))
+    const slot = call(service.handle, timeout)
+    if (typeof slot !== 'number') return
+    const result = await done(service, slot)
+    releaseBeforeSigterm(service)
+    if (result?.error) throw new LockError({ ...result, message: result.message.replace('within drain_timeout', 'within drainTimeout') })
   }
 
   async [asyncDispose]() {

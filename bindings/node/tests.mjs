@@ -711,6 +711,51 @@ test('a process that survives the failure of its leader stands again', async () 
   assert.equal(stdout, 'at once\nlater\n')
 })
 
+test('with `rejoin`, an election that has an error listener goes on, and keeps the process alive', async () => {
+  const { stdout } = await run(`
+    let terms = 0
+    const election = connect().elect('rejoin', { rejoin: true }).on('error', (error) => console.log(error.message))
+    election.on('elected', async () => {
+      if (++terms === 1) throw new Error('mine')
+      await election.resign()
+      console.log('resigned')
+    })`)
+  assert.equal(stdout, 'mine\nresigned\n')
+})
+
+for (const end of ['resign', 'failure', 'rejoin', 'shutdown']) {
+  test(`a listener keeps the lock of its term until it has finished: ${end}`, async () => {
+    const own = connect()
+    const election = own.elect('step', { rejoin: end === 'rejoin' }).on('error', () => {})
+    let finish, fail
+    election.on(end === 'shutdown' ? 'lost' : 'elected', () => new Promise((resolve) => { finish = resolve }))
+    election.on('elected', (term, signal) => new Promise((resolve, reject) => { fail = reject; signal.onabort = resolve }))
+    const [, signal] = await once(election, 'elected')
+    if (end === 'resign') await election.resign()
+    else if (end === 'shutdown') own.shutdown()
+    else fail(new Error('mine'))
+    await eventually(() => signal.aborted)
+    assert.equal(election.leads, false)
+    await assert.rejects(locks.acquire('step', { wait: 300 }), code('contended'))
+    election.removeAllListeners('elected')
+    finish()
+    await locks.using('step', { wait: 5000 }, () => own.shutdown())
+  })
+}
+
+test('close() leaves the lock of `await using`, and a shutdown names it at its limit', async () => {
+  const own = connect().on('warning', () => {})
+  await assert.rejects(own.shutdown({ timeout: -1 }), RangeError)
+  const lock = await own.acquire('max_ttl')
+  const endBlock = lock[dispose]
+  await own.close()
+  await assert.rejects(own.shutdown({ timeout: 0 }), { code: 'timed_out', message: /"max_ttl"$/ })
+  assert.equal(await locks.tryAcquire('max_ttl'), null)
+  await Promise.all([own.shutdown(), endBlock.call(lock)])
+  await own.shutdown()
+  await gone('max_ttl')
+})
+
 test('a follower sees who leads', async () => {
   const other = connect(servers.uris, { label: 'web-1' })
   const controller = new AbortController()
@@ -879,6 +924,7 @@ test('the types accept an election and the service as an EventEmitter', async ()
 async function checkFailingWork(name) {
   const example = readFileSync(`${name}.mjs`, 'utf8')
   const failing = example.replace(/console\.log\(|setTimeout\(/g, 'fail(')
+    .replace("'error', console.error", "'error', (error) => election.resign().then(() => { throw error })")
   if (failing === example) return
   writeFileSync('failing.mjs', failing)
   const own = await new Servers().start()

@@ -19,12 +19,12 @@ const pages = {
 
   async leader() {
     // --8<-- [start:leader]
-    const election = locks.elect('scheduler')
+    const election = locks.elect('scheduler', { rejoin: true }).on('error', console.error)
     election.on('elected', async (term, signal) => {
       while (!signal.aborted) await scheduleNextJob(term)
     })
     await waitForShutdown()
-    await election.resign()
+    await locks.shutdown()
     // --8<-- [end:leader]
   },
 
