@@ -23,7 +23,8 @@ static ql_code ship(ql_service *locks) {
     ql_code code = finish(ticket);
     if (lock == NULL) return code;
 
-    if (ql_held(lock)) printf("shipping with fencing token %" PRIu64 "\n", ql_fence(lock));
+    if (ql_begin_block(lock) == QL_OK && ql_held(lock))
+        printf("shipping with fencing token %" PRIu64 "\n", ql_fence(lock));
 
     code = finish(ql_end_block(lock));
     ql_lock_free(lock);
@@ -51,7 +52,8 @@ static ql_code ship_all(ql_service *locks, int orders) {
     signal(SIGTERM, stop);
     ql_code code = QL_OK;
     while (orders-- > 0 && code == QL_OK && !stopping) code = ship(locks);
-    return code;
+    const ql_code stopped = finish(ql_shutdown(locks, 25000));
+    return code != QL_OK ? code : stopped;
 }
 
 int main(void) {
@@ -61,9 +63,9 @@ int main(void) {
         fprintf(stderr, "%s\n", error.message);
         return 1;
     }
-    atexit(ql_close_all);
+    atexit(ql_close_all_soon);
 
-    const int failed = ship_all(locks, 1) != QL_OK || lead(locks) != QL_OK;
+    const int failed = lead(locks) != QL_OK || ship_all(locks, 1) != QL_OK;
     ql_service_free(locks);
     return failed;
 }

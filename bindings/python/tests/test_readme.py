@@ -22,7 +22,7 @@ def test_examples(servers, capsys):
     for text in ("I have the lock", "seconds left", "writing the report", "done by", "working",
  "shipping", "leading in term"):
         assert text in printed
-    assert len(examples) == 11
+    assert len(examples) == 10
 
 
 PAGES = [README, *sorted((README.parents[2] / "docs/guides").glob("*.md"))]

@@ -1,23 +1,57 @@
-// host.mjs WAY: works under a lock until SIGTERM. For test_shutdown.py.
+// host.mjs STOP WAY: holds a lock in this way until SIGTERM. For test_shutdown.py, which fills in the recipes.
+import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'quorumlock'
 
-globalThis.work = async () => {
-  for (let i = 0; i < 100; i++) {
+const [stop, way] = process.argv.slice(2)
+const wait = Infinity
+
+async function work() {
+  for (let left = 40; left > 0; left -= existsSync('signalled')) {
     console.log((performance.timeOrigin + performance.now()) / 1000)
     await sleep(20)
   }
+  console.log('done')
 }
 
-const way = process.argv[2]
-if (way === 'recipe') {
+async function under(lock, end = lock.release) {
+  await work()
+  await end.call(lock)
+}
+
+globalThis.hold = (locks) => {
+  console.log('ready')
+  const acquire = (name = 'r', slots = undefined) => locks.acquire(name, { wait, slots })
+  return {
+    block: () => locks.using('r', { wait }, work),
+    handle: () => acquire().then(under),
+    // What `await using` does, which Node.js has only since version 24.
+    disposed: () => acquire().then((lock) => under(lock, lock[Symbol.asyncDispose])),
+    several: () => acquire(['r', 's']).then(under),
+    slot: () => acquire('r', 1).then(under),
+    adopted: () => acquire().then((lock) => locks.adopt(lock.handOver())).then(under),
+    job: () => locks.once('r', 60_000, work, { again: true, passLock: false }),
+    leader: () => locks.elect('r', { rejoin: true }).on('error', console.error).on('elected', work),
+  }[way]()
+}
+
+if (stop === 'recipe') {
   await import('./recipe.mjs')
+} else if (stop.startsWith('nest')) {
+  const [{ Module }, { NestFactory }] = [await import('@nestjs/common'), await import('@nestjs/core')]
+  const locks = connect()
+  class Recipe { /* NEST */ }
+  class Closes { onApplicationShutdown() { return locks.close() } }
+  class App {}
+  Module({ providers: [stop === 'nest' ? Recipe : Closes] })(App)
+  const app = await NestFactory.createApplicationContext(App, { logger: false })
+  app.enableShutdownHooks()
+  await globalThis.hold(locks)
 } else {
   const locks = connect()
   process.once('SIGTERM', async () => {
     await locks.close()
-    if (way === 'exits') process.exit(0)
+    if (stop === 'exits') process.exit(0)
   })
-  if (way === 'leader') locks.elect('import').on('elected', globalThis.work)
-  if (way === 'exits') await locks.using('import', { wait: Infinity }, globalThis.work)
+  await globalThis.hold(locks)
 }

@@ -1,74 +1,98 @@
-"""host.py WAY: works under a lock until SIGTERM. For test_shutdown.py."""
+"""host.py STOP WAY: holds a lock in this way until SIGTERM. For test_shutdown.py, which fills in the recipes."""
 
+import asyncio
 import atexit
 import contextlib
-import runpy
+import os
 import signal
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
-if sys.argv[1] == "daemon":
-    atexit.register(time.sleep, 1)  # It runs after the package's own exit function.
+STOP, WAY = sys.argv[1:]
+if STOP == "exits":
+    atexit.register(time.sleep, 0.6)  # It runs after the package's own exit function.
 
-import quorumlock
+import quorumlock  # noqa: E402
 
 locks = quorumlock.connect()
 
 
-def work():
-    for _ in range(100):
+def work(*_):
+    left = 40
+    while left > 0 or STOP == "exits":
         print(time.time(), flush=True)
         time.sleep(0.02)
+        left -= os.path.exists("signalled")
+    print("done", flush=True)
 
 
-def job(forever=False):
-    with contextlib.suppress(quorumlock.Closed), locks.acquire("import", wait=None):
+def within(manager):
+    with manager:
         work()
-        while forever:
+
+
+def handle():
+    lock = locks.acquire("r", wait=None).get()
+    work()
+    lock.release()
+
+
+async def task():
+    async with locks.acquire("r", wait=None):
+        await asyncio.to_thread(work)
+
+
+def polling_leader():
+    with locks.elect("r") as election:
+        while election.wait_elected():
             work()
 
 
-def serve():
-    """A request's background task outlasts the server's patience."""
-    import urllib.request
+def hold():
+    print("ready", flush=True)
+    {
+        "block": lambda: within(locks.acquire("r", wait=None)),
+        "handle": handle,
+        "several": lambda: within(locks.acquire(["r", "s"], wait=None)),
+        "slot": lambda: within(locks.acquire("r", slots=1, wait=None)),
+        "adopted": lambda: within(locks.adopt(locks.acquire("r", wait=None).get().hand_over())),
+        "mutex": lambda: within(locks.rlock("r")),
+        "decorator": lambda: locks.locked("r", wait=None)(work)(),
+        "task": lambda: asyncio.run(task()),
+        "job": lambda: locks.once("r", 60, work, again=True),
+        "futures": lambda: locks.once("r", 60, lambda: ThreadPoolExecutor().submit(work), again=True),
+        "leader": lambda: (locks.elect("r", on_term=work), locks.wait_closed()),
+        "polling": polling_leader,
+    }[WAY]()
 
+
+def recipe():
+    """RECIPE"""
+
+
+@contextlib.asynccontextmanager
+async def lifespan(app):
+    app.state.work = asyncio.create_task(asyncio.to_thread(hold))
+    yield
+    """FASTAPI"""
+
+
+if STOP == "recipe":
+    recipe()
+elif STOP == "fastapi":
     import fastapi
     import uvicorn
 
-    @contextlib.asynccontextmanager
-    async def lifespan(_):
-        yield
-        await locks.aclose()
-        await locks.await_closed()
-
-    app = fastapi.FastAPI(lifespan=lifespan)
-
-    @app.get("/")
-    def begin(tasks: fastapi.BackgroundTasks):
-        tasks.add_task(job)
-
-    server = uvicorn.Server(uvicorn.Config(app, host="127.0.0.1", port=0, timeout_graceful_shutdown=0.1, log_level="critical"))
-
-    def request():
-        while not server.started:
-            time.sleep(0.01)
-        port = server.servers[0].sockets[0].getsockname()[1]
-        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}/").close()
-
-    threading.Thread(target=request).start()
-    server.run()
-
-
-if __name__ == "__main__":
-    if sys.argv[1] == "recipe":
-        runpy.run_module("recipe")
-    elif sys.argv[1] == "fastapi":
-        serve()
-    else:
-        stopping, is_daemon = threading.Event(), sys.argv[1] == "daemon"
-        signal.signal(signal.SIGTERM, lambda *_: stopping.set())
-        threading.Thread(target=job, args=(is_daemon,), daemon=is_daemon).start()
-        stopping.wait()
-        if not is_daemon:
-            locks.close()
+    uvicorn.run(fastapi.FastAPI(lifespan=lifespan), host="127.0.0.1", port=0, log_level="warning")
+elif STOP == "sys.exit":
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    hold()
+else:
+    stopping = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+    threading.Thread(target=hold, daemon=STOP == "exits").start()
+    stopping.wait()
+    if STOP == "close":
+        locks.close()
