@@ -23,7 +23,7 @@ import time
 import pytest
 import releases
 from deployments import Cluster, Endpoint, Replicas, Sentinels, running
-from project import BIN, COMMAND, ROOT, until
+from project import BIN, COMMAND, ROOT, output_of, until
 from redis_proxy import Proxy
 
 MAX_TTL_MS = 2000
@@ -281,13 +281,14 @@ def test_planned_failovers_never_give_two_holders(kind, count, old):
     pytest.param(Sentinels, True, marks=pytest.mark.ci), pytest.param(Replicas, False, marks=pytest.mark.ci),
     pytest.param(Sentinels, False, marks=pytest.mark.full), pytest.param(Replicas, True, marks=pytest.mark.full)])
 def test_a_rolling_upgrade_behind_a_proxy_or_a_list_never_has_two_primaries(kind, by_proxy):
-    with (running(kind, (*settings_for_cut_off(), "--repl-diskless-sync-delay", "0")) as deployment,
+    # With Sentinel, these settings would hide a missing pause.
+    settings = settings_for_cut_off() if kind is Replicas else ()
+    with (running(kind, (*settings, "--repl-diskless-sync-delay", "0")) as deployment,
           Proxy(deployment.primary()[1], summarises=False) as proxy):
         def check_that_only_one_grants(old):
             if any(deployment.is_primary(place) for place in deployment.servers if place != old):
                 with contextlib.suppress(subprocess.TimeoutExpired):
-                    assert subprocess.run([COMMAND, "acquire", "late", "--nodes", "redis://{}:{}".format(*old)],
-                                          capture_output=True, check=False, timeout=1.5).returncode != 0
+                    assert "OK" not in output_of("redis-cli", "-h", old[0], "-p", str(old[1]), "SET", "late", "1", timeout=1)
 
         def jobs_run():
             count = len(holders.holds())
