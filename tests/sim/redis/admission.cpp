@@ -72,7 +72,8 @@ std::string refusal(const RedisCore& server, const Client& client, const Command
     if (forbidden(state, row)) return noperm(row);
     if (forbidden_key(state, row, words)) return std::string(kNoKey);
     if (state.no_channels && row.run == run_subscribe) return std::string(kNoChannel);
-    if (is_full(state) && !state.busy && is(kDenyOom)) return std::string(kOom);
+    const bool grows = is(kDenyOom) || (state.subscribing_needs_memory && row.run == run_subscribe);
+    if (is_full(state) && !state.busy && grows) return std::string(kOom);
     if (state.misconf && (is(kWrite) || row.run == run_ping)) return std::string(kMisconf);
     if (state.no_replicas && is(kWrite)) return std::string(kNoReplicas);
     if (state.readonly && is(kWrite)) return std::string(kReadOnly);

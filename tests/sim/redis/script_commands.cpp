@@ -40,8 +40,8 @@ class ScriptRun final : public ScriptHost {
         if ((row->flags & kWrite) != 0) wrote_ = true;
         Call inner{server_, client_, database_, words, reply};
         row->run(inner);
-        // Tracking remembers all keys of the script, whichever of them the command reads.
-        if ((row->flags & kReads) != 0) server_.remember(client_, words_);
+        if ((row->flags & kReads) != 0)
+            server_.remember(client_, server_.state.tracks_only_reads ? words : words_);
     }
 
     bool knows(const Words& words) const override {

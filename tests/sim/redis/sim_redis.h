@@ -3,10 +3,10 @@
 // commands. It has no clock, no socket and no randomness of its own: the caller passes the time and
 // the bytes.
 //
-// tests/sim/truth compares it with a real redis-server 7.0.15, byte for byte. These are not
-// simulated, and are refused: transactions, PUBLISH, tracking of prefixes (BCAST), RESP3, inline
-// commands, and in scripts shebang lines, random numbers, and the libraries cjson, cmsgpack, struct
-// and bit.
+// tests/sim/truth compares it with a real Redis 7.0 byte for byte, and with later ones except for
+// their wording. These are not simulated, and are refused: transactions, PUBLISH, tracking of
+// prefixes (BCAST), RESP3, inline commands, and in scripts shebang lines, random numbers, and the
+// libraries cjson, cmsgpack, struct and bit.
 #pragma once
 
 #include <cstdint>
@@ -95,6 +95,9 @@ struct SimRedisState {
     bool no_counters = false;    ///< -NOPERM for SET of a fencing counter, as by an ACL selector
     /// Older than tracking: knows neither CLIENT TRACKING nor CLIENT CACHING.
     bool old = false;
+    /// As from Redis 7.2 on: tracking remembers the keys that a script reads, not all its keys.
+    bool tracks_only_reads = false;
+    bool subscribing_needs_memory = false;  ///< As in Redis 8.8: -OOM for SUBSCRIBE too
     /// Stops the program if a script uses a key that it has not declared, or returns a float.
     /// Dragonfly refuses the key, and turns the float into text. Rule N21.
     bool checks_scripts = false;

@@ -41,7 +41,8 @@ TEST_F(TruthTable, every_command_takes_as_much_and_is_refused_as_the_real_one) {
         ASSERT_TRUE(info.starts_with(row.name)) << row.name << ": " << info;
         const Said said = parsed(info);
         EXPECT_EQ(row.arity, said.arity) << row.name;
-        EXPECT_EQ(row.flags, said.flags) << row.name;
+        const bool grows = row.name == "subscribe" && twins.sim().state.subscribing_needs_memory;
+        EXPECT_EQ(grows ? row.flags | kDenyOom : row.flags, said.flags) << row.name;
     }
 }
 

@@ -83,7 +83,8 @@ TEST_F(TruthConnections, what_is_not_a_request_ends_the_connection) {
         same_bytes({ping + bad, ping});
     }
     same_bytes({"*" + std::string(70'000, '1')});
-    same_bytes({"*1\r\n$" + std::string(70'000, '1')});
+    // Redis 8.8 sends no reply to this one.
+    if (!twins.is_newer()) same_bytes({"*1\r\n$" + std::string(70'000, '1')});
 }
 
 TEST_F(TruthConnections, what_is_hardly_a_request_is_taken) {

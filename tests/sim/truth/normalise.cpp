@@ -4,6 +4,7 @@
 #include <cctype>
 #include <cstdlib>
 #include <set>
+#include <string_view>
 
 namespace quorumlock::sim::truth {
 
@@ -45,8 +46,9 @@ std::string name_of(const std::string& line) { return line.substr(0, line.find('
 /// Keeps only the lines in `known`. Of values that must differ, only the length remains.
 std::string info(const std::string& reply, const std::set<std::string>& known) {
     static const std::set<std::string> kOwn = {
-        "process_id",  "tcp_port", "server_time_usec", "uptime_in_seconds", "connected_clients",
-        "master_port", "run_id",   "master_replid",    "master_replid2",    "maxclients"};
+        "process_id",        "tcp_port",    "server_time_usec", "uptime_in_seconds",
+        "connected_clients", "master_port", "run_id",           "master_replid",
+        "master_replid2",    "maxclients",  "redis_version"};
     std::string text;
     for (const std::string& line : info_lines(reply)) {
         const std::string name = name_of(line);
@@ -91,7 +93,42 @@ std::string unsubscribed(const std::string& reply) {
     return text;
 }
 
+/// Replaces the first text that reaches from `begin` to `end`, including both.
+void replace_span(std::string& reply, std::string_view begin, std::string_view end,
+                  std::string_view with) {
+    const std::size_t from = reply.find(begin);
+    if (from == std::string::npos) return;
+    const std::size_t to = reply.find(end, from + begin.size());
+    if (to != std::string::npos) reply.replace(from, to + end.size() - from, with);
+}
+
+/// Removes the version and the list of modules.
+void trim_hello(std::string& reply) {
+    replace_span(reply, "$7\r\nversion\r\n", "$5\r\nproto", "$5\r\nproto");
+    reply.resize(std::min(reply.size(), reply.find("$7\r\nmodules\r\n")));
+}
+
 }  // namespace
+
+void reword_as_in_7_0(std::string& reply) {
+    struct Wording {
+        std::string_view begin, end, in_7_0;
+    };
+    static constexpr Wording kWordings[] = {
+        {"ACL failure in script: User default has no permissions to run", "' command",
+         "The user executing the script can't run this command or subcommand"},
+        {"NOPERM User default", "", "NOPERM this user"},
+        {"NOPERM No permissions to access a key", "",
+         "NOPERM this user has no permissions to access one of the keys used as arguments"},
+        {"NOPERM No permissions to access a channel", "",
+         "NOPERM this user has no permissions to access one of the channels used as arguments"},
+        {"HELLO <proto> AUTH", "", "HELLO AUTH"},
+        {"Invalid log level", "", "Invalid debug level"},
+        {"user_script:1: a\nb", "", "user_script:1: a b"}};
+    for (const auto& [begin, end, in_7_0] : kWordings) replace_span(reply, begin, end, in_7_0);
+    if (reply.starts_with("-ERR unknown command"))
+        replace_span(reply, "'\r\n", "", "', with args beginning with: \r\n");
+}
 
 bool same(const std::vector<std::string>& words, std::string& real, const Ids& real_ids,
           std::string& sim, const Ids& sim_ids) {
@@ -100,8 +137,9 @@ bool same(const std::vector<std::string>& words, std::string& real, const Ids& r
     if (client_id || command == "hello") {
         const std::string mark =
             client_id ? ":"
-                      : "*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n"
-                        "$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:";
+                      : "*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:";
+        trim_hello(real);
+        trim_hello(sim);
         name_id(real, mark, real_ids);
         name_id(sim, mark, sim_ids);
     } else if (command == "info" && real.starts_with('$') && sim.starts_with('$')) {

@@ -71,8 +71,8 @@ TEST_F(TruthScripts, values_become_replies) {
                               "unpack({1,2})",
                               "type(_G)",
                               "_VERSION",
-                              "redis.REDIS_VERSION",
-                              "redis.REDIS_VERSION_NUM",
+                              "type(redis.REDIS_VERSION)",
+                              "redis.REDIS_VERSION_NUM >= 0x70000",
                               "redis.LOG_WARNING",
                               "pcall(error,'x')",
                               "{pcall(error,'x')}",
@@ -124,7 +124,9 @@ TEST_F(TruthScripts, numbers_become_arguments) {
     for (const char* number : {"1", "-1", "0", "1.5", "0.1", "1e15", "123456789012345678", "1e17",
                                "1e100", "-0", "1/3", "1/0", "0/0", "2^53", "2^63", "1e-7"}) {
         returns(std::string("redis.call('SET','n',") + number + ")");
-        returns("redis.call('GET','n')");
+        // Later versions write other digits for the same number.
+        returns(twins.is_newer() ? std::string("tonumber(redis.call('GET','n')) == ") + number
+                                 : "redis.call('GET','n')");
     }
     returns("redis.call('INCRBY','c',5)");
     returns("redis.call('INCRBY','c',5.0)");
@@ -231,7 +233,7 @@ TEST_F(TruthScripts, the_sandbox_holds) {
           "rawset(redis,'x',1)",
           "function f() end",
           "print('x')",
-          "return os",
+          "return (pcall(function() return assert(os.exit) end))",
           "return io",
           "return require",
           "return dofile",

@@ -75,7 +75,7 @@ TEST_F(TruthTracking, a_script_s_changes_are_reported_like_others) {
     EXPECT_TRUE(notified());
 }
 
-TEST_F(TruthTracking, a_script_that_reads_anything_remembers_all_its_keys) {
+TEST_F(TruthTracking, a_script_that_reads_remembers_the_same_keys) {
     for (const char* body :
          {"return redis.call('GET','elsewhere')", "return redis.call('DBSIZE')",
           "return redis.call('PTTL',KEYS[1])", "return redis.pcall('GET',KEYS[2])",

@@ -102,6 +102,10 @@ Twins::Twins(const quorumlock::testing::RedisServer& real, const std::string& pa
     : operator_(real.port()), real_side_(real.port()), sim_(wall_now()) {
     if (!password.empty()) QL_CHECK(configure({"AUTH", password}) == "OK");
     sim().state.password = password;
+    is_newer_ = configure({"INFO", "server"}).find("redis_version:7.0.") == std::string::npos;
+    sim().state.tracks_only_reads = is_newer_;
+    sim().state.subscribing_needs_memory =
+        configure({"COMMAND", "INFO", "subscribe"}).find("denyoom") != std::string::npos;
     configure({"FLUSHALL"});
     configure({"SCRIPT", "FLUSH"});
     let_keys_expire(false);
@@ -165,6 +169,7 @@ std::string Twins::compare(const Step& step, std::string real, std::string sim) 
         real_ids[real_side_.id_of(who)] = who;
         sim_ids[sim_.id_of(who)] = who;
     }
+    if (is_newer_) reword_as_in_7_0(real);
     if (!same(step.words, real, real_ids, sim, sim_ids)) {
         return "real: " + readable(real) + "\n sim: " + readable(sim) + "\n";
     }

@@ -48,6 +48,8 @@ class Twins {
 
     /// Sends a command only to the real server. For the simulated one, use `sim().state`.
     std::string configure(const Command& words) { return operator_.command(words); }
+    /// Whether the real server is newer than the simulated Redis 7.0.
+    bool is_newer() const noexcept { return is_newer_; }
     SimRedis& sim() noexcept { return sim_.redis; }
     /// A section of INFO of the simulated server.
     std::string info(const std::string& section) { return sim_.ask(kOperator, {"INFO", section}); }
@@ -72,6 +74,7 @@ class Twins {
     RealSide real_side_;
     SimSide sim_;
     std::set<int> used_;
+    bool is_newer_ = false;
     bool operated_ = false;
     bool pushed_ = false;
 };
