@@ -48,7 +48,7 @@ class Scenario {
         if (expected.is_null() || judges_itself(what, step)) return;
         EXPECT_EQ(outcome(what, step), expected);
         if (step.contains("argument") && language_ == "c") {
-            EXPECT_EQ(player_->argument, step["argument"]);
+            EXPECT_EQ(player_->argument, step["argument"].get<std::string>());
         }
     }
 
