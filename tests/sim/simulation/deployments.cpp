@@ -146,8 +146,10 @@ class Deployments final : private FaultEvents {
             const bool is_safe = is_calm() || other.lock().held() || now() < other.safe_until;
             demand(!other.works || !is_safe, "exclusion", "two processes work at the same time");
         }
-        demand(!is_calm() || now() <= std::max(its.waits_since, ended_at_) + kSecond, "progress",
-               "the successor starts late");
+        demand(!is_calm() || now() + 100 * kMilli >= kept_until_, "exclusion",
+               "an exit has cut the time for which a lock is kept");
+        demand(!is_calm() || now() <= std::max({its.waits_since, ended_at_, kept_until_}) + kSecond,
+               "progress", "the successor starts late");
         its.works = true;
         const Kind kind = luck_.pick(std::array{Kind::by_user, Kind::by_host, Kind::shutdown,
                                                 Kind::at_exit, Kind::before_exit});
@@ -161,6 +163,11 @@ class Deployments final : private FaultEvents {
         note(its, its.exits ? "exits" : "closes its service");
         if (its.exits && its.lock().remaining() > Nanos(kSecond))
             its.safe_until = now() + 400 * kMilli;
+        if (its.exits && its.block.held() && luck_.chance(1, 2)) {
+            const Time kept = luck_.scaled(300 * kMilli, 2 * kTtl);
+            detail::ServiceRef::keep_at_exit(its.block, Nanos(kept));
+            kept_until_ = now() + kept;
+        }
         LockService& locks = service(its.process).locks();
         if (kind == Kind::shutdown) {
             shut_down(its);
@@ -226,6 +233,7 @@ class Deployments final : private FaultEvents {
     FaultDriver faults_;
     std::deque<Instance> instances_;
     Time ended_at_ = 0;
+    Time kept_until_ = 0;
     bool over_ = false;
 };
 

@@ -186,6 +186,29 @@ TEST(Work, no_close_and_no_exit_releases_a_lock_that_is_kept_until_its_expiry) {
     }
 }
 
+TEST(Work, an_exit_leaves_a_lock_for_the_rest_of_the_time_that_its_holder_asked_for) {
+    for (const auto kind : {WorkWorld::Kind::now, WorkWorld::Kind::at_exit}) {
+        WorkWorld world;
+        const Lock over = world.take("over", detail::Use::work, 1h);
+        const Lock kept = world.take("kept", detail::Use::work, 1h);
+        const Lock too_long = world.take("too long", detail::Use::work, 1h);
+        detail::ServiceRef::keep_at_exit(over, 3s);
+        detail::ServiceRef::keep_at_exit(kept, 10s);
+        detail::ServiceRef::keep_at_exit(too_long, Nanos::max());
+        world.env.advance(4s);
+        ASSERT_TRUE(world.close(kind));
+        world.env.advance(1s);
+        EXPECT_EQ(world.holding("over"), 0);
+        world.env.advance(4s);
+        EXPECT_EQ(world.holding("kept"), 3);
+        world.env.advance(2s);
+        EXPECT_EQ(world.holding("kept"), 0);
+        EXPECT_EQ(world.holding("too long"), 3);
+        world.env.advance(1h);
+        EXPECT_EQ(world.holding("too long"), 0);
+    }
+}
+
 TEST(Work, on_users_own_nodes_keeps_its_keys_if_the_service_is_destroyed) {
     const ScriptedNodes nodes(3);
     std::optional<LockService> locks = LockService::open("", {.nodes = nodes.factories()}).value();
