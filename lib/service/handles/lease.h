@@ -194,11 +194,12 @@ class Lease : public ListHook<Lease> {
     bool may_downgrade = false;    ///< Set at its grant: it is not a slot, a job's or a leader's.
     bool stays = false;            ///< It is never undone: only a release removes it (rule P4).
     bool with_successors = false;  ///< Its rounds concern its token's family (rule P5).
-    bool release_queued = false;   ///< Its release waits in the BurstQueue.
     bool lacks_votes = false;      ///< Some nodes had not granted it when it was won (rule H3).
     bool is_term = false;          ///< It belongs to a candidate of an election.
     bool has_note = false;         ///< Its note was written beside the key.
-    bool is_looked_after = false;  ///< It was granted, and the loop has not seen its end.
+    // Only the loop uses these two, so they can share a byte.
+    bool release_queued : 1 = false;         ///< Its release waits in the BurstQueue.
+    bool is_looked_after : 1 = false;        ///< It was granted, and the loop has not seen its end.
     std::atomic<std::uint32_t> worker{0};    ///< The tag of the thread that began the work.
     Instant awaited_until = Instant::max();  ///< Its grant. max(): its call had no wait.
     Instant held_since = Instant::max();     ///< max(): the observer does not count it as held.
