@@ -169,7 +169,7 @@ def program(name, repository, directory, boot, shedlock):
     ours = [str(jar) for jar in repository.rglob("*.jar") if not jar.stem.endswith(("-sources", "-javadoc"))]
     path = ":".join([*ours, jars(f"org.springframework.boot:spring-boot-starter-integration:{boot}",
                                  f"org.springframework.boot:spring-boot-starter-data-redis:{boot}",
-                                 f"net.javacrumbs.shedlock:shedlock-spring:{shedlock}")])
+                                 *([f"net.javacrumbs.shedlock:shedlock-spring:{shedlock}"] if shedlock else []))])
     classes = compiled([Path(__file__).parent / f"java/{name}.java"], path, directory / "classes")
     return [*JAVA, "-cp", f"{classes}:{path}", f"{name.lower()}.{name}"]
 
@@ -275,7 +275,7 @@ def test_one_property_shares_the_server_of_spring_data(repository, tmp_path, boo
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(("boot", "shedlock"), [("3.0.13", "6.6.1"), ("3.4.5", "6.6.1"), ("4.0.0", "7.10.1"), *VERSIONS])
+@pytest.mark.parametrize(("boot", "shedlock"), [("3.0.13", None), ("3.4.5", "6.6.1"), ("4.0.0", "7.10.1"), *VERSIONS])
 def test_spring_data_sees_the_locks_whatever_its_version_makes_of_the_properties(repository, tmp_path, boot, shedlock):
     configuration = tmp_path / "sentinel.conf"
     with Server() as first, Server() as second, running(Cluster) as cluster:
