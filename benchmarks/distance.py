@@ -22,7 +22,7 @@ WARM_UP = 40
 CYCLES = 200  # For each ending.
 PAUSE = 0.003
 
-Cycles = list[tuple[float, float]]  # The seconds of an acquire, and of its release.
+Cycles = list[tuple[float, float, int]]  # The seconds of an acquire and of its release, and the round trips of the acquire.
 
 
 @contextlib.contextmanager
@@ -48,19 +48,21 @@ def measure(programs: pathlib.Path, servers: DelayedRedis, count: int) -> dict[s
                 other(f"acquire {number}")
                 other("release")
             time.sleep(PAUSE)
+            before = servers.round_trips()
             acquire = ours(f"acquire {number}")
+            trips = servers.round_trips() - before
             time.sleep(PAUSE)
             release = ours(ending)
             if number >= 0:
-                found[ending].append((acquire, release))
+                found[ending].append((acquire, release, trips))
     return found
 
 
 def rows(title: str, found: dict[str, Cycles]) -> list[list[str]]:
-    acquires = statistics.quantiles([acquire for cycles in found.values() for acquire, _ in cycles], n=100, method="inclusive")
-    both = {ending: statistics.median(map(sum, cycles)) for ending, cycles in found.items()}
-    first = [title, f"{1000 * acquires[49]:.1f}", f"{1000 * acquires[98]:.1f}"]
-    return [[*(first if ending == "release" else [""] * 3), ENDINGS[ending], f"{1000 * seconds:.1f}", f"{seconds / both['release']:.2f}"]
+    # These follow an awaited release. The count of the others may include the release before them.
+    trips = sorted(count for _, _, count in found["drop"])
+    both = {ending: statistics.median(acquire + release for acquire, release, _ in cycles) for ending, cycles in found.items()}
+    return [[title, str(trips[len(trips) * 99 // 100]), ENDINGS[ending], f"{1000 * seconds:.1f}", f"{seconds / both['release']:.2f}"]
             for ending, seconds in both.items()]
 
 
@@ -73,7 +75,7 @@ def workload(name: str, options: argparse.Namespace) -> bool:
                     results[title + suffix] = measure(programs, servers, options.rounds or CYCLES)
     if not results:
         raise RunFailed(f"--case: {name} has only these: {'; '.join(CASES)}")
-    table = tables.markdown(["round trip", "acquire: p50, ms", "p99, ms", "release", "both: p50, ms", "ratio"],
+    table = tables.markdown(["", "round trips to acquire, p99", "release", "acquire and release, p50, ms", "ratio"],
                             [row for title, found in results.items() for row in rows(title, found)])
     print(table)
     tables.save(options.save, f"{name}.md", table)

@@ -11,7 +11,7 @@ int main(int count, char** arguments) {
     using namespace std::chrono_literals;
     using Clock = std::chrono::steady_clock;
     if (count != 2) return std::cerr << "usage: quorumlock_steps NODES\n", 2;
-    auto service = quorumlock::LockService::open(arguments[1]);
+    auto service = quorumlock::LockService::open(arguments[1], {.on_warning = [](const auto&) {}});
     if (!service) return std::cerr << service.error() << '\n', 1;
     quorumlock::Lock held;
     for (std::string line; std::getline(std::cin, line);) {

@@ -54,7 +54,8 @@ def test_names_are_counted_in_round_trips(tmp_path):
 
 def test_a_release_that_is_not_awaited_saves_its_round_trip(tmp_path):
     [cycles] = run("distance", tmp_path, "--case", "20 ms, one", "--rounds", "10").values()
-    assert min(release for _, release in cycles["drop"]) < 0.02 <= min(map(min, cycles["release"]))
+    assert min(release for _, release, _ in cycles["drop"]) < 0.02 <= min(release for _, release, _ in cycles["release"])
+    assert min(trips for _, _, trips in cycles["drop"]) == 1
 
 
 @pytest.mark.full
