@@ -5,6 +5,7 @@ var scheduled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsy
 var pages = new Dictionary<string, Func<LockService, Task>>
 {
     ["waiting"] = Waiting,
+    ["quick-release"] = QuickRelease,
     ["leader"] = Leader,
     ["semaphores"] = Semaphores,
     ["read-write"] = ReadWrite,
@@ -42,6 +43,13 @@ async Task Waiting(LockService locks)
     else
         Console.WriteLine("somebody else is printing: try again later");
     // --8<-- [end:waiting]
+}
+
+async Task QuickRelease(LockService locks)
+{
+    await using var held = await locks.AcquireAsync("printer", wait: TimeSpan.FromSeconds(10));
+    Console.WriteLine("printing");
+    _ = held.ReleaseAsync();
 }
 
 async Task Leader(LockService locks)

@@ -15,6 +15,7 @@ public final class Guides {
         try (LockService locks = LockService.open()) {  // the servers in QUORUMLOCK_NODES
             switch (String.join(" ", arguments)) {
                 case "waiting" -> waiting(locks);
+                case "quick-release" -> quickRelease(locks);
                 case "leader" -> leader(locks);
                 case "semaphores" -> semaphores(locks);
                 case "read-write" -> readWrite(locks);
@@ -37,6 +38,13 @@ public final class Guides {
             System.out.println("somebody else is printing: try again later");
         }
         // --8<-- [end:waiting]
+    }
+
+    static void quickRelease(LockService locks) throws InterruptedException {
+        try (LockHandle lock = locks.acquire("printer", Duration.ofSeconds(10))) {
+            System.out.println("printing");
+            lock.releaseAsync();
+        }
     }
 
     static void leader(LockService locks) throws InterruptedException {

@@ -51,6 +51,17 @@ int waiting(Locks& locks) {
     return 0;
 }
 
+int quick_release(Locks& locks) {
+    auto lock = locks->acquire("printer", {.wait = 10s}).get();
+    if (!lock) {
+        std::cerr << lock.error() << '\n';
+        return 1;
+    }
+    std::cout << "printing\n";
+    lock->release();
+    return 0;
+}
+
 int leader(Locks& locks) {
     const auto lead = [](std::uint64_t term, const std::stop_token& stop) {
         while (!stop.stop_requested()) schedule_next_job(term);
@@ -151,9 +162,11 @@ int database_row(Locks& locks) {
 
 int main(int argc, char** argv) {
     const std::map<std::string, int (*)(Locks&)> pages{
-        {"waiting", waiting},       {"leader", leader},       {"semaphores", semaphores},
-        {"read-write", read_write}, {"run-once", run_once},   {"several", several},
-        {"hand-over", hand_over},   {"long-jobs", long_jobs}, {"database-row", database_row}};
+        {"waiting", waiting},           {"leader", leader},
+        {"semaphores", semaphores},     {"read-write", read_write},
+        {"run-once", run_once},         {"several", several},
+        {"hand-over", hand_over},       {"long-jobs", long_jobs},
+        {"database-row", database_row}, {"quick-release", quick_release}};
     if (argc != 2 || !pages.contains(argv[1])) {
         std::cerr << "usage: guides PAGE\n";
         return 64;

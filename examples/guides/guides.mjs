@@ -17,6 +17,13 @@ const pages = {
     // --8<-- [end:waiting]
   },
 
+  async 'quick-release'() {
+    await locks.using('printer', { wait: 10_000 }, (lock) => {
+      console.log('printing')
+      lock.release().catch(console.error)
+    })
+  },
+
   async leader() {
     // --8<-- [start:leader]
     const election = locks.elect('scheduler', { rejoin: true }).on('error', console.error)

@@ -19,6 +19,12 @@ def waiting() -> None:
     # --8<-- [end:waiting]
 
 
+def quick_release() -> None:
+    with locks.acquire("printer", wait=10) as lock:
+        print("printing")
+        lock.release(wait=False)
+
+
 def leader() -> None:
     # --8<-- [start:leader]
     def lead(term: int, stop: threading.Event) -> None:
@@ -129,7 +135,7 @@ def wait_for_shutdown() -> None:
 
 
 PAGES = {page.__name__.replace("_", "-"): page
-         for page in (waiting, leader, semaphores, read_write, run_once, several, hand_over, long_jobs, database_row)}
+         for page in (waiting, quick_release, leader, semaphores, read_write, run_once, several, hand_over, long_jobs, database_row)}
 if len(sys.argv) != 2 or sys.argv[1] not in PAGES:
     sys.exit("usage: guides.py PAGE")
 PAGES[sys.argv[1]]()

@@ -19,6 +19,7 @@ TOKEN = r"[1-9]\d{15}"
 RUNS = [
     ("first-lock", f"I have the lock, with fencing token {TOKEN}"),
     ("waiting", "printing"),
+    ("quick-release", "printing"),
     ("leader", f"scheduling in term {TOKEN}"),
     ("semaphores", "crawling with account [0-4]"),
     ("read-write", "reading the prices"),

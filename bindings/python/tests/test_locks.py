@@ -82,6 +82,18 @@ def test_the_body_may_release_the_lock(locks, name):
         lock.release()
 
 
+def test_a_release_need_not_wait_for_the_servers(new_servers, name):
+    with quorumlock.connect(new_servers.uris, node_timeout=60) as locks:
+        with locks.acquire(name, ttl=60) as lock:
+            new_servers.freeze(0, 1, 2)
+            start = time.monotonic()
+            lock.release(wait=False)
+        new_servers.resume(0, 1, 2)
+        assert time.monotonic() - start < 15 and not lock.held()
+        with locks.acquire(name, wait=20) as next_lock:
+            assert next_lock.fence > lock.fence
+
+
 def test_servers_that_fail_at_the_end_of_the_body_do_no_harm(new_servers, name):
     with quorumlock.connect(new_servers.uris) as locks, locks.acquire(name):
         new_servers.freeze(0, 1, 2)

@@ -182,9 +182,13 @@ class Lock(_c.Unique):
     async def adowngrade(self) -> None:
         await self._connection.get_async(_c.downgrade(self._lock))
 
-    def release(self) -> None:
-        """Releases the lock. Raises NotHeld if it was gone before."""
-        self._connection.get(_c.release(self._lock))
+    def release(self, *, wait: bool = True) -> None:
+        """Releases the lock. Raises NotHeld if it was gone before. With `wait=False`, it returns
+        at once, also in a coroutine, and reports neither that nor any other error."""
+        typed("wait", wait, bool)
+        ticket = _c.release(self._lock)
+        if wait:
+            self._connection.get(ticket)
 
     async def arelease(self) -> None:
         await self._connection.get_async(_c.release(self._lock))
