@@ -165,11 +165,11 @@ add_counts() {
     FAILED=$((FAILED + ($1 != 0 && failed == 0 ? 1 : failed)))
 }
 
-# Of the tests that pass, it shows one every few seconds, and those that took 10 s or more.
+# Of the tests that pass, it shows one every few seconds, and those that took 10 s or more. CTest lists the skipped ones at its end.
 show_progress() {
     local line next=0
     while IFS= read -r line; do
-        [[ $line =~ ^\ *Start\ +[0-9]+: ]] && continue
+        [[ $line =~ ^\ *Start\ +[0-9]+: || $line == *'***Skipped'* ]] && continue
         [[ $line == *' Passed '*' '?.??' sec' ]] && ((SECONDS < next)) && continue
         next=$((SECONDS + 5))
         printf '%s\n' "$line"

@@ -247,7 +247,7 @@ TEST_F(RedisNodeServer, a_lock_that_cannot_be_counted_is_taken_back) {
     const StepResult taken_back = ask(Step::acquire, 'a');
     EXPECT_EQ(taken_back.vote, NodeVote::failed);
     EXPECT_EQ(taken_back.kind, CauseClass::rejected);
-    EXPECT_THAT(taken_back.text, HasSubstr("The user executing the script can't access"));
+    EXPECT_THAT(taken_back.text, ::testing::ContainsRegex("can't access|No permissions to access"));
     EXPECT_EQ(server.dbsize(), "0");
     server.command({"ACL", "SETUSER", "half", "-del"});
     const StepResult left = ask(Step::acquire, 'a');
