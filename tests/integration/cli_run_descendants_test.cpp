@@ -167,7 +167,7 @@ TEST_F(CliRunBackground, goes_on_without_the_lock_when_asked_to) {
 TEST_F(CliRunBackground, does_not_include_what_ran_before_us) {
     std::string run;
     for (const std::string& each : run_argv({"--max-hold", "100ms"}, {"sleep", "60"})) {
-        run += " " + each;
+        run += " '" + each + "'";
     }
     Process entrypoint({"sh", "-c", "sleep 60 >&- 2>&- & echo helper $!; exec" + run},
                        cli_options());

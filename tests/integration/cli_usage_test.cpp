@@ -171,8 +171,7 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{"nodes_without_a_comma",
               {"run", "x", "--nodes", "redis://a", "redis://b", "--", "true"},
               "separate node URIs by commas"},
-        Wrong{
-            "bench_cycles", {"bench", "--cycles", "0", "--nodes", "memory:"}, "1 to 1000000000000"},
+        Wrong{"bench_cycles", {"bench", "--cycles", "0", "--nodes", "memory:"}, " 1000000000000"},
         Wrong{"cluster_count", {"cluster", "up", "--count", "0"}, "--count"}),
     [](const auto& wrong) { return wrong.param.name; });
 

@@ -114,6 +114,8 @@ ServerError is_loading() {
                 },
             .end =
                 [](RedisServer& server, Admin& admin) {
+                    // On a busy machine, each delay takes far longer than it says.
+                    EXPECT_EQ(server.command({"CONFIG", "SET", "key-load-delay", "0"}), "OK");
                     EXPECT_TRUE(answers_with(server, "PONG"));
                     (void)admin.reply();
                 }};
@@ -145,7 +147,7 @@ ServerError too_many_clients() {
 ServerError forbids_set() {
     return {.name = "noperm",
             .code = Errc::rejected_by_server,
-            .words = {"can't run this command", "+set"},
+            .words = {"command", "allow this user +set"},
             .begin =
                 [](RedisServer&, Admin& admin) {
                     EXPECT_EQ(admin.command({"ACL", "SETUSER", "default", "-set"}), "OK");
