@@ -35,7 +35,8 @@ class Caller {
 
     static List<RedissonClient> connect(String route, String nodes) {
         Stream<String> uris = Pattern.compile("[\\d.]+:\\d+").matcher(nodes).results().map(found -> "redis://" + found.group());
-        return route.equals("three servers") ? uris.map(uri -> create(route, uri)).toList() : List.of(create(route, uris.toArray(String[]::new)));
+        if (route.equals("three servers")) return uris.map(uri -> create(route, uri)).toList();
+        return List.of(create(route, uris.toArray(String[]::new)));
     }
 
     static void report(int index, int number, String event) {
@@ -47,7 +48,8 @@ class Caller {
         RLock[] locks = voters.stream().map(voter -> voter.getLock("redisson:" + number)).toArray(RLock[]::new);
         RLock lock = locks.length == 1 ? locks[0] : new RedissonRedLock(locks);
         (locks.length == 1 ? lock.tryLockAsync(number) : lock.tryLockAsync(-1, -1, TimeUnit.MILLISECONDS, number))
-                .thenCompose(granted -> granted ? lock.unlockAsync(number) : CompletableFuture.failedFuture(new IllegalStateException("refused")))
+                .thenCompose(granted -> granted ? lock.unlockAsync(number)
+                        : CompletableFuture.failedFuture(new IllegalStateException("refused")))
                 .whenComplete((nothing, error) -> report(index, number, error == null ? "done" : "error " + error));
     }
 

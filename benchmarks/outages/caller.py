@@ -10,7 +10,7 @@ import threading
 import time
 from typing import Any
 
-import redis
+import redis  # type: ignore[import-untyped]
 
 
 def connect(route: str, nodes: str) -> Any:

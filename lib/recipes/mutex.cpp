@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "lib/base/text.h"
-#include "lib/env/os/plug_in.h"
 #include "lib/recipes/lock_table.h"
 #include "lib/service/handles/service_ref.h"
 
@@ -24,7 +23,7 @@ std::optional<pthread_key_t> thread_key;
 
 /// The host's threads outlive a plug-in.
 [[gnu::destructor(102)]] void delete_thread_key() {
-    if (thread_key && !env::plug_in::stay_if_exiting()) ::pthread_key_delete(*thread_key);
+    if (thread_key && detail::ServiceRef::is_unloading()) ::pthread_key_delete(*thread_key);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "lib/service/handles/service_ref.h"
 
+#include "lib/env/os/plug_in.h"
 #include "lib/env/system.h"
 #include "lib/protocol/quorum.h"
 #include "lib/service/handles/lingering.h"
@@ -31,6 +32,7 @@ AcquireOptions ServiceRef::bounded(AcquireOptions options) noexcept {
 }
 
 std::uint64_t ServiceRef::thread_number() noexcept { return env::thread_number(); }
+bool ServiceRef::is_unloading() noexcept { return !env::plug_in::stay_if_exiting(); }
 
 void ServiceRef::warn(std::string_view text) { env::warn_on_stderr(text); }
 

@@ -58,6 +58,8 @@ class ServiceRef {
     static AcquireOptions bounded(AcquireOptions options) noexcept;
     /// No two living threads have the same number.
     static std::uint64_t thread_number() noexcept;
+    /// For a destructor function: dlclose() runs it, not exit().
+    static bool is_unloading() noexcept;
     /// Writes a mistake of the program to stderr. Any thread.
     static void warn(std::string_view text);
 

@@ -13,7 +13,6 @@
 static void *plug_in;
 
 // This replaces the resolver, so no question leaves the process.
-// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
                 struct addrinfo **found) {
     (void)name, (void)service, (void)hints, (void)found;
