@@ -23,6 +23,15 @@ function(quorumlock_test_code target)
 endfunction()
 
 function(quorumlock_entries program label filter seconds)
+    # An instrumented program starts too slowly to give each of thousands of cases a process.
+    if(QUORUMLOCK_SANITIZE AND label MATCHES "unit|conformance|threaded")
+        foreach(shard RANGE 7)
+            add_test(NAME ${label}.shard_${shard} COMMAND ${program} --gtest_brief=1 --gtest_filter=${filter})
+            set_tests_properties(${label}.shard_${shard} PROPERTIES LABELS ${label} TIMEOUT 1200
+                                 ENVIRONMENT "GTEST_TOTAL_SHARDS=8;GTEST_SHARD_INDEX=${shard}")
+        endforeach()
+        return()
+    endif()
     gtest_discover_tests(${program} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 TEST_FILTER ${filter} NO_PRETTY_VALUES
                          TEST_PREFIX ${label}. PROPERTIES LABELS ${label} TIMEOUT ${seconds})
 endfunction()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Counts the tests in a JUnit file of CTest. An entry that ran pytest counts as that run's tests.
+"""Counts the tests in a JUnit file of CTest. An entry that ran pytest or GoogleTest counts as that run's tests.
 
 The first line of the output is `PASSED FAILED SKIPPED`. The others name the entries that failed.
 """
@@ -19,10 +19,14 @@ def outcome_of(entry: ElementTree.Element) -> str:
 
 
 def counts_of(entry: ElementTree.Element) -> Counter[str]:
-    last_line = entry.findtext("system-out", "").strip().rpartition("\n")[2]
-    if not re.match(r"\d+ \w+(, \d+ \w+)* in [\d.]+s", last_line):
-        return Counter([outcome_of(entry)])
-    counts = Counter({word: int(number) for number, word in re.findall(r"(\d+) (\w+)", last_line)})
+    output = entry.findtext("system-out", "")
+    last_line = output.strip().rpartition("\n")[2]
+    if re.match(r"\d+ \w+(, \d+ \w+)* in [\d.]+s", last_line):
+        counts = Counter({word: int(number) for number, word in re.findall(r"(\d+) (\w+)", last_line)})
+    elif totals := re.findall(r"^\[  (PASSED|SKIPPED) +\] (\d+) test", output, re.MULTILINE):
+        counts = Counter({word.lower(): int(number) for word, number in totals})
+    else:
+        counts = Counter([outcome_of(entry)])
     if outcome_of(entry) == "failed":
         counts["failed"] = max(1, counts["failed"] + counts["error"] + counts["errors"])
     return counts

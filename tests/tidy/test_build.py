@@ -43,8 +43,9 @@ def test_every_outcome_is_counted(tmp_path):
         add_test(not_built no-such-program)
         add_test(skips sh -c "exit 77")
         set_tests_properties(skips PROPERTIES SKIP_RETURN_CODE 77)
+        add_test(shard echo "[  PASSED  ] 10 tests.")
         add_test(script echo "5 passed, 2 skipped, 9 deselected in 61.00s (0:01:01)")
         add_test(bad_script sh -c "echo 2 failed, 1 passed, 1 error in 0.1s && false")""")
     subprocess.run(["ctest", "--output-junit", "results.xml"], cwd=tmp_path, check=False)
     printed = output_of(ROOT / "tools/results.py", tmp_path / "results.xml")
-    assert printed.splitlines() == ["7 5 3", "fails", "not_built", "bad_script"]
+    assert printed.splitlines() == ["17 5 3", "fails", "not_built", "bad_script"]
