@@ -26,6 +26,7 @@ from deployments import Cluster, Endpoint, Replicas, Sentinels, running
 from project import BIN, COMMAND, ROOT, output_of, until
 from redis_proxy import Proxy
 
+pytestmark = pytest.mark.ci
 MAX_TTL_MS = 2000
 PAGE = ROOT / "docs/operations/choosing-servers.md"
 

@@ -21,6 +21,7 @@ from other_servers import from_conda
 from project import BUILD, ROOT, lacks, output_of, until
 from redis_servers import HOST, Server, Servers, free_port
 
+pytestmark = pytest.mark.ci
 NATIVES = BUILD / "bindings/jni"
 # Spring Boot, and the ShedLock that goes with it.
 VERSIONS = [("3.5.16", "6.6.1"), ("4.2.0", "7.10.1")]
@@ -39,7 +40,6 @@ def jdk_with_virtual_threads():
     return from_conda("openjdk", "21").parents[1]
 
 
-@pytest.mark.ci
 def test_package(tmp_path):
     print(output_of(ROOT / "bindings/java/test", f"-Dnatives={NATIVES}", f"-Doutput={tmp_path}", f"-DnewJdk={jdk_with_virtual_threads()}"))
 

@@ -9,6 +9,7 @@ import tempfile
 import pytest
 from project import COMMAND, ROOT, lacks
 
+pytestmark = pytest.mark.ci
 HTML = ROOT / "build/site/html"
 # page -> what it must show when its scripts have run
 PAGES = {
@@ -54,7 +55,6 @@ def shown(browser, page, folder):
     return ended.stdout
 
 
-@pytest.mark.ci
 def test_the_site_is_complete_and_works_without_a_network():
     browser = shutil.which("chromium")
     if not browser:

@@ -10,6 +10,7 @@ import releases
 from cache import cached
 from project import BUILD, ROOT, lacks, output_of
 
+pytestmark = pytest.mark.ci
 sys.path.append(str(ROOT / "bindings/dotnet"))
 import sdk  # noqa: E402
 
@@ -50,7 +51,6 @@ def validate(root: Path, version: str, work: Path) -> None:
     pack(root, work, f"-p:ReleasedPackages={released}", f"-p:ReleasedVersion={version}")
 
 
-@pytest.mark.ci
 def test_the_sdk_finds_no_break_of_a_released_interface(directory: Path) -> None:
     for version in VERSIONS:
         validate(ROOT, version, directory)

@@ -7,8 +7,9 @@ import pytest
 import releases
 from project import COMMAND, output_of
 
+pytestmark = pytest.mark.full
 
-@pytest.mark.full
+
 def test_each_key_runs_once_and_the_old_command_runs_alone(servers, directory):
     log, old = pathlib.Path(directory) / "runs", releases.command("0.5.2")
     job = 'echo "+ $1 $QUORUMLOCK_RUN_KEY" >>"$0"; sleep 0.3; echo "- $1 $QUORUMLOCK_RUN_KEY" >>"$0"'
