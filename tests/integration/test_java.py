@@ -207,6 +207,8 @@ def test_a_successor_starts_when_the_work_of_a_stopped_instance_ends(repository,
     if "recipe" in way:
         recipe = re.search(r"```properties\n([^`]*shutdown-timeout[^`]*)```", (ROOT / "bindings/java/README.md").read_text())[1]
         command += [f"--{line}" for line in recipe.splitlines()]
+    elif not waits:
+        command.append("--quorumlock.shutdown-timeout=1s")
     old, new = tmp_path / "old", tmp_path / "new"
     with Servers(3) as servers, started(command, old, servers) as first:
         until(lambda: len(steps(old)) == 4)
@@ -223,6 +225,7 @@ def test_a_successor_starts_when_the_work_of_a_stopped_instance_ends(repository,
     gaps = {kind: round(steps(new)[kind][0] - times[-1], 3) for kind, times in steps(old).items()}
     print(gaps)
     assert all(0 < gap < 1 for gap in gaps.values()), gaps
+    assert bool(re.search(r'still held: .*"handle"', (old / "log").read_text())) == (way == "the exit stops the work")
 
 
 @pytest.mark.full

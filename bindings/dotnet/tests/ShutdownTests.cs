@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 
 namespace Tests;
@@ -30,6 +31,17 @@ internal static class ShutdownTests
             await Task.WhenAll(locks.ShutdownAsync(Timeout.InfiniteTimeSpan), work, successor).WaitAsync(Ways.LessThanATtl);
             await locks.ShutdownAsync(TimeSpan.Zero);
         }
+    }
+
+    public static Task A_closed_service_logs_the_locks_that_keep_it_alive()
+    {
+        var log = new ConcurrentQueue<LockEvent>();
+        var locks = Open(log: log);
+        return locks.RunAsync("slow", async _ =>
+        {
+            await locks.DisposeAsync();
+            await Until(() => log.Any(what => what.Message.Contains("closed") && what.Message.Contains("\"slow\"")));
+        });
     }
 
     public static async Task A_wrong_limit_stops_nothing()

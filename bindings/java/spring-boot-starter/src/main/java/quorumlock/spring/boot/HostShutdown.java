@@ -1,11 +1,12 @@
 package quorumlock.spring.boot;
 
-import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.config.DestructionAwareBeanPostProcessor;
 import org.springframework.beans.factory.support.AbstractBeanDefinition;
@@ -21,7 +22,8 @@ import quorumlock.LockService;
  * have drained. It creates this bean before the pools, and so destroys it after them. ShedLock's provider needs no closing.
  */
 final class HostShutdown implements MergedBeanDefinitionPostProcessor, DestructionAwareBeanPostProcessor, DisposableBean, PriorityOrdered {
-    private static final System.Logger LOG = System.getLogger("quorumlock");
+    /** Spring's own, because a System.Logger loses its handlers when the JVM begins to exit. */
+    private static final Log LOG = LogFactory.getLog("quorumlock");
     /** As a text, because the class cannot be loaded without ShedLock. */
     private static final String PROVIDER = "quorumlock.shedlock.QuorumLockProvider";
 
@@ -82,7 +84,7 @@ final class HostShutdown implements MergedBeanDefinitionPostProcessor, Destructi
             try {
                 locks.shutdown(left.isNegative() ? Duration.ZERO : left);
             } catch (LockException late) {
-                LOG.log(Level.WARNING, late.getMessage());
+                LOG.warn(late.getMessage());
             }
         }
     }

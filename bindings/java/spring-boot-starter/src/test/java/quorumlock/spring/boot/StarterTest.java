@@ -11,6 +11,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -19,6 +20,8 @@ import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.data.redis.RedisAutoConfiguration;
 import org.springframework.boot.autoconfigure.data.redis.RedisConnectionDetails;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.env.MapPropertySource;
@@ -180,13 +183,14 @@ class StarterTest {
     }
 
     @Test
-    void aShutdownNamesTheLocksThatOutlastItsTimeout() {
+    @ExtendWith(OutputCaptureExtension.class)
+    void aShutdownNamesTheLocksThatOutlastItsTimeout(CapturedOutput output) {
         runner.withPropertyValues("quorumlock.shutdown-timeout=-1s")
                 .run(context -> assertThat(context).getFailure().hasMessageContaining("quorumlock.shutdown-timeout"));
         runner.withPropertyValues("quorumlock.shutdown-timeout=0.1s").run(context -> {
             try (LockHandle lock = context.getBean(LockService.class).acquire("slow", Duration.ofMinutes(1))) {
                 context.close();
-                assertThat(warnings).anyMatch(line -> line.contains("timed out") && line.contains(lock.name()));
+                assertThat(output).containsPattern("timed out.*" + lock.name());
             }
         });
     }
