@@ -184,6 +184,9 @@ struct Abilities {
     /// It keeps Ask::note beside the lock for Ask::ttl, or removes it if that is 0
     /// (Step::write_note). Step::read_note returns the note of Ask::token in Answer::note.
     bool notes = false;
+    /// Calls may be repeated during an outage (ServiceOptions::outage_grace), if all nodes allow
+    /// it. A token can then get several undos and releases.
+    bool repeats = false;
 
     bool repairs() const noexcept { return repair || heal; }
 };
@@ -284,7 +287,8 @@ class Node {
     }
     /// Merges these entries into the server's restart record, if it is connected and has one.
     virtual void update_record(std::span<const RecordEntry> /*entries*/) {}
-    /// If the node is pausing between two attempts to connect, it makes the next one now.
+    /// If the node is pausing between two attempts to connect, it makes the next one now. A service
+    /// without a quorum calls this several times a second.
     virtual void reconnect() {}
     /// The clocks of the other servers agree with this one's. If this machine's clock differs, then
     /// that one is wrong.

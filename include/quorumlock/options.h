@@ -164,8 +164,8 @@ struct ServiceOptions {
     PasswordProvider password_provider{};
     /// How long calls keep trying after the service has lost its majority of the servers. It counts
     /// from the start of the outage, so later calls fail at once. A call with a `wait` keeps that
-    /// limit. Others try for at most half of their TTL, and at most node_timeout if you set that.
-    /// 0 .. 60 s. Zero: calls fail at once.
+    /// limit. Others try for at most node_timeout if you set that, or else for half of a TTL above
+    /// 2 s. 0 .. 60 s. Zero: calls fail at once.
     Nanos outage_grace = std::chrono::seconds(5);
 };
 

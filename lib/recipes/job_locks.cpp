@@ -32,7 +32,7 @@ Unawaited acquire_for_parallel_run(const Invocation& call, Nanos wait, std::stop
 
     acquiring = service.acquire(call.job,
                                 call.acquire_options(std::max(deadline - service.now(), Nanos{0})),
-                                stop, {Purpose::job});
+                                stop, {.purpose = Purpose::job, .ends_wait = wait > Nanos{0}});
     Result<Lock> share = co_await acquiring;
     if (!share) co_return answer.complete(std::move(share).error());
     JobLocks locks{*std::move(share), std::make_shared<Lock>(*std::move(key))};

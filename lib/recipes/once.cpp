@@ -153,7 +153,11 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
         if (!records) co_return answer.complete(std::move(records).error());
         if (stop.stop_requested()) co_return answer.complete(cancelled_error());
         Result<JobTurn> turn = decide(*call, std::move(lock), *records);
-        if (turn || records->hopeless() || !patience.bears(turn.error(), now)) {
+        // Rule A10: an outage has begun after the acquire, and the next acquire waits for its end.
+        const bool has_grace = !turn && turn.error().code() == Errc::no_quorum &&
+                               call->options.wait == 0s &&
+                               service.now() < call->at + service.grace(call->options.ttl);
+        if (turn || records->hopeless() || !(has_grace || patience.bears(turn.error(), now))) {
             co_return answer.complete(std::move(turn));
         }
         pause = turn.error().code() == Errc::no_quorum ? 200ms : 0ms;

@@ -95,6 +95,7 @@ Result<Settings> check_options(const ServiceOptions& o) {
 Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::Node>>& nodes) {
     int extend = 0, inspect = 0, swaps = 0, surveys = 0, notes = 0;
     settings.abilities.fence = settings.abilities.marks = settings.abilities.shared = true;
+    settings.abilities.repeats = true;
     for (const auto& node : nodes) {
         const nodes::Abilities its = node->abilities();
         extend += its.extend ? 1 : 0;
@@ -106,6 +107,7 @@ Settings with_nodes(Settings settings, const std::vector<std::unique_ptr<nodes::
         settings.abilities.fence = settings.abilities.fence && its.fence;
         settings.abilities.marks = settings.abilities.marks && its.marks;
         settings.abilities.shared = settings.abilities.shared && its.shared;
+        settings.abilities.repeats = settings.abilities.repeats && its.repeats;
         settings.abilities.any_name = settings.abilities.any_name && its.any_name;
         settings.abilities.patience = std::max(settings.abilities.patience, its.patience);
         if (!its.extend || !its.inspect || !its.any_name) settings.unable = node->status().kind;

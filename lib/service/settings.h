@@ -27,7 +27,8 @@ struct Settings {
     /// drift_factor in whole millionths, so that it is the same on every machine.
     std::uint32_t drift_ppm = 10'000;
     /// What the nodes can do together. `extend` and `inspect` need a quorum of nodes that can.
-    /// `fence`, `marks`, `shared` and `any_name` need all nodes. `patience` is the longest of all.
+    /// `fence`, `marks`, `shared`, `any_name` and `repeats` need all nodes. `patience` is the
+    /// longest of all.
     nodes::Abilities abilities{};
     NodeSet repairers{};                   ///< Nodes that can restore a lost key.
     std::string unable{};                  ///< The kind of a node that cannot extend or inspect.
@@ -38,6 +39,12 @@ struct Settings {
     /// cannot confirm it either.
     Nanos trusted(Nanos ttl) const noexcept {
         return abilities.extend ? std::min(ttl, options.max_ttl) : ttl;
+    }
+    /// Rule A10: how long a call for a lock with this TTL keeps trying in an outage.
+    Nanos grace(Nanos ttl) const noexcept {
+        if (!abilities.repeats || options.outage_grace == Nanos{0}) return Nanos{0};
+        if (options.node_timeout > Nanos{0}) return options.node_timeout;
+        return ttl > std::chrono::seconds(2) ? std::min(options.outage_grace, ttl / 2) : Nanos{0};
     }
     protocol::Terms terms(Nanos ttl) const {
         return {trusted(ttl), drift_ppm, options.min_validity};

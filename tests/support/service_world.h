@@ -17,11 +17,13 @@ using namespace std::chrono_literals;
 
 class ServiceWorld {
   public:
-    explicit ServiceWorld(int node_count, ServiceOptions options = {}, bool fences = false)
+    explicit ServiceWorld(int node_count, ServiceOptions options = {}, bool fences = false,
+                          bool repeats = false)
         : scripted(node_count) {
         for (int i = 0; i < node_count; ++i) {
             nodes.push_back(&scripted[i]);
             scripted[i].fences = fences;
+            scripted[i].repeats = repeats;
             scripted[i].shares = scripted[i].surveys = false;  // The least that a node can be.
         }
         auto made = std::make_unique<SerialRunner>(env);

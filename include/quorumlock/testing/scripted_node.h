@@ -51,9 +51,10 @@ class ScriptedNode final : public nodes::Node {
     bool is_settled = true;
     bool undo_hangs = false;
     // What it can do, as a Redis server can. Change these before the service is opened.
-    bool fences = true;   ///< It counts from 1. Lock::fence() is 0 unless all nodes do.
-    bool shares = true;   ///< Readers can share a lock.
-    bool surveys = true;  ///< It reports the free slots of a semaphore.
+    bool fences = true;    ///< It counts from 1. Lock::fence() is 0 unless all nodes do.
+    bool shares = true;    ///< Readers can share a lock.
+    bool surveys = true;   ///< It reports the free slots of a semaphore.
+    bool repeats = false;  ///< Calls outlast its failures: see ServiceOptions::outage_grace.
     /// Its refusals promise to report the next change of the key. Call notify() to report it.
     union {
         bool notifies = false;
@@ -108,7 +109,8 @@ class ScriptedNode final : public nodes::Node {
                 .shared = shares,
                 .swap = true,
                 .survey = surveys,
-                .token_patterns = true};
+                .token_patterns = true,
+                .repeats = repeats};
     }
     void prepare_wake() override { watched = true; }
     bool can_wake() const noexcept override { return notifies && ready(); }

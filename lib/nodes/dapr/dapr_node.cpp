@@ -79,7 +79,8 @@ DaprNode::DaprNode(NodeUri uri, const NodeOptions& options, env::Env& env)
 DaprNode::~DaprNode() { env_.unpost(later_); }
 
 Abilities DaprNode::abilities() const noexcept {
-    return {.extend = false, .inspect = false, .any_name = false, .patience = kLimit};
+    return {
+        .extend = false, .inspect = false, .any_name = false, .patience = kLimit, .repeats = true};
 }
 
 std::string DaprNode::where() const {

@@ -138,6 +138,11 @@ void RedisNode::update_record(std::span<const RecordEntry> entries) {
         sender_.update_record(entries);
 }
 
+void RedisNode::reconnect() {
+    if (!connector_.ready()) return connector_.hurry();
+    if (silence_.hurry(pipeline_.empty(), patience())) notify();
+}
+
 /// Rule N20
 void RedisNode::set_password(std::string_view password) {
     connector_.uri().set_password(password);
@@ -571,6 +576,13 @@ void RedisNode::undo(std::string_view resource, const Token& token, Nanos ttl) {
     } else {
         undos_.add(resource, token, ttl);  // Rule N6
     }
+}
+
+void RedisNode::pass_undos_to(Node& heir) {
+    if (silence_.unresponsive()) on_alarm();  // This gives the connection up.
+    if (takes_commands()) return;
+    undos_.take_due(Instant::max(),
+                    [&](auto& it) { heir.undo(it.resource.view(), it.token, it.ttl); });
 }
 
 void RedisNode::send_undos() {

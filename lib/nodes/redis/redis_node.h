@@ -44,7 +44,8 @@ inline constexpr Abilities kRedisAbilities{.fence = true,
                                            .line = true,
                                            .survey = true,
                                            .token_patterns = true,
-                                           .notes = true};
+                                           .notes = true,
+                                           .repeats = true};
 
 class RedisNode final : public Node, private ConnectorEvents, private WakeupEvents {
   public:
@@ -65,7 +66,9 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void end_quarantine() override;
     void set_quarantine(std::string_view run_id, Instant until) override;
     void update_record(std::span<const RecordEntry> entries) override;
-    void reconnect() override { connector_.skip_pause(); }
+    void reconnect() override;
+    /// For RedisSession::hurry().
+    Nanos patience() const noexcept { return connector_.patience(); }
     void set_password(std::string_view password) override;
     std::optional<Cause> login_result() const override { return login_result_; }
     void trust_clock(bool trust) override { clock_.trust(trust); }
@@ -80,6 +83,8 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     /// For a cluster member. See RedisConnector.
     void expect_cluster(const ClusterIds& ids) noexcept { connector_.expect_cluster(ids); }
     void set_named(bool named) { connector_.set_named(named); }
+    /// The member has no slots any more. If it is silent or down, `heir` gets its undos.
+    void pass_undos_to(Node& heir);
     /// Sets the key in which this cluster member records its promotion. See NodeOptions.
     void keep_promotion_at(std::string key) { connector_.keep_promotion_at(std::move(key)); }
     /// Likewise for the restart record.

@@ -77,8 +77,7 @@ void OperationState::clear() {
     next_extension = nullptr;
     observed = nullptr;
     settlement.reset();
-    reconnected_by = {};
-    first_error.reset();
+    failed.reset();
     attempts = 0;
     waiting_for_nodes = false;
     by_handoff = false;

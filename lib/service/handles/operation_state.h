@@ -20,6 +20,7 @@
 #include "lib/protocol/split.h"
 #include "lib/service/acquire_manner.h"
 #include "lib/service/closing.h"
+#include "lib/service/failed_attempts.h"
 #include "lib/service/handles/waiter.h"
 
 namespace quorumlock::detail {
@@ -160,9 +161,11 @@ class OperationState final : public ListHook<OperationState>,
     const Lease* observed = nullptr;
     Waiter waiter{*this};
     std::unique_ptr<protocol::Settlement> settlement;  ///< Set after split votes (rule V2).
-    /// A try-acquire waits for new connections until then (rule A10).
-    Instant reconnected_by{};
-    std::unique_ptr<Error> first_error;  ///< Set while it waits for them.
+    std::unique_ptr<FailedAttempts> failed;
+    FailedAttempts& failed_attempts() {
+        if (!failed) failed = std::make_unique<FailedAttempts>();
+        return *failed;
+    }
     int attempts = 0;
     bool waiting_for_nodes = false;
     bool by_handoff = false;

@@ -48,6 +48,8 @@ std::optional<Error> ServiceRef::check_extend(Nanos ttl) const {
     return detail::check_extend(ttl, state_->core().settings());
 }
 
+Nanos ServiceRef::grace(Nanos ttl) const noexcept { return state_->core().settings().grace(ttl); }
+
 std::optional<Error> ServiceRef::check_marks() const {
     return detail::check_marks(state_->core().settings());
 }

@@ -70,6 +70,7 @@ void Core::open() {
     warn_about_nodes(context_);
     for (std::size_t i = 0; i < context_.nodes().size(); ++i)
         context_.nodes()[i]->open(static_cast<int>(i), *this);
+    rounds_.outage().on_node_changed();
     gauges_.update();
     consider_running();
 }
@@ -132,7 +133,7 @@ void Core::consider_running() {
     int ready = 0;
     context_.all_nodes().each([&](int i) { ready += context_.node(i).ready() ? 1 : 0; });
     Instant wait_until = restarts_.start_not_before(phase_end_);
-    if (late_servers_.await()) wait_until = std::max(wait_until, phase_end_);
+    if (awaits_late_servers(context_)) wait_until = std::max(wait_until, phase_end_);
     // A caller with a short wait keeps half of it to ask for the lock.
     operations_.each([&](OperationState& operation) {
         if (!operation.waiting_for_nodes || operation.wait <= Nanos{0}) return;
@@ -162,7 +163,6 @@ void Core::on_phase_timer() {
 
 void Core::run() {
     context_.phase = Phase::running;
-    late_servers_.stop();
     env_.disarm(phase_timer_);
     context_.servers().on_opened();
     end_head_start(context_);
@@ -269,6 +269,7 @@ void Core::on_operation_timer(OperationState& operation) {
 void Core::cancel(OperationState& operation) {
     if (operation.done() || operation.verb != Verb::acquire) return;
     burst_.remove(operation);
+    retries_.remove(operation);
     acquirer_.cancel(operation, cancelled_error());
 }
 
@@ -301,7 +302,6 @@ void Core::close_locks(const Closing& how) {
     context_.front().on_closed();
     const Phase before = std::exchange(context_.phase, Phase::closing);
     adopter_.close();
-    late_servers_.stop();
     passwords_.close();
     lingers_ = held_.linger(how, phase_timer_);
     operations_.each([&](OperationState& operation) {
@@ -359,6 +359,7 @@ Error Core::closed() const {
 /// Its lease undoes what the operation has done on the nodes.
 void Core::end_for_close(OperationState& operation) {
     burst_.remove(operation);
+    retries_.remove(operation);
     operation.survey.reset();
     operation.next_extension = nullptr;
     if (Lease* const lease = std::exchange(operation.lease, nullptr);
@@ -386,6 +387,7 @@ void Core::consider_closed() {
     env_.disarm(phase_timer_);
     gauges_.stop();
     rounds_.swaps().close();
+    rounds_.outage().close();
     for (const auto& node : context_.nodes()) node->close();
     context_.front().on_nodes_closed();
 }

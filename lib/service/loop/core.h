@@ -136,14 +136,15 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     Operations operations_{context_, gauges_};
     Rounds rounds_{context_};
     Leases leases_{context_, rounds_};
-    Acquirer acquirer_{context_, operations_, leases_, rounds_, *this};
+    BurstQueue burst_{context_, leases_, *this};
+    RetryQueue retries_{context_, operations_, leases_, rounds_, burst_};
+    Acquirer acquirer_{context_, operations_, leases_, rounds_, retries_, *this};
     RestartWatch restarts_{context_, gauges_, leases_, rounds_};
-    HeldLocks held_{context_, gauges_, operations_, leases_, rounds_, acquirer_, restarts_};
+    HeldLocks held_{context_, gauges_,  operations_, leases_,
+                    rounds_,  retries_, acquirer_,   restarts_};
     Adopter adopter_{context_, operations_, leases_, rounds_, acquirer_};
-    LateServers late_servers_{context_};
     PasswordChanges passwords_{context_, operations_};
     PasswordRequests password_requests_{context_, passwords_};
-    BurstQueue burst_{context_, leases_, *this};
 
     env::Env& env_;
     const Settings& settings_;

@@ -113,7 +113,10 @@ Nanos SimService::call_limit(Nanos ttl) const noexcept {
             may_wait = may_wait || (core.node(i).ready() && core.node(i).has_long_backlog());
         }
     }
-    return round_limit(ttl) + Nanos(may_wait ? 30 * kSecond : 0);
+    const ServiceOptions& its = plan_.options;
+    Nanos grace = ttl > Nanos(2 * kSecond) ? std::min(its.outage_grace, ttl / 2) : Nanos{0};
+    if (its.node_timeout > Nanos{0} && its.outage_grace > Nanos{0}) grace = its.node_timeout;
+    return grace + round_limit(ttl) + Nanos(may_wait ? 30 * kSecond : 0);
 }
 
 Nanos SimService::try_limit(Nanos ttl) const noexcept {

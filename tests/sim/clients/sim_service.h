@@ -46,7 +46,8 @@ class SimService {
 
     /// The time limit of a round with this ttl: rule T5.
     Nanos round_limit(Nanos ttl) const noexcept;
-    /// The same for a call, which may first wait for room in the backlogs (rule B1).
+    /// The same for a call, which may first wait for room in the backlogs (rule B1), and keeps
+    /// trying in an outage (rule A10).
     Nanos call_limit(Nanos ttl) const noexcept;
     /// How long a try-acquire may take, with its further attempts (rules A10 and V3).
     Nanos try_limit(Nanos ttl) const noexcept;

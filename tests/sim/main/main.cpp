@@ -39,7 +39,7 @@ int main(int argc, char** argv) {
     std::uint64_t count = 1000, first = 1, seed_to_replay = 0;
     double minutes = 0;
     std::string file;
-    bool fresh = false, twice = false, crowds = false, partitions = false;
+    bool fresh = false, twice = false, crowds = false, partitions = false, hiccups = false;
     app.add_option("--seeds", count, "how many")->capture_default_str();
     auto* const from = app.add_option("--first", first, "the first one")->capture_default_str();
     auto* const again =
@@ -54,6 +54,8 @@ int main(int argc, char** argv) {
         app.add_flag("--crowds", crowds, "run only the crowds of waiters that these seeds have");
     app.add_flag("--partitions", partitions, "run only the lasting partitions of these seeds")
         ->excludes(only);
+    app.add_flag("--hiccups", hiccups, "run only the short outages of these seeds")
+        ->excludes(only, "--partitions");
     CLI11_PARSE(app, argc, argv);
     print_seed_on_crash();
     if (*again) return replay(seed_to_replay);
@@ -61,7 +63,9 @@ int main(int argc, char** argv) {
         first = fresh_seed();
         std::printf("first seed: %llu\n", static_cast<unsigned long long>(first));
     }
-    const Runs::Only others = partitions ? Runs::Only::partitions : Runs::Only::all;
+    const Runs::Only others = partitions ? Runs::Only::partitions
+                              : hiccups  ? Runs::Only::hiccups
+                                         : Runs::Only::all;
     Runs runs(twice, crowds ? Runs::Only::crowds : others);
     if (!file.empty()) {
         for (const std::uint64_t seed : read_seeds(file)) runs.run(seed);

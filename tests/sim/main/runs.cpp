@@ -10,6 +10,7 @@
 #include "tests/sim/simulation/deployments.h"
 #include "tests/sim/simulation/drill.h"
 #include "tests/sim/simulation/drill_returns.h"
+#include "tests/sim/simulation/hiccups.h"
 #include "tests/sim/simulation/partition.h"
 #include "tests/sim/simulation/relay.h"
 #include "tests/sim/simulation/schedule.h"
@@ -45,8 +46,10 @@ void Runs::run_beside(Outcome (*part)(std::uint64_t, bool), std::uint64_t seed) 
 void Runs::run(std::uint64_t seed) {
     note_seed(seed);
     ++seeds_;
-    if (has_crowd(seed) && only_ != Only::partitions) run_beside(run_crowd, seed);
-    if (has_partition(seed) && only_ != Only::crowds) run_beside(run_partition, seed);
+    const auto runs = [this](Only part) { return only_ == Only::all || only_ == part; };
+    if (has_crowd(seed) && runs(Only::crowds)) run_beside(run_crowd, seed);
+    if (has_partition(seed) && runs(Only::partitions)) run_beside(run_partition, seed);
+    if (has_hiccup(seed) && runs(Only::hiccups)) run_beside(run_hiccup, seed);
     if (only_ != Only::all) return;
     const Outcome outcome = run_world(seed);
     if (outcome.violation) {
@@ -126,6 +129,10 @@ int replay(std::uint64_t seed) {
     if (has_partition(seed) && !outcome.violation) {
         std::printf("--- the partition\n");
         outcome.violation = print_lines(run_partition(seed, true)).violation;
+    }
+    if (has_hiccup(seed) && !outcome.violation) {
+        std::printf("--- the hiccup\n");
+        outcome.violation = print_lines(run_hiccup(seed, true)).violation;
     }
     std::printf("trace: %016llx\n", static_cast<Printed>(outcome.hash));
     std::printf("1 seeds, %d violations, %d grants, %.3f simulated hours, %d faults\n",

@@ -239,6 +239,11 @@ Plan Plan::draw(std::uint64_t seed) {
     draw_clients(plan, random);
     Random rest(seed, Luck::options);
     for (ProcessPlan& process : plan.processes) draw_rest(process.options, rest);
+    for (ProcessPlan& process : plan.processes) {
+        if (rest.chance(1, 2)) continue;
+        process.options.outage_grace =
+            Nanos(rest.chance(1, 2) ? 0 : rest.scaled(kMilli, 10 * kSecond));
+    }
     Random dapr(seed, Luck::dapr, 4);
     if (dapr.chance(1, 16)) become_dapr(plan, dapr);
     Random waiting(seed, Luck::waiting);

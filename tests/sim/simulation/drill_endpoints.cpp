@@ -111,8 +111,11 @@ class EndpointDrill {
         --state(kOld).replicas;
         drill_.pass(10 * kMilli, 10 * kMilli);
         copy_data();
-        drill_.stage.services[0]->locks().try_acquire("probe").then(
-            [this](const Result<Lock>& lock) {
+        // With this TTL it does not wait for the next primary.
+        drill_.stage.services[0]
+            ->locks()
+            .try_acquire("probe", {.ttl = std::chrono::seconds(2)})
+            .then([this](const Result<Lock>& lock) {
                 if (lock) drill_.verdict.report("primaries", "the former primary grants a lock");
             });
         drill_.pass(100 * kMilli, 100 * kMilli);

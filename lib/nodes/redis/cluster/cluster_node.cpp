@@ -16,7 +16,7 @@ constexpr std::size_t kSlots = 16384;
 constexpr int kMostMoves = 5;
 constexpr const char* kNoMemberYet = "no member of the cluster has answered yet";
 /// While a primary is missing, another server may take over its slots at any time.
-constexpr Nanos kLookAgain = std::chrono::milliseconds(500);
+constexpr Nanos kLookAgain = kBetweenLogins;
 
 std::uint16_t crc16(std::string_view text) noexcept {
     std::uint16_t crc = 0;
@@ -151,6 +151,9 @@ bool ClusterNode::on_seed_reply(const resp::Value& reply, const NodeUri& seed) {
     outdated_ = outdated_ && map_question_.doubts_list();
     cause_ = {};
     for (const Member& member : members_) member.node->set_named(member.owns);  // Rule N15
+    for (const Member& member : members_) {
+        if (!member.owns) member.node->pass_undos_to(*this);  // Its replica has the keys.
+    }
     if (!ready() || outdated_) look_again(kLookAgain);
     send_waiting();
     events_->on_node_changed(index_);
@@ -422,6 +425,7 @@ void ClusterNode::update_record(std::span<const RecordEntry> entries) {
 }
 void ClusterNode::reconnect() {
     if (awaits_password_ && !closed_) env_.arm(alarm_, env_.event_now());
+    map_question_.hurry(members_.empty() ? patience_in_outage({}) : at(0).node->patience());
     for (const Member& member : members_) {
         if (member.owns) member.node->reconnect();
     }

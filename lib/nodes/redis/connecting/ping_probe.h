@@ -27,10 +27,15 @@ class PingProbe final : private SessionEvents {
         backoff_.reset();
         env_.arm(alarm_, at);
     }
+    /// Rule N23
+    void hurry(Nanos patience) {
+        if (pauses_) env_.arm(alarm_, env_.event_now());
+        session_.hurry(patience);
+    }
     void stop() {
         env_.disarm(alarm_);
         session_.drop();
-        connected_ = false;
+        connected_ = pauses_ = false;
     }
 
   private:
@@ -39,6 +44,7 @@ class PingProbe final : private SessionEvents {
 
     void on_alarm() {
         if (connected_) return on_disconnected({});
+        pauses_ = false;
         session_.connect();
     }
     /// No password is needed, because an error is a reply too.
@@ -54,6 +60,7 @@ class PingProbe final : private SessionEvents {
     void on_disconnected(const Cause&) override {
         stop();
         if (session_.try_next()) return;
+        pauses_ = true;
         env_.arm(alarm_, env_.event_now() + backoff_.take(env_.random_u64()));
     }
 
@@ -64,6 +71,7 @@ class PingProbe final : private SessionEvents {
     Backoff backoff_;
     env::TimerOf<&PingProbe::on_alarm> alarm_{*this};
     bool connected_ = false;
+    bool pauses_ = false;  ///< After a failed try.
 };
 
 }  // namespace quorumlock::nodes

@@ -5,6 +5,7 @@
 #include <string>
 
 #include <quorumlock/cause.h>
+#include <quorumlock/time.h>
 
 #include "lib/base/text.h"
 
@@ -32,12 +33,16 @@ class PrimaryWatch {
 
     /// Asks all servers. The answer comes later.
     virtual void locate() = 0;
+    /// See RedisSession::hurry().
+    virtual void hurry(Nanos patience) = 0;
     /// No event follows.
     virtual void stop() = 0;
     /// Returns true if a failover may have begun unannounced since locate(), given that the primary
     /// has this many replicas now.
     virtual bool may_be_outdated(std::int64_t replicas) const = 0;
 
+    /// Returns true if the last answer is recent, and asking again would take new connections.
+    virtual bool has_just_located() const { return false; }
     /// There is a sign that a failover has begun.
     virtual void suspect_failover() {}
     /// The primary is asked for a vote.

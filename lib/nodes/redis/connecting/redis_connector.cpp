@@ -86,10 +86,14 @@ void RedisConnector::reconnect(Cause why, Instant last_alive, bool at_once) {
     wait_for_next_attempt(at_once);
 }
 
-void RedisConnector::skip_pause() {
-    if (phase_ != Phase::waiting) return;
-    if (awaits_password_ || !needs_a_person(cause_.kind) || has_new_password())
-        env_.arm(alarm_, env_.event_now());
+/// Rule N23. A replica may be promoted, or its address may move, at any time.
+void RedisConnector::hurry() {
+    if (phase_ == Phase::locating || phase_ == Phase::confirming) return watch_->hurry(patience());
+    if (phase_ != Phase::waiting) return session_.hurry(patience());
+    const bool is_rejected = needs_a_person(cause_.kind) && cause_.kind != CauseClass::not_primary;
+    if (!awaits_password_ && is_rejected && !has_new_password()) return;
+    const Instant soon = std::max(env_.event_now(), hurry_from_);
+    if (!alarm_.armed() || soon < alarm_.when()) env_.arm(alarm_, soon);
 }
 
 bool RedisConnector::has_new_password() const {
@@ -139,8 +143,9 @@ void RedisConnector::start_attempt() {
     if (refusal->kind != CauseClass::none) return end_attempt();
     Cause why;
     if (!session_.read_password(why)) return address_failed(std::move(why));
-    phase_ = watch_ ? Phase::locating : Phase::connecting;
-    if (watch_) return watch_->locate();
+    unconfirmed_ = watch_ && watch_->has_just_located();
+    phase_ = watch_ && !unconfirmed_ ? Phase::locating : Phase::connecting;
+    if (phase_ == Phase::locating) return watch_->locate();
     session_.connect();
 }
 
@@ -175,7 +180,7 @@ void RedisConnector::on_connected() {
 }
 
 void RedisConnector::on_handshake_reply(const resp::Value& reply) {
-    if (handshake_.unanswered()) round_trip_ = env_.event_now() - greeted_at_;
+    if (handshake_.unanswered()) note_round_trip(env_.event_now() - greeted_at_);
     const auto progress = handshake_.on_reply(reply);
     if (progress == RedisHandshake::Progress::more) return;
     if (session_.guessed() && !admitted(handshake_.server().run_id)) {  // Rule N17
@@ -186,6 +191,8 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
     if (progress == RedisHandshake::Progress::failed) {
         if (server_.in_cluster && uri_.automatic) return on_cluster();
         if (server_.role == "replica") former_.note_replica(server_);
+        if (handshake_.cause().kind == CauseClass::not_primary)
+            hurry_from_ = greeted_at_ + kBetweenLogins;
         if (handshake_.cause().kind == CauseClass::busy) loading_at_ = env_.event_now();
         return address_failed(handshake_.cause());
     }
@@ -221,7 +228,8 @@ void RedisConnector::on_select(const resp::Value& reply) {
 }
 
 void RedisConnector::confirm_primary() {
-    if (!watch_ || !watch_->may_be_outdated(server_.replicas)) return ask_other_addresses();
+    if (!unconfirmed_ && (!watch_ || !watch_->may_be_outdated(server_.replicas)))
+        return ask_other_addresses();
     phase_ = Phase::confirming;  // within the handshake's time limit
     watch_->locate();
 }
@@ -364,6 +372,7 @@ void RedisConnector::become_ready(Former former) {
     unkillable_ = false;
     unreachable_backoff_.reset();
     rejected_backoff_.reset();
+    pause_end_ = {};
     cause_ = {};
     uri_.last_address = session_.by_name() && !server_.run_id.empty() ? session_.address() : "";
     name_.start(session_, server_.run_id);
@@ -402,6 +411,7 @@ void RedisConnector::on_failover_pending() {
     const Nanos waited = now - *failover_since_;
     cause_ = attempt_cause_ = {CauseClass::busy, being_replaced(uri_)};
     phase_ = Phase::waiting;
+    hurry_from_ = now + kBetweenLogins;
     env_.arm(alarm_, now + std::clamp<Nanos>(waited / 10, milliseconds(50), seconds(1)));
     const bool is_first = greeted_at_ == Instant{};
     if (!is_first || waited >= options_.connect_timeout) events_.on_attempt_failed(attempt_cause_);
@@ -456,8 +466,13 @@ void RedisConnector::end_attempt() {
 void RedisConnector::wait_for_next_attempt(bool at_once) {
     phase_ = Phase::waiting;
     Backoff& backoff = needs_a_person(cause_.kind) ? rejected_backoff_ : unreachable_backoff_;
-    const Nanos pause = at_once ? Nanos{0} : backoff.take(env_.random_u64());
-    env_.arm(alarm_, env_.event_now() + pause);
+    const Instant now = env_.event_now();
+    if (at_once) {
+        pause_end_ = now;
+    } else if (now >= pause_end_ || cause_.kind == CauseClass::rejected) {  // Rule N23
+        pause_end_ = now + backoff.take(env_.random_u64());
+    }
+    env_.arm(alarm_, pause_end_);
 }
 
 // ---- which step an event belongs to ----

@@ -1,5 +1,5 @@
 // Goes from no connection to one that is ready for lock commands, and tries again until it has one.
-// Rules N1, N6, G1, G2 and G9. An attempt has these steps:
+// Rules N1, N6, N23, G1, G2 and G9. An attempt has these steps:
 //
 //  1. Find the address: ask the Sentinels or the endpoints, look up the name.
 //  2. Connect, and read the server's identity in the handshake. If it lacks a replica, ask
@@ -10,6 +10,7 @@
 //  6. Kill the former connection.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -81,7 +82,9 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void reconnect(Cause why, Instant last_alive, bool at_once);
     /// See Node::reconnect(). A server that has rejected the client keeps its pause, unless the
     /// password has changed.
-    void skip_pause();
+    void hurry();
+    /// For RedisSession::hurry().
+    Nanos patience() const noexcept { return patience_in_outage(usual_trip_); }
     /// The password has changed: begins a new attempt, unless the connection is ready.
     void start_over();
     /// No event follows.
@@ -103,7 +106,10 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     Instant greeted_at() const noexcept { return greeted_at_; }
     /// Of the last handshake, or what note_round_trip() was given since.
     Nanos round_trip() const noexcept { return round_trip_; }
-    void note_round_trip(Nanos time) noexcept { round_trip_ = time; }
+    void note_round_trip(Nanos time) noexcept {
+        round_trip_ = time;
+        usual_trip_ = usual_trip_ == Nanos{0} ? time : std::min(time, 2 * usual_trip_);
+    }
     /// Problems that do not keep the server from voting.
     std::string remarks() const;
 
@@ -226,11 +232,13 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     Instant loading_at_ = Instant::min();  ///< When the server was last too busy for a handshake.
     Instant greeted_at_{};
     Nanos round_trip_{0};
+    Nanos usual_trip_{0};  ///< It rises slowly, so a reply after a stall changes little.
     env::TaskOf<&RedisConnector::on_others_known> others_known_{*this};
     std::unique_ptr<OtherAddresses> others_;
     env::TaskOf<&RedisConnector::on_name_moved> name_moved_{*this};
     NameWatch name_{uri_, options_.connect_timeout, env_, name_moved_};
     bool named_ = true;
+    bool unconfirmed_ = false;  ///< This attempt has skipped step 1, so it asks in step 2.
     bool awaits_password_ = false;
     std::string promotion_key_;           ///< Empty: not known.
     std::string record_key_;              ///< Likewise.
@@ -248,6 +256,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
 
     Backoff unreachable_backoff_;
     Backoff rejected_backoff_;
+    Instant pause_end_{};  ///< An attempt that fails before this does not advance the back-off.
+    Instant hurry_from_{};
     env::TimerOf<&RedisConnector::on_alarm> alarm_{*this};
 };
 

@@ -10,6 +10,8 @@
 
 namespace quorumlock::nodes {
 
+constexpr std::string_view kPlainPing = "*1\r\n$4\r\nPING\r\n";
+
 /// Finds out whether the other side replies to a PING in plain text. This uses a second
 /// connection, without the password.
 class RedisSession::PlainProbe final : private env::StreamEvents {
@@ -22,7 +24,7 @@ class RedisSession::PlainProbe final : private env::StreamEvents {
     }
 
   private:
-    void on_open() override { stream_->write("*1\r\n$4\r\nPING\r\n"); }
+    void on_open() override { stream_->write(kPlainPing); }
     void on_data(const char* bytes, std::size_t size) override {
         if (size > 0 && (bytes[0] == '+' || bytes[0] == '-')) end(if_replies_);  // PONG or an error
     }
@@ -39,6 +41,27 @@ class RedisSession::PlainProbe final : private env::StreamEvents {
     RedisSession& session_;
     const Cause if_replies_, if_closed_;
     std::unique_ptr<env::Stream> stream_;
+};
+
+/// Packets that an outage has dropped are sent again after seconds, or never. A new connection
+/// shows at once that the outage is over.
+class RedisSession::Scout final : private SessionEvents {
+  public:
+    explicit Scout(RedisSession& main)
+        : main_(main), own_(main.uri_, main.limit_, main.env_, *this) {}
+    void start() { own_.connect(); }
+    void stop() { own_.drop(); }
+
+  private:
+    void on_connected() override { own_.write(kPlainPing); }
+    void on_reply(const resp::Value& /*reply*/) override {
+        main_.connect();
+        main_.silent_since_ = Instant::max();  // Only once, so a slow handshake gets its time.
+    }
+    void on_disconnected(const Cause& /*cause*/) override { (void)own_.try_next(); }
+
+    RedisSession& main_;
+    RedisSession own_;
 };
 
 RedisSession::RedisSession(const NodeUri& uri, Nanos limit, env::Env& env, SessionEvents& events)
@@ -66,13 +89,29 @@ void RedisSession::connect(const std::string& only) {
     if (uri_.tls && (!tls_ || tls_->options().name != tls_options_for(uri_).name)) {
         tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_));
     }
+    silent_since_ = env_.event_now();
     dialer_.dial(tls_, only);
     if (!only.empty()) env_.disarm(probe_timer_);  // Nobody asks why such an attempt fails.
 }
 
 bool RedisSession::try_next() {
+    const Instant silent_since = silent_since_;
     drop();
-    return dialer_.try_next();
+    if (!dialer_.try_next()) return false;
+    silent_since_ = silent_since;
+    return true;
+}
+
+void RedisSession::hurry(Nanos patience) {
+    if (silent_since_ > env_.event_now() - patience) return;
+    silent_since_ = env_.event_now();
+    if (!scout_) scout_ = std::make_unique<Scout>(*this);
+    scout_->start();
+}
+
+void RedisSession::stop_scouting() {
+    silent_since_ = Instant::max();
+    if (scout_) scout_->stop();
 }
 
 bool RedisSession::name_lacks(const std::string& wanted) const {
@@ -88,6 +127,7 @@ void RedisSession::settle() {
 void RedisSession::drop() {
     ++number_;
     settle();
+    stop_scouting();
     dialer_.drop();
     greeting_ = false;
 }
@@ -119,6 +159,7 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
     const std::uint64_t number = number_;
     const bool first = heard_++ == heard_before_;
     if (first) heard_from_ = uri_.place();
+    if (first) stop_scouting();
     if (first && !tls_ && size > 0 && bytes[0] == 0x15 && (size == 1 || bytes[1] == 0x03)) {
         return end("answered by a TLS alert: the server seems to want TLS; use rediss://",
                    CauseClass::rejected);

@@ -1,6 +1,7 @@
 // A connection to one Redis server. It delivers the replies, and explains why a connection fails.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -14,6 +15,15 @@
 #include "lib/resp/reader.h"
 
 namespace quorumlock::nodes {
+
+/// However urgent it is, a server that replies gets no new connection sooner than this after the
+/// last. Rule N23.
+inline constexpr Nanos kBetweenLogins = std::chrono::milliseconds(250);
+
+/// How long a server that the quorum needs may be silent before another connection is tried.
+constexpr Nanos patience_in_outage(Nanos round_trip) {
+    return std::chrono::milliseconds(250) + 4 * round_trip;
+}
 
 class SessionEvents {
   public:
@@ -44,6 +54,9 @@ class RedisSession final : private DialerEvents {
     void connect(const std::string& only = {});
     /// Connects to the next address. Returns false if there is none.
     bool try_next();
+    /// Each time the server has sent nothing for `patience`, pings it on another connection. After
+    /// a reply there, connect() starts over, so on_connected() may be called again. Rule N23.
+    void hurry(Nanos patience);
     /// Closes at once. No event follows.
     void drop();
 
@@ -85,6 +98,7 @@ class RedisSession final : private DialerEvents {
 
   private:
     class PlainProbe;
+    class Scout;
 
     env::Stream* stream() const noexcept { return dialer_.stream(); }
     void on_dialing() override;
@@ -95,6 +109,7 @@ class RedisSession final : private DialerEvents {
     void on_silence();
     void explain_close(std::string_view why);
     void settle();
+    void stop_scouting();
     void end(const std::string& why, CauseClass kind = CauseClass::unreachable);
 
     const NodeUri& uri_;
@@ -104,6 +119,8 @@ class RedisSession final : private DialerEvents {
     std::shared_ptr<env::TlsServer> tls_;
     env::TimerOf<&RedisSession::on_silence> probe_timer_{*this};
     std::unique_ptr<PlainProbe> probe_;
+    std::unique_ptr<Scout> scout_;
+    Instant silent_since_ = Instant::max();  ///< max(): it needs no scout.
     Dialer dialer_;
     std::unique_ptr<resp::Reader> reader_;
     bool greeting_ = false;

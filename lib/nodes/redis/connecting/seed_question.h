@@ -39,6 +39,10 @@ class SeedQuestion final {
     /// Starts with a different server each time, because the last one may have been wrong. The
     /// reply comes later. If the list of also_ask() is old, those of the URI come first: rule N15.
     void ask();
+    /// See RedisSession::hurry().
+    void hurry(Nanos patience) {
+        for (Call& call : calls_) call.session.hurry(patience);
+    }
     /// No event follows.
     void stop();
     bool asking() const noexcept { return asking_; }

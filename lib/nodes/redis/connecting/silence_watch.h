@@ -62,6 +62,14 @@ class SilenceWatch {
         env_.arm(alarm_, env_.event_now() + patience_);
         probe_.start(std::max(env_.event_now(), quiet_since_ + probe_after_));
     }
+    /// The quorum depends on this server, so a long `limit` must not hide a dead connection.
+    /// Returns true if the server has become unresponsive. Rule N23.
+    bool hurry(bool idle, Nanos patience) {
+        probe_.hurry(patience);
+        if (unresponsive_ || idle || env_.event_now() - quiet_since_ < 2 * patience) return false;
+        become_unresponsive();
+        return true;
+    }
     /// Of an idle connection: its ping is overdue, so this process was frozen. A NAT may have
     /// forgotten the connection meanwhile.
     bool missed_ping() const { return env_.event_now() - quiet_since_ > kIdle + kLate; }

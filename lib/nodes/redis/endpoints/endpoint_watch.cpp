@@ -14,6 +14,8 @@ namespace quorumlock::nodes {
 namespace {
 
 constexpr Nanos kEndpointPoll = std::chrono::seconds(1);
+/// While there is no primary, the connection to a replica is used for this long.
+constexpr Nanos kReplicaLinkLasts = std::chrono::seconds(2);
 constexpr const char* kCluster = "a cluster";
 constexpr const char* kReplica = "is a replica";
 
@@ -47,15 +49,27 @@ void EndpointWatch::stop() {
     for (Link& link : links_) link.stop();
 }
 
-/// On new connections, because an endpoint's name may lead to another server by now.
+/// What has cut the primary off may have killed the other connections too.
 void EndpointWatch::locate() {
+    const bool had_primary = !std::exchange(trusted_, {}).empty();
     locating_ = true;
-    trusted_.clear();
     asked_at_ = env_.event_now();
     env_.disarm(moment_);
     for (Link& link : links_) {
         link.awaited = true;
-        if (!link.late || link.phase == Link::Phase::off) link.connect();
+        if (!had_primary && link.phase == Link::Phase::idle) {
+            link.ask_again();
+        } else if (!link.late || link.phase == Link::Phase::off) {
+            link.connect();
+        }
+    }
+}
+
+/// While one endpoint is silent, another may be promoted.
+void EndpointWatch::hurry(Nanos patience) {
+    for (Link& link : links_) {
+        if (!link.awaited && fresh_claimant() == nullptr) link.ask_again();
+        link.session.hurry(patience);
     }
 }
 
@@ -76,7 +90,8 @@ void EndpointWatch::on_answer(Link& link) {
         found->claim == kCluster ||
         info_number(found->info, "connected_slaves", 0) + 1 >= std::ssize(links_);
     const Instant soon = env_.event_now() + kSeedMoment;
-    env_.arm(moment_, explained ? soon : std::max(soon, asked_at_ + limit_ / 2));
+    const Nanos limit = found->was_replica ? std::min(limit_, kEndpointPoll) : limit_;  // Rule T6
+    env_.arm(moment_, explained ? soon : std::max(soon, asked_at_ + limit / 2));
 }
 
 const EndpointWatch::Link* EndpointWatch::fresh_claimant() const {
@@ -106,6 +121,12 @@ void EndpointWatch::decide() {
         }
         return events_.on_no_primary({all.kind, "no endpoint is a primary: " + all.text});
     }
+    // Rule T6: a long time limit does not keep a silent primary beside its promoted replica.
+    for (Link& link : links_) {
+        const bool is_silent =
+            link.awaited && env_.event_now() - link.connected_at >= kEndpointPoll;
+        if (is_silent && found->was_replica) link.claim.clear();
+    }
     if (const Link* const rival = rival_of(found->claim)) {  // Rule G2
         const bool hidden = found->info.empty() || rival->info.empty();
         return events_.on_no_primary(
@@ -118,6 +139,7 @@ void EndpointWatch::decide() {
     }
     if (found->claim == kCluster) return events_.on_cluster();
     trusted_ = found->claim;
+    last_primary_ = found;
     // Rule N12: a replica may have been promoted between its reply and that of the primary.
     replicas_ = std::max<std::int64_t>(info_number(found->info, "connected_slaves", 0),
                                        std::ranges::count_if(links_, [](const Link& link) {
@@ -134,9 +156,22 @@ EndpointWatch::Link::Link(EndpointWatch& owner, NodeUri with)
 void EndpointWatch::Link::connect() {
     all.env_.disarm(alarm);
     phase = Phase::login;
+    connected_at = all.env_.event_now();
     Cause unread;  // The owner has read the password too, and reports that.
     (void)session.read_password(unread);
     session.connect();
+}
+
+/// Rule N23. An endpoint may lead to another server by now, which only a new connection shows. That
+/// is most likely for the one that had the primary.
+void EndpointWatch::Link::ask_again() {
+    if (phase != Phase::off && phase != Phase::idle) return;
+    const bool may_move = all.last_primary_ == this || all.last_primary_ == nullptr;
+    const Nanos age = all.env_.event_now() - connected_at;
+    if (phase == Phase::off || age >= (may_move ? kBetweenLogins : kReplicaLinkLasts))
+        return connect();
+    phase = Phase::info;
+    ask({});
 }
 
 void EndpointWatch::Link::stop() {
@@ -185,7 +220,9 @@ void EndpointWatch::Link::judge(bool has_slots) {
     const std::string run_id(run_id_in(info));
     if (session.guessed() && run_id != last_run_id)  // Rule N17
         return fail({CauseClass::unreachable, "another server has its last address"});
-    last_run_id = run_id;
+    const bool is_same = std::exchange(last_run_id, run_id) == run_id;
+    was_replica =
+        !replica_now(info).empty() || (was_replica && is_same && all.last_primary_ != this);
     phase = Phase::idle;
     late = false;
     cause = {CauseClass::not_primary, wrong_mode(info, access.label)};

@@ -20,6 +20,7 @@ class EndpointWatch final : public PrimaryWatch {
     EndpointWatch(const NodeUri& uri, Nanos limit, env::Env& env, Events& events);
 
     void locate() override;
+    void hurry(Nanos patience) override;
     void stop() override;
     bool may_be_outdated(std::int64_t replicas) const override {
         return trusted_.empty() || replicas < replicas_;
@@ -30,6 +31,7 @@ class EndpointWatch final : public PrimaryWatch {
     struct Link final : SessionEvents {
         Link(EndpointWatch& owner, NodeUri with);
         void connect();
+        void ask_again();
         void ask(std::string bytes);
         void stop();
         void on_connected() override;
@@ -49,9 +51,11 @@ class EndpointWatch final : public PrimaryWatch {
         Cause cause;
         std::string info;  ///< The replies to INFO.
         int infos_due = 0;
-        std::string last_run_id;  ///< Of the server at NodeUri::last_address.
-        bool awaited = false;     ///< It has not answered locate() yet.
-        bool late = false;        ///< It has kept locate() waiting, and has not replied since.
+        Instant connected_at{};
+        std::string last_run_id;   ///< Of the server at NodeUri::last_address.
+        bool awaited = false;      ///< It has not answered locate() yet.
+        bool late = false;         ///< It has kept locate() waiting, and has not replied since.
+        bool was_replica = false;  ///< Its process was seen as one, and has not had the vote since.
     };
 
     void on_answer(Link& link);
@@ -66,6 +70,7 @@ class EndpointWatch final : public PrimaryWatch {
     env::TimerOf<&EndpointWatch::decide> moment_{*this};
     bool locating_ = false;
     Instant asked_at_{};
+    const Link* last_primary_ = nullptr;
     std::string trusted_;        ///< The claim of the located primary. Empty: it is deposed.
     std::int64_t replicas_ = 0;  ///< How many that primary should have.
 };

@@ -65,6 +65,7 @@ class SentinelLink final : private SessionEvents {
     /// Gets a new report, unless one is on its way. After a failure, a link to a Sentinel of the
     /// URI tries again by itself.
     void ask();
+    void hurry(Nanos patience) { session_.hurry(patience); }
     /// No event follows.
     void stop();
 

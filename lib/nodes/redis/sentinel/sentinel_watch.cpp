@@ -40,6 +40,16 @@ void SentinelWatch::locate() {
     roster_.ask_all();
 }
 
+void SentinelWatch::hurry(Nanos patience) {
+    for (SentinelLink& link : links_) link.hurry(patience);
+}
+
+/// Rule N23. Sentinels that listen announce a failover meanwhile.
+bool SentinelWatch::has_just_located() const {
+    return trusted_ && env_.event_now() - asked_at_ < 2 * kBetweenLogins &&
+           std::ranges::none_of(links_, &SentinelLink::polls);
+}
+
 void SentinelWatch::on_sentinel_reply(SentinelLink& link, bool differs) {
     const std::optional<SentinelReport>& report = link.report();
     roster_.on_reply(link);

@@ -27,6 +27,8 @@ class SentinelWatch final : public PrimaryWatch, private SentinelLink::Events {
     SentinelWatch(const NodeUri& uri, Nanos limit, env::Env& env, Events& events);
 
     void locate() override;
+    void hurry(Nanos patience) override;
+    bool has_just_located() const override;
     void stop() override;
     void suspect_failover() override;
     /// Sentinels that announce nothing are polled faster then.

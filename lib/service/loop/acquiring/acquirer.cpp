@@ -20,7 +20,6 @@ namespace {
 
 /// Connections that have carried no vote for this long may have died unnoticed (rule A10).
 constexpr Nanos kIdleConnections = std::chrono::seconds(2);
-constexpr Nanos kLookForConnections = std::chrono::milliseconds(5);
 
 /// Nodes may fail after refusals have decided the round.
 bool can_form_quorum(const protocol::Tally& tally) {
@@ -30,13 +29,14 @@ bool can_form_quorum(const protocol::Tally& tally) {
 }  // namespace
 
 Acquirer::Acquirer(Context& context, Operations& operations, Leases& leases, Rounds& rounds,
-                   Events& events)
+                   RetryQueue& retries, Events& events)
     : context_(context),
       env_(context.env()),
       settings_(context.settings()),
       operations_(operations),
       leases_(leases),
       rounds_(rounds),
+      retries_(retries),
       events_(events),
       lines_(context, rounds),
       queues_(lines_, rounds, *this),
@@ -46,6 +46,7 @@ Acquirer::Acquirer(Context& context, Operations& operations, Leases& leases, Rou
 void Acquirer::start(OperationState& operation) {
     if (operation.probes && (lines_.congested() || meets_waiters(operation)))
         return fail(operation, others_first_error());
+    if (operation.slots > 1) (void)attempts_.undo_earlier_keys(operation);  // before the survey
     if (operation.slots > 1 || (operation.wait > Nanos{0} && !operation.probes))
         return queues_.join(operation);
     if (operation.slots == 1)
@@ -175,6 +176,12 @@ void Acquirer::on_not_acquired(Attempt& attempt) {
         queues_.note_round(attempt.lease());
     }
     OperationState& operation = *attempt.lease().operation;
+    if (!can_form_quorum(attempt.tally())) {
+        if (!attempt.tally().votes.unknown.empty()) attempts_.remember_keys(operation);
+    } else if (attempts_.undo_earlier_keys(operation) && operation.wait == Nanos{0}) {
+        attempts_.abandon(operation);
+        return begin_attempt(operation, -1, false);
+    }
     if (operation.set) operation.resource.assign(attempt.lease().resource());
     if (operation.probes) return cancel(operation, error_of(attempt, true));
     if (operation.wait == Nanos{0}) return on_try_failed(attempt);
@@ -190,11 +197,8 @@ void Acquirer::on_try_failed(Attempt& attempt) {
         pause = settle(attempt);
     } else if (attempt.decision() == protocol::AcquireDecision::no_quorum &&
                lost_connections(attempt)) {
-        operation.reconnected_by = env_.event_now() + settings_.options.connect_timeout;
-        operation.first_error = std::make_unique<Error>(error_of(attempt, false));
-        // The other nodes may notice a moment later that their connections are gone too.
-        pause = std::clamp(rounds_.round_trip(), kLookForConnections,
-                           std::max(kLookForConnections, settings_.options.connect_timeout));
+        operation.failed_attempts().reconnected_by =
+            env_.event_now() + settings_.options.connect_timeout;
     }
     const bool taken = attempt.decision() == protocol::AcquireDecision::contended &&
                        can_form_quorum(attempt.tally());
@@ -233,7 +237,7 @@ std::optional<Nanos> Acquirer::settle(Attempt& attempt) {
 /// Rule A10. Returns true if new connections would give a quorum, and they were not tried yet.
 bool Acquirer::lost_connections(Attempt& attempt) const {
     const OperationState& operation = *attempt.lease().operation;
-    if (operation.reconnected_by != Instant{}) return false;
+    if (operation.failed && operation.failed->reconnected_by) return false;
     const RoundReport report = attempt.report();
     int hopeful = (report.votes.yes | report.votes.no | report.votes.open).size();
     (report.votes.failed | report.votes.unknown).each([&](int i) {
@@ -244,33 +248,8 @@ bool Acquirer::lost_connections(Attempt& attempt) const {
     return hopeful >= protocol::quorum(context_.node_count());
 }
 
-/// Rule A10. If the connections don't come back, the caller gets the error of the first attempt.
-void Acquirer::await_connections(OperationState& operation) {
-    int ready = 0;
-    int reconnecting = 0;
-    for (const auto& node : context_.nodes()) {
-        const CauseClass why = node->status().cause.kind;
-        if (node->ready()) {
-            ++ready;
-        } else if (why == CauseClass::broken || why == CauseClass::unresponsive ||
-                   why == CauseClass::none) {
-            ++reconnecting;
-        }
-    }
-    const int needed = protocol::quorum(context_.node_count());
-    const Instant now = env_.event_now();
-    if (ready < needed && ready + reconnecting >= needed && now < operation.reconnected_by) {
-        return env_.arm(operation.timer(),
-                        std::min(now + kLookForConnections, operation.reconnected_by));
-    }
-    const std::unique_ptr<Error> error = std::move(operation.first_error);
-    if (ready < needed) return fail(operation, *error);
-    begin_attempt(operation, -1, false);
-}
-
 void Acquirer::on_timer(OperationState& operation) {
     if (operation.wait > Nanos{0}) return queues_.on_wait_ends(operation);
-    if (operation.first_error) return await_connections(operation);
     begin_attempt(operation, -1, false);
 }
 
@@ -315,6 +294,7 @@ void Acquirer::report_to_queue(Attempt& attempt) {
                                 .mute = tally.mute(),
                                 .remaining = holder_remaining(report)};
     attempts_.abandon(operation);  // A retry's ACQUIRE comes after the undo on each connection.
+    if (why.no_quorum && !cut) rounds_.outage().hurry();
     const std::optional<Error>& last = operation.waiter.queue->last_error;
     // Split votes for one slot say nothing about the others.
     // Nor does a full backlog say anything about the lock.
@@ -343,7 +323,10 @@ void Acquirer::cancel(OperationState& operation, Error error) {
 
 void Acquirer::fail(OperationState& operation, Error error) {
     leave(operation);
-    operations_.fail(operation, std::move(error));
+    if (operation.wait > Nanos{0}) return operations_.fail(operation, std::move(error));
+    operation.settlement.reset();
+    const Nanos grace = operation.ends_wait ? Nanos{0} : settings_.grace(operation.ttl);
+    retries_.retry_or_fail(operation, std::move(error), operation.started + grace);
 }
 
 }  // namespace quorumlock::detail

@@ -9,6 +9,7 @@
 #include "lib/service/loop/acquiring/wait_queues.h"
 #include "lib/service/loop/context.h"
 #include "lib/service/loop/operations.h"
+#include "lib/service/loop/retry_queue.h"
 #include "lib/service/loop/rounds/leases.h"
 #include "lib/service/loop/rounds/round.h"
 
@@ -28,7 +29,7 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     };
 
     Acquirer(Context& context, Operations& operations, Leases& leases, Rounds& rounds,
-             Events& events);
+             RetryQueue& retries, Events& events);
 
     void start(OperationState& operation);
     /// Treats the lease as acquired. Its operation is an adoption, which has no queue.
@@ -62,7 +63,6 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     void report_to_queue(Attempt& attempt);
     std::optional<Nanos> settle(Attempt& attempt);
     bool lost_connections(Attempt& attempt) const;
-    void await_connections(OperationState& operation);
     Error error_of(Attempt& attempt, bool waited);
     std::optional<Nanos> quorum_in() const;
 
@@ -72,6 +72,7 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     Operations& operations_;
     Leases& leases_;
     Rounds& rounds_;
+    RetryQueue& retries_;
     Events& events_;
     Lines lines_;
     WaitQueues queues_;

@@ -12,6 +12,8 @@ namespace {
 
 /// The last of a larger burst could miss its time limit on a busy server.
 constexpr std::size_t kMaxOpenRounds = 128;
+/// A wait may last for a year.
+constexpr std::size_t kMaxRememberedKeys = 64;
 
 }  // namespace
 
@@ -79,6 +81,26 @@ bool Attempts::meets_line(const OperationState& operation) {
         make_line_key(line_, lines_.context.settings().options.prefix, lease->resource());
         return lines_.is_crowded(line_);
     });
+}
+
+void Attempts::remember_keys(OperationState& operation) {
+    if (!lines_.context.settings().abilities.repeats) return;
+    std::vector<FailedAttempts::Key>& keys = operation.failed_attempts().keys;
+    if (keys.size() >= kMaxRememberedKeys) return;
+    for (const Lease* const lease :
+         operation.set ? operation.set->leases : std::vector{operation.lease})
+        keys.push_back({std::string(lease->resource()), lease->token()});
+}
+
+/// Rule A10. A proxy may have passed the ACQUIRE on after its undo, or a busy server may have
+/// refused the undo.
+bool Attempts::undo_earlier_keys(OperationState& operation) {
+    if (!operation.failed || operation.failed->keys.empty()) return false;
+    for (const FailedAttempts::Key& key : std::exchange(operation.failed->keys, {})) {
+        for (const auto& node : lines_.context.nodes())
+            node->undo(key.resource, key.token, operation.ttl);
+    }
+    return true;
 }
 
 /// Rule A6

@@ -25,6 +25,10 @@ class Attempts {
     bool meets_line(const OperationState& operation);
     /// Undoes the operation's attempt, if it has one. The undo is never cancelled with the caller.
     void abandon(OperationState& operation);
+    /// The attempt has failed, and nobody knows whether some nodes have its keys.
+    void remember_keys(OperationState& operation);
+    /// Undoes the remembered keys again, and forgets them. Returns false if there are none.
+    bool undo_earlier_keys(OperationState& operation);
 
   private:
     Progress ask(OperationState& operation, int first, Nanos time_limit);

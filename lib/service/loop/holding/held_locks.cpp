@@ -21,7 +21,6 @@ constexpr Nanos kBetweenProofs = std::chrono::milliseconds(50);
 /// Confirmations are timed like default renewals.
 constexpr protocol::RenewalPlan kConfirmations{};
 constexpr int kRetriesPerTtl = 100;
-constexpr Nanos kBetweenReconnects = std::chrono::milliseconds(50);
 
 Error not_held_error(Hold hold) {
     if (hold == Hold::lost) return {Errc::lost, "the lock is lost: it has expired"};
@@ -42,7 +41,8 @@ bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step
 }  // namespace
 
 HeldLocks::HeldLocks(Context& context, GaugeWatch& gauges, Operations& operations, Leases& leases,
-                     Rounds& rounds, Acquirer& acquirer, RestartWatch& restarts)
+                     Rounds& rounds, RetryQueue& retries, Acquirer& acquirer,
+                     RestartWatch& restarts)
     : context_(context),
       env_(context.env()),
       settings_(context.settings()),
@@ -51,6 +51,7 @@ HeldLocks::HeldLocks(Context& context, GaugeWatch& gauges, Operations& operation
       operations_(operations),
       leases_(leases),
       rounds_(rounds),
+      retries_(retries),
       acquirer_(acquirer),
       restarts_(restarts) {
     restarts_.restorer().report_to(*this);
@@ -59,6 +60,7 @@ HeldLocks::HeldLocks(Context& context, GaugeWatch& gauges, Operations& operation
 
 void HeldLocks::begin(Lease& lease, const Renewal& renew) {
     lease.is_looked_after = true;
+    ++rounds_.outage().held_locks;
     restarts_.on_lock_used(lease);
     if (observations_ != nullptr) observations_->on_hold(lease);
     if (renew.on) lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
@@ -89,9 +91,7 @@ void HeldLocks::retry_renewal(Lease& lease) {
     };
     if (lease.renewal.on()) lease.renew_at = retry_at(lease.renewal);
     if (needs_confirmation(lease)) lease.confirm_at = retry_at(kConfirmations);
-    if (now < reconnect_at_) return;
-    reconnect_at_ = now + kBetweenReconnects;
-    for (const auto& node : context_.nodes()) node->reconnect();
+    rounds_.outage().hurry();
 }
 
 /// Rule H4: until that round, the lock has a vote less than it could have.
@@ -162,7 +162,7 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
 
 void HeldLocks::extend(Lease& lease, Nanos ttl, bool renewal) {
     const Nanos left = lease.validity_end() - env_.event_now();
-    const Nanos limit = rounds_.time_limit(ttl > Nanos{0} ? ttl : lease.ttl, left);
+    const Nanos limit = rounds_.extension_limit(ttl > Nanos{0} ? ttl : lease.ttl, left);
     const bool proves = renewal && lease.returned.await_round();
     lease.prove_from = proves ? env_.event_now() + kBetweenProofs : Instant{};
     rounds_.extension(lease, *this).start(ttl, limit, renewal);
@@ -227,15 +227,32 @@ void HeldLocks::on_downgrade_decided(Downgrade& round, Downgrade::Outcome outcom
 /// Completes the lease's operation, if it has one, and starts those that have waited for its round.
 void HeldLocks::end_turn(Lease& lease, Result<void> result) {
     OperationState* next = std::exchange(lease.next_extension, nullptr);
-    if (OperationState* const operation = lease.operation) {
-        detach_lease(lease, *operation);
-        operations_.complete(*operation, std::move(result));
-    }
+    if (lease.operation != nullptr) end_call(lease, std::move(result));
     while (next != nullptr) {
         OperationState& waiting = *next;
         next = std::exchange(waiting.next_extension, nullptr);
         start_extend(waiting, lease);
     }
+}
+
+void HeldLocks::end_call(Lease& lease, Result<void> result) {
+    OperationState& operation = *lease.operation;
+    detach_lease(lease, operation);
+    if (result) return operations_.complete(operation, std::move(result));
+    retries_.retry_or_fail(operation, std::move(result).error(), retries_end(operation, lease),
+                           lease.hold() == Hold::none ? nullptr : &lease);
+}
+
+/// Rule A10. A failed extension leaves its caller time to stop. A repeated release proves nothing
+/// (rule R2), so the lock must have been valid until the call.
+Instant HeldLocks::retries_end(const OperationState& operation, const Lease& lease) const {
+    const Nanos grace = settings_.grace(lease.ttl);
+    if (lease.hold() == Hold::none) return operation.started + grace;
+    const Nanos left = lease.validity_end() - operation.started;
+    if (operation.verb != Verb::release_lock)
+        return operation.started + std::min(grace, left * 3 / 4);
+    const bool was_valid = lease.hold() == Hold::let_go && left > Nanos{0};
+    return operation.started + (was_valid ? grace : Nanos{0});
 }
 
 /// The lock was given up, so the current extension and those that wait for it fail.
@@ -256,6 +273,11 @@ void HeldLocks::fail_extensions(Lease& lease) {
 }
 
 void HeldLocks::start_release(OperationState& operation, Lease& lease) {
+    if (operation.failed) {
+        lease.may_hold = operation.failed->had_key;
+        operation.ttl =
+            lease.kept_until == Instant{} ? Nanos{0} : lease.kept_until - env_.event_now();
+    }
     if (is_releasing(lease) || lease.may_hold.empty()) {
         operation.lease = nullptr;
         operations_.fail(operation, not_held_error(Hold::let_go));
@@ -267,9 +289,15 @@ void HeldLocks::start_release(OperationState& operation, Lease& lease) {
     if (operation.ttl > Nanos{0}) return start_delayed_release(operation, lease);
     attach_lease(lease, operation);
     const NodeSet refused = context_.all_nodes().minus(lease.may_hold);
-    rounds_.release(lease, *this).start(rounds_.time_limit(lease.ttl));
+    release_round(operation, lease).start(rounds_.time_limit(lease.ttl));
     leases_.publish_stats();
     acquirer_.on_free(lease, refused, true);
+}
+
+Release& HeldLocks::release_round(const OperationState& operation, Lease& lease) {
+    Release& round = rounds_.release(lease, *this);
+    round.set_call(operation.failed != nullptr, retries_end(operation, lease));
+    return round;
 }
 
 void HeldLocks::keep_for(Lease& lease, Nanos delay) {
@@ -280,9 +308,10 @@ void HeldLocks::keep_for(Lease& lease, Nanos delay) {
 
 /// Rule R8
 void HeldLocks::start_delayed_release(OperationState& operation, Lease& lease) {
-    if (const std::optional<Token> kept = fresh_token(env_)) {
+    if (const std::optional<Token> kept = operation.failed ? operation.token : fresh_token(env_)) {
+        operation.token = *kept;
         attach_lease(lease, operation);
-        rounds_.release(lease, *this)
+        release_round(operation, lease)
             .start_delayed(lease.token().shared() ? kept->for_reader() : *kept, operation.ttl,
                            rounds_.time_limit(lease.ttl));
     } else {
@@ -303,9 +332,10 @@ void HeldLocks::on_released(Release& release) {
         if (release.decision() != protocol::ReleaseDecision::released) {
             const Nanos known_ttl = lease.hold() == Hold::none ? Nanos{0} : lease.ttl;
             result = release_error(release.decision(), release.report(), known_ttl);
+            operation->failed_attempts().had_key =
+                context_.all_nodes().minus(release.report().votes.no);
         }
-        detach_lease(lease, *operation);
-        operations_.complete(*operation, std::move(result));
+        end_call(lease, std::move(result));
     }
     leases_.recycle_if_unused(lease);
 }
@@ -317,12 +347,13 @@ void HeldLocks::start_bare(OperationState& operation) {
     const Nanos ttl = extends ? operation.ttl : settings_.options.max_ttl;
     Lease& lease = leases_.take(operation, operation.token, ttl);
     lease.may_hold = extends ? NodeSet{} : context_.all_nodes();
+    if (operation.failed) lease.may_hold = operation.failed->had_key;
     lease.with_successors =  // Rule P5
         (extends || operation.broken_by != nullptr) && operation.token != kReaders;
     if (extends) {
         rounds_.extension(lease, *this).start(ttl, rounds_.time_limit(ttl), false);
     } else {
-        rounds_.release(lease, *this).start(rounds_.time_limit(ttl));
+        release_round(operation, lease).start(rounds_.time_limit(ttl));
     }
     leases_.publish_stats();
 }
@@ -394,6 +425,7 @@ void HeldLocks::warn_once(const Lease& lease, std::string_view what) {
 
 void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
     const bool lingered = lingers() && is_in_use(lease);
+    if (lease.is_looked_after) --rounds_.outage().held_locks;
     lease.is_looked_after = false;
     if (lingered && lease.is_term) --lingering_terms_;
     if (lingered && --lingering_ == 0) env_.arm(*lingered_, env_.event_now());

@@ -26,7 +26,7 @@ class HeldLocks final : private LeaseEvents,
   public:
     /// `acquirer` is notified when a lock is free again.
     HeldLocks(Context& context, GaugeWatch& gauges, Operations& operations, Leases& leases,
-              Rounds& rounds, Acquirer& acquirer, RestartWatch& restarts);
+              Rounds& rounds, RetryQueue& retries, Acquirer& acquirer, RestartWatch& restarts);
 
     /// The lock has just been granted.
     void begin(Lease& lease, const Renewal& renew);
@@ -67,7 +67,10 @@ class HeldLocks final : private LeaseEvents,
     void downgrade(Lease& lease);
     void on_downgrade_decided(Downgrade& round, Downgrade::Outcome outcome) override;
     void end_turn(Lease& lease, Result<void> result);
+    void end_call(Lease& lease, Result<void> result);
+    Instant retries_end(const OperationState& operation, const Lease& lease) const;
     void fail_extensions(Lease& lease);
+    Release& release_round(const OperationState& operation, Lease& lease);
     void start_delayed_release(OperationState& operation, Lease& lease);
     void on_released(Release& release) override;
     void on_keeping(Nanos delay) override { restarts_.on_lock_kept(delay); }  // Rule G4
@@ -84,11 +87,11 @@ class HeldLocks final : private LeaseEvents,
     Operations& operations_;
     Leases& leases_;
     Rounds& rounds_;
+    RetryQueue& retries_;
     Acquirer& acquirer_;
     RestartWatch& restarts_;
     Pool<Downgrade> downgrades_;
     ExitGrace exit_grace_{context_, rounds_};
-    Instant reconnect_at_{};  ///< A failed renewal makes the nodes reconnect, but not before this.
     bool warned_ = false;
     std::size_t lingering_ = 0;  ///< The locks that a closed service still looks after.
     std::size_t lingering_terms_ = 0;

@@ -107,6 +107,7 @@ void Round::ask(const nodes::Ask& question, int node) {
 void Round::ask(nodes::Ask question, NodeSet to, Nanos time_limit) {
     question.number = ++voters_.questions;
     decided_ = false;
+    missing_votes_ = protocol::quorum(voters_.count());
     to.each([&](int node) {
         if (!lease_->with_successors || !voters_.node(node).abilities().token_patterns)
             return ask(question, node);
@@ -132,6 +133,7 @@ NodeVote Round::record(int node, const nodes::Answer& answer, Instant now) {
     if (vote == NodeVote::granted || vote == NodeVote::refused) {
         voters_.trips.add(node, std::min(now - started_, time_limit_));
         voters_.last_heard = now;
+        if (--missing_votes_ == 0) voters_.outage.on_votes();
     }
     if (vote != NodeVote::granted) keep_details(node, answer);
     return vote;
@@ -148,6 +150,7 @@ void Round::keep_details(int node, const nodes::Answer& answer) {
 }
 
 void Round::on_timer() {
+    if (waits_longer()) return;
     Lease& lease = *lease_;
     // Rule N8: the caller's deadline may be a millisecond away, which says nothing about the nodes.
     give_up(!cut_by_caller() && !impatient_);
@@ -562,7 +565,25 @@ void Release::tidy_up(ReleaseDecision decision) {
 void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     if (lease_ == nullptr) return;  // See Attempt.
     const int node = static_cast<int>(tag);
-    apply(machine_.on_vote(node, record(node, answer, env_.event_now())));
+    NodeVote vote = record(node, answer, env_.event_now());
+    // Rule R2: the node has carried out the first release by now. Without a handle, nothing shows
+    // that a lock with another token was ever ours.
+    const bool has_handle = lease_->hold() != Hold::none;
+    if (is_repeated_ && (has_handle ? vote == NodeVote::refused : answer.vote == NodeVote::absent))
+        vote = reply(node).vote = NodeVote::granted;
+    apply(machine_.on_vote(node, vote));
+}
+
+/// Rule R2: only the replies to the first release show whether the lock was still there.
+bool Release::waits_longer() {
+    const Votes& votes = machine_.votes();
+    const bool has_quorum = (votes.yes | votes.no).size() >= protocol::quorum(voters_.count());
+    if (has_quorum || !delayed_on_.empty()) return false;
+    voters_.outage.on_failure();
+    const Instant end = std::min(grace_end_, voters_.outage.grace_end());
+    if (env_.event_now() >= end) return false;
+    env_.arm(timer_, std::min(end, env_.event_now() + time_limit_));
+    return true;
 }
 
 void Release::on_time_limit() { apply(machine_.on_time_limit()); }

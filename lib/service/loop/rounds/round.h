@@ -53,6 +53,8 @@ class Round : protected nodes::AnswerEvents {
 
     NodeReply& reply(int node) noexcept { return replies_[static_cast<std::size_t>(node)]; }
     void on_timer();
+    /// The time limit has passed. Returns true if the round has started another.
+    virtual bool waits_longer() { return false; }
     virtual void on_time_limit() = 0;
     /// Gives up what is open, and returns to the pool.
     virtual void end() = 0;
@@ -67,6 +69,7 @@ class Round : protected nodes::AnswerEvents {
     Lease* lease_ = nullptr;  ///< Null while it is in its pool.
     bool decided_ = true;
     bool impatient_ = false;  ///< The timer fires before the time limit.
+    int missing_votes_ = 0;   ///< For a quorum, whether they say yes or no.
     NodeSet open_;            ///< Asked, but not answered yet.
     NodeSet repairing_;       ///< Likewise for a REPAIR, which may be of an earlier extension.
     Instant started_{};
@@ -202,6 +205,12 @@ class Release final : public Round {
 
     Release(Voters& voters, Pool<Release>& pool)
         : Round(voters, nodes::Step::release), pool_(pool) {}
+    /// Call it first. `is_repeated`: an earlier round may have released the lock. In a stall, the
+    /// round waits for its replies until `grace_end`. Rules A10 and R2.
+    void set_call(bool is_repeated, Instant grace_end) noexcept {
+        is_repeated_ = is_repeated;
+        grace_end_ = grace_end;
+    }
     /// May be decided within this call.
     void start(Nanos time_limit);
     /// The same, but the nodes keep the lock for `delay`, under the token `kept`. Rule R8.
@@ -213,6 +222,7 @@ class Release final : public Round {
   private:
     void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
     void on_time_limit() override;
+    bool waits_longer() override;
     void begin();
     void apply(protocol::ReleaseDecision decision);
     void tidy_up(protocol::ReleaseDecision decision);
@@ -222,6 +232,8 @@ class Release final : public Round {
     Pool<Release>& pool_;
     Events* events_ = nullptr;
     protocol::ReleaseRound machine_;
+    bool is_repeated_ = false;
+    Instant grace_end_{};
     Token kept_;
     Instant kept_until_{};
     NodeSet delayed_on_;  ///< Empty unless the release is delayed and not decided yet.
@@ -257,12 +269,16 @@ class Rounds {
     Nanos time_limit(Nanos ttl, Nanos left = Nanos::max()) const {
         return voters_.trips.time_limit(ttl, left);
     }
+    Nanos extension_limit(Nanos ttl, Nanos left) const {
+        return voters_.trips.extension_limit(ttl, left);
+    }
     Nanos longest_time_limit(Nanos ttl) const { return voters_.trips.longest_time_limit(ttl); }
     Nanos round_trip() const noexcept { return voters_.trips.longest(); }
     Nanos quorum_trip() const noexcept { return voters_.trips.median(); }
     /// When a node last voted, or became ready.
     Instant last_heard() const noexcept { return voters_.last_heard; }
     void on_node_changed(int index) { voters_.on_node_changed(index); }
+    Outage& outage() noexcept { return voters_.outage; }
     PendingSwaps& swaps() noexcept { return voters_.swaps; }
     std::string_view note(const Lease& lease) { return voters_.notes.in_key(lease); }
     HolderNotes& notes() noexcept { return voters_.notes; }

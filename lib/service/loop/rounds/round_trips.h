@@ -1,5 +1,5 @@
-// How long the nodes take to answer, and the time limit that follows from it. On the loop. Rules T5
-// and D6.
+// How long the nodes take to answer, and the time limit that follows from it. On the loop. Rules
+// T5, T6 and D6.
 #pragma once
 
 #include <algorithm>
@@ -16,14 +16,18 @@ namespace quorumlock::detail {
 
 class RoundTrips {
   public:
-    RoundTrips(const Settings& settings, std::size_t nodes) : settings_(settings), trips_(nodes) {}
+    RoundTrips(const Settings& settings, std::size_t nodes)
+        : settings_(settings), trips_(nodes), latest_(nodes) {}
 
     /// Replaces what is known with the node's own measurement.
-    void set(int node, Nanos trip) noexcept { trips_[static_cast<std::size_t>(node)] = trip; }
+    void set(int node, Nanos trip) noexcept {
+        trips_[static_cast<std::size_t>(node)] = latest_[static_cast<std::size_t>(node)] = trip;
+    }
     /// The node has answered a question after this time.
     void add(int node, Nanos took) noexcept {
         Nanos& trip = trips_[static_cast<std::size_t>(node)];
         trip = trip == Nanos{0} ? took : trip + (took - trip) / 8;
+        latest_[static_cast<std::size_t>(node)] = took;
     }
     /// That of the slowest node, because any node may be needed for a quorum.
     Nanos longest() const noexcept { return *std::max_element(trips_.begin(), trips_.end()); }
@@ -43,6 +47,13 @@ class RoundTrips {
         if (configured > Nanos{0}) return own;
         return std::max(own, std::min(settings_.abilities.patience, left));  // Rule D6
     }
+    /// Rule T6: the same for a held lock, which keeps time for a round on a new connection.
+    Nanos extension_limit(Nanos ttl, Nanos left) const {
+        if (!settings_.abilities.repeats) return time_limit(ttl, left);
+        const Nanos usual = protocol::node_timeout(settings_.trusted(ttl), {}, left, longest());
+        const Nanos slow = std::min(2 * std::ranges::max(latest_), left * 3 / 4);
+        return time_limit(ttl, std::max({usual, left / 8, slow}));
+    }
     /// The most that slow replies can make of that limit.
     Nanos longest_time_limit(Nanos ttl) const {
         const Nanos configured = settings_.options.node_timeout;
@@ -52,6 +63,7 @@ class RoundTrips {
   private:
     const Settings& settings_;
     std::vector<Nanos> trips_;
+    std::vector<Nanos> latest_;
 };
 
 }  // namespace quorumlock::detail

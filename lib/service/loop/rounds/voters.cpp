@@ -13,11 +13,13 @@ Voters::Voters(const Context& context)
       labels(context.labels()),
       trips(settings, nodes.size()),
       notes(context),
-      swaps(context) {}
+      swaps(context),
+      outage(context) {}
 
 /// A node measures its handshake, and the probe that ends a silence.
 void Voters::on_node_changed(int index) {
     swaps.retry();
+    outage.on_node_changed();
     if (!node(index).ready()) return trips.set(index, Nanos{0});
     trips.set(index, node(index).status().round_trip.value_or(Nanos{0}));
     last_heard = env.event_now();

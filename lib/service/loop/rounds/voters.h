@@ -14,6 +14,7 @@
 #include "lib/base/node_set.h"
 #include "lib/env/env.h"
 #include "lib/service/loop/rounds/holder_notes.h"
+#include "lib/service/loop/rounds/outage.h"
 #include "lib/service/loop/rounds/pending_swaps.h"
 #include "lib/service/loop/rounds/round_trips.h"
 #include "lib/service/settings.h"
@@ -42,6 +43,7 @@ class Voters {
     RoundTrips trips;
     HolderNotes notes;
     PendingSwaps swaps;
+    Outage outage;
     Instant last_heard{};  ///< When a node last voted, or became ready.
     std::size_t open_renewals = 0;
     std::uint64_t questions = 0;  ///< The last nodes::Ask::number.

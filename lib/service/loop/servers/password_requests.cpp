@@ -34,9 +34,10 @@ std::optional<Cause> PasswordRequests::on_connecting(std::size_t node) {
     if (supply.give_up_at == Instant::max() && supply.wait_until == Instant::max() &&
         now >= supply.fresh_until && !changes_.tries_former(node)) {
         supply.call_at = now;
-        // Rule A10: a try waits one connect_timeout, and the handshake needs the other half.
-        supply.wait_until =
-            now + (has_password ? context_.settings().options.connect_timeout / 2 : kProviderLimit);
+        // Rules A10 and T6: the handshake needs time too, and a held lock cannot wait for long.
+        const Nanos limit =
+            std::min<Nanos>(context_.settings().options.connect_timeout, std::chrono::seconds(1));
+        supply.wait_until = now + (has_password ? limit / 2 : kProviderLimit);
         arm();
     }
     if (supply.wait_until != Instant::max()) return std::nullopt;

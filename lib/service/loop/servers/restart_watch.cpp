@@ -12,11 +12,7 @@
 namespace quorumlock::detail {
 
 RestartWatch::RestartWatch(Context& context, GaugeWatch& gauges, Leases& leases, Rounds& rounds)
-    : context_(context),
-      env_(context.env()),
-      gauges_(gauges),
-      leases_(leases),
-      restorer_(context, leases, rounds) {}
+    : context_(context), env_(context.env()), gauges_(gauges), restorer_(context, leases, rounds) {}
 
 void RestartWatch::on_handshake(int node, const nodes::ServerIdentity& identity) {
     if (context_.settings().options.restart_guard == RestartGuard::off) return;
@@ -52,7 +48,6 @@ void RestartWatch::update() {
     std::exchange(may_lack_keys_, {}).each([&](int node) { restorer_.restore_all(node); });
     if (!context_.running()) return;
     if (std::exchange(must_share_, false)) share_record();
-    if (!hurry_timer_.armed()) env_.arm(hurry_timer_, env_.event_now());
 }
 
 Instant RestartWatch::start_not_before(Instant deadline) const {
@@ -121,21 +116,8 @@ bool RestartWatch::is_sharing() const {
     return sharing;
 }
 
-/// Rule G5. Without a quorum no lock is extended, so this ends within a TTL.
-void RestartWatch::hurry() {
-    const auto ready = std::count_if(context_.nodes().begin(), context_.nodes().end(),
-                                     [](const auto& node) { return node->ready(); });
-    if (ready >= protocol::quorum(context_.node_count())) return;
-    const Lease* lease = leases_.first();
-    while (lease != nullptr && lease->hold() != Hold::held) lease = List<Lease>::next(*lease);
-    if (lease == nullptr) return;
-    env_.arm(hurry_timer_, env_.event_now() + protocol::kHolderReconnects);
-    for (const auto& node : context_.nodes()) node->reconnect();
-}
-
 void RestartWatch::close() {
     env_.disarm(head_start_timer_);
-    env_.disarm(hurry_timer_);
     restorer_.close();
 }
 

@@ -46,12 +46,10 @@ class RestartWatch {
     void review();
     void record_use(Nanos ttl);
     void share_record();
-    void hurry();
 
     Context& context_;
     env::Env& env_;
     GaugeWatch& gauges_;
-    Leases& leases_;
     Restorer restorer_;
     bool watching_ = false;  ///< The guard is on, and a server has reported its identity.
     bool must_share_ = false;
@@ -61,7 +59,6 @@ class RestartWatch {
     Nanos recorded_ttl_{0};  ///< The record covers locks up to this TTL until use_due_.
     Instant use_due_ = Instant::min();
     env::TimerOf<&RestartWatch::update> head_start_timer_{*this};
-    env::TimerOf<&RestartWatch::hurry> hurry_timer_{*this};
 };
 
 }  // namespace quorumlock::detail

@@ -1,0 +1,31 @@
+// What a call remembers of the attempts that an outage has failed. Rule A10.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <quorumlock/error.h>
+#include <quorumlock/time.h>
+#include <quorumlock/token.h>
+
+#include "lib/base/node_set.h"
+
+namespace quorumlock::detail {
+
+struct FailedAttempts {
+    struct Key {
+        std::string resource;
+        Token token;
+    };
+
+    std::optional<Error> error;  ///< Of the last one. The caller gets it if the outage lasts.
+    Instant next_at{};           ///< No attempt begins earlier.
+    Instant until{};             ///< Nor later.
+    /// A try whose connections have died waits for new ones until then, but only once.
+    std::optional<Instant> reconnected_by;
+    std::vector<Key> keys;  ///< An acquire may have left these on the servers.
+    NodeSet had_key;        ///< For a release: all nodes but those that lacked the key.
+};
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,113 @@
+#include "lib/service/loop/retry_queue.h"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "lib/protocol/quorum.h"
+
+namespace quorumlock::detail {
+
+namespace {
+
+constexpr Nanos kLookForQuorum = std::chrono::milliseconds(5);
+constexpr Nanos kMaxRetryPause = std::chrono::milliseconds(200);
+
+bool is_lasting(CauseClass why) {
+    return why == CauseClass::rejected || why == CauseClass::unsupported ||
+           why == CauseClass::wrong_data || why == CauseClass::closed;
+}
+
+}  // namespace
+
+/// Returns true if fewer than a quorum have voted, for reasons that may pass.
+bool RetryQueue::is_outage(const Error& error) const {
+    if (error.code() != Errc::no_quorum && error.code() != Errc::rejected_by_server) return false;
+    int mute = 0, lasting = 0;
+    for (const NodeReport& node : error.nodes()) {
+        if (node.vote == NodeVote::granted || node.vote == NodeVote::refused) continue;
+        if (node.kind != CauseClass::not_needed) ++mute;
+        // A full server stays full, but a new primary lacks its replicas only for a moment.
+        const bool is_full = node.kind == CauseClass::no_space && !rounds_.outage().has_begun();
+        if (is_full || is_lasting(node.kind)) ++lasting;
+    }
+    const int spare = context_.node_count() - protocol::quorum(context_.node_count());
+    return mute > spare && lasting <= spare;
+}
+
+RetryQueue::Prospect RetryQueue::prospect() const {
+    std::vector<Prospect> all;
+    for (const auto& node : context_.nodes()) {
+        const nodes::NodeStatus status = node->status();
+        const CauseClass why = status.cause.kind;
+        const Instant votes_from = context_.env().event_now() + status.quarantined;
+        if (node->ready()) {
+            all.push_back(Prospect::ready);
+        } else if (why == CauseClass::broken || why == CauseClass::unresponsive ||
+                   why == CauseClass::none) {
+            all.push_back(Prospect::reconnecting);
+        } else {
+            const bool is_late = is_lasting(why) || votes_from > rounds_.outage().grace_end();
+            all.push_back(is_late ? Prospect::none : Prospect::may_return);
+        }
+    }
+    std::ranges::sort(all, std::greater());
+    return all[all.size() / 2];
+}
+
+void RetryQueue::retry_or_fail(OperationState& operation, Error error, Instant until,
+                               Lease* lease) {
+    if (!is_outage(error)) return operations_.fail(operation, std::move(error));
+    rounds_.outage().on_failure();
+    const Instant now = context_.env().event_now();
+    FailedAttempts& failed = operation.failed_attempts();
+    failed.until = std::min(until, rounds_.outage().grace_end());
+    if (now >= std::max(failed.until, failed.reconnected_by.value_or(now)) ||
+        prospect() == Prospect::none)
+        return operations_.fail(operation, std::move(error));
+    // Within a round trip, the other nodes notice that their connections are gone too.
+    const Nanos backoff = failed.error ? (now - operation.started) / 4 : Nanos{0};
+    failed.next_at = now + std::min(std::max(backoff, rounds_.round_trip()), kMaxRetryPause);
+    failed.error = std::move(error);
+    operation.lease = lease;
+    if (lease != nullptr) ++lease->users;  // Its handle may be dropped meanwhile.
+    calls_.push_back(operation.waiter);
+    if (!timer_.armed()) context_.env().arm(timer_, now + kLookForQuorum);
+}
+
+void RetryQueue::remove(OperationState& operation) {
+    if (!calls_.has(operation.waiter)) return;
+    calls_.remove(operation.waiter);
+    if (operation.lease != nullptr) --operation.lease->users;
+    if (calls_.empty()) context_.env().disarm(timer_);
+}
+
+void RetryQueue::look() {
+    const Instant now = context_.env().event_now();
+    const Prospect nodes = prospect();
+    for (std::size_t left = calls_.size(); left > 0 && !calls_.empty(); --left) {
+        OperationState& operation = calls_.first()->operation;
+        FailedAttempts& failed = *operation.failed;
+        calls_.remove(operation.waiter);
+        const bool reconnects = nodes >= Prospect::reconnecting && now < failed.reconnected_by;
+        const bool has_time = now < failed.until || reconnects;
+        // Without a prospect, the next attempt gets the error that says why.
+        const bool asks =
+            nodes == Prospect::none || (nodes == Prospect::ready && now >= failed.next_at);
+        if (has_time && !asks) {
+            calls_.push_back(operation.waiter);
+            continue;
+        }
+        if (failed.reconnected_by) failed.reconnected_by = now;
+        Lease* const lease = has_time ? operation.lease : std::exchange(operation.lease, nullptr);
+        has_time ? burst_.admit(operation) : operations_.fail(operation, *std::move(failed.error));
+        if (lease == nullptr) continue;
+        --lease->users;
+        leases_.recycle_if_unused(*lease);
+    }
+    if (!calls_.empty()) context_.env().arm(timer_, now + kLookForQuorum);
+}
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,45 @@
+// Holds the calls that an outage has failed, and starts them again when a quorum is back. On the
+// loop. Rule A10.
+#pragma once
+
+#include "lib/base/list.h"
+#include "lib/env/env.h"
+#include "lib/service/loop/burst_queue.h"
+#include "lib/service/loop/operations.h"
+
+namespace quorumlock::detail {
+
+class RetryQueue {
+  public:
+    RetryQueue(Context& context, Operations& operations, Leases& leases, Rounds& rounds,
+               BurstQueue& burst)
+        : context_(context),
+          operations_(operations),
+          leases_(leases),
+          rounds_(rounds),
+          burst_(burst) {}
+
+    /// Fails the call, unless it can try again before `until`. `lease`: that of its handle, if any.
+    void retry_or_fail(OperationState& operation, Error error, Instant until,
+                       Lease* lease = nullptr);
+    /// Takes the operation out, if it is queued.
+    void remove(OperationState& operation);
+
+  private:
+    /// What a quorum of the nodes can be expected to do, from the worst to the best.
+    enum class Prospect : std::uint8_t { none, may_return, reconnecting, ready };
+
+    bool is_outage(const Error& error) const;
+    Prospect prospect() const;
+    void look();
+
+    Context& context_;
+    Operations& operations_;
+    Leases& leases_;
+    Rounds& rounds_;
+    BurstQueue& burst_;
+    List<Waiter> calls_;
+    env::TimerOf<&RetryQueue::look> timer_{*this};
+};
+
+}  // namespace quorumlock::detail

@@ -1,0 +1,49 @@
+// Knows since when the service has lacked the quorum that it had, and hurries the nodes back
+// meanwhile. On the loop. Rules A10 and N23.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+
+#include "lib/env/env.h"
+
+namespace quorumlock::detail {
+
+class Context;
+
+class Outage {
+  public:
+    explicit Outage(const Context& context) : context_(context) {}
+
+    void on_node_changed();
+    /// A quorum has voted in one round.
+    void on_votes() noexcept {
+        if (has_quorum_) began_.reset();
+    }
+    /// A round has lacked the votes of a quorum, whether or not the nodes seem ready.
+    void on_failure();
+    /// A lock may depend on the nodes that are away.
+    void hurry();
+    void close();
+
+    bool has_begun() const noexcept;
+    /// Calls keep trying until then.
+    Instant grace_end() const noexcept;
+
+    std::size_t held_locks = 0;  ///< Their holders need a head start (rule G5).
+
+  private:
+    bool needs_nodes() const noexcept;
+    void plan_reconnect();
+    void reconnect();
+
+    const Context& context_;
+    bool has_quorum_ = false;  ///< A quorum of the nodes is ready.
+    bool had_quorum_ = false;
+    bool is_stall_ = false;  ///< A node has been silent, and not just down.
+    std::optional<Instant> began_;
+    Instant calm_at_ = Instant::min();  ///< With a ready quorum, the outage is over by then.
+    env::TimerOf<&Outage::reconnect> timer_{*this};
+};
+
+}  // namespace quorumlock::detail

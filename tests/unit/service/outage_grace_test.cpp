@@ -1,0 +1,208 @@
+// Calls outlast a short outage, and keep their limits. Rules A10, R2 and T6.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <stop_token>
+#include <utility>
+
+#include "tests/support/service_world.h"
+
+namespace quorumlock::testing {
+namespace {
+
+class OutageGrace : public ::testing::Test {
+  protected:
+    using Mode = ScriptedNode::Mode;
+
+    void open(const ServiceOptions& options = {}, int nodes = 1, bool is_up = true) {
+        world = std::make_unique<ServiceWorld>(nodes, options, false, true);
+        node().is_ready = is_up;
+        world->open();
+    }
+    ScriptedNode& node() { return *world->nodes[0]; }
+    LockService& locks() { return *world->locks; }
+    Lock hold(Nanos ttl = 30s) { return world->try_acquire("r", ttl).value(); }
+    void set_up(bool is_up) {
+        node().mode = is_up ? Mode::normal : Mode::fail;
+        node().change(is_up, true);
+    }
+    template <class T>
+    Result<T> across_outage(Operation<T> call) {
+        world->env.advance(3s);
+        EXPECT_FALSE(call.done());
+        set_up(true);
+        return world->after(5ms, std::move(call));
+    }
+    template <class T>
+    Nanos time_to_fail(Operation<T> call, Errc code = Errc::no_quorum) {
+        const Instant began = world->env.now();
+        for (world->env.run(); !call.done();) world->env.advance(5ms);
+        const Result<T> result = call.get();
+        EXPECT_TRUE(!result && result.error().code() == code);
+        return world->env.now() - began;
+    }
+
+    std::unique_ptr<ServiceWorld> world;
+};
+
+TEST_F(OutageGrace, a_try_asks_again_with_a_fresh_token_and_a_whole_ttl) {
+    open();
+    set_up(false);
+    const Result<Lock> lock = across_outage(locks().acquire("r"));
+    ASSERT_TRUE(lock) << lock.error();
+    ASSERT_EQ(node().tokens.size(), 2U);
+    EXPECT_NE(node().tokens[0], lock->token());
+    EXPECT_GT(lock->remaining(), 29s);
+}
+
+TEST_F(OutageGrace, it_counts_from_the_start_of_the_outage) {
+    open();
+    set_up(false);
+    world->env.advance(3s);
+    EXPECT_EQ(time_to_fail(locks().acquire("r")), 2s);
+    EXPECT_EQ(time_to_fail(locks().acquire("r")), 0s);
+    set_up(true);
+    ASSERT_TRUE(hold().held());
+    set_up(false);
+    EXPECT_EQ(time_to_fail(locks().acquire("s")), 5s) << "a new outage";
+    set_up(true);
+    world->env.advance(2s);
+    set_up(false);
+    EXPECT_EQ(time_to_fail(locks().acquire("s")), 5s) << "also without a call in between";
+}
+
+TEST_F(OutageGrace, a_server_that_connects_but_does_not_vote_ends_no_outage) {
+    open();
+    node().mode = Mode::fail;
+    node().cause = {CauseClass::busy, "BUSY"};
+    EXPECT_EQ(time_to_fail(locks().acquire("r")), 5s);
+    EXPECT_LT(node().tokens.size(), 50U);
+    node().change(false, true);
+    node().change(true, true);
+    EXPECT_EQ(time_to_fail(locks().acquire("r")), 0s);
+}
+
+TEST_F(OutageGrace, calls_keep_their_limits) {
+    const auto limit = [this](const ServiceOptions& service, const AcquireOptions& call) {
+        open(service);
+        set_up(false);
+        return time_to_fail(locks().acquire("r", call));
+    };
+    EXPECT_LE(limit({}, {.wait = 100ms}), 100ms);
+    EXPECT_EQ(limit({}, {.ttl = 2s}), 0s);
+    EXPECT_EQ(limit({}, {.ttl = 4s}), 2s);
+    EXPECT_EQ(limit({.node_timeout = 200ms}, {}), 200ms);
+    EXPECT_EQ(limit({.node_timeout = 1min}, {}), 5s);
+    EXPECT_EQ(limit({.outage_grace = 0s}, {}), 0s);
+    EXPECT_EQ(limit({.outage_grace = 12s}, {}), 12s);
+}
+
+TEST_F(OutageGrace, a_cancel_or_a_close_ends_the_calls) {
+    open();
+    Lock lock = hold();
+    set_up(false);
+    std::stop_source stop;
+    auto cancelled = locks().acquire("s", {}, stop.get_token());
+    auto closed = std::exchange(lock, {}).release();
+    world->env.advance(1s);
+    stop.request_stop();
+    EXPECT_EQ(time_to_fail(std::move(cancelled), Errc::cancelled), 0s);
+    (void)locks().close();
+    EXPECT_EQ(time_to_fail(std::move(closed), Errc::closed), 0s);
+    EXPECT_EQ(locks().stats().leases, 0U);
+}
+
+TEST_F(OutageGrace, what_waiting_cannot_mend_fails_at_once) {
+    open({}, 1, false);
+    set_up(false);
+    EXPECT_EQ(time_to_fail(locks().acquire("r")), 0s) << "it has never replied";
+    open();
+    node().mode = Mode::refuse;
+    EXPECT_EQ(time_to_fail(locks().acquire("r"), Errc::contended), 0s);
+    node().mode = Mode::fail;
+    node().cause = {CauseClass::no_space, "OOM"};
+    EXPECT_EQ(time_to_fail(locks().acquire("r")), 0s);
+    node().cause = {CauseClass::rejected, "WRONGPASS"};
+    EXPECT_EQ(time_to_fail(locks().acquire("r"), Errc::rejected_by_server), 0s);
+}
+
+TEST_F(OutageGrace, a_server_that_returns_with_another_password_ends_the_call) {
+    open();
+    set_up(false);
+    auto call = locks().acquire("r");
+    world->env.advance(1s);
+    node().cause = {CauseClass::rejected, "WRONGPASS"};
+    EXPECT_EQ(time_to_fail(std::move(call), Errc::rejected_by_server), 5ms);
+}
+
+TEST_F(OutageGrace, a_minority_delays_no_error) {
+    open({}, 3);
+    Lock lock = hold();
+    world->nodes[1]->forget("r");
+    node().mode = Mode::hang;
+    EXPECT_EQ(time_to_fail(lock.extend(30s)), 500ms);
+    EXPECT_EQ(time_to_fail(lock.release()), 500ms);
+}
+
+TEST_F(OutageGrace, an_acquire_that_arrives_after_its_undo_does_not_refuse_the_next) {
+    for (const Nanos wait : {0s, 10s}) {
+        open();
+        node().next = {Mode::unknown};
+        auto call = locks().acquire("r", {.wait = wait});
+        world->env.run();
+        node().keys["r"] = {node().tokens.at(0), world->env.now() + 30s};
+        EXPECT_TRUE(world->after(10s, std::move(call)));
+    }
+}
+
+TEST_F(OutageGrace, a_failed_extension_leaves_time_to_stop) {
+    open();
+    Lock lock = hold();
+    world->env.advance(lock.remaining() - 4s);
+    set_up(false);
+    EXPECT_EQ(time_to_fail(lock.extend(30s)), 3s);
+    EXPECT_TRUE(lock.held());
+}
+
+TEST_F(OutageGrace, a_repeated_release_may_find_the_next_holder) {
+    open();
+    Lock lock = hold();
+    set_up(false);
+    node().keys["r"].token = "the next holder";
+    auto by_token = locks().release("r", lock.token());
+    EXPECT_TRUE(across_outage(lock.release()));
+    EXPECT_EQ(by_token.get().error().code(), Errc::not_held);
+    EXPECT_TRUE(node().holds("r"));
+}
+
+TEST_F(OutageGrace, the_release_of_an_expired_lock_does_not_succeed) {
+    open();
+    Lock lock = hold();
+    (void)lock.lost();
+    world->env.advance(31s);
+    node().next = {Mode::unknown};
+    EXPECT_EQ(time_to_fail(lock.release()), 0s);
+}
+
+TEST_F(OutageGrace, a_release_in_a_stall_notices_a_break) {
+    open();
+    Lock lock = hold();
+    node().forget("r");
+    node().mode = Mode::hang;
+    auto call = lock.release();
+    world->env.advance(3s);
+    node().wake();
+    EXPECT_EQ(time_to_fail(std::move(call), Errc::not_held), 0s);
+}
+
+TEST_F(OutageGrace, a_renewal_does_not_wait_out_the_ttl) {
+    open({.node_timeout = 1min});
+    const auto lock = world->after(0s, locks().acquire("r", {.ttl = 10s, .renew = true}));
+    ASSERT_TRUE(lock);
+    node().next = {Mode::hang};
+    world->env.advance(20s);
+    EXPECT_TRUE(lock->held());
+}
+
+}  // namespace
+}  // namespace quorumlock::testing
