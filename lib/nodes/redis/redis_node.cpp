@@ -140,7 +140,7 @@ void RedisNode::update_record(std::span<const RecordEntry> entries) {
 
 void RedisNode::reconnect() {
     if (!connector_.ready()) return connector_.hurry();
-    if (silence_.hurry(pipeline_.empty(), patience())) notify();
+    if (silence_.hurry(pipeline_.empty(), patience(), connector_.round_trip())) notify();
 }
 
 /// Rule N20

@@ -64,9 +64,10 @@ class SilenceWatch {
     }
     /// The quorum depends on this server, so a long `limit` must not hide a dead connection.
     /// Returns true if the server has become unresponsive. Rule N23.
-    bool hurry(bool idle, Nanos patience) {
+    bool hurry(bool idle, Nanos patience, Nanos round_trip) {
         probe_.hurry(patience);
-        if (unresponsive_ || idle || env_.event_now() - quiet_since_ < 2 * patience) return false;
+        const Instant due = quiet_since_ + 2 * patience_in_outage(round_trip);
+        if (unresponsive_ || idle || env_.event_now() < due) return false;
         become_unresponsive();
         return true;
     }
