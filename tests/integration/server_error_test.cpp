@@ -168,7 +168,9 @@ class ServerErrorTest : public ::testing::TestWithParam<ServerError> {
 
 // Hazard 20.
 TEST_P(ServerErrorTest, the_only_node_says_why_and_works_again_afterwards) {
-    LockService service = service_on({broken_.uri()}, unguarded());
+    ServiceOptions options = unguarded();
+    options.outage_grace = 0s;  // Otherwise the call outlasts some of these errors.
+    LockService service = service_on({broken_.uri()}, options);
     ASSERT_TRUE(is_ok(service.try_acquire("before").get()));
     ASSERT_TRUE(nothing_left(service, "before"));
     GetParam().begin(broken_, admin_);
