@@ -74,6 +74,14 @@ UndoPlan UndoList::plan_for(const Token& token, Instant now) const {
     return {};
 }
 
+bool UndoList::hasten(std::string_view resource) noexcept {
+    const auto found = std::ranges::find_if(undos_, [resource](const Undo& undo) {
+        return undo.plan.refused && undo.resource.view() == resource;
+    });
+    if (found != undos_.end()) found->due = Instant::min();
+    return found != undos_.end();
+}
+
 void UndoList::drop_ended(Instant now) {
     std::erase_if(undos_, [now](const Undo& undo) { return undo.plan.until <= now; });
 }

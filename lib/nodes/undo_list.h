@@ -23,6 +23,7 @@ struct UndoPlan {
     Instant answers_since{};
     bool unsure = false;     ///< The acquire may be applied after the undo, so repeat the undo.
     std::uint8_t times = 0;  ///< If unsure: how often the server has answered the undo.
+    bool refused = false;    ///< The server has not executed it, and gets a pause.
 
     /// The server has answered the undo. Returns when to repeat it, if necessary. An unsure undo is
     /// sent 0, 1 s and ttl after the server answered again.
@@ -69,6 +70,8 @@ class UndoList {
     /// If not, plan_for() returns the default plan.
     bool has_unanswered() const noexcept { return !unanswered_.empty(); }
 
+    /// Ends the pause of a refused undo of this resource. Returns false if there is none.
+    bool hasten(std::string_view resource) noexcept;
     /// Drops the undos whose lease has certainly ended.
     void drop_ended(Instant now);
     /// Passes the undos that are due to `f` and drops them. `f` must not add any.

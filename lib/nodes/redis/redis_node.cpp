@@ -138,11 +138,6 @@ void RedisNode::update_record(std::span<const RecordEntry> entries) {
         sender_.update_record(entries);
 }
 
-void RedisNode::reconnect() {
-    if (!connector_.ready()) return connector_.hurry();
-    if (silence_.hurry(pipeline_.empty(), patience(), connector_.round_trip())) notify();
-}
-
 /// Rule N20
 void RedisNode::set_password(std::string_view password) {
     connector_.uri().set_password(password);
@@ -311,6 +306,9 @@ Ticket RedisNode::ask_by(Route route, const Ask& ask, AnswerEvents& to, std::uin
     const bool votes = traits_of(ask.step).votes;
     QL_CHECK(ask.token != nullptr || !votes);
     replace_after_freeze();
+    if (ask.step == Step::acquire && !undos_.empty() && !why_not(ask) &&
+        undos_.hasten(ask.resource))
+        send_undos();  // Rule N5
     if (route.importing && connector_.ready()) sender_.asking();
     if (votes) connector_.on_vote();
     Outstanding* entry = nullptr;

@@ -66,7 +66,10 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void end_quarantine() override;
     void set_quarantine(std::string_view run_id, Instant until) override;
     void update_record(std::span<const RecordEntry> entries) override;
-    void reconnect() override;
+    void reconnect() override {
+        if (!connector_.ready()) return connector_.hurry();
+        if (silence_.hurry(pipeline_.empty(), patience(), connector_.round_trip())) notify();
+    }
     /// For RedisSession::hurry().
     Nanos patience() const noexcept { return connector_.patience(); }
     void set_password(std::string_view password) override;

@@ -20,6 +20,7 @@ class UndoSchedule : public UndoList {
     void answered(const Outstanding& entry) {
         if (!entry.plan.unsure) return;
         UndoPlan plan = entry.plan;
+        plan.refused = false;
         const auto again = plan.next_repetition(entry.ttl);
         if (!again) return;
         if (plan.until == Instant::max()) plan.until = plan.end(env_.event_now(), entry.ttl);
@@ -32,6 +33,7 @@ class UndoSchedule : public UndoList {
         UndoPlan plan = entry.plan;
         const Instant now = env_.event_now();
         plan.until = std::min(plan.until, plan.end(now, entry.ttl));
+        plan.refused = true;
         add(entry.resource.view(), entry.token, entry.ttl, plan, now + kPause);
         arm_by(std::min(plan.until, now + kPause));
     }

@@ -23,18 +23,19 @@ bool is_lasting(CauseClass why) {
 }  // namespace
 
 /// Returns true if fewer than a quorum have voted, for reasons that may pass.
-bool RetryQueue::is_outage(const Error& error) const {
+bool RetryQueue::is_outage(const Error& error, bool has_begun) const {
     if (error.code() != Errc::no_quorum && error.code() != Errc::rejected_by_server) return false;
     int mute = 0, lasting = 0;
     for (const NodeReport& node : error.nodes()) {
         if (node.vote == NodeVote::granted || node.vote == NodeVote::refused) continue;
         if (node.kind != CauseClass::not_needed) ++mute;
         // A full server stays full, but a new primary lacks its replicas only for a moment.
-        const bool is_full = node.kind == CauseClass::no_space && !rounds_.outage().has_begun();
+        const bool is_full = node.kind == CauseClass::no_space && !has_begun;
         if (is_full || is_lasting(node.kind)) ++lasting;
     }
     const int spare = context_.node_count() - protocol::quorum(context_.node_count());
-    return mute > spare && lasting <= spare;
+    // The first servers to return may lack a new lock.
+    return mute > (has_begun ? lasting : spare) && lasting <= spare;
 }
 
 RetryQueue::Prospect RetryQueue::prospect() const {
@@ -59,7 +60,9 @@ RetryQueue::Prospect RetryQueue::prospect() const {
 
 void RetryQueue::retry_or_fail(OperationState& operation, Error error, Instant until,
                                Lease* lease) {
-    if (!is_outage(error)) return operations_.fail(operation, std::move(error));
+    const bool has_begun =
+        rounds_.outage().has_begun() || (operation.failed && operation.failed->error);
+    if (!is_outage(error, has_begun)) return operations_.fail(operation, std::move(error));
     rounds_.outage().on_failure();
     const Instant now = context_.env().event_now();
     FailedAttempts& failed = operation.failed_attempts();

@@ -29,7 +29,7 @@ class RetryQueue {
     /// What a quorum of the nodes can be expected to do, from the worst to the best.
     enum class Prospect : std::uint8_t { none, may_return, reconnecting, ready };
 
-    bool is_outage(const Error& error) const;
+    bool is_outage(const Error& error, bool has_begun) const;
     Prospect prospect() const;
     void look();
 

@@ -92,8 +92,7 @@ void Attempts::remember_keys(OperationState& operation) {
         keys.push_back({std::string(lease->resource()), lease->token()});
 }
 
-/// Rule A10. A proxy may have passed the ACQUIRE on after its undo, or a busy server may have
-/// refused the undo.
+/// Rule A10. A proxy may have passed the ACQUIRE on after its undo.
 bool Attempts::undo_earlier_keys(OperationState& operation) {
     if (!operation.failed || operation.failed->keys.empty()) return false;
     for (const FailedAttempts::Key& key : std::exchange(operation.failed->keys, {})) {
