@@ -154,6 +154,7 @@ TEST_F(DaprFaultTest, a_frozen_sidecar_costs_one_time_limit_and_is_then_known_to
     sidecar_->freeze();
     const auto first = service_->acquire("r", {.ttl = 30s, .wait = 500ms}).get();
     EXPECT_FALSE(first.has_value());
+    EXPECT_FALSE(try_it().has_value());  // Its time limit begins the outage, and so outage_grace.
     ASSERT_TRUE(eventually([&] {
         const Stopwatch watch;
         return fails_with(Errc::no_quorum, try_it()) && watch.elapsed() < 300ms;

@@ -159,10 +159,10 @@ class Hiccup {
                 return expect(process, "a job",
                               detail::begin_job(locks, name, kTtl, {.wait = Nanos{0}}), drop);
             default:
-                return expect(process, "a try",
-                              locks.acquire(name, {.fence = luck_.chance(3, 4),
-                                                   .shared = luck_.chance(1, 4)}),
-                              keep);
+                AcquireOptions options;
+                options.fence = luck_.chance(3, 4);
+                options.shared = luck_.chance(1, 4);
+                return expect(process, "a try", locks.acquire(name, options), keep);
         }
     }
 
