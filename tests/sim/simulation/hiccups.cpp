@@ -167,7 +167,8 @@ class Hiccup {
     }
 
     void use_later(int process, Lock& lock) {
-        drill_.stage.at(drill_.now() + luck_.between(0, 800 * kMilli), [this, process, &lock] {
+        const Time when = drill_.now() + luck_.between(0, 800 * kMilli);
+        drill_.stage.at(when, [this, process, &lock] {
             LockService& locks = service(process).locks();
             const auto nothing = [](const auto&) {};
             switch (luck_.number(0, 5)) {
