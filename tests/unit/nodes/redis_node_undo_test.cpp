@@ -301,6 +301,16 @@ TEST_F(RedisNodeUndo, a_server_that_cannot_execute_it_now_is_asked_again_until_i
     EXPECT_EQ(node->pending_undos(), 0u);
 }
 
+TEST_F(RedisNodeUndo, that_a_busy_server_has_refused_precedes_the_next_acquire) {
+    undo('a', s(10));
+    env.run();
+    redis.take();
+    redis.reply("-BUSY Redis is busy running a script.\r\n");
+    acquire('b', 1);
+    env.run();
+    EXPECT_THAT(redis.take(), ElementsAre(release(1, 'a'), ::testing::_));
+}
+
 TEST_F(RedisNodeUndo, of_an_acquire_that_was_certainly_not_applied_is_not_sent_again) {
     for (const char who : {'a', 'b'}) {
         node->give_up(acquire(who, 1), false);

@@ -97,6 +97,18 @@ TEST(service_distance, a_wait_names_the_time_limit_and_not_that_of_its_last_try)
     EXPECT_THAT(lock.error().message(), ::testing::HasSubstr("now 500 ms"));
 }
 
+TEST(service_outage, a_lock_that_needs_a_minority_makes_it_reconnect) {
+    DistantStores world(3);
+    world.stores[2].keys["r"] = {"a leftover", Instant::max()};
+    auto lock = world.open({1ms, 1ms, 1ms}).acquire("r", {.ttl = 10s, .renew = true}).get();
+    ASSERT_TRUE(lock) << lock.error();
+    world.stores[1].down = true;
+    world.time.advance(5s);
+    world.stores[1].down = false;
+    world.time.advance(20s);
+    EXPECT_TRUE(lock->held());
+}
+
 /// `run` stops its job when a quarter of the TTL is left.
 TEST(service_outage, a_renewed_lock_survives_what_the_guarantees_say) {
     for (const Nanos ttl : {2s, 30s}) {
