@@ -1,6 +1,7 @@
 #include "tools/cli/run/processes.h"
 
 #include <dirent.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -64,7 +65,13 @@ std::string program_of(pid_t shown) {
 bool is_in_sigwait(pid_t shown) {
     std::string call;
     std::ifstream("/proc/" + std::to_string(shown) + "/wchan") >> call;
-    return call.find("sigtimedwait") != call.npos;
+    if (call != "0") return call.find("sigtimedwait") != call.npos;
+#ifdef SYS_rt_sigtimedwait
+    // On a busy machine, a sleeping process can stay in the run queue, which hides its wchan.
+    std::ifstream("/proc/" + std::to_string(shown) + "/syscall") >> call;
+    if (call == std::to_string(SYS_rt_sigtimedwait)) return true;
+#endif
+    return false;
 }
 
 /// The ids of a process: first in the PID namespace of /proc, last in its own. Empty if unknown.
