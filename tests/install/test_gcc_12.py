@@ -9,6 +9,7 @@ from linking import attempt, install_the_build
 from project import lacks
 
 pytestmark = pytest.mark.ci
+GCC_12 = shutil.which("g++-12")
 PROGRAM = """#include <utility>
 #include <asio.hpp>
 #include <quorumlock/asio.h>
@@ -55,15 +56,25 @@ int main() {
 """
 
 
-def test_a_temporary_gets_a_warning_and_correct_calls_work_with_werror(tmp_path):
+def messages_of_a_build(directory, *flags):
+    """Builds and runs the program."""
     if not Path("/usr/include/asio.hpp").exists():
         lacks("Asio")
-    gcc_12, installed = shutil.which("g++-12"), install_the_build(tmp_path / "prefix")
-    (tmp_path / "app.cpp").write_text(PROGRAM)
+    installed = install_the_build(directory / "prefix")
+    (directory / "app.cpp").write_text(PROGRAM)
     # CMake includes the headers of an installed library as system headers.
-    built = attempt(gcc_12 or "c++", "-std=c++20", "-Wall", "-Werror", "-fsanitize=address", "-DQUORUMLOCK_COMPAT_0_1", tmp_path / "app.cpp",
-                    "-isystem", installed.prefix / "include", *installed.flags("quorumlock", "--libs"), "-o", tmp_path / "app")
+    built = attempt(GCC_12 or "c++", "-std=c++20", "-Wall", "-Werror", *flags, "-DQUORUMLOCK_COMPAT_0_1", directory / "app.cpp",
+                    "-isystem", installed.prefix / "include", *installed.flags("quorumlock", "--libs"), "-o", directory / "app")
     assert built.returncode == 0, built.stdout
-    warned = sorted(re.findall(r"inlined from .void (\w+).*\n.*warning: .*gcc 12", built.stdout))
-    assert warned == (["right", "wrong", "wrong"] if gcc_12 else []), built.stdout
-    assert attempt("setarch", "-R", tmp_path / "app").stdout == "5 1 1 0"
+    assert attempt("setarch", "-R", directory / "app").stdout == "5 1 1 0"
+    return built.stdout
+
+
+def test_a_temporary_gets_a_warning_and_correct_calls_work_with_werror(tmp_path):
+    messages = messages_of_a_build(tmp_path, "-fsanitize=address")
+    warned = sorted(re.findall(r"inlined from .void (\w+).*\n.*warning: .*gcc 12", messages))
+    assert warned == (["right", "wrong", "wrong"] if GCC_12 else []), messages
+
+
+def test_link_time_optimisation_does_not_make_the_warning_an_error(tmp_path):
+    assert ("gcc 12" in messages_of_a_build(tmp_path, "-O1", "-flto")) == bool(GCC_12)

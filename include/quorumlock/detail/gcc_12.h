@@ -11,20 +11,28 @@
 
 namespace quorumlock::detail {
 
-#ifndef QUORUMLOCK_NO_MISTAKE_WARNINGS
-[[gnu::noipa, gnu::warning("gcc 12 destroys the captures of a lambda twice if it is written inside "
-                           "co_await. Give it a name, and pass that or std::ref() of it")]]
-#endif
-inline void
-temporary_function() noexcept {
-}
+#define QUORUMLOCK_NAME_IT                                                              \
+    "gcc 12 destroys the captures of a lambda twice if it is written inside co_await. " \
+    "Give it a name, and pass that or std::ref() of it"
 
-// A correct std::move() looks the same, so -Werror must not make this an error. Inline the caller
-// too: otherwise the warning is dropped where this is a system header.
+// A correct std::move() looks the same, so -Werror must not make this warning an error.
+#ifdef QUORUMLOCK_NO_MISTAKE_WARNINGS
+inline void warn_of_a_temporary() noexcept {}
+#elif defined(__OPTIMIZE__)
+// With -flto the pragma below has no effect, so the assembler warns.
+[[gnu::always_inline]] inline void warn_of_a_temporary() noexcept {
+    __asm__(".warning \"with_lock() or async_get(): " QUORUMLOCK_NAME_IT ". -O0 shows the call\"");
+}
+#else
+[[gnu::noipa, gnu::warning(QUORUMLOCK_NAME_IT)]] inline void temporary_function() noexcept {}
+
+// Inline the caller too: otherwise the warning is dropped where this is a system header.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic warning "-Wattribute-warning"
 [[gnu::always_inline]] inline void warn_of_a_temporary() noexcept { temporary_function(); }
 #pragma GCC diagnostic pop
+#endif
+#undef QUORUMLOCK_NAME_IT
 
 /// A member of an aggregate. A copy of its bytes owns nothing.
 class StopTokenField : public std::stop_token {
