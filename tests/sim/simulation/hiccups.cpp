@@ -192,11 +192,15 @@ class Hiccup {
 
     /// The call outlives the handle, and its success means that the lock is free.
     void release(int process, Lock lock) {
-        expect(process, "a release", lock.release(),
-               [this, process, name = std::string(lock.resource())](const auto&) {
-                   expect(process, "a try after a release", service(process).locks().acquire(name),
-                          [](const auto&) {});
-               });
+        const auto try_again = [this, process, name = std::string(lock.resource())] {
+            expect(process, "a try after a release", service(process).locks().acquire(name),
+                   [](const auto&) {});
+        };
+        expect(process, "a release", lock.release(), [this, try_again](const auto&) {
+            if (route_ != HiccupServers::Route::proxy) return try_again();
+            // Rule N6: an ACQUIRE that the proxy passes on late stays until its undo is repeated.
+            drill_.stage.at(std::max(drill_.now(), back_ + kSecond), try_again);
+        });
     }
 
     void count_connections(std::size_t from) {
