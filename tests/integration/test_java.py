@@ -291,4 +291,7 @@ def test_spring_data_sees_the_locks_whatever_its_version_makes_of_the_properties
             printed = output_of(*program("Migrating", repository, tmp_path, boot, shedlock),
                                 *(" ".join(["--quorumlock.use-spring-data-redis=true", *properties("spring.data.redis", **each)])
                                   for each in settings))
-    assert re.findall(r"sees the lock: (\w+)", printed) == ["true"] * len(settings), printed
+    with_url = ["refused", "true"] if boot < "3.5" else ["true"]  # The program follows the error's advice.
+    # Spring Boot 3 ignores the list, and 4.0.0 ignores the database beside it.
+    with_list = ["refused"] if boot < "4" else ["refused", "true"] if boot == "4.0.0" else ["true"]
+    assert re.findall(r"sees the lock: (\w+)", printed) == [*with_url * 3, *with_list, *with_url, "true"], printed

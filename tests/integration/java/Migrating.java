@@ -1,6 +1,9 @@
 package migrating;
 
 import java.time.Duration;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.springframework.beans.BeansException;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -13,10 +16,22 @@ import quorumlock.LockService;
 public class Migrating {
     public static void main(String[] settings) throws Exception {
         for (String each : settings) {
-            try (ConfigurableApplicationContext context = SpringApplication.run(Migrating.class, each.split(" "));
-                    LockHandle lock = context.getBean(LockService.class).acquire("shared", Duration.ofSeconds(30))) {
-                System.out.println("sees the lock: " + context.getBean(StringRedisTemplate.class).hasKey(lock.name()));
+            try {
+                start(each);
+            } catch (BeansException refusal) {
+                Matcher remedy = Pattern.compile("quorumlock.spring-data-database=\\d+").matcher(refusal.getMessage());
+                System.out.println("sees the lock: refused");
+                if (remedy.find()) {
+                    start(each + " --" + remedy.group());
+                }
             }
+        }
+    }
+
+    private static void start(String properties) throws Exception {
+        try (ConfigurableApplicationContext context = SpringApplication.run(Migrating.class, properties.split(" "));
+                LockHandle lock = context.getBean(LockService.class).acquire("shared", Duration.ofSeconds(30))) {
+            System.out.println("sees the lock: " + context.getBean(StringRedisTemplate.class).hasKey(lock.name()));
         }
     }
 }

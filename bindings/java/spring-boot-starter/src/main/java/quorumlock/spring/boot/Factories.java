@@ -1,9 +1,7 @@
 package quorumlock.spring.boot;
 
 import java.lang.System.Logger.Level;
-import java.util.Collections;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -32,7 +30,7 @@ final class Factories {
         all.forEach((name, factory) -> {
             Location its = locationOf(factory);
             boolean isUndisclosed = factory instanceof LettuceConnectionFactory && its.servers().equals(UNDISCLOSED);
-            if (its != null && overlap(its, wanted) || isUndisclosed && isReplicaList) {
+            if (its != null && its.overlaps(wanted) || isUndisclosed && isReplicaList) {
                 databases.add(its.database());
             } else if (its == null || isUndisclosed) {
                 unknown.add(name);
@@ -74,16 +72,5 @@ final class Factories {
 
     private static List<String> addresses(Set<RedisNode> nodes) {
         return nodes.stream().map(RedisNode::asString).toList();
-    }
-
-    private static boolean overlap(Location one, Location other) {
-        return one.master().equals(other.master()) && !Collections.disjoint(spelledAlike(one), spelledAlike(other));
-    }
-
-    /** Spring Boot passes the port -1 if a URL has none. */
-    private static List<String> spelledAlike(Location location) {
-        String defaultPort = location.master().isEmpty() ? "6379" : "26379";
-        return location.servers().stream().map(server -> server.toLowerCase(Locale.ROOT)
-                .replaceAll("[\\[\\]\\s]|:(-1|" + defaultPort + ")$", "").replaceFirst("^localhost(?=:|$)", "127.0.0.1")).toList();
     }
 }

@@ -19,6 +19,9 @@ public class QuorumlockProperties {
     /** Whether to use the server of "spring.data.redis.*", with its SSL bundle, unless the nodes are set. It has one vote. */
     private boolean useSpringDataRedis;
 
+    /** The database of the locks on the server of "spring.data.redis.*". By default it is that of Spring Data. */
+    private Integer springDataDatabase;
+
     /** Whether ShedLock's LockProvider renews a lock for as long as its task runs. */
     private boolean shedlockRenew;
 
@@ -53,6 +56,14 @@ public class QuorumlockProperties {
 
     public void setUseSpringDataRedis(boolean useSpringDataRedis) {
         this.useSpringDataRedis = useSpringDataRedis;
+    }
+
+    public Integer getSpringDataDatabase() {
+        return springDataDatabase;
+    }
+
+    public void setSpringDataDatabase(Integer springDataDatabase) {
+        this.springDataDatabase = springDataDatabase;
     }
 
     public boolean isShedlockRenew() {

@@ -1,6 +1,5 @@
 package quorumlock.spring.boot;
 
-import java.lang.System.Logger.Level;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.net.URLEncoder;
@@ -24,7 +23,6 @@ import quorumlock.ServiceOptions;
 
 /** Reads "spring.data.redis.*" as the running Spring Boot does, and makes one node of it. It also works without Spring Data. */
 final class SpringDataRedis {
-    private static final System.Logger LOG = System.getLogger("quorumlock");
     private static final String FACTORY = "org.springframework.data.redis.connection.RedisConnectionFactory";
     private static final String PREFIX = "spring.data.redis.";
     private static final Duration LONGEST_TIMEOUT = Duration.ofMinutes(1);
@@ -87,29 +85,35 @@ final class SpringDataRedis {
         if (nodes("cluster").isPresent()) {
             return new Location(nodes("cluster").get(), "", 0);
         }
-        if (nodes("masterreplica").isPresent()) {
-            if (isAtLeast(4, 0)) {
-                return new Location(nodes("masterreplica").get(), "", database);
-            }
-            String ignored = "Spring Boot 3 ignores " + PREFIX + "masterreplica.nodes; to use those servers, set quorumlock.nodes";
-            if (url.isEmpty() && text("host").isEmpty()) {
-                throw new IllegalArgumentException(ignored); // On localhost, each instance would have locks of its own.
-            }
-            LOG.log(Level.WARNING, ignored);
+        Location one = new Location(List.of(url.map(given -> given.getHost() + (given.getPort() < 0 ? "" : ":" + given.getPort()))
+                .orElseGet(() -> bracketed(text("host").orElse("localhost")) + ":" + value("port", Integer.class).orElse(6379))),
+                "", database);
+        Location listed = nodes("masterreplica").map(all -> new Location(all, "", database)).orElse(one);
+        if (!isAtLeast(4, 0) && !listed.overlaps(one) && (url.isPresent() || text("host").isPresent())) {
+            throw new IllegalArgumentException("quorumlock.use-spring-data-redis: Spring Boot 3 ignores " + PREFIX
+                    + "masterreplica.nodes, where quorumlock 0.8 keeps its locks, and uses " + one
+                    + "; set quorumlock.nodes to the servers that your running instances lock on");
         }
-        String server = url.map(given -> given.getHost() + (given.getPort() < 0 ? "" : ":" + given.getPort()))
-                .orElseGet(() -> bracketed(text("host").orElse("localhost")) + ":" + value("port", Integer.class).orElse(6379));
-        return new Location(List.of(server), "", database);
+        return listed;
     }
 
+    /** The other instances may lock through Spring Data or through version 0.8. If those differ, a guess could give two holders. */
     private int database(Location location, Optional<URI> url) {
+        Integer chosen = binder.bind("quorumlock.spring-data-database", Integer.class).orElse(null);
+        if (chosen != null) {
+            if (chosen < 0) {
+                throw new IllegalArgumentException("quorumlock.spring-data-database must not be negative");
+            }
+            return chosen;
+        }
         int used = ClassUtils.isPresent(FACTORY, getClass().getClassLoader())
                 ? Factories.databaseOn(location, nodes("masterreplica").equals(Optional.of(location.servers())), context)
                 : location.database();
         if (used != databaseOf(url) && nodes("cluster").isEmpty()) {
-            LOG.log(Level.WARNING, "the locks use database " + used + ", as Spring Data Redis does here, and not database "
-                    + databaseOf(url) + " of " + PREFIX + (url.isPresent() ? "url" : "database")
-                    + "; all programs that share a lock need the same one");
+            throw new IllegalArgumentException("quorumlock.use-spring-data-redis: " + PREFIX + (url.isPresent() ? "url" : "database")
+                    + " means database " + databaseOf(url) + ", but Spring Data Redis takes database " + used + " from "
+                    + (used == location.database() ? PREFIX + "database" : "your connection factory")
+                    + ". Set quorumlock.spring-data-database=" + used + ", or " + databaseOf(url) + " if you upgrade from quorumlock 0.8");
         }
         return used;
     }

@@ -113,26 +113,41 @@ class StarterTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            3.4.5     | url=redis://a.invalid database=3                | redis+auto://a.invalid/3     | 1
-            3.4.5     | url=redis://a.invalid/2                         | redis+auto://a.invalid       | 1
-            3.4.5     | url=redis://a.invalid/2 database=2              | redis+auto://a.invalid/2     | 0
-            3.5.0-RC1 | url=redis://a.invalid database=3                | redis+auto://a.invalid       | 0
-            3.5.0     | host=a.invalid masterreplica.nodes=b.invalid:1  | redis+auto://a.invalid:6379  | 1
-            3.0.13    | host=a.invalid ssl=true                         | rediss+auto://a.invalid:6379 | 0
+            3.4.5     | url=redis://a.invalid/2 database=2                            | redis+auto://a.invalid/2
+            3.5.0-RC1 | url=redis://a.invalid database=3                              | redis+auto://a.invalid
+            3.5.0     | masterreplica.nodes=b.invalid:1                               | redis+auto://b.invalid:1
+            3.5.0     | host=a.invalid masterreplica.nodes=b.invalid:1,a.invalid:6379 | redis+auto://b.invalid:1,a.invalid:6379
+            3.0.13    | host=a.invalid ssl=true                                       | rediss+auto://a.invalid:6379
             """)
-    void theyMeanWhatTheyMeanToTheRunningVersion(String boot, String properties, String uri, int surprises) {
+    void theyMeanWhatTheyMeanToTheRunningVersion(String boot, String properties, String uri) {
         springData(properties).run(context -> assertThat(new SpringDataRedis(context, boot).uri()).isEqualTo(uri));
-        assertThat(warnings).hasSize(surprises);
+        assertThat(warnings).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            url=redis://a.invalid database=3               | spring.data.redis.database. Set quorumlock.spring-data-database=3, or 0
+            url=redis://a.invalid/2                        | spring.data.redis.database. Set quorumlock.spring-data-database=0, or 2
+            host=a.invalid masterreplica.nodes=b.invalid:1 | set quorumlock.nodes
+            """)
+    void anUpgradeNeverMovesTheLocks(String properties, String remedy) {
+        springData(properties).run(context -> assertThatThrownBy(new SpringDataRedis(context, "3.4.5")::uri).hasMessageContaining(remedy));
     }
 
     @Test
-    void theApplicationsOwnFactoryDecidesTheDatabaseAndMustUseTheServer() {
+    void onePropertyChoosesTheDatabase() {
+        springData("url=redis://a.invalid/2").withPropertyValues("quorumlock.spring-data-database=2")
+                .run(context -> assertThat(new SpringDataRedis(context, "3.4.5").uri()).isEqualTo("redis+auto://a.invalid/2"));
+        springData("host=a.invalid").withPropertyValues("quorumlock.spring-data-database=-1")
+                .run(context -> assertThatThrownBy(new SpringDataRedis(context, "3.4.5")::uri).hasMessageContaining("negative"));
+    }
+
+    @Test
+    void theApplicationsOwnFactoryMustAgreeWithTheProperties() {
         springData("port=1 database=3").withBean(LettuceConnectionFactory.class, () -> new LettuceConnectionFactory("127.0.0.1", 1))
-                .run(context -> assertThat(new SpringDataRedis(context, "3.5.0").uri()).isEqualTo("redis+auto://localhost:1"));
+                .run(context -> assertThatThrownBy(new SpringDataRedis(context, "3.5.0")::uri).hasMessageContaining("0 from your"));
         springData("port=1").withBean("own", LettuceConnectionFactory.class, () -> new LettuceConnectionFactory("127.0.0.1", 2))
                 .run(context -> assertThatThrownBy(new SpringDataRedis(context, "3.5.0")::uri).hasMessageContaining("[own]"));
-        springData("masterreplica.nodes=a.invalid:1")
-                .run(context -> assertThatThrownBy(new SpringDataRedis(context, "3.5.0")::uri).hasMessageContaining("masterreplica"));
     }
 
     /** Lettuce connects only at its first command. */
