@@ -29,6 +29,8 @@ constexpr std::size_t kMaxHandedLocks = kMaxSlots;
 constexpr Nanos kClaimWait = std::chrono::seconds(1);
 /// A receiver that dies before its swap keeps the others away for this long at most.
 constexpr Nanos kMaxClaimTtl = std::chrono::seconds(30);
+/// A server may grant the claim and fail every swap, for example for lack of a permission.
+constexpr int kMaxAdoptionTries = 3;
 
 std::string handover_entry(const Lock& lock) {
     std::string text = std::string(lock.token()) + ":" + std::to_string(lock.fence()) + ":";
@@ -124,9 +126,9 @@ const HandedLock& cause_among(std::span<const HandedLock> all, const Error& erro
     return all.front();
 }
 
-Unawaited adopt_each(std::shared_ptr<const ServiceRef> service, std::vector<HandedLock> all,
-                     AdoptOptions options, OpenOperation<std::vector<Lock>> answer) {
-    auto claiming = claim_each(service.get(), all, options.ttl);
+Task<Result<std::vector<Lock>>> try_adoption(const ServiceRef* service, std::span<HandedLock> all,
+                                             AdoptOptions options) {
+    auto claiming = claim_each(service, all, options.ttl);
     Result<void> result = co_await std::move(claiming);
     std::vector<Operation<Lock>> adoptions;
     for (HandedLock& handed : all) {
@@ -144,9 +146,37 @@ Unawaited adopt_each(std::shared_ptr<const ServiceRef> service, std::vector<Hand
             result = adoption_error(cause_among(all, why), why);
         }
     }
-    if (result) co_return answer.complete(std::move(locks));
+    if (result) co_return locks;
     for (HandedLock& handed : all) (void)handed.claim.release();
-    answer.complete(std::move(result).error());
+    co_return std::move(result).error();
+}
+
+bool lacks_votes(const Error& error) {
+    return error.code() == Errc::no_quorum || error.code() == Errc::rejected_by_server;
+}
+
+/// Rule A10. A try for the claim waits for the end of an outage. Rule P2 allows the repetition.
+Unawaited adopt_each(std::shared_ptr<const ServiceRef> service, std::vector<HandedLock> all,
+                     AdoptOptions options, OpenOperation<std::vector<Lock>> answer) {
+    const Instant began = service->now();
+    const AcquireOptions no_wait{.ttl = std::min(options.ttl, kMaxClaimTtl), .fence = false};
+    for (int tries = 1;; ++tries) {
+        auto adopting = try_adoption(service.get(), all, options);
+        Result<std::vector<Lock>> locks = co_await std::move(adopting);
+        const Nanos took = service->now() - began;
+        if (locks || !lacks_votes(locks.error()) || !service->can_swap() ||
+            tries == kMaxAdoptionTries || took >= service->grace(options.ttl))
+            co_return answer.complete(std::move(locks));
+        AcquireManner manner;
+        // The first servers to return may lack the lock. A prompt failure stays prompt.
+        if (tries > 1 && took > kClaimWait / 2) manner.pause = std::chrono::seconds(1);
+        auto claiming = service->acquire(claim_name(all.front()), no_wait, {}, manner);
+        Result<Lock> claim = co_await claiming;
+        if (!claim && claim.error().code() != Errc::contended)
+            co_return answer.complete(adoption_error(all.front(), claim.error()));
+        for (HandedLock& handed : all) handed = {handed.name, handed.token, handed.fence};
+        if (claim) (void)claim->release();
+    }
 }
 
 Operation<std::vector<Lock>> start_adoption(LockService& locks, std::string_view handover,

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <quorumlock/detail/job_turn.h>
+#include <quorumlock/handover.h>
 
 #include "tests/sim/simulation/hiccup_servers.h"
 
@@ -61,6 +62,7 @@ class Hiccup {
     using Mishap = HiccupServers::Mishap;
     static constexpr int kPatient = 0, kHasty = 1, kIdle = 2, kHolder = 3;
     static constexpr Nanos kTtl = std::chrono::seconds(30);
+    static constexpr const char* kAdoption = "an adoption";
 
     static Plan draw(std::uint64_t seed, HiccupServers::Route route) {
         Plan plan = HiccupServers::draw_plan(seed, route, kHolder + 1);
@@ -135,7 +137,8 @@ class Hiccup {
             process == kHasty || (process == kPatient && began > begin_ + 6'500 * kMilli);
         const Time limit = is_prompt ? 1'100 * kMilli : 6'500 * kMilli;
         const Time took = drill_.now() - began;
-        if (took > limit + service(process).options().connect_timeout.count())
+        const Time for_claim = call.starts_with(kAdoption) ? kSecond : 0;
+        if (took > limit + for_claim + service(process).options().connect_timeout.count())
             report("deadlines", call + " takes " + text_of(took));
     }
 
@@ -171,7 +174,7 @@ class Hiccup {
         drill_.stage.at(when, [this, process, &lock] {
             LockService& locks = service(process).locks();
             const auto nothing = [](const auto&) {};
-            switch (luck_.number(0, 5)) {
+            switch (luck_.number(0, 7)) {
                 case 0:
                     return expect(process, "an extension", lock.extend(kTtl), nothing);
                 case 1:
@@ -184,10 +187,25 @@ class Hiccup {
                 case 3:
                     return expect(process, "a release by token",
                                   locks.release(lock.resource(), lock.token()), nothing);
+                case 4:
+                    if (const auto text = hand_over(lock))
+                        expect(process, kAdoption, adopt(locks, *text), nothing);
+                    return;
+                case 5:
+                    if (keeps_connections() && lock.slot() < 0)
+                        expect(process, "a downgrade", lock.downgrade(), nothing);
+                    return;
                 default:
                     return release(process, std::move(lock));
             }
         });
+    }
+
+    /// Rule C6: a connection that ends under a downgrade costs the lock. A node that can find a
+    /// replica leaves a silent primary after a second.
+    bool keeps_connections() const {
+        return servers_.mishap() == Mishap::stall &&
+               (route_ < HiccupServers::Route::list || end_ - begin_ < kSecond);
     }
 
     /// The call outlives the handle, and its success means that the lock is free.

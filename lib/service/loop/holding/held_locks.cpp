@@ -198,7 +198,8 @@ void HeldLocks::on_extended(Extension& extension) {
 
 void HeldLocks::downgrade(Lease& lease) {
     if (lease.token().shared()) return end_turn(lease, {});
-    rounds_.take(downgrades_, lease, *this).start(rounds_.time_limit(lease.ttl));
+    rounds_.take(downgrades_, lease, *this)
+        .start(rounds_.time_limit(lease.ttl), retries_end(*lease.operation, lease));
 }
 
 /// Rule C6

@@ -7,13 +7,14 @@
 
 namespace quorumlock::detail {
 
-void Downgrade::start(Nanos time_limit) {
+void Downgrade::start(Nanos time_limit, Instant grace_end) {
     Lease& lease = *lease_;
     const Instant now = env_.event_now();
     const bool counts = lease.fence() != 0;
     reader_ = lease.token().for_reader();
     may_have_swapped_.clear();
     time_limit_ = time_limit;
+    grace_end_ = grace_end;
     // The lease keeps its validity, so the machine need not judge that.
     machine_.begin(voters_.count(), now, {.ttl = limits::kMaxTtl}, counts);
     const NodeSet able = choose_nodes();
@@ -100,7 +101,7 @@ void Downgrade::raise() {
     machine_.to_raise().each([&](int node) {
         machine_.on_raise_asked(node);
         ask(question, node);
-        env_.arm(timer_, started_ + 2 * time_limit_);
+        env_.arm(timer_, std::max(started_ + time_limit_, env_.event_now()) + time_limit_);
     });
 }
 

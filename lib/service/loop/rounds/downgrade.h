@@ -28,8 +28,8 @@ class Downgrade final : public Round {
 
     Downgrade(Voters& voters, Pool<Downgrade>& pool)
         : Round(voters, nodes::Step::swap), pool_(pool) {}
-    /// May be decided within this call.
-    void start(Nanos time_limit);
+    /// May be decided within this call. In a stall, it waits for the replies until `grace_end`.
+    void start(Nanos time_limit, Instant grace_end);
     /// Gives the lease the reader's token, and undoes the writer's. Without this call, the end of
     /// the round undoes the reader's.
     void commit();
@@ -40,6 +40,7 @@ class Downgrade final : public Round {
     void leave_out(int node, Cause why);
     void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
     void on_time_limit() override;
+    bool waits_longer() override { return outlasts_stall(machine_.votes(), grace_end_); }
     void apply();
     void raise();
     void decide(Outcome outcome);
@@ -50,6 +51,7 @@ class Downgrade final : public Round {
     Pool<Downgrade>& pool_;
     Events* events_ = nullptr;
     Token reader_;
+    Instant grace_end_{};
     NodeSet may_have_swapped_;
     protocol::AcquireRound machine_;
 };

@@ -158,6 +158,15 @@ void Round::on_timer() {
     end_if_over(lease);
 }
 
+bool Round::outlasts_stall(const Votes& votes, Instant grace_end) {
+    if ((votes.yes | votes.no).size() >= protocol::quorum(voters_.count())) return false;
+    voters_.outage.on_failure();
+    const Instant end = std::min(grace_end, voters_.outage.grace_end());
+    if (env_.event_now() >= end) return false;
+    env_.arm(timer_, std::min(end, env_.event_now() + time_limit_));
+    return true;
+}
+
 void Round::give_up(bool unresponsive) {
     env_.disarm(timer_);
     open_.each([&](int node) {
@@ -576,14 +585,7 @@ void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
 
 /// Rule R2: only the replies to the first release show whether the lock was still there.
 bool Release::waits_longer() {
-    const Votes& votes = machine_.votes();
-    const bool has_quorum = (votes.yes | votes.no).size() >= protocol::quorum(voters_.count());
-    if (has_quorum || !delayed_on_.empty()) return false;
-    voters_.outage.on_failure();
-    const Instant end = std::min(grace_end_, voters_.outage.grace_end());
-    if (env_.event_now() >= end) return false;
-    env_.arm(timer_, std::min(end, env_.event_now() + time_limit_));
-    return true;
+    return delayed_on_.empty() && outlasts_stall(machine_.votes(), grace_end_);
 }
 
 void Release::on_time_limit() { apply(machine_.on_time_limit()); }

@@ -55,6 +55,8 @@ class Round : protected nodes::AnswerEvents {
     void on_timer();
     /// The time limit has passed. Returns true if the round has started another.
     virtual bool waits_longer() { return false; }
+    /// For waits_longer(), in a round that a repetition cannot replace. Rule A10.
+    bool outlasts_stall(const protocol::Votes& votes, Instant grace_end);
     virtual void on_time_limit() = 0;
     /// Gives up what is open, and returns to the pool.
     virtual void end() = 0;
