@@ -42,6 +42,7 @@ class Shifts final : private FaultEvents {
         stage_.run_until(kFaultsFrom + plan_.busy, &drill_.verdict);
         faults_.cease();
         pass(5 * kSecond);
+        expire_in_an_outage();
         return finish();
     }
 
@@ -135,6 +136,20 @@ class Shifts final : private FaultEvents {
         }
         if (exits) service(0).open();
         pass(30 * kSecond);  // The quarantines end, and the record of these locks expires.
+    }
+
+    /// The lock expires before any server can keep it, so the repeated call must not succeed.
+    void expire_in_an_outage() {
+        pass(2 * kMaxTtl);
+        const AcquireOptions options{.ttl = Nanos(4 * kSecond)};
+        begin_shift(0, testing::LockKind::plain, options, 3'500 * kMilli, kMaxTtl);
+        pass(3'400 * kMilli);
+        for (const bool is_busy : {true, false}) {
+            for (const auto& server : stage_.servers) server->redis().state.busy = is_busy;
+            pass(kSecond);
+        }
+        begin_shift(1, testing::LockKind::plain, options, 0, 0);
+        pass(kSecond);
     }
 
     /// Rule G4: two servers lose a lock that is kept for longer than any TTL so far.

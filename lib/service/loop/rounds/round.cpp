@@ -536,6 +536,7 @@ void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
     kept_ = kept;
     kept_until_ = env_.event_now() + delay;
     delayed_on_ = std::exchange(lease.may_hold, {});
+    unchecked_ = is_repeated_ ? delayed_on_ : NodeSet{};
     voters_.swaps.on_round(delayed_on_, true);
     lease.ttl = std::max(lease.ttl, delay);
     delayed_on_.each([&](int node) {
@@ -574,11 +575,20 @@ void Release::tidy_up(ReleaseDecision decision) {
 void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     if (lease_ == nullptr) return;  // See Attempt.
     const int node = static_cast<int>(tag);
+    const bool must_be_kept = !delayed_on_.empty() && env_.event_now() < kept_until_;
+    if (must_be_kept && unchecked_.has(node) && counted(answer.vote) == NodeVote::refused) {
+        // Rule R8: an earlier swap has replaced the holder's token, or the lock is gone.
+        unchecked_.remove(node);
+        return ask(
+            {.step = Step::swap, .resource = lease_->resource(), .token = &kept_, .former = kept_},
+            node);
+    }
     NodeVote vote = record(node, answer, env_.event_now());
     // Rule R2: the node has carried out the first release by now. Without a handle, nothing shows
     // that a lock with another token was ever ours.
     const bool has_handle = lease_->hold() != Hold::none;
-    if (is_repeated_ && (has_handle ? vote == NodeVote::refused : answer.vote == NodeVote::absent))
+    if (is_repeated_ && !must_be_kept &&
+        (has_handle ? vote == NodeVote::refused : answer.vote == NodeVote::absent))
         vote = reply(node).vote = NodeVote::granted;
     apply(machine_.on_vote(node, vote));
 }

@@ -239,6 +239,7 @@ class Release final : public Round {
     Token kept_;
     Instant kept_until_{};
     NodeSet delayed_on_;  ///< Empty unless the release is delayed and not decided yet.
+    NodeSet unchecked_;   ///< These may have `kept_` from an earlier round.
 };
 
 class Rounds {
