@@ -32,6 +32,11 @@ def run_tests(sdk):
     return lambda *arguments, **env: print(output_of(HERE / "test", *arguments, env={**os.environ, **env}))
 
 
+def test_main_paths(run_tests):
+    run_tests("HandleTests")
+
+
+@pytest.mark.ci
 def test_package(run_tests):
     run_tests()
 
