@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -124,7 +125,8 @@ TEST(service_outage, a_renewed_lock_survives_what_the_guarantees_say) {
                 world.time.advance(outage);
                 for (DistantStore& store : world.stores) store.down = false;
                 const Instant end = lock->validity_end();
-                world.time.advance(end - spare - world.time.now());
+                const Nanos soon = ttl / 50 + 50ms;  // Rules E6 and N23
+                world.time.advance(std::min(soon, end - spare - world.time.now()));
                 EXPECT_GT(lock->validity_end(), end) << percent;
             }
         }
