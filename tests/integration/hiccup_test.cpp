@@ -46,6 +46,20 @@ TEST_F(RealHiccup, calls_outlast_a_disconnect) {
         [&] { proxy.forward_to(server.port()); });
 }
 
+TEST_F(RealHiccup, a_shutdown_delivers_its_last_release_after_a_disconnect) {
+    auto lock = locks.acquire("last").get();
+    ASSERT_TRUE(is_ok(lock));
+    proxy.forward_to(free_port());
+    proxy.reset_clients();
+    *lock = Lock();
+    auto stopping = locks.shutdown();
+    std::this_thread::sleep_for(2s);
+    proxy.forward_to(server.port());
+    EXPECT_TRUE(is_ok(stopping.get()));
+    LockService successor = service_on({proxy.uri()});
+    EXPECT_TRUE(is_ok(successor.acquire("last").get()));
+}
+
 TEST_F(RealHiccup, calls_outlast_paused_writes) {
     calls_outlast(
         [&] {

@@ -411,7 +411,8 @@ bool Core::await_releases() {
         }
     }
     // A minority of the servers keeps nobody from the lock, so it gets only a moment to reply.
-    const Instant end = drain_->end(is_minority(lines) ? moment : Nanos::max());
+    Instant end = drain_->end(is_minority(lines) ? moment : Nanos::max());
+    if (env_.event_now() >= end && !is_minority(lines)) end = await_outage_until();
     // So does a leader that was told to stop: most have stopped by then.
     const bool is_busy = !lines.empty() || restarts_.is_sharing() || acquirer_.is_leaving() ||
                          held_.lingers_for_term() ||
@@ -428,6 +429,22 @@ bool Core::await_releases() {
                         "other servers have, so these locks are free");
     }
     return false;
+}
+
+/// Rule R10: the last releases of a shutdown outlast a short outage. A close keeps its limit.
+Instant Core::await_outage_until() {
+    std::optional<Instant> limit;
+    operations_.each([&](OperationState& each) {
+        if (each.verb != Verb::close) return;
+        const bool waits = each.closing.kind == Closing::Kind::shutdown;
+        limit = std::min(limit.value_or(Instant::max()), waits ? each.deadline : Instant::min());
+    });
+    if (!limit || *limit <= env_.event_now() || destroyed_ ||
+        settings_.grace(limits::kMaxTtl) == Nanos{0} ||
+        settings_.options.drain_timeout != kDrainWhileServersReply)
+        return Instant::min();
+    rounds_.outage().on_failure();
+    return std::min(*limit, rounds_.outage().grace_end());
 }
 
 bool Core::is_minority(const std::vector<NodeReport>& nodes) const {

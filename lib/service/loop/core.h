@@ -125,6 +125,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     Error closed() const;
     void end_for_close(OperationState& operation);
     bool await_releases();
+    Instant await_outage_until();
     void consider_closed();
     bool is_minority(const std::vector<NodeReport>& nodes) const;
     void on_shutdown_limit(OperationState& operation);
