@@ -54,6 +54,15 @@ TEST_F(CliBench, one_process_reports_waits_and_commands) {
     EXPECT_LT(said["commands_per_node_per_acquisition"], 4);
 }
 
+// On memory nodes, such a run is over sooner than a sleeping thread wakes up.
+TEST_F(CliBench, a_very_short_run_still_times_the_servers) {
+    for (int run = 0; run < 10; ++run) {
+        const CliEnd end = contended({"--workers", "2", "--cycles", "5", "--json"}, "memory:");
+        ASSERT_EQ(end.how, "exit code 0") << end.err;
+        ASSERT_FALSE(end.json()["servers"][0]["slices"].empty());
+    }
+}
+
 TEST_F(CliBench, processes_count_over_the_same_seconds) {
     const CliEnd end =
         contended({"--processes", "3", "--workers", "2", "--seconds", "1", "--json"});

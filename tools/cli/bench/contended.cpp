@@ -1,5 +1,6 @@
 // All workers want the same lock: how long they wait, who gets it, and what that costs the nodes.
 #include <condition_variable>
+#include <future>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -18,9 +19,8 @@ struct Commands {
     int nodes = 0;
 };
 
-Commands commands_of(LockService& service) {
+Commands commands_of(const Result<std::vector<NodeInfo>>& nodes) {
     Commands all;
-    const auto nodes = service.nodes().get();
     if (!nodes) return all;
     for (const NodeInfo& node : *nodes) {
         if (!node.commands) continue;
@@ -61,17 +61,26 @@ class ContendedBench final : public CycleWorker::Events {
     /// Measures what is counted elsewhere, while the window is open.
     void measure() {
         run_.window.wait_for_start();
-        if (!run_.window.is_over(bench_now())) run_.servers.start(run_.window.from());
-        const Commands before = commands_of(run_.service);
-        const double cpu_from = process_cpu_us();
+        std::unique_lock guard(mutex_);
+        start_measuring();
+        guard.unlock();
         run_.window.wait_for_end();
         run_.servers.stop(run_.window.until());
-        const double cpu_us = process_cpu_us() - cpu_from;
-        const Commands after = commands_of(run_.service);
-        const std::lock_guard guard(mutex_);
+        const double cpu_us = process_cpu_us() - cpu_from_;
+        const Commands before = commands_of(nodes_before_.get());
+        const Commands after = commands_of(run_.service.nodes().get());
+        guard.lock();
         report_.cpu_us = cpu_us;
         report_.commands = after.sent - before.sent;
         report_.nodes = after.nodes;
+    }
+
+    /// Workers call it too, because a short run can be over before the main thread wakes up.
+    void start_measuring() {
+        if (std::exchange(measuring_, true)) return;
+        if (run_.window.seconds() > 0) run_.servers.start(run_.window.from());
+        nodes_before_ = run_.service.nodes().as_future();
+        cpu_from_ = process_cpu_us();
     }
 
     void arrive(std::int64_t now) {
@@ -86,6 +95,7 @@ class ContendedBench final : public CycleWorker::Events {
         if (++finished_ >= plan_.warmup || now >= warmup_end_) arrive(now);
         // A failure also counts if the window closed while the cycle waited.
         if (run_.window.is_open(now) || (!well && run_.window.is_open(times.started))) {
+            start_measuring();
             if (well) ++report_.cycles;
             run_.record.began = run_.window.from();
             run_.record.add(times, well);
@@ -139,7 +149,9 @@ class ContendedBench final : public CycleWorker::Events {
     BenchReport report_;
     std::uint64_t finished_ = 0;
     std::int64_t warmup_end_ = 0;
-    bool arrived_ = false;
+    bool arrived_ = false, measuring_ = false;
+    std::future<Result<std::vector<NodeInfo>>> nodes_before_;
+    double cpu_from_ = 0;
     int active_ = 0;  ///< Workers that still run.
     Restarter restarter_;
 };
