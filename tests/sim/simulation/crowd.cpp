@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -286,13 +287,17 @@ class Crowd {
             drill_.verdict.report("exclusion", "too many hold the lock");
     }
 
-    /// Returns true if some of the servers that are not away have a key, but no majority of all.
+    /// Returns true if some of the servers that are not away have a key, but no owner has it on a
+    /// majority of all. Where readers share the key, it counts as having one owner.
     bool has_key_on_minority() {
         for (int slot = 0; slot < std::max(slots_ + (raised_ ? 2 : 0), 1); ++slot) {
             const std::string key = slots_ == 0 ? "r" : "{r}:" + std::to_string(slot);
-            const auto found = std::ranges::count_if(stage_.servers, [&](const auto& server) {
-                return &*server != away_ && server->execute({"EXISTS", key}) != ":0\r\n";
-            });
+            std::map<std::string, int> votes;
+            int found = 0;
+            for (const auto& server : stage_.servers) {
+                if (&*server == away_ || server->execute({"EXISTS", key}) == ":0\r\n") continue;
+                found = std::max(found, ++votes[has_readers_ ? "" : server->execute({"GET", key})]);
+            }
             if (found > 0 && found <= std::ssize(stage_.servers) / 2) return true;
         }
         return false;
