@@ -142,8 +142,7 @@ run_tests() {
     add_counts $status "$passed passed, $failed failed, $skipped skipped"
     [ $status -ne 0 ] || return 0
     [ ${#names[@]} -gt 0 ] || FAILURES+=("ctest --preset $*")
-    # Each line is the command that repeats a test. Its parameters follow a space.
-    names=("${names[@]%% *}")
+    # Each line is the command that repeats a test.
     FAILURES+=("${names[@]/#/ctest --preset $1 -R }")
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Counts the tests in a JUnit file of CTest. An entry that ran pytest or GoogleTest counts as that run's tests.
 
-The first line of the output is `PASSED FAILED SKIPPED`. The others name the entries that failed.
+The first line of the output is `PASSED FAILED SKIPPED`. The others name the entries that failed, and after `#` where they did.
 """
 
 import re
@@ -32,13 +32,22 @@ def counts_of(entry: ElementTree.Element) -> Counter[str]:
     return counts
 
 
+def places_of(entry: ElementTree.Element) -> list[str]:
+    """The failed cases and assertions, because an entry may run hundreds of cases."""
+    pattern = r"^(?:\[  FAILED  \]|FAILED) (\S+\.[^\s,]+)|([^/\s]+:\d+): Failure$"
+    found = re.findall(pattern, entry.findtext("system-out", ""), re.MULTILINE)
+    return list(dict.fromkeys(case or line for case, line in found))
+
+
 def main() -> None:
     entries = list(ElementTree.parse(sys.argv[1]).iter("testcase"))
     total = sum(map(counts_of, entries), Counter[str]())
     print(total["passed"], total["failed"], total["skipped"])
     for entry in entries:
         if outcome_of(entry) == "failed":
-            print(entry.get("name"))
+            name = entry.get("name", "").partition(" ")[0]  # Its parameters follow a space.
+            places = [place for place in places_of(entry) if not name.endswith(place)]
+            print(f"{name}  # {', '.join(places[:6])}" if places else name)
 
 
 if __name__ == "__main__":

@@ -49,3 +49,14 @@ def test_every_outcome_is_counted(tmp_path):
     subprocess.run(["ctest", "--output-junit", "results.xml"], cwd=tmp_path, check=False)
     printed = output_of(ROOT / "tools/results.py", tmp_path / "results.xml")
     assert printed.splitlines() == ["17 5 3", "fails", "not_built", "bad_script"]
+
+
+def test_a_failed_entry_names_its_failed_cases(tmp_path):
+    (tmp_path / "shard").write_text("../lease.h:97: Failure\n[  FAILED  ] Redis/Suite.case/x4, where GetParam() = x4\n[  FAILED  ] 1 test\n")
+    (tmp_path / "script").write_text("FAILED tests/test_a.py::test_b[0.7.0] - AssertionError\n")
+    (tmp_path / "CTestTestfile.cmake").write_text("""
+        add_test(shard sh -c "cat shard && false")
+        add_test(script sh -c "cat script && false")""")
+    subprocess.run(["ctest", "--output-junit", "results.xml"], cwd=tmp_path, check=False)
+    printed = output_of(ROOT / "tools/results.py", tmp_path / "results.xml")
+    assert printed.splitlines()[1:] == ["shard  # lease.h:97, Redis/Suite.case/x4", "script  # tests/test_a.py::test_b[0.7.0]"]
