@@ -118,13 +118,20 @@ TEST_F(WaitSlotsTest, a_raised_limit_is_used_while_others_wait_under_the_old_one
 
 TEST_F(WaitSlotsTest, a_waiter_is_notified_of_any_slot_and_leaves_no_subscription) {
     LockService holders = service_on(uris()), waiters = service_on(uris(), by_notification());
+    ASSERT_TRUE(is_ok(holders.nodes().get()));
     std::vector<Lock> held = holders.acquire_slots("r", 20, 20, {.ttl = 10min}).get().value();
+    ASSERT_TRUE(eventually([&] { return count(0, "{r}:*") == 20; }));
     auto waiter = waiters.acquire_slot("r", 20, waiting()).as_future();
     ASSERT_TRUE(eventually([&] { return tracked() >= 20; }));
     ASSERT_TRUE(is_ok(held[7].release().get()));
     expect_granted(waiter);
+    // A server that lags refuses the waiter, and Redis 7.0 tracks that counter until it changes.
+    const std::string counter = "quorumlock:fence:" + std::string(held[7].resource());
     held.clear();
-    EXPECT_TRUE(eventually([&] { return tracked() == 0; })) << tracked();
+    EXPECT_TRUE(eventually([&] {
+        (void)server(0).command({"INCR", counter});
+        return tracked() == 0;
+    })) << tracked();
 }
 
 TEST_F(WaitSlotsTest, waiters_that_give_up_leave_no_subscription) {

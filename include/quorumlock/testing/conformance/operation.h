@@ -85,13 +85,15 @@ TEST_P(ProviderTest, done_means_that_get_will_not_block) {
 }
 
 TEST_P(ProviderTest, get_inside_a_callback_answers_would_deadlock) {
+    Lock held = must_acquire("r", {.ttl = kLongTtl});  // A free lock could arrive before get().
     std::promise<Result<Lock>> reported;
     auto answer = reported.get_future();
     service().nodes().then([&](Result<std::vector<NodeInfo>>) {
-        reported.set_value(service().acquire("r", {.ttl = kLongTtl}).get());
+        reported.set_value(service().acquire("r", {.ttl = kLongTtl, .wait = kLongWait}).get());
     });
     ASSERT_EQ(answer.wait_for(kLimit), std::future_status::ready);
     EXPECT_TRUE(fails_with(Errc::would_deadlock, answer.get()));
+    ASSERT_TRUE(is_ok(held.release().get()));
     EXPECT_TRUE(nothing_left(service(), "r"));
 }
 

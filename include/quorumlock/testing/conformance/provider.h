@@ -147,6 +147,8 @@ class ProviderTest : public ::testing::TestWithParam<Provider> {
     }
     /// Takes the lock away behind the holder's back.
     void take_away(const Lock& lock) {
+        // A new lock still puts its key on the nodes that were late.
+        if (!cannot().repair) (void)eventually([&] { return lock.votes() == provider().live(); });
         ASSERT_TRUE(is_ok(service().release(lock.resource(), lock.token()).get()));
         ASSERT_TRUE(nothing_left(service(), lock.resource()));
     }
