@@ -21,6 +21,7 @@
 #include <vector>
 
 #include <quorumlock/detail/job_function.h>
+#include <quorumlock/detail/open_operation.h>
 #include <quorumlock/detail/warnings.h>
 #include <quorumlock/lock.h>
 #include <quorumlock/operation.h>
@@ -384,7 +385,7 @@ class LockService {
   private:
     template <class F, class Value = detail::ValueWithLock<F>>
     static Result<Value> run_with_lock(Operation<Lock> asked, F&& f) {
-        auto lock = asked.get();
+        auto lock = detail::get_outside_callback(asked);
         if (!lock) return std::move(lock).error();
         if (auto begun = detail::begin_block(*lock); !begun) return std::move(begun).error();
         if constexpr (std::is_void_v<Value>) {

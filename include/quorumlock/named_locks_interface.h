@@ -110,7 +110,7 @@ class NamedLocksInterface {
             }
             return detail::run_later(resource, std::move(asked), std::forward<F>(f)).get();
         } else {
-            auto hold = asked.get();
+            auto hold = detail::get_outside_callback(asked);
             if (!hold || *hold == nullptr) {
                 return detail::ExecutionAccess::skipped<Value>(resource, std::move(hold));
             }

@@ -135,7 +135,7 @@ class QUORUMLOCK_WARN_IF_UNUSED Operation {
     bool done() const noexcept { return state_ == nullptr || detail::is_done(*state_); }
 
     /// Blocks until the operation is done and returns its result. On the service's callback thread
-    /// the operation could never complete: there get() drops it and returns `would_deadlock`.
+    /// it never blocks: it drops an operation that is not done, and returns `would_deadlock`.
     Result<T> get() {
         if (state_ == nullptr) return detail::no_result_error();
         if (!detail::block(*state_)) {

@@ -77,7 +77,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
                                      .shared = shared};
         Operation<Lock> acquiring = locks_.acquire(name_, options);
         if (recursive_ && wait == limits::kMaxWait) warn_if_stuck(acquiring, shared);
-        Result<Lock> lock = acquiring.get();
+        Result<Lock> lock = detail::get_outside_callback(acquiring);
         if (!lock) {
             const Errc code = lock.error().code();
             if (code == Errc::contended || code == Errc::timed_out || code == Errc::expired)

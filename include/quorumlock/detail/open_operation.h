@@ -15,6 +15,15 @@ template <class T>
 bool must_not_block(Operation<T>& operation) noexcept {
     return must_not_block(*handle_of(operation));
 }
+/// get(), for a lock whose release will block too. In a callback it fails even if the lock has
+/// already arrived, so that the mistake shows every time.
+template <class T>
+Result<T> get_outside_callback(Operation<T>& acquiring) {
+    const bool in_callback = handle_of(acquiring) != nullptr && must_not_block(acquiring);
+    Result<T> lock = acquiring.get();
+    if (lock && in_callback) return would_deadlock_error();
+    return lock;
+}
 /// Completes it after put(). Once. Any thread.
 void complete_open_operation(OperationState& state);
 

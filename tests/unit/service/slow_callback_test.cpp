@@ -43,6 +43,18 @@ Lock acquired(LockService& locks, const char* name, AcquireOptions options) {
     return locks.try_acquire(name, std::move(options)).get().value();
 }
 
+TEST(SlowCallback, cannot_start_blocking_work_although_its_lock_has_arrived) {
+    LockService locks = LockService::open({"memory:"}).value();
+    Operation<Lock> asked = locks.acquire("r", {.ttl = 1h});
+    while (!asked.done()) std::this_thread::yield();
+    std::promise<Result<Lock>> got;
+    locks.nodes().then([&](const auto&) { got.set_value(detail::get_outside_callback(asked)); });
+    const Result<Lock> lock = got.get_future().get();
+    ASSERT_FALSE(lock.has_value());
+    EXPECT_EQ(lock.error().code(), Errc::would_deadlock);
+    EXPECT_TRUE(locks.acquire("r", {.wait = 30s}).get().has_value());
+}
+
 /// Waits until the service has renewed the lock three times, or lost it.
 bool outlives_its_lease(const Lock& lock) {
     const Instant goal = lock.validity_end() + 3 * 30ms;
