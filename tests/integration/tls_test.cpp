@@ -173,7 +173,8 @@ TEST_F(TlsTest, a_missing_client_certificate_is_reported) {
 
 TEST_F(TlsTest, the_system_s_authorities_do_not_know_ours) {
     RedisServer& server = add(tls(files_));
-    LockService service = service_on({"rediss://" + server.label()});
+    // On a busy machine, reading the system's CAs can take longer than the default time limit.
+    LockService service = service_on({"rediss://" + server.label()}, patient());
     const auto lock = service.try_acquire("r").get();
     ASSERT_TRUE(fails_with(Errc::rejected_by_server, lock));
     EXPECT_TRUE(

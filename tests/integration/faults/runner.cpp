@@ -75,7 +75,9 @@ class Run {
         const auto left = [this] { return static_cast<long>(world_.left_behind().size()); };
         row_.left_at_once = left();
         (void)eventually([&] { return left() == 0; }, bounds::kUndoTime);
-        row_.left = left();
+        const std::vector<std::string> keys = world_.left_behind();
+        row_.left = std::ssize(keys);
+        if (!keys.empty()) row_.broken.push_back("one key that is left: " + keys.front());
     }
     void measure(GrantLedger& ledger, Instant start, Instant begin, Instant end, Instant stop) {
         row_.before = ledger.grants_between(start, begin);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <cstdlib>
 #include <sstream>
 
 #include "tests/support/service_fixture.h"
@@ -10,10 +11,12 @@ namespace quorumlock::testing::faults {
 
 namespace {
 
-/// A request to leave a line is sent once. If it is lost, the line's key expires by rule U4.
-bool expires_soon(const std::string& pttl) {
-    const long ms = std::stol(pttl);
-    return ms != -1 && ms <= 12'600;
+/// A request to leave a line or to remove a holder's note is sent once. If it is lost, the line
+/// expires by rule U4, and the note a minute after its lock.
+bool may_expire(const std::string& key, long ms) {
+    if (ms == -1) return false;
+    if (key.find("#quorumlock:holder:") != key.npos) return ms <= 121'000;
+    return key.find("#quorumlock:line") != key.npos && ms <= 12'600;
 }
 
 /// Excludes counters, and the keys with which faults fill servers.
@@ -93,9 +96,9 @@ std::vector<std::string> World::left_behind() {
     const auto look = [&left](const auto& command) {
         std::istringstream lines(command({"KEYS", "*"}));
         for (std::string key; std::getline(lines, key);) {
-            if (key.find("#quorumlock:line") != key.npos && expires_soon(command({"PTTL", key})))
-                continue;
-            if (is_lock(key)) left.push_back(key);
+            if (!is_lock(key)) continue;
+            const std::string ms = command({"PTTL", key});
+            if (!may_expire(key, std::atol(ms.c_str()))) left.push_back(key);
         }
     };
     for (int i = 0; i < kNodes; ++i) {
