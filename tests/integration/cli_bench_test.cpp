@@ -282,10 +282,10 @@ TEST_F(CliBench, a_run_without_a_quorum_ends_and_is_not_clean) {
     EXPECT_THAT(nlohmann::json::parse(last).value("message", ""), HasSubstr("not a clean run"));
 }
 
-// Otherwise the other process would wait for it for ever.
+// Otherwise the other process would wait for it for ever. It may die with the lock, hence the TTL.
 TEST_F(CliBench, a_process_that_dies_ends_the_run_unclean) {
     Process bench(cli_argv({"bench", "--contended", "--processes", "2", "--warmup", "1000000000",
-                            "--json", "--nodes", joined(uris())}),
+                            "--ttl", "3s", "--json", "--nodes", joined(uris())}),
                   cli_options());
     const std::string pid = std::to_string(bench.pid());
     std::vector<pid_t> children;
