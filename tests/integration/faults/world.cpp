@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <cstdlib>
 #include <sstream>
 
 #include "tests/support/service_fixture.h"
