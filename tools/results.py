@@ -9,6 +9,13 @@ import sys
 from collections import Counter
 from xml.etree import ElementTree
 
+PLACES = (
+    r"^(?:\[  FAILED  \]|FAILED) (\S+\.[^\s,]+)",
+    r"([^/\s]+:\d+): Failure$",
+    # The suite of a package, whose output pytest quotes: Python or .NET, Node.js, and Java.
+    r"^E +(?:FAILED |✖ (?!failing tests)|\[ERROR\]   (?=\w+Test))(.{1,300})",
+)
+
 
 def outcome_of(entry: ElementTree.Element) -> str:
     if entry.get("status") == "run":
@@ -34,9 +41,8 @@ def counts_of(entry: ElementTree.Element) -> Counter[str]:
 
 def places_of(entry: ElementTree.Element) -> list[str]:
     """The failed cases and assertions, because an entry may run hundreds of cases."""
-    pattern = r"^(?:\[  FAILED  \]|FAILED) (\S+\.[^\s,]+)|([^/\s]+:\d+): Failure$"
-    found = re.findall(pattern, entry.findtext("system-out", ""), re.MULTILINE)
-    return list(dict.fromkeys(case or line for case, line in found))
+    found = re.findall("|".join(PLACES), entry.findtext("system-out", ""), re.MULTILINE)
+    return list(dict.fromkeys("".join(groups) for groups in found))
 
 
 def main() -> None:

@@ -60,3 +60,12 @@ def test_a_failed_entry_names_its_failed_cases(tmp_path):
     subprocess.run(["ctest", "--output-junit", "results.xml"], cwd=tmp_path, check=False)
     printed = output_of(ROOT / "tools/results.py", tmp_path / "results.xml")
     assert printed.splitlines()[1:] == ["shard  # lease.h:97, Redis/Suite.case/x4", "script  # tests/test_a.py::test_b[0.7.0]"]
+
+
+def test_a_failed_entry_names_the_failed_cases_of_a_package(tmp_path):
+    lines = ["[ERROR] Failures:", "[ERROR]   MutexTest.waits:40 too late", "FAILED A_lock_is_lost", "✖ failing tests:", "✖ a job runs"]
+    (tmp_path / "suite").write_text("".join(f"E       {line}\n" for line in lines))
+    (tmp_path / "CTestTestfile.cmake").write_text('add_test(suite sh -c "cat suite && false")')
+    subprocess.run(["ctest", "--output-junit", "results.xml"], cwd=tmp_path, check=False)
+    printed = output_of(ROOT / "tools/results.py", tmp_path / "results.xml")
+    assert printed.splitlines()[1:] == ["suite  # MutexTest.waits:40 too late, A_lock_is_lost, a job runs"]
