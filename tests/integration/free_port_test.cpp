@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 
 #include <gtest/gtest.h>
 
@@ -35,6 +36,12 @@ TEST(FreePort, an_old_claim_ends) {
     ASSERT_TRUE(claim_port(port));
     for (std::size_t i = 0; i < kClaimedPorts; ++i) free_port();
     EXPECT_TRUE(another_process_can_claim(port));
+}
+
+TEST(FreePort, does_not_return_soon_after_its_claim_has_ended) {
+    std::set<std::uint16_t> ports;
+    for (std::size_t i = 0; i < 3 * kClaimedPorts; ++i) ports.insert(free_port());
+    EXPECT_EQ(ports.size(), 3 * kClaimedPorts);
 }
 
 }  // namespace

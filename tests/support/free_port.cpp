@@ -3,13 +3,13 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <mutex>
-#include <random>
 #include <string>
 #include <utility>
 
@@ -18,6 +18,9 @@
 namespace quorumlock::testing {
 
 namespace {
+
+constexpr unsigned kFirstPort = 10'000;
+constexpr unsigned kPorts = 12'000;
 
 bool can_bind(std::uint16_t port) {
     const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -35,15 +38,28 @@ bool can_bind(std::uint16_t port) {
 }
 
 /// Each port is a byte of one file, which all test programs of this user share.
-bool lock_byte(std::uint16_t port, short type) {
+int claims() {
     static const int fd =
         ::open(("/tmp/quorumlock-test-ports-" + std::to_string(::getuid())).c_str(),
-               O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+               O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    return fd;
+}
+
+/// The file's size counts the ports. Its inode gives another user's tests another start.
+std::uint16_t next_port() {
+    struct stat file {};
+    if (::write(claims(), ".", 1) != 1 || ::fstat(claims(), &file) != 0)
+        give_up("cannot write /tmp/quorumlock-test-ports-" + std::to_string(::getuid()));
+    const auto turn = file.st_ino + static_cast<std::uint64_t>(file.st_size);
+    return static_cast<std::uint16_t>(kFirstPort + turn % kPorts);
+}
+
+bool lock_byte(std::uint16_t port, short type) {
     struct flock byte {};
     byte.l_type = type;
     byte.l_start = port;
     byte.l_len = 1;
-    return fd < 0 || ::fcntl(fd, F_SETLK, &byte) == 0;
+    return ::fcntl(claims(), F_SETLK, &byte) == 0;
 }
 
 }  // namespace
@@ -59,12 +75,11 @@ bool claim_port(std::uint16_t port) {
 }
 
 std::uint16_t free_port() {
-    std::random_device random;
-    for (int tries = 0; tries < 1000; ++tries) {
-        const auto port = static_cast<std::uint16_t>(10'000 + random() % 22'000);
+    for (unsigned tries = 0; tries < kPorts; ++tries) {
+        const std::uint16_t port = next_port();
         if (claim_port(port) && can_bind(port)) return port;
     }
-    give_up("no free port on 127.0.0.1 in 10000..31999");
+    give_up("no free port on 127.0.0.1 in 10000..21999");
 }
 
 }  // namespace quorumlock::testing

@@ -16,6 +16,8 @@ inline constexpr std::size_t kClaimedPorts = 256;
 bool claim_port(std::uint16_t port);
 
 /// The port is claimed. Another program may still take it first. If bind() fails, get another one.
+/// All tests go through the ports in turn, because a client can outlive the claim: a closed service
+/// reconnects until the lock of its work expires.
 std::uint16_t free_port();
 
 }  // namespace quorumlock::testing

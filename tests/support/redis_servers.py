@@ -13,7 +13,6 @@ import fcntl
 import functools
 import json
 import os
-import random
 import shutil
 import signal
 import socket
@@ -27,6 +26,8 @@ from pathlib import Path
 from typing import IO, Any, TypeVar
 
 HOST = "127.0.0.1"
+# The kernel takes the ports of outgoing connections from above these, and above their cluster buses.
+PORTS = range(10_000, 22_000)
 NO_PERSISTENCE = ("--save", "")
 _Self = TypeVar("_Self")
 _claimed: set[int] = set()
@@ -45,7 +46,14 @@ def _claims() -> int:
         _, outside, count = map(int, Path("/proc/self/uid_map").read_text().split())
         if count == 1:  # After `unshare -r`, every user looks like root.
             user = outside
-    return os.open(f"/tmp/quorumlock-test-ports-{user}", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+    return os.open(f"/tmp/quorumlock-test-ports-{user}", os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+
+
+def _next_port() -> int:
+    """All tests go through the ports in turn, and count with the file's size. free_port.h says why."""
+    os.write(_claims(), b".")
+    file = os.fstat(_claims())
+    return PORTS[(file.st_ino + file.st_size) % len(PORTS)]
 
 
 def _claim(port: int) -> bool:
@@ -64,12 +72,11 @@ def _claim(port: int) -> bool:
 
 def free_port(with_bus: bool = False) -> int:
     """No other test gets this port while the process runs. `with_bus`: nor port + 10000, for a cluster."""
-    for _ in range(1000):
-        # The kernel takes the ports of outgoing connections from above this range.
-        port = random.SystemRandom().randrange(10_000, 22_000 if with_bus else 32_000)
+    for _ in PORTS:
+        port = _next_port()
         if _claim(port) and (not with_bus or _claim(port + 10_000)):
             return port
-    raise OSError(f"no free port on {HOST} in 10000..31999")
+    raise OSError(f"no free port on {HOST} in {PORTS[0]}..{PORTS[-1]}")
 
 
 def _read_reply(stream: IO[bytes]) -> Any:

@@ -70,6 +70,7 @@ def test_the_sdk_finds_a_method_that_is_gone(directory: Path) -> None:
 @pytest.mark.parametrize("version", releases.each_of(*VERSIONS))
 def test_dotnet(version: str, directory: Path) -> None:
     old = shutil.copytree(releases.sources(version), directory / "old")
+    shutil.copy(ROOT / "tests/support/redis_servers.py", old / "tests/support")  # It takes its ports in turn with the other tests.
     for release, name, theirs, ours in CONFLICTS:
         if release == version:
             source = old / "bindings/dotnet/tests" / name

@@ -44,10 +44,9 @@ ALONE = "a forgotten lock is neither released nor renewed, and there is a warnin
 def old_bindings(version, directory):
     for part in ("bindings", "docs", "include"):
         shutil.copytree(releases.sources(version) / part, directory / "old" / part)
-    if (launcher := releases.sources(version) / "tests/support/redis_servers.py").exists():
-        for place in (directory, directory / "old/tests/support"):
-            place.mkdir(parents=True, exist_ok=True)
-            shutil.copy(launcher, place)
+    for place in (directory, directory / "old/tests/support"):
+        place.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / "tests/support/redis_servers.py", place)  # It takes its ports in turn with the other tests.
     old = directory / "old/bindings"
     for path in (old / "scenarios.json", old / "node/tests.mjs", *old.glob("python/tests/test_*.py")):
         text = path.read_text()
