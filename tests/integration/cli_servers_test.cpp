@@ -56,6 +56,16 @@ TEST_F(CliServers, a_forwarded_port_of_the_same_server_is_refused_naming_both) {
                    servers_[0]->label(), twin.label());
 }
 
+TEST_F(CliServers, nodes_waits_for_a_distant_server) {
+    FaultProxy far(servers_[2]->port());
+    far.set(Fault::delay, 200);
+    const std::string nodes = joined({servers_[0]->uri(), servers_[1]->uri(), far.uri()});
+    const std::vector<std::string> args{"--nodes", nodes, "--restart-guard", "off", "nodes"};
+    EXPECT_TRUE(eventually([&] { return cli(args).how == "exit code 0"; }));
+    servers_[2]->freeze();
+    EXPECT_EQ(cli(args).how, "exit code 1");
+}
+
 TEST_F(CliServers, a_first_start_works_at_once_and_nodes_says_so_once) {
     const std::string nodes = joined(uris_of(servers_));
     const CliEnd table = cli({"--nodes", nodes, "nodes"});

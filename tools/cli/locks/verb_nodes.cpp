@@ -204,6 +204,20 @@ Result<std::vector<NodeInfo>> wait_ready(const Context& context, LockService& se
     }
 }
 
+/// A service starts soon after a quorum is ready (rule A3), which is too early to judge a distant
+/// server. The limit leaves room for a health check that allows a second.
+Result<std::vector<NodeInfo>> await_distant_nodes(LockService& service, Nanos connect_timeout) {
+    using namespace std::chrono_literals;
+    const auto last = steady_clock::now() + std::min<Nanos>(connect_timeout, 500ms);
+    const auto is_known = [](const NodeInfo& node) { return node.ready || node.quarantined > 0s; };
+    for (;; std::this_thread::sleep_for(10ms)) {
+        auto nodes = service.nodes().get();
+        if (!nodes || !need_quorum(*nodes) || std::ranges::all_of(*nodes, is_known) ||
+            steady_clock::now() >= last)
+            return nodes;
+    }
+}
+
 Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags& flags,
                                         std::shared_ptr<Notices> notices) {
     const auto timeout = parse_duration("--timeout", flags.timeout, {Nanos{0}, limits::kMaxWait});
@@ -212,6 +226,7 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
     if (!settings) return std::move(settings).error();
     RestartWait restart(*settings);
     const bool is_strict = settings->service.restart_guard == RestartGuard::strict;
+    const Nanos connect_timeout = settings->service.connect_timeout;
     if (flags.wait_ready) allow_no_recent_start(settings->service);
     notices->omitted = warnings_about(settings->nodes);  // Every subcommand prints these.
     // Nobody had locks on the servers of `cluster up` before.
@@ -221,7 +236,7 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
                                         nullptr, !is_strict);
     if (!service) return std::move(service).error();
     return flags.wait_ready ? wait_ready(context, *service, std::move(restart), *timeout)
-                            : service->nodes().get();
+                            : await_distant_nodes(*service, connect_timeout);
 }
 
 int run_nodes(const Context& context, const NodesFlags& flags) {
