@@ -350,7 +350,7 @@ TEST_F(TlsTest, a_large_backlog_of_undos_is_worked_off) {
             return server->command({"EVAL", "return #redis.call('KEYS', '[0-9]*')", "0"}) == "0";
         }));
     }
-    EXPECT_TRUE(info_of(service, servers_[2]->label()).ready);
+    EXPECT_TRUE(eventually([&] { return info_of(service, servers_[2]->label()).ready; }));
 }
 
 TEST_F(TlsTest, the_command_takes_rediss) {

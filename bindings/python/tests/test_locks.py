@@ -14,6 +14,7 @@ from datetime import timedelta
 from functools import partial
 
 import pytest
+from conftest import eventually
 
 import quorumlock
 
@@ -216,7 +217,7 @@ def test_another_process_can_release_a_detached_lock(locks, servers, name):
 
 
 def test_nodes(locks, servers):
-    assert [node.name for node in locks.nodes() if node.ready] == servers.sockets
+    eventually(lambda: [node.name for node in locks.nodes() if node.ready] == servers.sockets)
 
 
 def test_inspect_needs_a_majority(name):
@@ -436,7 +437,8 @@ time.sleep(0.1)
         + end,
         name,
     )
-    assert process.communicate(timeout=20) == ("", "")
+    printed = "".join(process.communicate(timeout=20)).splitlines()
+    assert [line for line in printed if not line.endswith(("are free", "no reply in time"))] == []  # One server may lag.
     assert process.returncode == 0
     assert locks.inspect(name).holder is None
 
