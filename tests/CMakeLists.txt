@@ -1,6 +1,6 @@
 include(GoogleTest)
 
-# Tests probe locks on purpose. integration/test_mistakes.py checks the warnings.
+# Tests probe locks on purpose. integration/manual/test_mistakes.py checks the warnings.
 add_compile_definitions(QUORUMLOCK_NO_MISTAKE_WARNINGS)
 
 set(test_libraries GTest::gmock GTest::gtest PkgConfig::QUORUMLOCK_SQLITE
@@ -79,7 +79,8 @@ endif()
 
 # For .ci/sanitizers: the library's tests that start threads.
 if(QUORUMLOCK_SANITIZE STREQUAL "thread")
-    file(GLOB candidates CONFIGURE_DEPENDS unit/*/*_test.cpp conformance/*_test.cpp integration/*_test.cpp)
+    file(GLOB candidates CONFIGURE_DEPENDS unit/*/*_test.cpp conformance/*_test.cpp integration/*/*_test.cpp)
+    list(FILTER candidates EXCLUDE REGEX "/(faults|frameworks)/[^/]*$")
     set(sources unit/env/loopback.cpp unit/env/tls_partner.cpp unit/nodes/fake_redis.cpp)
     foreach(source IN LISTS candidates)
         file(READ ${source} text)
@@ -113,7 +114,7 @@ if(NOT QUORUMLOCK_UNITY)
 
     # Scripts compile these files. The target only gives editors a command for each.
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS install/*.c install/*.cpp upgrade/*.c upgrade/*.cpp
-         integration/hosts/*.cpp ${PROJECT_SOURCE_DIR}/benchmarks/peers/*.cpp
+         integration/process/hosts/*.cpp ${PROJECT_SOURCE_DIR}/benchmarks/peers/*.cpp
          ${PROJECT_SOURCE_DIR}/examples/guides/*.cpp ${PROJECT_SOURCE_DIR}/examples/guides/*.c)
     quorumlock_enable_c()
     add_library(for_editors OBJECT EXCLUDE_FROM_ALL ${sources})

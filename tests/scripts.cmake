@@ -41,7 +41,7 @@ endfunction()
 # A file has an entry for each mark that it mentions. Its last entry takes all tests that are left.
 function(pytest_entries file)
     string(REGEX REPLACE "[.]py$" "" name ${file})
-    string(REPLACE / . name ${name})
+    string(REGEX REPLACE "/(.*/)?" . name ${name})  # Without the subject's directory, like the C++ tests.
     file(READ ${root}/tests/${file} text)
     set(left)
     foreach(level IN ITEMS full ci)

@@ -11,12 +11,14 @@ target_compile_definitions(quorumlock_fault_rows PUBLIC
     # For a shell. LD_PRELOAD cannot hold a path with a space.
     "QUORUMLOCK_PRELOAD_CLOCK_SHIFT=\"LD_LIBRARY_PATH='$<TARGET_FILE_DIR:clock_shift>' LD_PRELOAD=libclock_shift.so\"")
 
-file(GLOB sources CONFIGURE_DEPENDS *.cpp faults/*_test.cpp)
+file(GLOB sources CONFIGURE_DEPENDS */*_test.cpp languages/scenario_player_*.cpp)
+list(FILTER sources EXCLUDE REGEX "/frameworks/[^/]*$")
 # The command's main paths are a program of their own, for tools/test.
-file(GLOB main_paths cli_lead_test.cpp cli_lock_test.cpp cli_once_test.cpp cli_run_test.cpp)
+file(GLOB main_paths command/cli_lead_test.cpp command/cli_lock_test.cpp command/cli_once_test.cpp command/cli_run_test.cpp)
 list(REMOVE_ITEM sources ${main_paths})
 quorumlock_tests(integration TIMEOUT 120 SOURCES ${sources} LIBRARIES quorumlock_fault_rows)
 quorumlock_test_code(integration_tests)
+quorumlock_unity_by_directory(integration_tests)
 add_dependencies(integration_tests early_exit moving_name)
 target_compile_definitions(integration_tests PRIVATE QUORUMLOCK_EARLY_EXIT="$<TARGET_FILE:early_exit>"
     QUORUMLOCK_SCENARIOS="${PROJECT_SOURCE_DIR}/bindings/scenarios.json")

@@ -1,4 +1,4 @@
-"""No lock is released under work that still runs. tests/integration/test_shutdown.py sends the signals."""
+"""No lock is released under work that still runs. tests/integration/process/test_shutdown.py sends the signals."""
 
 import asyncio
 import threading

@@ -1,5 +1,5 @@
 // A password in a node URI is never printed, wherever it is in the URI and however the command gets
-// the URI. tests/integration/secrets_test.cpp does the same with real servers.
+// the URI. tests/integration/security/secrets_test.cpp does the same with real servers.
 #include <gtest/gtest.h>
 #include <CLI/CLI.hpp>
 

@@ -1,4 +1,4 @@
-// tests/integration/test_dotnet.py copies this into a new project, and trims that.
+// tests/integration/languages/test_dotnet.py copies this into a new project, and trims that.
 using QuorumLock;
 
 using var host = new HostBuilder().ConfigureAppConfiguration(settings => settings.AddCommandLine(args))

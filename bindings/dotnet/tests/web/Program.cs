@@ -1,4 +1,4 @@
-// tests/integration/test_dotnet.py copies this into a new project, and runs three instances in one directory.
+// tests/integration/languages/test_dotnet.py copies this into a new project, and runs three instances in one directory.
 global using QuorumLock;
 using Tests;
 

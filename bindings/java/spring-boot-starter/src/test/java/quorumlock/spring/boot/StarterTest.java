@@ -33,7 +33,7 @@ import quorumlock.LockHandle;
 import quorumlock.LockService;
 import quorumlock.RestartGuard;
 
-/** The properties and beans, with Spring Boot 3. tests/integration/test_java.py runs real applications with both versions. */
+/** The properties and beans, with Spring Boot 3. tests/integration/languages/test_java.py runs real applications with both versions. */
 class StarterTest {
     private static final Logger LOGGER = Logger.getLogger("quorumlock");
 
