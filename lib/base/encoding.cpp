@@ -41,6 +41,7 @@ std::string from_wide(std::string_view bytes, const WideEncoding& encoding) {
     std::string text;
     for (std::size_t at = width; at < bytes.size(); at += width) {
         std::uint32_t point = unit(at);
+        // A UTF-16 surrogate pair encodes one character in two units.
         if (point >> 10U == 0xD800U >> 10U && unit(at + width) >> 10U == 0xDC00U >> 10U) {
             at += width;
             point = 0x10000 + ((point & 0x3FFU) << 10U | (unit(at) & 0x3FFU));
@@ -67,6 +68,7 @@ std::string plain_pem(std::string_view bytes) {
     pem.reserve(text.size() + 1);
     for (std::string_view rest = text; !rest.empty();) {
         std::string_view line = rest.substr(0, rest.find_first_of("\r\n"));
+        // In joined files, the next block may begin on the same line.
         const bool closes = trimmed(line).starts_with("-----END ");
         if (closes) line = line.substr(0, line.find(kBegin));
         rest.remove_prefix(std::max<std::size_t>(line.size(), 1));

@@ -1,5 +1,5 @@
-// Why a lock is held. A holder's note shows that by the zeros in front of its time, which older
-// clients skip: "01766120000 host7, pid 4711" is a leader's.
+// Why a lock is held. A holder's note encodes the kind as leading zeros of its timestamp, because
+// older clients ignore those: "01766120000 host7, pid 4711" is a leader's note.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@ namespace quorumlock::detail {
 enum class HolderKind : std::uint8_t {
     worker,
     leader,
-    kept,  ///< Its holder has finished, and left it on the servers for a while.
+    kept,  ///< The holder has finished, and has left the lock on the servers for a while.
 };
 
 inline HolderKind kind_of_note(std::string_view note) noexcept {

@@ -29,18 +29,20 @@ struct Time {
     TimeField not_above = nullptr;
 };
 
-/// Without fence_retention, whose range is computed from max_ttl.
+/// fence_retention has no row, because its range is computed from max_ttl.
 inline constexpr std::array kTimes{
     Time{"max_ttl", &ServiceOptions::max_ttl, limits::kMinTtl, limits::kMaxMaxTtl},
     Time{"node_timeout", &ServiceOptions::node_timeout, limits::kMinNodeTimeout,
-         limits::kMaxNodeTimeout, true},
+         limits::kMaxNodeTimeout, /*zero_is_automatic=*/true},
     Time{"connect_timeout", &ServiceOptions::connect_timeout, limits::kMinNodeTimeout,
          limits::kMaxNodeTimeout},
-    Time{"min_validity", &ServiceOptions::min_validity, Nanos{0}, limits::kMaxMaxTtl, false,
-         nullptr, &ServiceOptions::max_ttl},
+    Time{"min_validity", &ServiceOptions::min_validity, Nanos{0}, limits::kMaxMaxTtl,
+         /*zero_is_automatic=*/false,
+         /*not_below=*/nullptr, /*not_above=*/&ServiceOptions::max_ttl},
     Time{"retry_delay", &ServiceOptions::retry_delay, Nanos{0}, kMaxPause},
-    Time{"retry_delay_max", &ServiceOptions::retry_delay_max, Nanos{0}, kMaxPause, false,
-         &ServiceOptions::retry_delay},
+    Time{"retry_delay_max", &ServiceOptions::retry_delay_max, Nanos{0}, kMaxPause,
+         /*zero_is_automatic=*/false,
+         /*not_below=*/&ServiceOptions::retry_delay},
     Time{"drain_timeout", &ServiceOptions::drain_timeout, Nanos{0}, kMaxPause},
     Time{"outage_grace", &ServiceOptions::outage_grace, Nanos{0}, kMaxPause},
 };

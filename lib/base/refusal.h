@@ -1,4 +1,5 @@
-// Rule A11: when a wait without a limit ends because the servers refuse the client.
+// Decides when an unlimited wait fails because the servers refuse the client. Otherwise a program
+// with a wrong password would wait forever. Rule A11.
 #pragma once
 
 #include <algorithm>
@@ -24,14 +25,15 @@ class RefusalWatch {
     /// A longer wait counts as having no limit.
     static constexpr Nanos kLongestLimit = std::chrono::hours(24);
     /// Long enough for three more connections, each of which reads the password again.
-    static constexpr Nanos kPatience = std::chrono::seconds(10);
+    static constexpr Nanos kGiveUpAfter = std::chrono::seconds(10);
 
-    /// The configuration is right, so a later refusal is an outage.
+    /// The servers have accepted this client, so its configuration is right. A later refusal counts
+    /// as an outage, and ends no wait.
     void on_accepted() noexcept { accepted_ = true; }
     /// Returns true if the wait that began at `started` must end.
     bool on_refused(Instant started, Instant now) noexcept {
         if (!since_) since_ = now;
-        return !accepted_ && now - std::max(started, *since_) >= kPatience;
+        return !accepted_ && now - std::max(started, *since_) >= kGiveUpAfter;
     }
 
   private:

@@ -9,7 +9,8 @@
 namespace quorumlock {
 
 /// Returns printable text that a shell reads as one word with these bytes. Returns `placeholder` if
-/// no argument can have them, or if the word exceeds `most` bytes: a cut word names something else.
+/// the text contains a NUL, or if the word exceeds `most` bytes: a truncated word would name
+/// something else.
 inline std::string shell_word(std::string_view text, const char* placeholder,
                               std::size_t most = 300) {
     const bool escapes = printable(std::string(text)) != text;

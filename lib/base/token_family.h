@@ -1,4 +1,5 @@
-// The tokens that one lock has on its way through hand-overs share their first half. Rule P5.
+// A lock gets a new token in each hand-over, but the first half stays the same. These tokens form a
+// family, so a break or an extension by the original token still finds the lock. Rule P5.
 #pragma once
 
 #include <algorithm>
@@ -9,11 +10,11 @@
 
 namespace quorumlock::detail {
 
-/// scripts/parts/family.lua has the same two.
+/// These two constants must match scripts/parts/family.lua.
 inline constexpr std::size_t kFamilyLength = Token::kLength / 2;
 inline constexpr char kAnyDigit = '*';
 
-/// Returns the token of a receiver.
+/// Returns the token of a receiver: the first half of `sender`, and the second half of `fresh`.
 inline Token successor_of(const Token& sender, Token fresh) noexcept {
     std::copy_n(sender.hex.begin(), kFamilyLength, fresh.hex.begin());
     return fresh;

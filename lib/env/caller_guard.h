@@ -1,4 +1,4 @@
-// Makes a thread of the program safe to turn the loop on.
+// Makes it safe to run our event loop on one of the program's own threads. See loan.h.
 #pragma once
 
 #include <optional>
@@ -40,7 +40,8 @@ class CallerGuard {
 
     /// False on a stack that may be too small for libuv and OpenSSL, such as that of a fiber.
     static bool has_room() noexcept;
-    /// True if a guard would make the kernel run a handler on another thread of the program.
+    /// True if blocking this thread's signals would make the kernel run the program's handler on
+    /// another thread, where the program may not expect it.
     static bool diverts_signals() noexcept;
     /// For an interpreter, whose handlers only note a signal and return. From now on, a guard
     /// leaves the signals of the main thread alone.

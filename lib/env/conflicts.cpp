@@ -49,7 +49,8 @@ std::string second_tls_library() {
     return {};
 }
 
-/// libssl has no version of its own. But only its own libcrypto gets its errors.
+/// libssl cannot report its version. So this provokes an error in libssl, and checks that the error
+/// arrives in the queue of the libcrypto that we call.
 bool libssl_uses_our_libcrypto() {
     const OpensslUse use;
     if (!use) return true;
@@ -87,7 +88,8 @@ std::string libuv_conflict(const uv_loop_s* callers_loop) {
                kSelfContained;
     }
     if (callers_loop == nullptr) return {};
-    // uv_loop_init() has put one of its own functions there.
+    // uv_loop_init() stores one of its own functions in the loop, and that address shows which copy
+    // of libuv has created it.
     const std::string theirs = file_of(callers_loop->wq_async.async_cb);
     const std::string ours = file_of(uv_loop_size);
     if (theirs.empty() || theirs == ours) return {};

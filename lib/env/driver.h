@@ -1,12 +1,12 @@
-// A loop without a thread moves only while somebody drives it. sync_wait() does not know which
-// services its task awaits, so such a loop offers itself.
+// The loop of a service in virtual time has no thread, so sync_wait() must run it. But sync_wait()
+// does not know which services its task awaits. So such a loop registers a driver here.
 #pragma once
 
 #include <functional>
 
 namespace quorumlock::env {
 
-/// Turns a loop until done(), or until nothing is left to do.
+/// Runs a loop until done() returns true, or until nothing is left to do.
 using Driver = std::function<void(const std::function<bool()>& done)>;
 
 /// Does nothing unless this thread is in start_and_drive().

@@ -8,8 +8,8 @@ namespace quorumlock::env {
 
 namespace {
 
-/// How long wait() gives a caller's loop that nobody has run yet.
-constexpr auto kPatience = std::chrono::seconds(1);
+/// How long wait() waits for some thread to start running the caller's loop.
+constexpr auto kLoopStartTimeout = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -18,7 +18,7 @@ bool GuestRunner::wait(Signal& signal) {
     if (on_callback_thread()) return false;
     // Another thread may be about to run the caller's loop for the first time. If none does, it may
     // be this thread that should, so give up.
-    while (!signal.wait_for(kPatience)) {
+    while (!signal.wait_for(kLoopStartTimeout)) {
         if (on_loop_.load(std::memory_order_relaxed) == std::thread::id{}) return false;
     }
     return true;

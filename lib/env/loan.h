@@ -1,5 +1,6 @@
-// Who may turn the loop of a ThreadRunner. The runner takes each step under its mutex, and
-// tests/model/loan_test.cpp tries them in every order.
+// Which thread may run the event loop of a ThreadRunner. An idle loop is lent to a calling thread,
+// which then sends its request and reads the replies itself. That saves two thread switches. The
+// runner takes each step under its mutex, and tests/model/loan_test.cpp tries them in every order.
 #pragma once
 
 #include <cstdint>
@@ -7,22 +8,22 @@
 namespace quorumlock::env {
 
 enum class Loan : std::uint8_t {
-    ours,      ///< A thread of ours turns the loop.
-    offered,   ///< Nobody is on the loop, and a caller may borrow it.
-    borrowed,  ///< A caller is on the loop.
-    recalled,  ///< A caller is on the loop, and must leave it to our thread.
+    ours,      ///< One of our threads runs the loop.
+    offered,   ///< No thread runs the loop, and a caller may borrow it.
+    borrowed,  ///< A caller runs the loop.
+    recalled,  ///< A caller runs the loop, and must hand it back to our thread.
 };
 
 enum class LoanEvent : std::uint8_t {
-    offer,   ///< No operation is open, so our thread waits beside the loop.
-    borrow,  ///< A caller wants to turn the loop.
+    offer,   ///< No operation is open, so our thread stops running the loop and only watches it.
+    borrow,  ///< A caller wants to run the loop.
     leave,   ///< The borrower is done.
     recall,  ///< Somebody needs our thread on the loop.
 };
 
 struct LoanStep {
     Loan next = Loan::ours;
-    bool granted = false;   ///< The caller is on the loop now.
+    bool granted = false;   ///< The caller may run the loop now.
     bool returned = false;  ///< The loop is ours again: wake our thread.
 };
 
@@ -48,12 +49,13 @@ constexpr LoanStep step_loan(Loan loan, LoanEvent event) noexcept {
 
 /// What our thread waits for while the loop is on offer.
 struct LoanWatch {
-    bool muted = false;    ///< The loop's events are left to the caller.
-    bool limited = false;  ///< It takes the loop back when the call's limit has passed.
+    bool muted = false;  ///< The loop's events don't wake our thread: the caller will handle them.
+    /// Our thread takes the loop back when the loan's time limit has passed.
+    bool limited = false;
 };
 
-/// `expected_back`: the caller's call is open, or its next one is about to begin. It may never
-/// come, so whatever is left to it has a limit.
+/// `expected_back`: the caller's operation is still open, or its next call is about to begin. The
+/// caller may never return, so any work that is left to it gets a time limit.
 constexpr LoanWatch watch_after_leave(bool expected_back, bool has_callbacks) noexcept {
     return {.muted = expected_back, .limited = expected_back || has_callbacks};
 }

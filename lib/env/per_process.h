@@ -8,7 +8,8 @@
 
 namespace quorumlock::env {
 
-/// It is never destroyed. A forked child gets its own: a mutex in the parent's may stay locked.
+/// The object is never destroyed. A forked child gets a new one, because a mutex in the parent's
+/// object may have been locked during the fork.
 template <class T>
 class PerProcess {
   public:
@@ -30,7 +31,7 @@ class PerProcess {
     struct Made {
         ForkGuard fork_guard;
         T object;
-        Made* of_parent = nullptr;  ///< Keeps it reachable, for leak checkers.
+        Made* of_parent = nullptr;  ///< Keeps the parent's object reachable, for leak checkers.
     };
     static inline std::atomic<Made*> current_{nullptr};
 };

@@ -50,7 +50,8 @@ void ThreadRunner::start(std::function<void()> out_of_memory) {
 void ThreadRunner::stop(std::shared_ptr<void> owner) {
     const auto self = std::this_thread::get_id();
     const bool in_callback = on_callback_thread();
-    // The callback thread may be waiting for a spare thread, so that one waits for nobody.
+    // The callback thread may be waiting for a spare thread. So a spare thread detaches our threads
+    // instead of joining them, which could deadlock.
     const bool spare = urgent_->on_spare_thread();
     {
         Lock lock(mutex_);
@@ -73,20 +74,21 @@ void ThreadRunner::stop(std::shared_ptr<void> owner) {
     aside_.wait(kLongestTime);
 }
 
-/// A callback may start a task that queues the next callback, so one quiet moment proves nothing.
+/// A callback may start a task that queues the next callback, so the queues must be found empty
+/// twice in a row.
 void ThreadRunner::await_callbacks() {
     if (on_callback_thread()) return;
     for (int quiet = 0; quiet < 2;) {
         urgent_->wait();
         aside_.wait(kLongestTime);
         const auto passed = std::make_shared<Signal>();
-        Task& look = new_task([this, passed, &quiet] {
+        Task& check_queues = new_task([this, passed, &quiet] {
             Lock lock(mutex_);
             quiet = has_work() || !callbacks_.empty() ? 0 : quiet + 1;
             lock.unlock();
             passed->set();
         });
-        LoopRunner::run_in_loop(new_task([this, &look] { call_back(look); }));
+        LoopRunner::run_in_loop(new_task([this, &check_queues] { call_back(check_queues); }));
         passed->wait();
     }
 }
@@ -101,7 +103,8 @@ void ThreadRunner::run_in_loop(Task& task) {
         caller_ = std::this_thread::get_id();
         inbox_.push(task);
     };
-    // has_room() allocates once for each thread, so its first call asks, whoever has the loop.
+    // has_room() allocates once for each thread. It is tested before the loan, so that this happens
+    // in the thread's first call, and not in some later one.
     const bool can = !on_callback_thread() && CallerGuard::has_room() && loan_ == Loan::offered;
     if (can && !CallerGuard::diverts_signals() && borrow(send)) return;
     LoopRunner::run_in_loop(task);
@@ -170,7 +173,7 @@ void ThreadRunner::leave(Lock& lock) {
     if (open && std::exchange(served_, false)) sentry_.restart_limit();
     // In a tight loop, the next call reads the minority's late replies. Waking our thread for them
     // would cost a sixth of the rate.
-    const bool expected_back = open || (hurried_ && sentry_.muted());
+    const bool expected_back = open || (in_tight_loop_ && sentry_.muted());
     const LoanWatch watch = watch_after_leave(expected_back, !callbacks_.empty());
     sentry_.set_limited(watch.limited);
     sentry_.set_muted(watch.muted);
@@ -189,7 +192,7 @@ void ThreadRunner::take_turns(const std::function<bool()>& done) {
     const auto until_done = [&](Lock& lock) {
         // The result may be there already, and only wait for its callback.
         if (callers_call_back_) run_callbacks(lock);
-        while (!done() && is_lent(loan_) && !is_idle()) turn_as_caller(lock, true);
+        while (!done() && is_lent(loan_) && !is_idle()) turn_as_caller(lock, /*wait=*/true);
     };
     if (is_lent_here()) borrow(until_done);
     if (!done()) take_back();
@@ -207,8 +210,9 @@ int ThreadRunner::expect_turns() {
 
 bool ThreadRunner::take_one_turn() {
     if (expect_turns() < 0) return false;
-    const bool turned = borrow([this](Lock& lock) { turn_as_caller(lock, false); });
-    (void)expect_turns();  // No event may follow for a callback that is left.
+    const bool turned = borrow([this](Lock& lock) { turn_as_caller(lock, /*wait=*/false); });
+    // Gives any remaining callback to our thread, because no further event may wake the caller.
+    (void)expect_turns();
     return turned;
 }
 
@@ -222,8 +226,9 @@ void ThreadRunner::expect_callback() {
     if (!callers_call_back_) take_back();
 }
 
-/// Takes the loop back for an event that no caller waits for, and after a call's limit. That caller
-/// is doing something else, or it waits for long and its signals must not stay blocked.
+/// Sleeps while the loop is lent. Takes the loop back for an event that no caller waits for, or
+/// when the loan's time limit has passed. The caller is then busy elsewhere, or in a long wait,
+/// during which its signals must not stay blocked.
 void ThreadRunner::watch_loan(Lock& lock) {
     watching_ = true;
     lock.unlock();
@@ -297,14 +302,14 @@ void ThreadRunner::before_wait() {
         env_->guarded([task] { task->run(); });
         lock.lock();
     }
-    const bool overlap = !inbox_.empty();  // These tasks find a call open.
+    const bool overlap = !inbox_.empty();  // These tasks arrived while a call was open.
     run_tasks(lock);
     if (!has_calls || lends_when_()) return;
-    crowded_ = overlap;
+    calls_overlap_ = overlap;
     if (loan_ != Loan::borrowed) return;
-    hurried_ = served_at_ != Instant{} && env_->now() - served_at_ < short_pause_;
-    sentry_.set_muted(
-        true);  // Before the request leaves, or its first reply would wake our thread.
+    in_tight_loop_ = served_at_ != Instant{} && env_->now() - served_at_ < short_pause_;
+    // Mute before the request is sent, or its first reply would wake our thread.
+    sentry_.set_muted(true);
 }
 
 bool ThreadRunner::about_to_wait() {
@@ -312,7 +317,9 @@ bool ThreadRunner::about_to_wait() {
     if (has_work() || stops_ || !after_turn_.empty() || loan_ == Loan::recalled) return true;
     if (!callbacks_.empty() && !calling() && (!has_borrower(loan_) || callers_call_back_))
         return true;
-    if (has_borrower(loan_) ? is_idle() : may_lend()) return true;  // Nobody waits on an idle loop.
+    // Don't block in an idle loop: a borrower returns to its program, and our thread offers the
+    // loop.
+    if (has_borrower(loan_) ? is_idle() : may_lend()) return true;
     polling_ = true;
     return false;
 }
@@ -332,20 +339,20 @@ void ThreadRunner::work(std::size_t self) {
     Lock lock(mutex_);
     changed_.wait(lock, [this] { return started_ || stops_; });
     while (!stops_) {
-        if (turner_ != self) {
+        if (loop_thread_ != self) {
             stand_by(self, lock);
         } else if (loan_ != Loan::ours) {
             watch_loan(lock);
         } else {
             on_loop_.store(std::this_thread::get_id(), std::memory_order_relaxed);
             turn(lock);
-            // Before the caller wakes, so that its next call finds the loop lent.
+            // Offer the loop before the caller wakes, so that its next call can borrow it.
             consider_lending(lock);
             finish_turn(lock);
             run_callbacks(lock);
         }
     }
-    if (turner_ == self) {
+    if (loop_thread_ == self) {
         returned_.wait(lock, [this] { return !has_borrower(loan_); });
         on_loop_ = std::thread::id{};
         ended_ = true;
@@ -371,8 +378,8 @@ void ThreadRunner::stand_by(std::size_t self, Lock& lock) {
     const auto before = called_at_;
     changed_.wait_until(lock, before + kLongCallback);
     if (stops_ || called_at_ != before) return;
-    if (in_callbacks_ == threads_[turner_].get_id()) {
-        turner_ = self;
+    if (in_callbacks_ == threads_[loop_thread_].get_id()) {
+        loop_thread_ = self;
         return;
     }
     resting_ = true;

@@ -1,7 +1,8 @@
-// The Runner with two threads of its own. One runs the loop, and after each turn the callbacks
-// that came up in it. If these take long, the other thread takes over the loop. So a callback needs
-// no thread switch, and user code cannot stop the loop. A call that is alone needs none either:
-// while no operation is open, our thread waits beside the loop, and a caller may borrow it.
+// The Runner with two threads of its own. One runs the event loop, and after each turn (one
+// iteration) the callbacks that the turn has queued. If these take long, the other thread takes
+// over the loop. So a callback needs no thread switch, and user code cannot stop the loop. A call
+// that overlaps no other needs no switch either: while no operation is open, our thread only
+// watches the loop, and a caller may borrow it (loan.h).
 #pragma once
 
 #include <array>
@@ -67,7 +68,7 @@ class ThreadRunner final : public LoopRunner {
     void wake_our_thread(Lock& lock);
     LoanStep step(LoanEvent event) noexcept;
     void end_loan(Lock& lock);
-    bool may_lend() const { return !crowded_ && is_idle(); }
+    bool may_lend() const { return !calls_overlap_ && is_idle(); }
     bool is_idle() const { return lends_when_ && !stops_ && !has_work() && lends_when_(); }
     bool is_lent_here() const noexcept {
         return is_lent(loan_) && caller_ == std::this_thread::get_id();
@@ -77,7 +78,7 @@ class ThreadRunner final : public LoopRunner {
     }
 
     std::function<bool()> lends_when_;
-    Nanos short_pause_{0};  ///< Between two calls of a tight loop.
+    Nanos short_pause_{0};  ///< Calls that are closer together than this form a tight loop.
     std::atomic<bool> callers_call_back_{false};
     std::atomic<std::thread::id> caller_{};  ///< The last thread that has sent its own request.
     std::atomic<Loan> loan_{Loan::ours};     ///< Changed under the mutex.
@@ -88,17 +89,17 @@ class ThreadRunner final : public LoopRunner {
     // Used only on the loop.
     TaskQueue after_turn_;
     bool in_turn_ = false;
-    Instant served_at_{};   // when a caller's turn last ended its call
-    bool served_ = false;   // that was since the limit started, and left nothing undone
-    bool hurried_ = false;  // the last call came right after the one before
-    bool crowded_ = false;  // the last call has met another one
+    Instant served_at_{};  // when a borrower last completed its call
+    bool served_ = false;  // a call was completed since the limit started, and left no callback
+    bool in_tight_loop_ = false;  // the last call came right after the one before
+    bool calls_overlap_ = false;  // the last call overlapped another, so the loop is not lent
 
     // Guarded by the mutex.
     std::condition_variable changed_;
     std::condition_variable returned_;                 // the loop is neither lent nor borrowed
     std::chrono::steady_clock::time_point called_at_;  // when callbacks last started
-    std::size_t turner_ = 0;  // the thread that runs the loop, as an index of threads_
-    int working_ = 0;         // threads that have not ended
+    std::size_t loop_thread_ = 0;  // the thread that runs the loop, as an index of threads_
+    int working_ = 0;              // threads that have not ended
     os::Sentry sentry_;
     bool watching_ = false;  // our thread waits in sentry_
     bool started_ = false;

@@ -15,7 +15,7 @@ bool is_asked_for(const Ask& ask, const Token& token) {
 
 }  // namespace
 
-/// "One node, one atomic step" of docs/internals/protocol.md.
+/// Implements the table "One node, one atomic step" of docs/internals/protocol.md.
 NodeVote MemorySteps::perform(const Ask& ask, MemoryResource& its, MemoryReply& result) const {
     using std::chrono::milliseconds;
     const bool shared = ask.token != nullptr && ask.token->shared();
@@ -33,7 +33,7 @@ NodeVote MemorySteps::perform(const Ask& ask, MemoryResource& its, MemoryReply& 
         return NodeVote::refused;
     };
     const auto count = [&](std::int64_t counter) {
-        its.counter_end = now + 2 * retention;  // Rule F4
+        its.counter_end = now + 2 * retention;  // It lives as long as a counter in Redis (rule F4).
         return its.counter = counter;
     };
     switch (ask.step) {
@@ -45,7 +45,8 @@ NodeVote MemorySteps::perform(const Ask& ask, MemoryResource& its, MemoryReply& 
                 result.answer.counter = count(std::max(least, its.counter + 1));
             }
             return set_lease(ask, its);
-        case Step::raise:  // Rules F2 and C4
+        // A later reader may have counted further, which is fine for a reader (rules F2 and C4).
+        case Step::raise:
             if (!ours || !counts || (!shared && its.counter > ask.counter)) return NodeVote::absent;
             count(std::max(its.counter, ask.counter));
             return NodeVote::granted;
@@ -66,7 +67,7 @@ NodeVote MemorySteps::perform(const Ask& ask, MemoryResource& its, MemoryReply& 
             return NodeVote::granted;
         case Step::announce:
             return announce(ask, its);
-        case Step::line:    // It has one client.
+        case Step::line:    // Only one service uses this node, so it needs no line.
         case Step::survey:  // See survey_slots().
         case Step::read_note:
         case Step::write_note:
@@ -101,7 +102,7 @@ NodeVote MemorySteps::swap_token(const Ask& ask, MemoryResource& its, Answer& an
     answer.value = std::chrono::ceil<std::chrono::milliseconds>(left).count();
     answer.counter = its.counter_end > now ? its.counter : 0;
     if (ask.former == *ask.token) return NodeVote::granted;
-    if (ask.fence) {  // Rule C6
+    if (ask.fence) {  // A downgrade needs a larger fencing token than the write had (rule C6).
         const std::int64_t least = answer.counter != 0 ? 0 : wall.count() / 1000;
         answer.counter = its.counter = std::max(least, its.counter + 1);
         its.counter_end = now + 2 * retention;

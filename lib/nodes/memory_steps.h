@@ -12,7 +12,8 @@
 
 namespace quorumlock::nodes {
 
-/// Everything that a server would keep for one name. Each part counts until its end.
+/// Everything that a server would store for one name. Nothing is deleted on expiry: a part is
+/// simply ignored once its end has passed.
 struct MemoryResource {
     Token holder{};  ///< kReaders while readers have it.
     Instant end{}, writer_end{}, counter_end{};
@@ -23,7 +24,7 @@ struct MemoryResource {
 
 struct MemoryReply {
     Answer answer{.vote = NodeVote::failed};
-    Token holder{};  ///< This or the next is the answer's text.
+    Token holder{};  ///< Storage for the answer's text: either this token, or `text`.
     std::string text{};
 };
 

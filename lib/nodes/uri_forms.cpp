@@ -19,7 +19,7 @@ constexpr Alias kSchemeAliases[] = {{"tcp", "redis"},        {"tls", "rediss"},
                                     {"redis+unix", "unix"},  {"redis+socket", "unix"},
                                     {"redis-socket", "unix"}};
 
-/// Of redis-py, go-redis, ioredis and Lettuce.
+/// The option names of redis-py, go-redis, ioredis and Lettuce, each with our name for it.
 constexpr Alias kKeyAliases[] = {{"database", "db"},
                                  {"username", "user"},
                                  {"ssl", "tls"},
@@ -32,7 +32,8 @@ constexpr Alias kKeyAliases[] = {{"database", "db"},
                                  {"skip_verify", "verify"},
                                  {"ssl_check_hostname", "check_name"}};
 
-/// None of these changes which server is meant, which keys, or how well they are protected.
+/// Other clients' options that we ignore. That is safe, because none of them changes which server
+/// or keys are meant, or how well they are protected.
 constexpr std::string_view kTuningKeys =
     " client_name clientName commandTimeout conn_max_idle_time conn_max_lifetime connectionName "
     "connectTimeout decode_responses dial_timeout enableOfflineQueue enableReadyCheck encoding "

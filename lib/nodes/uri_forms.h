@@ -1,4 +1,4 @@
-// Node URIs as environment files leave them, and as other Redis clients write them.
+// Normalises node URIs from environment files, and from the dialects of other Redis clients.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace quorumlock::nodes {
 
-/// Without a byte order mark, and without the white space and the quotes around it.
+/// Strips a byte order mark, and the white space and the quotes around the text.
 std::string_view unwrapped(std::string_view text);
 
 /// Returns true for "host:port" and "[v6]:port".

@@ -14,13 +14,13 @@ namespace {
 using KeyState = KeyStates::State;
 
 /// The longest wait for a notification (rule W1).
-constexpr Nanos kBlind = std::chrono::seconds(10);
-/// A minority of the nodes is believed for half of this to all of it: their keys may be left over
-/// from a client that is gone (rules W1, W4 and U7).
-constexpr Nanos kDoubt = std::chrono::milliseconds(100);
+constexpr Nanos kMaxNotificationWait = std::chrono::seconds(10);
+/// If only a minority of the nodes shows a key, we ask again after half of this time to all of it.
+/// The key may be left over from a client that is gone (rules W1, W4 and U7).
+constexpr Nanos kMinorityRecheck = std::chrono::milliseconds(100);
 
-Nanos doubt_after(std::uint64_t random) {
-    const auto half = static_cast<std::uint64_t>(kDoubt.count()) / 2;
+Nanos recheck_delay(std::uint64_t random) {
+    const auto half = static_cast<std::uint64_t>(kMinorityRecheck.count()) / 2;
     return Nanos(static_cast<Nanos::rep>(half + random % (half + 1)));
 }
 
@@ -54,13 +54,13 @@ void KeyStates::begin(int nodes, int keys) {
     keys_.assign(static_cast<std::size_t>(keys), Key{});
 }
 
-/// Whichever quorum a client has, one of these nodes is in it.
+/// True if the other nodes are too few for a quorum.
 bool KeyStates::blocks_quorum(NodeSet nodes) const noexcept {
     return nodes_ - nodes.size() < quorum(nodes_);
 }
 
 Nanos KeyStates::until_expiry(std::optional<Nanos> remaining) const noexcept {
-    const Nanos most = kBlind * survey_weight(size());
+    const Nanos most = kMaxNotificationWait * survey_weight(size());
     if (!remaining || *remaining >= most) return most;
     return std::max(*remaining, Nanos{0}) + std::chrono::milliseconds(1);
 }
@@ -122,7 +122,8 @@ void KeyStates::on_won(std::uint32_t attempt, bool shared, Instant now) noexcept
     for (Key& key : keys_) {
         if (key.attempt != attempt) continue;
         unstick(key);
-        // Another process can release or break the lock by its token.
+        // Even this state expires, because another process can release or break the lock by its
+        // token.
         set_state(key, shared ? State::shared : State::held, now + until_expiry({}));
         if (!shared && !std::exchange(key.mine, true)) ++mine_;
     }
@@ -145,10 +146,10 @@ bool KeyStates::on_refused(std::uint32_t attempt, const Refusal& why, Instant no
     const NodeSet subscribed = why.subscribed.minus(key.notified);
     key.busy = key.busy.minus(key.notified);
     set_state(key, State::taken,
-              now + (at_first ? doubt_after(random) : until_expiry(why.remaining)));
+              now + (at_first ? recheck_delay(random) : until_expiry(why.remaining)));
     key.watched = at_first ? !subscribed.empty() : blocks_quorum(subscribed);
-    if (!at_first) judge_reach(key, {why.taken, why.granted, why.mute}, now, random);
-    if (!key.notified.empty()) follow(key, now, random);
+    if (!at_first) detect_cut_off(key, {why.taken, why.granted, why.mute}, now, random);
+    if (!key.notified.empty()) wake_or_recheck(key, now, random);
     return at_first;
 }
 
@@ -179,33 +180,35 @@ void KeyStates::on_surveying(bool watch) noexcept {
     }
 }
 
-void KeyStates::on_surveyed(const Sight& sight, bool patient, Instant now,
+void KeyStates::on_surveyed(const SurveyResult& result, bool keeps_taken, Instant now,
                             std::uint64_t random) noexcept {
-    QL_CHECK(sight.taken.size() == keys_.size());
+    QL_CHECK(result.taken.size() == keys_.size());
     for (std::size_t i = 0; i < keys_.size(); ++i) {
         Key& key = keys_[i];
         if (!std::exchange(key.surveyed, false) || key.state == State::left) continue;
         // Rule S3: a holder may have a bare majority, and only a part of that may have answered.
-        const bool proven = blocks_quorum(sight.taken[i] | sight.failed);
-        if (sight.answered.minus(sight.taken[i]).size() >= quorum(nodes_)) {
+        const bool proven = blocks_quorum(result.taken[i] | result.failed);
+        if (result.answered.minus(result.taken[i]).size() >= quorum(nodes_)) {
             set_state(key, State::free);
         } else if (key.mine) {
             set_state(key, State::held, now + until_expiry({}));
-        } else if (!proven && (!patient || key.state != State::taken)) {
+        } else if (!proven && (!keeps_taken || key.state != State::taken)) {
             set_state(key, State::disputed);
         } else if (key.state != State::taken || !key.watched) {
             set_state(key, State::taken);
             key.first = -1;
             key.busy =
-                NodeSet::first(nodes_).minus(sight.answered.minus(sight.taken[i]) | key.notified);
-            key.watched = blocks_quorum(sight.subscribed.minus(key.notified));
+                NodeSet::first(nodes_).minus(result.answered.minus(result.taken[i]) | key.notified);
+            key.watched = blocks_quorum(result.subscribed.minus(key.notified));
             // Most waits are over before an expiry matters, so the first watch does not ask for it.
-            if (key.watched) key.due = now + until_expiry(sight.remaining.value_or(2 * kDoubt));
-            if (!proven || !key.notified.empty()) follow(key, now, random);
+            if (key.watched)
+                key.due = now + until_expiry(result.remaining.value_or(2 * kMinorityRecheck));
+            if (!proven || !key.notified.empty()) wake_or_recheck(key, now, random);
         }
         if (key.mine) continue;
-        judge_reach(key, {sight.taken[i], sight.answered.minus(sight.taken[i]), sight.failed}, now,
-                    random);
+        detect_cut_off(key,
+                       {result.taken[i], result.answered.minus(result.taken[i]), result.failed},
+                       now, random);
     }
 }
 
@@ -215,29 +218,33 @@ void KeyStates::on_notified(int key, NodeSet nodes, Instant now, std::uint64_t r
     its.notified = its.notified | nodes;
     // Rule C3: a writer's withdrawal notifies too, and leaves the readers' key as it is.
     if (!(its.stuck & nodes).empty() && !its.by_readers) unstick(its);
-    if (its.state == State::taken) follow(its, now, random);
+    if (its.state == State::taken) wake_or_recheck(its, now, random);
 }
 
-void KeyStates::follow(Key& key, Instant now, std::uint64_t random) const noexcept {
+/// Wakes a taken key if enough nodes may be free. Otherwise it is tried again soon, in case the
+/// remaining notifications never come.
+void KeyStates::wake_or_recheck(Key& key, Instant now, std::uint64_t random) const noexcept {
     if (key.first >= 0 ? key.busy.has(key.first) : blocks_quorum(key.busy)) {
-        key.due = std::min(key.due, now + doubt_after(random));
+        key.due = std::min(key.due, now + recheck_delay(random));
     } else {
         set_state(key, State::woken);
     }
 }
 
-/// Rule U7. A holder with a bare majority looks the same as a key that was left behind. Only a
-/// client that reaches the mute nodes can tell them apart.
-void KeyStates::judge_reach(Key& key, const Look& look, Instant now,
-                            std::uint64_t random) const noexcept {
-    if (!(key.stuck & look.lacking).empty() || !blocks_quorum(key.stuck | look.mute)) unstick(key);
-    if (blocks_quorum(look.taken) || !blocks_quorum(look.taken | look.mute)) return;
+/// Detects that this client is cut off, so that it stops blocking the line (rule U7). A holder with
+/// a bare majority looks the same as a key that was left behind. Only a client that reaches the
+/// other nodes can tell them apart.
+void KeyStates::detect_cut_off(Key& key, const NodeReplies& replies, Instant now,
+                               std::uint64_t random) const noexcept {
+    if (!(key.stuck & replies.lacking).empty() || !blocks_quorum(key.stuck | replies.mute))
+        unstick(key);
+    if (blocks_quorum(replies.taken) || !blocks_quorum(replies.taken | replies.mute)) return;
     if (key.stuck.empty()) {
-        key.stuck = look.taken;
+        key.stuck = replies.taken;
         key.stuck_since = now;
     }
-    key.out_of_reach = now - key.stuck_since >= kDoubt / 2;
-    if (!key.out_of_reach) key.due = std::min(key.due, now + doubt_after(random));
+    key.out_of_reach = now - key.stuck_since >= kMinorityRecheck / 2;
+    if (!key.out_of_reach) key.due = std::min(key.due, now + recheck_delay(random));
 }
 
 // ---- forgetting ----

@@ -1,5 +1,6 @@
 // What the callers of one service know about the key of a lock, or the keys of a semaphore's slots.
-// All of it is a hint: only an attempt gets a key. Pure. Rules W1, W4, S3 and U7.
+// This only decides when to ask, and for which key. A wrong entry costs time but not safety,
+// because only an attempt can get a key. No I/O. Rules W1, W4, S3 and U7.
 #pragma once
 
 #include <cstddef>
@@ -22,53 +23,57 @@ struct Refusal {
     bool by_readers = false;
     NodeSet subscribed{};  ///< These nodes will report the next change of the key.
     NodeSet granted{};
-    NodeSet taken{}, mute{};  ///< These nodes have another client's key, and these cannot vote.
-    std::optional<Nanos> remaining{};  ///< Of the holder's lease.
+    /// `taken`: the nodes that have another client's key. `mute`: those that failed or timed out.
+    NodeSet taken{}, mute{};
+    std::optional<Nanos> remaining{};  ///< Until the holder's key expires.
 };
 
-/// The answers to a survey, or to a watch.
-struct Sight {
+/// The nodes' answers to a survey, which reads all slots of a semaphore, or to a watch, which
+/// subscribes to the taken ones.
+struct SurveyResult {
     NodeSet answered{}, failed{}, subscribed{};
     std::span<const NodeSet> taken{};  ///< By key: the nodes that have it.
     std::optional<Nanos> remaining{};  ///< Until the first of the watched keys expires.
-    int first_permits = 0;             ///< The most that one of the line's first waiters wants.
+    int first_permits = 0;  ///< The most permits that a waiter at the front of the line wants.
 };
 
 class KeyStates {
   public:
     /// In the order in which keys are chosen for an attempt.
     enum class State : std::uint8_t {
-        free,      ///< A survey has shown that, or this service has just released it.
+        free,      ///< A survey has found it free, or this service has just released it.
         shared,    ///< A reader of this service has just got it.
         woken,     ///< It has changed on a quorum of the nodes, or its waiter was called.
         disputed,  ///< Some nodes have it, and those that did not answer the survey decide.
         unknown,   ///< Nothing recent is known.
-        left,      ///< This service has given it up, and leaves a gap.
+        left,      ///< This service has released it, and leaves it free briefly for others.
         taken,     ///< Another client has it.
         held,      ///< This service has it.
         asked,     ///< An attempt is open.
     };
     struct Key {
-        Instant due = Instant::max();  ///< Then `left` becomes `woken`, and the others `unknown`.
-        NodeSet busy{};                ///< Nodes that had it, and have reported no change since.
-        NodeSet notified{};            ///< Nodes that have reported one since they were asked.
-        /// A minority that has had the key unchanged since `stuck_since`, and decides only because
-        /// other nodes are mute (rule U7).
+        /// When the state expires: `left` then becomes `woken`, and any other state `unknown`.
+        Instant due = Instant::max();
+        NodeSet busy{};      ///< Nodes that had the key, and have reported no change since.
+        NodeSet notified{};  ///< Nodes that have reported a change since they were asked.
+        /// A minority that has had the key unchanged since `stuck_since`. It blocks our quorum only
+        /// because we cannot reach other nodes (rule U7).
         NodeSet stuck{};
         Instant stuck_since{};
-        std::uint32_t attempt = 0;  ///< The open one.
+        std::uint32_t attempt = 0;  ///< The number of the open attempt, or 0.
         State state = State::unknown;
-        std::int8_t first = -1;     ///< The only node that was asked (rule W4).
-        bool watched = false;       ///< Enough nodes will report its release.
-        bool mine = false;          ///< A lease of this service has it, whatever its state.
-        bool surveyed = false;      ///< The open survey or watch covers it.
-        bool out_of_reach = false;  ///< `stuck` has lasted. The key may be free for other clients.
-        bool by_readers = false;    ///< By the last refusal.
+        std::int8_t first = -1;  ///< The node that was asked before the others, or -1 (rule W4).
+        bool watched = false;    ///< Enough nodes will report its release.
+        bool mine = false;       ///< A lease of this service has it, whatever its state.
+        bool surveyed = false;   ///< The open survey or watch covers it.
+        /// `stuck` has lasted so long that the key may be free for clients that reach all nodes.
+        bool out_of_reach = false;
+        bool by_readers = false;  ///< The last refusal showed that readers have the key.
         bool operator==(const Key&) const = default;
     };
     struct Count {
-        int free = 0;   ///< Or shared.
-        int woken = 0;  ///< Or disputed.
+        int free = 0;   ///< Includes `shared` keys.
+        int woken = 0;  ///< Includes `disputed` keys.
         int unknown = 0, asked = 0;
         int unwatched = 0;  ///< Taken, and nobody will report the release.
         int out_of_reach = 0;
@@ -81,7 +86,8 @@ class KeyStates {
     int mine() const noexcept { return mine_; }
     bool has_free() const noexcept;
     const Key& operator[](int key) const noexcept { return keys_[static_cast<std::size_t>(key)]; }
-    /// Applies what is due, and counts the keys from `floor` on.
+    /// Expires the states that are due, and counts the keys from index `floor` on. The keys below
+    /// it are left to earlier waiters: see Line::floor().
     Count refresh(int floor, Instant now) noexcept;
 
     /// Returns the most promising key from `floor` on. Among equals it chooses at random, so that
@@ -101,8 +107,9 @@ class KeyStates {
     /// A watch covers only the keys that were seen taken, because a server remembers a subscription
     /// to an absent key until somebody sets it.
     void on_surveying(bool watch) noexcept;
-    /// `patient`: a taken key stays so unless a quorum lacks it.
-    void on_surveyed(const Sight& sight, bool patient, Instant now, std::uint64_t random) noexcept;
+    /// `keeps_taken`: a key that was known to be taken stays so, unless a quorum lacks it.
+    void on_surveyed(const SurveyResult& result, bool keeps_taken, Instant now,
+                     std::uint64_t random) noexcept;
     void on_notified(int key, NodeSet nodes, Instant now, std::uint64_t random) noexcept;
     /// A lease of this service has ended. `busy`: nodes that did not grant it. Returns false if an
     /// attempt for the key is open.
@@ -112,7 +119,7 @@ class KeyStates {
     void wake(int key = 0) noexcept;
     /// Makes keys unknown, except those of open attempts and the slots of this service.
     void forget(bool only_unwatched = false) noexcept;
-    /// The nodes will report no change that they have promised to report.
+    /// The subscriptions are lost, so the expected notifications will not come.
     void on_unsubscribed(bool during_watch) noexcept;
     bool operator==(const KeyStates&) const = default;
 
@@ -120,18 +127,19 @@ class KeyStates {
     Key& at(int key) noexcept { return keys_[static_cast<std::size_t>(key)]; }
     bool blocks_quorum(NodeSet nodes) const noexcept;
     Nanos until_expiry(std::optional<Nanos> remaining) const noexcept;
-    void follow(Key& key, Instant now, std::uint64_t random) const noexcept;
-    struct Look {
+    void wake_or_recheck(Key& key, Instant now, std::uint64_t random) const noexcept;
+    struct NodeReplies {
         NodeSet taken, lacking, mute;
     };
-    void judge_reach(Key& key, const Look& look, Instant now, std::uint64_t random) const noexcept;
+    void detect_cut_off(Key& key, const NodeReplies& replies, Instant now,
+                        std::uint64_t random) const noexcept;
 
     int nodes_ = 0;
     int mine_ = 0;
     std::vector<Key> keys_;
 };
 
-/// More slots make a survey dearer, so the pauses between surveys are this many times longer.
+/// A survey of more slots costs the server more, so the pauses between surveys grow by this factor.
 constexpr int survey_weight(int keys) noexcept { return 1 + keys / 200; }
 
 }  // namespace quorumlock::protocol

@@ -11,26 +11,31 @@ namespace quorumlock::protocol {
 
 namespace {
 
+/// How often a called waiter renews the line's lease, with and without others behind it.
 constexpr Nanos kRenewLine = std::chrono::milliseconds(200);
 constexpr Nanos kRenewAlone = 5 * kRenewLine;
-/// Half of the time for which the nodes keep a line that has lapsed.
+/// Every waiter enters again at least this often: half of the time for which the nodes keep a line
+/// that has lapsed.
 constexpr Nanos kStayInLine = std::chrono::seconds(5);
-/// The living have this long to enter again.
+/// After a roll call, live waiters have this long to enter again.
 constexpr Nanos kRollCall = std::chrono::milliseconds(50);
-/// A waiter that was away may have come back with an old ticket since.
+/// How long a reply proves that we are first. Later, a waiter that had left may be back with an
+/// older ticket.
 constexpr Nanos kReplyLasts = std::chrono::milliseconds(100);
+/// After one node's bell, how long to wait for those of the others before asking.
 constexpr Nanos kOtherBells = std::chrono::milliseconds(10);
-/// Those near the front notice a lapse soonest. The longest pause and the lease add up to 2 s.
+/// Waiters near the front check for a lapse most often. The longest pause and the lease add up to
+/// about 2 s, which bounds how long dead waiters block the line.
 constexpr Nanos kPeekPerPermit = std::chrono::milliseconds(25);
 constexpr Nanos kMinPeekPause = std::chrono::milliseconds(500);
 constexpr Nanos kMaxPeekPause = std::chrono::milliseconds(1300);
-/// For a waiter without bells.
+/// A waiter without notifications polls after this time for each permit ahead of it.
 constexpr Nanos kPollPerPermit = std::chrono::milliseconds(3);
 
 }  // namespace
 
 bool Line::works() const noexcept { return nodes_ - failed_.size() >= quorum(nodes_); }
-bool Line::hears() const noexcept { return (subscribed_ | rung_).size() >= quorum(nodes_); }
+bool Line::is_notified() const noexcept { return (subscribed_ | rung_).size() >= quorum(nodes_); }
 
 Nanos Line::take_lease() noexcept {
     long_lease_ = renews_alone_ && rival_ == Instant::max();
@@ -66,12 +71,13 @@ void Line::on_moved(Instant now) noexcept {
 void Line::on_entering(NodeSet nodes, NodeSet subscribing, Instant now) noexcept {
     rung_ = rung_.minus(nodes);
     subscribed_ = subscribed_ | subscribing;
-    has_bells_ = has_bells_ || hears();
+    has_bells_ = has_bells_ || is_notified();
     entered_at_ = asked_at_ = now;
-    doubt_at_ = Instant::max();
+    reenter_at_ = Instant::max();
 }
 
-/// Rule U4: those that were ahead may not be back yet.
+/// After a roll call, a first place proves nothing, because the waiters that were ahead may not be
+/// back yet (rule U4). Being added to a line that had us already also reveals a roll call.
 void Line::note_roll_call(int node, const Reply& reply, Instant now) noexcept {
     const bool followed = !called_.has(node) || floors_[static_cast<std::size_t>(node)] > 0;
     if (reply.roll_call || (reply.added && present_.has(node) && followed)) {
@@ -82,7 +88,8 @@ void Line::note_roll_call(int node, const Reply& reply, Instant now) noexcept {
 
 void Line::on_outdated_reply(int node, const Reply& reply, Instant now) noexcept {
     note_roll_call(node, reply, now);
-    if (reply.ahead > 0) was_behind_.add(node);  // Rule U5
+    // An attempt that followed this request was out of turn: see refuted() (rule U5).
+    if (reply.ahead > 0) was_behind_.add(node);
 }
 
 void Line::on_reply(int node, const Reply& reply, Instant now) noexcept {
@@ -98,10 +105,11 @@ void Line::on_reply(int node, const Reply& reply, Instant now) noexcept {
     aheads_[index] = reply.ahead;
     most_ahead_ = std::max(most_ahead_, reply.ahead);
     floors_[index] = reply.floor;
-    if (reply.wrong_ticket) doubt(now + kPollPerPermit + trip_);
-    if (reply.ahead == 0 && unsettled_.has(node)) doubt(settled_at());
+    if (reply.wrong_ticket) reenter_by(now + kPollPerPermit + trip_);
+    if (reply.ahead == 0 && unsettled_.has(node)) reenter_by(settled_at());
 
-    // Rule U1: a wrong ticket passes nobody if nobody follows.
+    // A ticket that is too early may have overtaken others. So with a wrong ticket, a first place
+    // counts only if nobody follows (rule U1).
     const bool may_pass = reply.wrong_ticket && reply.rival != Instant::max();
     if (reply.ahead == 0 && !may_pass && !unsettled_.has(node)) {
         called_.add(node);
@@ -119,7 +127,7 @@ void Line::on_reply(int node, const Reply& reply, Instant now) noexcept {
     if (floor != std::exchange(floor_, floor)) moved_at_ = now;
     decide(now);
     // Rule U5: a reader that has to wait needs its place also on the nodes that let it pass.
-    if (reply.passing && waits_ && !called_.empty() && !behind_.empty()) doubt(now + trip_);
+    if (reply.passing && waits_ && !called_.empty() && !behind_.empty()) reenter_by(now + trip_);
 }
 
 void Line::on_failed(int node, Instant now) noexcept {
@@ -131,20 +139,21 @@ void Line::on_failed(int node, Instant now) noexcept {
 void Line::on_bell(int node, Instant now) noexcept {
     rung_.add(node);
     on_unsubscribed(node, now);
-    // Rule U3: it was called already, so it has lost its place, or its floor has changed.
-    if (!waits_ && rung_.size() >= quorum(nodes_)) doubt(now);
+    // A bell for a waiter that is already called means that it has lost its place, or that its
+    // floor has changed (rule U3).
+    if (!waits_ && rung_.size() >= quorum(nodes_)) reenter_by(now);
     decide(now);
 }
 
 void Line::on_unsubscribed(int node, Instant now) noexcept {
     subscribed_.remove(node);
-    doubt(now + kOtherBells + trip_);
+    reenter_by(now + kOtherBells + trip_);
 }
 
-void Line::doubt(Instant by) noexcept { doubt_at_ = std::min(doubt_at_, by); }
+void Line::reenter_by(Instant by) noexcept { reenter_at_ = std::min(reenter_at_, by); }
 
-/// Rules S4 and S5: the lowest number that a quorum allows, or all of fewer nodes that have
-/// replied.
+/// Returns the smallest number that a quorum of the nodes does not exceed, so that a stale minority
+/// cannot decide (rules S4 and S5). With fewer replies, returns the largest.
 int Line::of_quorum(const Numbers& by_node) const noexcept {
     Numbers sorted{};
     auto* end = sorted.data();
@@ -156,11 +165,13 @@ int Line::of_quorum(const Numbers& by_node) const noexcept {
     return *wanted;
 }
 
-/// Rule U2. A bell may overtake the reply that it outdates, so it counts until the next request.
+/// The waiter is called when a quorum has said so or has rung its bell (rule U2). A bell may
+/// overtake the reply that it outdates, so it counts until the next request.
 void Line::decide(Instant now) noexcept {
     QL_CHECK((called_ & behind_).empty() && ((called_ | behind_) & failed_).empty());
     const NodeSet rung = rung_.minus(unsettled_);
     if (!works()) {
+        // Without a working line there is no order to respect, so the waiter may ask at once.
         waits_ = false;
         floor_ = 0;
         rival_ = Instant::max();
@@ -169,19 +180,20 @@ void Line::decide(Instant now) noexcept {
         waits_ = false;
     } else if (!waits_ && nodes_ - (behind_ | failed_).minus(rung).size() < quorum(nodes_)) {
         assume_behind();
-        moved_at_ = now;  // Without bells, it must look again soon.
+        moved_at_ = now;  // Without notifications, the waiter must poll again soon.
     }
 }
 
 Instant Line::enters_at() const noexcept {
     Nanos pause = kStayInLine;
-    if ((waits_ || floor_ > 0) && !hears()) {
+    if ((waits_ || floor_ > 0) && !is_notified()) {
         const Nanos idle = entered_at_ - moved_at_;
         pause = std::min(std::max({ahead_ * kPollPerPermit, idle / 8, trip_}), kRenewLine);
-    } else if (!waits_ && works() && (renews_alone_ || !hears() || rival_ != Instant::max())) {
-        pause = long_lease_ && hears() && rival_ == Instant::max() ? kRenewAlone : kRenewLine;
+    } else if (!waits_ && works() &&
+               (renews_alone_ || !is_notified() || rival_ != Instant::max())) {
+        pause = long_lease_ && is_notified() && rival_ == Instant::max() ? kRenewAlone : kRenewLine;
     }
-    return std::min(doubt_at_, entered_at_ + pause);
+    return std::min(reenter_at_, entered_at_ + pause);
 }
 
 Instant Line::peeks_at() const noexcept {

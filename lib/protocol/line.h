@@ -1,5 +1,7 @@
-// Decides from the nodes' replies and bells whether it is a waiter's turn, and when it asks them
-// about its place again. Pure. Rules U2 to U4.
+// One waiter's view of the line, the queue of waiting clients that each server keeps. It decides
+// whether the waiter is called (its turn has come), and when it asks about its position again. Its
+// inputs are the nodes' replies, and bells: notifications that the position has changed.
+// include/quorumlock/node_line.h defines the other terms. No I/O. Rules U2 to U4.
 #pragma once
 
 #include <array>
@@ -18,72 +20,78 @@ class Line {
         int ahead = 0;
         int floor = 0;
         bool added = false;
-        bool passing = false;  ///< If this node has called it, it has not stayed in the line.
+        /// The request was a `pass`: a node that calls a new waiter does not add it to the line.
+        bool passing = false;
         bool roll_call = false;
-        bool wrong_ticket = false;       ///< The servers' clocks have shown that it is too far off.
-        Instant rival = Instant::max();  ///< When the next waiter called.
+        /// The servers' clocks have shown that the ticket is too far off.
+        bool wrong_ticket = false;
+        Instant rival = Instant::max();  ///< When the waiter behind this one began to wait.
         Instant asked{};
     };
 
     explicit Line(int nodes) : nodes_(nodes) {}
     void set_round_trip(Nanos trip) noexcept { trip_ = trip; }
-    /// It wants several slots. Calls without a wait leave them alone only while the line has its
-    /// lease, so it keeps that even if nobody waits behind it.
+    /// The waiter wants several slots. Calls without a wait leave them free only while the line's
+    /// lease lasts, so the waiter renews it even if nobody waits behind it.
     void reserve() noexcept { renews_alone_ = true; }
-    /// Returns the lease for its next request: the line lapses if nobody renews it for that long.
+    /// Returns the lease for the next request: the line lapses if nobody renews it for that long.
     Nanos take_lease() noexcept;
 
-    /// Others come first. Until that is shown, and if too few nodes keep the line, they don't.
+    /// True if other clients are ahead. False until that is known, and if too few nodes keep the
+    /// line.
     bool waits() const noexcept { return waits_; }
-    /// Recent replies, and not only bells, show that it is its turn. Also true if there is no line.
+    /// True if recent replies, and not only bells, show that the waiter is called. Also true if too
+    /// few nodes keep the line.
     bool confirmed(Instant now) const noexcept;
-    /// Replies show that it is not, whatever the bells say.
+    /// True if replies show that the waiter is not called, whatever the bells say.
     bool refuted() const noexcept;
     bool met_others() const noexcept { return met_others_; }
-    /// The permits ahead, while it waits. With a wrong ticket or during a roll call, it can be any
-    /// number.
+    /// How many permits the waiters ahead want. With a wrong ticket or during a roll call, that is
+    /// unknown, and the result is the largest int.
     int ahead() const noexcept {
         return misplaced_ || !unsettled_.empty() ? std::numeric_limits<int>::max() : ahead_;
     }
-    /// The most permits that were ahead of its ticket.
+    /// The most permits that any reply has shown ahead of the current ticket.
     int most_ahead() const noexcept { return most_ahead_; }
-    /// Those ahead have only this many slots, and the others are for this waiter. 0: none is ahead.
+    /// The lowest slot that this waiter may ask for. The waiters ahead were configured with only
+    /// this many slots, so they cannot use the higher ones. 0: no such waiter is ahead.
     int floor() const noexcept { return floor_; }
     /// A quorum keeps the line.
     bool works() const noexcept;
-    /// When the first of those behind it called. max(): none is known.
+    /// When the next client in the line began to wait. max(): none is known.
     Instant rival() const noexcept { return rival_; }
-    /// No other waiter that called before this is unknown. min() until a reply has shown that.
+    /// Our view includes every client that began to wait before this instant. min() until a reply
+    /// has called this waiter, or assume_first() was used.
     Instant known_at() const noexcept { return known_at_; }
     NodeSet rung() const noexcept { return rung_; }
     NodeSet subscribed() const noexcept { return subscribed_; }
 
     void assume_first(Instant now) noexcept { known_at_ = now; }
     void assume_behind() noexcept;
-    /// It has a new ticket, so earlier replies say nothing about its place.
+    /// The waiter has a new ticket, so earlier replies say nothing about its position.
     void on_moved(Instant now) noexcept;
-    /// It has entered, or entered again, on these nodes. `subscribing`: they will ring its bell.
+    /// An entry was sent to these nodes. `subscribing`: those that were asked to notify the waiter.
     void on_entering(NodeSet nodes, NodeSet subscribing, Instant now) noexcept;
     void on_peeking(Instant now) noexcept { asked_at_ = now; }
     void on_reply(int node, const Reply& reply, Instant now) noexcept;
-    /// For a reply whose request was followed by another. It may be the only sign of a roll call,
-    /// and it judges an attempt that was sent between the two.
+    /// For the reply to a request that a newer one has superseded. It still matters: it may be the
+    /// only sign of a roll call, and it shows whether an attempt between the two jumped the queue.
     void on_outdated_reply(int node, const Reply& reply, Instant now) noexcept;
     void on_failed(int node, Instant now) noexcept;
     void on_bell(int node, Instant now) noexcept;
     /// The node will not ring, and may have forgotten the line.
     void on_unsubscribed(int node, Instant now) noexcept;
-    /// It must enter again by then.
-    void doubt(Instant by) noexcept;
+    /// The position is uncertain: the waiter enters again by this time, to learn it.
+    void reenter_by(Instant by) noexcept;
 
     Instant enters_at() const noexcept;
-    /// When it looks whether the line has lapsed, unless it enters before.
+    /// When the waiter next checks whether the line has lapsed, unless it enters again before that.
     Instant peeks_at() const noexcept;
 
   private:
     void note_roll_call(int node, const Reply& reply, Instant now) noexcept;
-    /// A quorum of the nodes rings its bell.
-    bool hears() const noexcept;
+    /// True if a quorum of the nodes notifies the waiter, so that it need not poll.
+    bool is_notified() const noexcept;
     Instant settled_at() const noexcept;
     using Numbers = std::array<int, limits::kMaxNodes>;
     int of_quorum(const Numbers& by_node) const noexcept;
@@ -94,18 +102,19 @@ class Line {
     bool waits_ = false;
     bool met_others_ = false;
     bool has_bells_ = false;
+    /// The last reply showed that the ticket is wrong.
     bool misplaced_ = false;
     int ahead_ = 1, most_ahead_ = 0, floor_ = 0;
-    Numbers aheads_{}, floors_{};  ///< By their last replies.
+    Numbers aheads_{}, floors_{};  ///< By node, from its last reply.
     Nanos trip_{0};
     bool long_lease_ = false;
-    NodeSet called_, behind_, failed_;  ///< By their last replies.
-    NodeSet was_behind_;                ///< By an outdated reply, until the next one.
+    NodeSet called_, behind_, failed_;  ///< The nodes, grouped by their last replies.
+    NodeSet was_behind_;  ///< A superseded reply showed others ahead, and no newer one has come.
     NodeSet rung_, subscribed_;
-    NodeSet present_;    ///< They had it in the line.
-    NodeSet unsettled_;  ///< They had a roll call, which lasts until settled_at().
+    NodeSet present_;    ///< Nodes that have had the waiter in their line.
+    NodeSet unsettled_;  ///< Nodes whose roll call is under way, until settled_at().
     Instant roll_called_at_{}, entered_at_{}, asked_at_{}, moved_at_{};
-    Instant doubt_at_ = Instant::max();
+    Instant reenter_at_ = Instant::max();
     Instant rival_ = Instant::max();
     Instant known_at_ = Instant::min();
 };

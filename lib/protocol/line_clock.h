@@ -1,4 +1,5 @@
-// The time of tickets: the median of the servers' clocks. Pure. Rule U1.
+// The clock for tickets, the timestamps that order a line. It is the median of the servers' clocks,
+// so the order does not depend on the clients' clocks. No I/O. Rule U1.
 #pragma once
 
 #include <algorithm>
@@ -22,13 +23,14 @@ class LineClock {
     /// This machine's wall clock stands for a server's, as far as no reply proves it wrong.
     void set_own(Nanos wall, Instant now) noexcept { own_ = wall.count() / 1000 - in_us(now); }
 
-    /// The node's clock showed this between `asked` and `now`.
+    /// The node's clock showed `shown` at some instant between `asked` and `now`.
     void correct(int node, std::int64_t shown, Instant asked, Instant now) noexcept {
         std::int64_t& base = bases_[static_cast<std::size_t>(node)];
         base = std::clamp(known_.has(node) ? base : own_, shown - in_us(now), shown - in_us(asked));
         known_.add(node);
     }
-    /// A client that starts now would not know this node's clock either.
+    /// Drops the clock of a failed node. A client that starts now would not know it either, and
+    /// both must compute comparable tickets.
     void forget(int node) noexcept { known_.remove(node); }
     bool knows(int node) const noexcept { return known_.has(node); }
 

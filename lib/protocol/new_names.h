@@ -1,5 +1,5 @@
 // A new name needs no script: two plain SETs take the lock and start its counter. This decides when
-// a node tries that, and whether the result is a vote. Pure. Rule F9.
+// a node tries that, and whether the result is a vote. No I/O. Rule F9.
 #pragma once
 
 #include <algorithm>
@@ -35,7 +35,8 @@ class NameGuess {
         return round_trip < kFar ? score_ >= kNeeded : in_a_row_ == kNeededInARow;
     }
 
-    /// A name that was guessed wrongly is likely to come again. Another one may replace it.
+    /// Remembers a name that turned out not to be new, because it is likely to come again. A later
+    /// name with the same index replaces it.
     void note_known(std::string_view name) noexcept {
         const std::uint32_t hash = hash_of(name);
         known_[hash % known_.size()] = hash;

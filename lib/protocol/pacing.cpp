@@ -6,9 +6,10 @@ namespace {
 
 /// How long the first node may take before the others are asked: this time, or this many round
 /// times if that is longer (rule W4).
-constexpr Nanos kFirstTakes = std::chrono::milliseconds(100);
+constexpr Nanos kFirstNodeTimeout = std::chrono::milliseconds(100);
 constexpr int kRoundsOfFirst = 20;
-/// Enough for a woken client that asks one node first (rule W4).
+/// A gap lasts this many round times, which is enough for a woken client that asks one node first
+/// (rule W4).
 constexpr int kRoundsOfGap = 4;
 /// Also the shortest time from one gap to the next.
 constexpr Nanos kLongestGap = std::chrono::milliseconds(100);
@@ -24,9 +25,9 @@ void Retry::begin(Nanos first, Nanos most) {
 }
 
 void Retry::no_quorum() {
-    constexpr Nanos kLeastInVain = std::chrono::milliseconds(1);
-    most_ = std::max(most_, kLeastInVain);
-    pause_ = std::max(pause_, kLeastInVain);
+    constexpr Nanos kMinPause = std::chrono::milliseconds(1);
+    most_ = std::max(most_, kMinPause);
+    pause_ = std::max(pause_, kMinPause);
 }
 
 Nanos Retry::next(std::uint64_t random, std::optional<Nanos> holder_remaining) {
@@ -41,9 +42,9 @@ Nanos Retry::next(std::uint64_t random, std::optional<Nanos> holder_remaining) {
 }
 
 /// The limit is short: a round that asks all nodes does not wait for a frozen one either.
-Nanos RoundTime::limit_first(Nanos time_limit, Nanos patience) const noexcept {
+Nanos RoundTime::limit_first(Nanos time_limit, Nanos least) const noexcept {
     if (usual_ == Nanos{0}) return time_limit;
-    return std::min(time_limit, std::max({kFirstTakes, kRoundsOfFirst * usual_, patience}));
+    return std::min(time_limit, std::max({kFirstNodeTimeout, kRoundsOfFirst * usual_, least}));
 }
 
 /// The time rises slowly, so that one slow round changes little.

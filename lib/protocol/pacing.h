@@ -1,5 +1,5 @@
-// How often waiters ask: their back-off, their window and their gaps. Pure. Rules A9 and
-// W4 to W6.
+// How often waiters ask the nodes: the back-off, the limit on concurrent attempts, and the pauses
+// that give other clients a chance. No I/O. Rules A9 and W4 to W6.
 #pragma once
 
 #include <algorithm>
@@ -43,7 +43,8 @@ class AskWindow {
     bool full() const noexcept { return asking_ >= size_; }
     /// The window has shrunk, so more queues ask than should.
     bool overfull() const noexcept { return asking_ > size_; }
-    /// So many ask that further ones can wait for room in the nodes' backlogs without starving.
+    /// Enough queues are asking that further ones can wait for room in the nodes' backlogs without
+    /// starving.
     bool is_busy() const noexcept { return asking_ >= kNarrowest; }
     void enter() noexcept { ++asking_; }
     void leave() noexcept {
@@ -64,9 +65,9 @@ class RoundTime {
   public:
     /// Zero: unknown.
     Nanos usual() const noexcept { return usual_; }
-    /// The time limit for the first node (rule W4). `time_limit`: the one for all nodes.
-    /// `patience`: the least that the nodes need.
-    Nanos limit_first(Nanos time_limit, Nanos patience) const noexcept;
+    /// The time limit for the node that is asked first (rule W4). `time_limit`: the limit of a
+    /// whole round. `least`: the time that this kind of node needs.
+    Nanos limit_first(Nanos time_limit, Nanos least) const noexcept;
     void on_round(Nanos took) noexcept;
 
   private:
@@ -78,7 +79,8 @@ class RoundTime {
 class Gaps {
   public:
     static Nanos length(Nanos round) noexcept;
-    /// For a service that sees only this hand-over. `turn`: the time since the one before.
+    /// Decides at random whether to leave a gap, for a service that sees only this one hand-over
+    /// and so cannot count the period. `turn`: the time since the previous hand-over.
     static bool draw(Nanos turn, Nanos round, std::uint64_t random) noexcept;
     /// For each hand-over within a service. Returns true if it is time for a gap.
     bool on_hand_off(Instant now, Nanos round) noexcept;

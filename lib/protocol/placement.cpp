@@ -12,8 +12,8 @@ namespace {
 
 /// Calls that are this close may be served in any order. Rule U6.
 constexpr Nanos kLineSlack = std::chrono::milliseconds(8);
-/// A semaphore's line serves the calls of one slack in about three round trips. So the slack must
-/// be longer, or the line would never get shorter.
+/// A semaphore's line needs about three round trips to serve a batch of calls that lie within the
+/// slack. The slack must be longer than that, or the line would never get shorter.
 constexpr int kTripsOfSlack = 4;
 /// The first replies show the servers' clocks. After that, drifting clocks must not keep a waiter
 /// busy with new tickets.
@@ -31,7 +31,8 @@ void Placement::begin(int slots) noexcept {
 
 // ---- decisions ----
 
-/// Rule U6: the waiter would pass nobody who called much earlier and is behind the place.
+/// True if this waiter can use the service's place without overtaking a client that called much
+/// earlier. Local threads can then pass the lock on without queueing again (rule U6).
 bool Placement::covers(const Claim& claim, Nanos round_trip) const noexcept {
     if (keepers_.empty()) return true;
     if (must_leave_for(claim)) return false;
@@ -56,7 +57,8 @@ Place Placement::view(const Claim& first, const Claim& next,
             .floor = std::min(line_.floor(), std::max(slots_ - 1, 0))};
 }
 
-/// Rule U5
+/// Most locks have no line, so a newcomer only peeks, which is one cheap command. It enters if
+/// others are known to wait (rule U5).
 Placement::Check Placement::check(const Claim& claim, const Context& context,
                                   Instant now) const noexcept {
     const bool covered = covers(claim, context.round_trip);
@@ -76,7 +78,8 @@ bool Placement::must_leave_for(const Claim& claim) const noexcept {
     return entered() && claim.permits != claim_.permits;
 }
 
-/// Rule U1
+/// The first ticket is an estimate, made before the replies showed the servers' clocks. If it is
+/// too far off, the waiter needs a new one to be sorted fairly (rule U1).
 bool Placement::has_wrong_ticket() const noexcept {
     const std::int64_t most = tickets_ <= kUnsureTickets ? kTicketToleranceUs : kLaterToleranceUs;
     return tickets_ == 0 || std::abs(clock_.ticket(claim_.since) - ticket_) > most;
@@ -127,7 +130,8 @@ void Placement::on_clock(int node, std::int64_t shown, Instant asked, Instant no
 
 void Placement::on_reply(int node, Line::Reply reply, std::int64_t rival, Instant now) noexcept {
     QL_CHECK(entered());
-    // Rule U4: the newcomer behind this one has come first, and has held the roll call.
+    // We saw the line lapsed, and now somebody is behind us. So that client entered first, and has
+    // held the roll call (rule U4).
     if (saw_lapse_ && reply.added && rival != 0) reply.roll_call = true;
     reply.wrong_ticket = tickets_ <= kUnsureTickets && has_wrong_ticket();
     const std::chrono::microseconds later(

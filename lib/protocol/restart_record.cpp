@@ -27,7 +27,7 @@ constexpr Nanos kMaxRecordedSpan = 2 * limits::kMaxMaxTtl;
 
 bool is_first_start(const RecordEntry& entry) { return entry.text.starts_with(kFirstStartWord); }
 
-/// Zero for other entries.
+/// Returns the quarantine that an entry asks for, or zero for another kind of entry.
 Nanos span_in(const RecordEntry& entry) {
     if (!entry.text.starts_with(kUseWord)) return Nanos{0};
     const auto ms = parse_number<std::uint32_t>(entry.text.substr(kUseWord.size()));
@@ -87,7 +87,8 @@ bool RestartRecord::in_first_start(std::string_view run_id) const {
 
 void RestartRecord::add_use(Nanos span, Instant now) {
     drop_expired(now);
-    // Without the first start, later clients would take this use for one before a restart.
+    // The entry of a first start must last too. Without it, later clients would conclude that the
+    // young servers have restarted while these locks were in use.
     for (RecordEntry& entry : entries_) {
         if (is_first_start(entry)) entry.until = std::max(entry.until, entry.since + 2 * span);
     }

@@ -1,6 +1,6 @@
-// What clients tell each other about restarts, through a record on each server: which processes
-// were part of a first start, and how long a quarantine the locks in use need. This is one client's
-// copy, merged from all servers. Pure. Rules G3 and G4.
+// What clients share about restarts, through a record on each server: which processes were part of
+// a first start, and how long a quarantine the locks in use need. This is one client's copy, merged
+// from all servers. No I/O. Rules G3 and G4.
 #pragma once
 
 #include <span>
@@ -13,8 +13,8 @@
 
 namespace quorumlock::protocol {
 
-/// Rounds a TTL up, so that all clients together need few entries. It at most doubles one above 1
-/// s.
+/// Rounds a TTL up, so that all clients together need few entries. A TTL above 1 s is at most
+/// doubled.
 Nanos rounded_for_record(Nanos ttl);
 
 class RestartRecord {
@@ -24,7 +24,8 @@ class RestartRecord {
     /// All entries that have not expired, to be sent to the servers.
     std::span<const nodes::RecordEntry> entries(Instant now);
 
-    /// These processes may grant locks at once. Clients with this `span` see them as young.
+    /// Records that these server processes started together, so they may grant locks at once. The
+    /// entry outlasts `span`, the time for which clients would otherwise quarantine them.
     void add_first_start(std::span<const std::string_view> run_ids, Nanos span, Instant now);
     bool has_first_start() const;
     bool in_first_start(std::string_view run_id) const;
@@ -32,7 +33,7 @@ class RestartRecord {
     /// Locks that need a quarantine of `span` are in use. The entry outlives all that are granted
     /// or extended within `span` from now.
     void add_use(Nanos span, Instant now);
-    /// The longest quarantine that the locks need which were in use at `instant`. Zero: none were.
+    /// The longest quarantine needed by the locks that were in use at `instant`. Zero: none were.
     Nanos span_needed_at(Instant instant) const;
 
   private:

@@ -46,8 +46,9 @@ Party Tally::leader() const {
 }
 
 Standing Tally::standing() const {
-    if (!refused_for(kWaitingWriterParty).empty()) return Standing::held;  // Rule C3
-    // If this is a split, the clients that have votes settle it.
+    // A reader must yield to a waiting writer, so retrying would not help (rule C3).
+    if (!refused_for(kWaitingWriterParty).empty()) return Standing::held;
+    // We have won no vote. If this is a split, the clients that have votes will resolve it.
     if (votes.open.empty() && only_unnamed()) return Standing::held;
     const int most = leader() == kUnnamedParty ? 0 : refused_for(leader()).size();
     if (most >= quorum(nodes)) return Standing::held;
@@ -71,28 +72,32 @@ void Settlement::note_stuck(const Tally& tally, Instant now) {
 
 std::optional<Nanos> Settlement::next(const Tally& tally, const Pace& pace, Instant now) {
     const Standing standing = tally.standing();
-    // Rule V4: a client that has only a part of its set gives it back, and takes a fresh token.
+    // The holder of one key may be a competitor that has won only a part of the set, and will give
+    // it back. So it counts as a holder only if the same token refuses us twice (rule V4).
     const bool may_yield = pace.of_set && std::exchange(holder_, tally.leader()) != tally.leader();
     if (standing == Standing::held && !may_yield) return std::nullopt;
     if (rounds_ == 0) began_ = now;
     note_stuck(tally, now);
 
-    // Rule V3
+    // A try must not retry forever. It gives up when the keys that refuse it stop changing, because
+    // a live competitor would change its token, or after an overall limit (rule V3).
     const Nanos trip = std::max(std::min(pace.round_trip, pace.time_limit), kShortestStep);
     const Nanos longest = std::clamp(4 * pace.time_limit, kShortestSettlement,
                                      std::max(kLongestSettlement, kRoundsToSettle * trip));
-    const Nanos patience = standing == Standing::unsure
-                               ? std::min(std::max(kHolderStays, 4 * trip), longest / 4)
-                               : longest / 4;
-    if (now - stuck_since_ >= patience || now - began_ >= longest) return std::nullopt;
+    const Nanos stuck_limit = standing == Standing::unsure
+                                  ? std::min(std::max(kHolderStays, 4 * trip), longest / 4)
+                                  : longest / 4;
+    if (now - stuck_since_ >= stuck_limit || now - began_ >= longest) return std::nullopt;
 
-    // Rule V2: the client that has won the first node goes first.
+    // The client that has won the first node retries at once, and the others pause, so that they
+    // don't collide again (rule V2).
     const int earlier = rounds_++;
     if (earlier == 0 && pace.ahead == 0) return Nanos{0};
-    // The slowest node, such as one that has just thawed, may have had no part in this split.
+    // The step starts at this attempt's own time. The slowest node, such as one that has just
+    // resumed, may have had no part in the split.
     const Nanos first_step = std::clamp(pace.took, kShortestStep, trip);
     const Nanos step =
-        std::min(first_step * (1 << std::min(earlier, 10)), std::max(trip, patience / 8));
+        std::min(first_step * (1 << std::min(earlier, 10)), std::max(trip, stuck_limit / 8));
     const Nanos jitter(
         static_cast<Nanos::rep>(pace.random % static_cast<std::uint64_t>(step.count() / 2)));
     return std::min(pace.ahead, kMaxSteps) * step + step / 4 + jitter;

@@ -1,5 +1,6 @@
-// Split votes: whether the refusals of a round prove a holder, and what a try-acquire does if they
-// don't. Pure. Rules V1..V4.
+// Clients that try together may each win a minority, so that all are refused and nobody holds the
+// lock. This decides whether the refusals of a round prove a holder, and what a try-acquire does if
+// they don't. No I/O. Rules V1..V4.
 #pragma once
 
 #include <array>
@@ -14,15 +15,15 @@
 
 namespace quorumlock::protocol {
 
-/// For whom a node has refused: a hash of the token that it has, or one of the values below.
+/// Whose key made a node refuse: a hash of its token, or one of the values below.
 using Party = std::uint64_t;
 inline constexpr Party kUnnamedParty = 0;  ///< The node did not say.
-inline constexpr Party kReadersParty = 1;  ///< Readers don't compete with each other.
+inline constexpr Party kReadersParty = 1;  ///< All readers count as one party.
 inline constexpr Party kWaitingWriterParty = 2;
 
 enum class Standing : std::uint8_t {
     held,    ///< Another client has the lock.
-    unsure,  ///< One may have it, with the help of nodes that have not said whose key they have.
+    unsure,  ///< Another client may have it, counting the nodes that have named no token.
     split,   ///< Nobody has a majority.
 };
 
@@ -30,9 +31,9 @@ enum class Standing : std::uint8_t {
 struct Tally {
     int nodes = 0;
     Votes votes{};
-    std::array<Party, limits::kMaxNodes> parties{};  ///< Of the nodes in votes.no.
+    std::array<Party, limits::kMaxNodes> parties{};  ///< Valid for the nodes in votes.no.
 
-    /// Rule V1.
+    /// Whether the refusals prove a holder, as a quorum of refusals for one token does (rule V1).
     Standing standing() const;
     /// The party that the most nodes have named.
     Party leader() const;
@@ -50,7 +51,7 @@ class Settlement {
     struct Pace {
         int ahead = 0;  ///< Refusing nodes that come before all granting ones (rule W4's order).
         Nanos round_trip{0};
-        Nanos time_limit{0};        ///< Rule T5.
+        Nanos time_limit{0};        ///< The time limit of one round (rule T5).
         std::uint64_t random = 0;   ///< 64 uniform bits.
         bool of_set = false;        ///< The attempt was for several keys (rule V4).
         Nanos took = Nanos::max();  ///< The attempt was decided after this time.

@@ -1,5 +1,5 @@
-// The surveys of one semaphore: which one is open, and what the last one is good for. They are
-// numbered from 1. Pure. Rule S3.
+// A survey asks the nodes which slots of a semaphore are taken. This tracks which survey is open,
+// and whether the last result is still usable. Surveys are numbered from 1. No I/O. Rule S3.
 #pragma once
 
 #include <cstdint>
@@ -8,17 +8,17 @@
 
 namespace quorumlock::protocol {
 
-class Surveys {
+class SurveyTracker {
   public:
     enum class Open : std::uint8_t {
         none,
         for_try,
-        for_waiter,  ///< It believes that a taken key stays so, unless a quorum lacks it.
-        watch,       ///< It follows a survey, and has no number.
+        for_waiter,  ///< A key that was known to be taken stays so, unless a quorum lacks it.
+        watch,       ///< Subscribes to the slots that a survey has found taken. It has no number.
     };
 
     Open open() const noexcept { return open_; }
-    /// The first one that begins after this call.
+    /// The number of the first survey that begins after this call.
     std::uint32_t next_number() const noexcept { return begun_ + 1; }
     bool has_ended(std::uint32_t number) const noexcept { return number <= ended_; }
     bool had_no_quorum() const noexcept { return last_ == Result::no_quorum; }
@@ -41,11 +41,11 @@ class Surveys {
         }
         open_ = Open::none;
     }
-    /// The next one may have a quorum.
+    /// Clears had_no_quorum(), because the next survey may succeed.
     void forget_failure() noexcept {
         if (last_ == Result::no_quorum) last_ = Result::used;
     }
-    bool operator==(const Surveys&) const = default;
+    bool operator==(const SurveyTracker&) const = default;
 
   private:
     enum class Result : std::uint8_t { used, fresh, no_quorum };

@@ -297,7 +297,7 @@ std::optional<Waiting::Action> Waiting::lack_of_room(const Caller& caller,
 }
 
 Waiting::Action Waiting::look(Step step, Caller& caller) {
-    using Open = Surveys::Open;
+    using Open = SurveyTracker::Open;
     if (surveys_.open() != Open::none) return {};
     const Open survey = caller.waits && !caller.last ? Open::for_waiter : Open::for_try;
     surveys_.on_begun(step == Step::watch ? Open::watch : survey);
@@ -440,12 +440,12 @@ void Waiting::on_first_changed(const Caller& first) noexcept {
         keys_.forget();
 }
 
-void Waiting::on_surveyed(const Sight& sight, Instant now, std::uint64_t random) noexcept {
+void Waiting::on_surveyed(const SurveyResult& sight, Instant now, std::uint64_t random) noexcept {
     const bool saw = sight.answered.size() >= quorum(nodes_);
-    const Surveys::Open kind = surveys_.open();
+    const SurveyTracker::Open kind = surveys_.open();
     surveys_.on_ended(saw, sight.first_permits);
-    if (saw) keys_.on_surveyed(sight, kind != Surveys::Open::for_try, now, random);
-    if (!saw && kind != Surveys::Open::watch) keys_.forget(true);
+    if (saw) keys_.on_surveyed(sight, kind != SurveyTracker::Open::for_try, now, random);
+    if (!saw && kind != SurveyTracker::Open::watch) keys_.forget(true);
 }
 
 void Waiting::on_notified(int key, NodeSet nodes, Instant now, std::uint64_t random) noexcept {
@@ -454,7 +454,7 @@ void Waiting::on_notified(int key, NodeSet nodes, Instant now, std::uint64_t ran
 }
 
 void Waiting::on_unsubscribed(Instant at) noexcept {
-    keys_.on_unsubscribed(surveys_.open() == Surveys::Open::watch);
+    keys_.on_unsubscribed(surveys_.open() == SurveyTracker::Open::watch);
     backs_off_until_ = std::max(backs_off_until_, at);
     announcement_.on_key_changed();
 }

@@ -129,7 +129,7 @@ class Waiting {
     void on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t random) noexcept;
     /// Its attempt, if it has one, was undone without a result.
     void on_abandoned(Caller& caller) noexcept;
-    void on_surveyed(const Sight& sight, Instant now, std::uint64_t random) noexcept;
+    void on_surveyed(const SurveyResult& sight, Instant now, std::uint64_t random) noexcept;
     void on_notified(int key, NodeSet nodes, Instant now, std::uint64_t random) noexcept;
     /// Any key may have changed. It asks again at this time.
     void on_unsubscribed(Instant at) noexcept;
@@ -146,7 +146,9 @@ class Waiting {
     bool may_keep(const Caller& caller, const Place& place, bool congested,
                   Instant now) const noexcept;
     /// An attempt, a survey or a watch is open.
-    bool busy() const noexcept { return attempts_ > 0 || surveys_.open() != Surveys::Open::none; }
+    bool busy() const noexcept {
+        return attempts_ > 0 || surveys_.open() != SurveyTracker::Open::none;
+    }
     bool backs_off(Instant now) const noexcept { return now < backs_off_until_; }
     bool has_announced(Instant now) const noexcept { return announcement_.stands(now); }
     /// The last survey had no quorum, or there was none.
@@ -191,7 +193,7 @@ class Waiting {
     Step last_step_ = Step::sleep;
     int nodes_ = 0;
     KeyStates keys_;
-    Surveys surveys_;
+    SurveyTracker surveys_;
     Announcement announcement_;
 
     // Attempts.

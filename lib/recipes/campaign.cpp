@@ -44,7 +44,8 @@ class Campaign : public std::enable_shared_from_this<Campaign> {
             });
     }
 
-    /// An error that ends a wait early would also end the next one.
+    /// A wait that has used its time is repeated. An error that ended it early would also end the
+    /// next one, so that error is final.
     bool is_final(const Error& error) const {
         if (refuses_client(error)) return on_refusal_ != OnRefusal::wait;
         return error.code() != Errc::expired && service_.now() - asked_ < options_.wait / 2;

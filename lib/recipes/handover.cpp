@@ -1,4 +1,5 @@
-// Hands locks to another process. Rules P1 to P4.
+// Hands locks to another process. The receiver first acquires a claim, a second lock that keeps
+// other receivers away. Then it swaps the sender's token for its own. Rules P1 to P4.
 #include <quorumlock/handover.h>
 
 #include <algorithm>
@@ -75,7 +76,8 @@ Result<std::vector<HandedLock>> parse_handover(std::string_view text, const Serv
     return all;
 }
 
-/// Begins with the lock's name, so that the same ACL covers it. Readers have one each.
+/// The claim's name begins with the lock's name, so that the same ACL covers it. It ends with a
+/// hash of the token, so each reader of a lock has its own claim.
 std::string claim_name(const HandedLock& handed) {
     const std::string_view start = std::string_view(handed.name).substr(0, 4000);
     return std::string(start) +
@@ -94,20 +96,23 @@ Error adoption_error(const HandedLock& handed, const Error& why) {
     return {slow ? Errc::no_quorum : why.code(), printable(handed.name) + ": " + text, why.nodes()};
 }
 
-/// A claim is renewed even if its lock is not, because the receiver may extend that.
+/// A claim is renewed even if its lock is not, because the receiver may extend the lock by hand.
 AcquireOptions claim_options(const ServiceRef& service, Nanos ttl) {
     // Rule P4: without a swap, the claim must outlive the sender's token.
     const Nanos its_ttl = service.can_swap() ? std::min(ttl, kMaxClaimTtl) : limits::kMaxMaxTtl;
     return {.ttl = its_ttl, .wait = kClaimWait, .renew = true, .fence = false};
 }
 
-/// Rule P3. In the text's order, so that one receiver gets all claims.
+/// Acquires the claims in the text's order, so that one of several racing receivers gets them all
+/// (rule P3).
 Task<Result<void>> claim_each(const ServiceRef* service, std::span<HandedLock> all, Nanos ttl) {
     for (HandedLock& handed : all) {
-        auto claiming = service->acquire(claim_name(handed), claim_options(*service, ttl), {});
+        auto claiming =
+            service->acquire(claim_name(handed), claim_options(*service, ttl), /*stop=*/{});
         Result<Lock> claim = co_await claiming;
         if (!claim && claim.error().code() == Errc::contended && !service->can_swap()) {
-            auto inspecting = service->inspect(handed.name);  // The claim outlives the lock.
+            // Without a swap, a claim outlives its lock. So check whether the lock is simply gone.
+            auto inspecting = service->inspect(handed.name);
             const Result<Inspection> seen = co_await inspecting;
             if (seen && seen->check() && seen->votes == 0) claim = Error(Errc::lost, "");
         }
@@ -118,7 +123,7 @@ Task<Result<void>> claim_each(const ServiceRef* service, std::span<HandedLock> a
     co_return Result<void>();
 }
 
-/// All locks of a text fail with the same error. Returns the one that has caused it.
+/// All locks of a text fail with the same error. Returns the lock that has caused it.
 const HandedLock& cause_among(std::span<const HandedLock> all, const Error& error) {
     for (const HandedLock& handed : all) {
         if (handed.error && handed.error->code() == error.code()) return handed;
@@ -155,7 +160,8 @@ bool lacks_votes(const Error& error) {
     return error.code() == Errc::no_quorum || error.code() == Errc::rejected_by_server;
 }
 
-/// Rule A10. A try for the claim waits for the end of an outage. Rule P2 allows the repetition.
+/// Retries an adoption that a short outage has failed (rule A10). That is safe, because a failed
+/// adoption is swapped back (rule P2).
 Unawaited adopt_each(std::shared_ptr<const ServiceRef> service, std::vector<HandedLock> all,
                      AdoptOptions options, OpenOperation<std::vector<Lock>> answer) {
     const Instant began = service->now();
@@ -168,9 +174,11 @@ Unawaited adopt_each(std::shared_ptr<const ServiceRef> service, std::vector<Hand
             tries == kMaxAdoptionTries || took >= service->grace(options.ttl))
             co_return answer.complete(std::move(locks));
         AcquireManner manner;
-        // The first servers to return may lack the lock. A prompt failure stays prompt.
+        // Pause before the last try, because the first servers to return may lack the lock. If the
+        // failures came quickly, there was no outage, and the error is not delayed.
         if (tries > 1 && took > kClaimWait / 2) manner.pause = std::chrono::seconds(1);
-        auto claiming = service->acquire(claim_name(all.front()), no_wait, {}, manner);
+        // This try only waits for the end of the outage, so its claim is released again.
+        auto claiming = service->acquire(claim_name(all.front()), no_wait, /*stop=*/{}, manner);
         Result<Lock> claim = co_await claiming;
         if (!claim && claim.error().code() != Errc::contended)
             co_return answer.complete(adoption_error(all.front(), claim.error()));
@@ -193,7 +201,7 @@ Operation<std::vector<Lock>> start_adoption(LockService& locks, std::string_view
     }
     if (wrong) return service.done<Locks>(*std::move(wrong));
     auto answer = service.open<Locks>();
-    // Rule T4, as for a single lock
+    // A lock may expire before the caller takes the result, so check again then (rule T4).
     auto handle = and_then<Locks>(answer.handle(), [](Result<Locks> adopted) {
         if (!adopted) return adopted;
         const auto ended = std::ranges::find_if_not(*adopted, std::mem_fn(&Lock::held));
@@ -232,7 +240,7 @@ Result<std::string> hand_over(std::span<Lock> locks) {
 }
 
 Operation<Lock> adopt(LockService& locks, std::string_view handover, AdoptOptions options) {
-    return detail::and_then<Lock>(detail::start_adoption(locks, handover, options, 1),
+    return detail::and_then<Lock>(detail::start_adoption(locks, handover, options, /*most=*/1),
                                   [](Result<std::vector<Lock>> all) -> Result<Lock> {
                                       if (!all) return std::move(all).error();
                                       return std::move(all->front());

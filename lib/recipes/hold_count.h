@@ -1,5 +1,5 @@
-// How often one owner holds a re-entrant lock, as a writer and as a reader. LockTable counts with
-// it.
+// How many times one owner has acquired a re-entrant lock, as a writer and as a reader. LockTable
+// uses it.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +16,7 @@ namespace quorumlock::detail {
 
 class HoldCount {
   public:
-    /// What a hold that has ended means for the lock.
+    /// What must happen to the lock after one hold is removed.
     enum class Effect : std::uint8_t { no_such_hold, keep, downgrade, release };
 
     std::size_t of(bool shared) const noexcept { return shared ? reads_ : writes_; }

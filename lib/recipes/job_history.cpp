@@ -81,6 +81,7 @@ RunRecord record_of(const StoredRun& run, Instant now) {
             .counts_for = run.counts_for(now)};
 }
 
+/// Returns the time until the next success is overdue, or nothing if no run has a period.
 std::optional<Nanos> overdue_in(const JobHistory& history, const RunRecord& oldest) {
     const auto known = std::ranges::find_if(
         history.runs, [](const RunRecord& run) { return run.period > Nanos{0}; });
@@ -110,6 +111,7 @@ std::string lock_of_run(const std::string& job, const StoredRun& run) {
     return run.key_hash.empty() ? job : key_lock_name(job, run.key_hash);
 }
 
+/// False only if an inspection proves that the run no longer has its lock.
 bool may_hold(const Result<Inspection>& seen, const StoredRun& run) {
     if (!seen || !seen->check()) return true;
     return std::ranges::any_of(seen->nodes, [&run](const NodeInspection& node) {
@@ -138,7 +140,9 @@ Unawaited read_history(ServiceRef service, std::string job, OpenOperation<JobHis
             const Result<Inspection> seen = co_await each.second;
             if (!may_hold(seen, *each.first)) without_lock.insert(each.first->id);
         }
-        if (first && !without_lock.empty()) continue;  // They may have ended since the read.
+        // Read again before calling these runs abandoned: they may have finished since the first
+        // read.
+        if (first && !without_lock.empty()) continue;
         co_return answer.complete(history_of(runs, service.now()));
     }
 }
@@ -164,7 +168,7 @@ Unawaited read_plain_run(ServiceRef service, std::string job,
     if (!records) co_return answer.complete(std::move(records).error());
     (void)records->restore();
     const RecordSet::Version* const found = records->newest(job);
-    // A server whose clock was set back keeps a mark for too long.
+    // Check the expiry here, because a server whose clock was set back keeps a record for too long.
     if (found != nullptr && found->mark.until > service.now()) {
         co_return answer.complete(std::optional(plain_run_in(found->mark, service.now())));
     }
@@ -234,7 +238,7 @@ Operation<void> LockService::record_run(std::string_view job, const Run& run) {
     const auto judge = [service](Result<detail::MarkReplies> replies) -> Result<void> {
         if (!replies) return std::move(replies).error();
         if (replies->complete.size() >= service.quorum()) return {};
-        return detail::not_recorded_error(*replies, true);
+        return detail::not_recorded_error(*replies, /*run_counts=*/true);
     };
     return detail::naming_job(job,
                               detail::and_then<void>(service.ask_marks(std::move(request)), judge));

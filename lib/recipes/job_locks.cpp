@@ -14,8 +14,8 @@ namespace {
 
 constexpr Nanos kLongestNumbering = std::chrono::seconds(1);
 
-/// Rule O7. The key comes first, so that a standby keeps no other caller from the job's lock, and
-/// so that the fencing tokens of one key grow.
+/// The lock of the run key comes first, so that a standby keeps no other caller from the job's
+/// lock, and so that the fencing tokens of one key grow (rule O7).
 Unawaited acquire_for_parallel_run(const Invocation& call, Nanos wait, std::stop_token stop,
                                    OpenOperation<JobLocks> answer) {
     const ServiceRef& service = call.service;
@@ -45,7 +45,7 @@ Unawaited acquire_for_parallel_run(const Invocation& call, Nanos wait, std::stop
                                 stop, {Purpose::job});
     Result<Lock> numbering = co_await acquiring;
     if (numbering) locks.numbering = *std::move(numbering);
-    (void)locks.numbering.lost();  // Likewise: its loss does no harm.
+    (void)locks.numbering.lost();  // Silences the same warning: this loss does no harm.
     answer.complete(std::move(locks));
 }
 

@@ -26,7 +26,7 @@ struct Invocation {
 };
 
 struct JobLocks {
-    Lock job;  ///< A parallel run shares it. It then rests on `key`.
+    Lock job;  ///< A parallel run holds it as a reader, and it is then valid only while `key` is.
     // Only a parallel run has the others.
     std::shared_ptr<Lock> key{};
     /// Held until the start is recorded, so that each run gets a number of its own. Only the

@@ -15,17 +15,19 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// A node keeps the mark that ends later. So each version of a record ends this much later than the
-/// one before, at least.
+/// Of two versions of a record, a node may keep the one that expires later. So each version expires
+/// at least this much later than the one before.
 constexpr Nanos kVersionStep = 10ms;
-/// A standby may read the record of a key this long after it was invoked.
+/// The record of a run key outlives its period by this long, because a standby may read it long
+/// after it was invoked.
 constexpr Nanos kKeyGrace = 10min;
 constexpr Nanos kRecordPause = 100ms;
 constexpr Nanos kLongestRecording = 2min;
-/// A run that does not count is only recorded for the history.
+/// A run that makes no caller skip is recorded only for the history, so its retries stop sooner.
 constexpr Nanos kLongestFailureRecording = 3s;
 
-/// Rule O5
+/// Returns when a new run's records expire: after ten periods or a week, and later than those of
+/// the run before, so that they replace them (rule O5).
 Instant history_end(const Invocation& call, const RecordSet& records) {
     const Instant now = call.service.now();
     const Nanos kept = std::clamp<Nanos>(10 * call.period, 7 * 24h, 3 * kLongestPeriod);
@@ -64,16 +66,17 @@ void add_history(MarkRequest& request, const Invocation& call, const StoredRun& 
     add_write(request, call, history_name(call.job, run.number), mark);
 }
 
-/// Rule O6: clients of 0.2.0 skip while this mark exists. After a slow run it lasts for a moment,
-/// for those that have waited, but ends before the next period begins.
+/// Clients of 0.2.0 skip the job while this record exists (rule O6). After a slow run it lasts for
+/// a moment, for their waiting standbys, but expires before the next period begins.
 Nanos plain_mark_life(const StoredRun& run, Instant now) {
     return std::max(run.counts_for(now), std::min<Nanos>((run.invoked + run.period - now) / 2, 5s));
 }
 
-/// Rule O5. It keeps `numbering` until it is done, so that the next parallel run sees the number.
+/// Retries the record of the start until a majority has it (rule O5). It holds `numbering` until
+/// then, so that the next parallel run sees this run's number.
 Unawaited write_start(ServiceRef service, MarkRequest request, [[maybe_unused]] Lock numbering,
-                      Nanos patience, std::stop_token finishing) {
-    const Instant end = service.now() + patience;
+                      Nanos retry_for, std::stop_token finishing) {
+    const Instant end = service.now() + retry_for;
     do {
         auto writing = service.ask_marks(request);
         const Result<MarkReplies> replies = co_await writing;
@@ -84,7 +87,8 @@ Unawaited write_start(ServiceRef service, MarkRequest request, [[maybe_unused]] 
     } while (!finishing.stop_requested() && service.now() < end);
 }
 
-/// Rule O2
+/// Retries the record of the result until a majority has it, for as long as the lock is held.
+/// Otherwise the next holder could miss the run, and repeat the job (rule O2).
 Unawaited write_result(std::shared_ptr<JobRun> run, MarkRequest request,
                        OpenOperation<void> answer) {
     const ServiceRef& service = run->call.service;
@@ -113,7 +117,7 @@ Operation<void> record_result(const std::shared_ptr<JobRun>& run, const JobResul
 Unawaited record_and_release(std::shared_ptr<JobRun> run, JobResult result,
                              OpenOperation<Once> answer) {
     const BlockEnd end(run->lock);
-    // Even if the lock was lost: the record keeps a third machine from running the job.
+    // Record even if the lock was lost: the record keeps a third machine from running the job.
     auto recording = record_result(run, result);
     Result<void> recorded = co_await recording;
     const bool held = run->lock.held();
@@ -163,10 +167,12 @@ JobRun::JobRun(Invocation invocation, JobLocks locks, const RecordSet& records)
                 std::min(lock.remaining(), kLongestRecording), finishing_.get_token());
 }
 
-void JobRun::LetKeyExpire::operator()() const noexcept { ServiceRef::end_renewals_by(*key, {}); }
+void JobRun::LetKeyExpire::operator()() const noexcept {
+    ServiceRef::end_renewals_by(*key, /*end=*/{});
+}
 
 Run JobRun::summary() const {
-    // Only a run that does not count has 0, however long it took.
+    // Report at least 1 ms for a slow run, because 0 means that the run does not count.
     const Nanos left = std::max<Nanos>(run_.counts_for(call.service.now()), 1ms);
     return {run_.by, run_.started, counts() ? left : Nanos{0}};
 }
@@ -180,14 +186,16 @@ MarkRequest JobRun::finish(const JobResult& result) {
     run_.duration = now - run_.invoked - run_.waited;
     MarkRequest request{.quorum_is_enough = true, .of_running_job = true};
     if (result.succeeded || result.counts_anyway) {
-        // Rule O3
+        // A run with a key covers callers until a period after its end. Any other run covers most
+        // of a period from its invocation, so that the next scheduled call runs again (rule O3).
         run_.counts = keyed ? now + run_.period - run_.invoked : counts_for(run_.period);
     }
     if (counts() && keyed) {
         add_write(request, call, key_name(call.job, run_.key),
                   mark_of(run_, now + run_.period + kKeyGrace));
     }
-    // Rule O5: by the order of the starts. A runner that has lost its lock replaces no later run.
+    // The expiry follows from the run's start, not its end. So a runner that has lost its lock
+    // replaces no later run (rule O5).
     add_history(request, call, run_, std::max<Instant>(until_ + kVersionStep, now + 24h));
     if (const Nanos life = plain_mark_life(run_, now); counts() && !keyed && life > Nanos{0}) {
         add_write(request, call, call.job, plain_mark_of({run_.by, run_.started, life}, now));

@@ -17,9 +17,10 @@ class JobRun {
     JobRun(Invocation invocation, JobLocks locks, const RecordSet& records);
 
     Run summary() const;
-    /// Returns the marks that record the result. Call it once.
+    /// Returns the writes that record the result. Call it once.
     MarkRequest finish(const JobResult& result);
     bool finished() const noexcept { return run_.outcome != RunOutcome::running; }
+    /// True if this run makes other callers skip the job.
     bool counts() const noexcept { return run_.counts > Nanos{0}; }
 
     const Invocation call;
@@ -35,11 +36,11 @@ class JobRun {
     std::stop_callback<LetKeyExpire> on_loss_;
     std::stop_source finishing_;
     StoredRun run_;
-    Instant until_;  ///< When the records of its start end.
+    Instant until_;  ///< When the records of the run's start expire.
 };
 
-/// Adds a run that only the mark under the job's own name knows to the history. Call it while the
-/// lock is held.
+/// Adds a run to the history that has only a record in the format of 0.2.0. Call it while the lock
+/// is held.
 void adopt_plain_run(const Invocation& call, const RecordSet& records, StoredRun run);
 
 }  // namespace quorumlock::detail

@@ -30,14 +30,14 @@ class LeaderWatch : public std::enable_shared_from_this<LeaderWatch> {
     Operation<Inspection> start() {
         Operation<Inspection> change = cancellation_.tie(answer_.handle());
         if (known_) refusals_.on_accepted();
-        look(Nanos{0});
+        poll_after(Nanos{0});
         return change;
     }
 
   private:
-    static constexpr Nanos kBetweenLooks = std::chrono::milliseconds(500);
+    static constexpr Nanos kPollInterval = std::chrono::milliseconds(500);
 
-    void look(Nanos delay) {
+    void poll_after(Nanos delay) {
         service_.inspect_after(name_, delay)
             .then([self = shared_from_this()](Result<Inspection> seen) {
                 self->on_seen(std::move(seen));
@@ -57,16 +57,18 @@ class LeaderWatch : public std::enable_shared_from_this<LeaderWatch> {
             if (node.kind == CauseClass::rejected)
                 refusing.push_back({node.node, NodeVote::failed, node.cause, node.kind});
         }
-        // Rule Y2: the silent nodes may complete a leader's majority.
+        // Report that nobody leads only if the silent nodes could not complete a majority
+        // (rule Y2).
         const bool certain = !seen->holder.empty() || seen->votes + silent < service_.quorum();
         if (certain && seen->check() && seen->holder != known_)
             return answer_.complete(std::move(seen));
+        // Fail if the servers keep refusing us, or a wrong password would poll forever (rule A11).
         if (service_.node_count() - std::ssize(refusing) < service_.quorum() &&
-            refusals_.on_refused(Instant{}, service_.now())) {  // Rule A11
+            refusals_.on_refused(Instant{}, service_.now())) {
             return answer_.complete(Error(Errc::rejected_by_server,
                                           "the servers refuse this client", std::move(refusing)));
         }
-        look(kBetweenLooks);
+        poll_after(kPollInterval);
     }
 
     const detail::ServiceRef service_;

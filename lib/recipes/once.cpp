@@ -26,9 +26,9 @@ using namespace std::chrono_literals;
 /// How long a standby waits: for the whole of `wait` while another machine has the lock, but for
 /// only two minutes on end without a quorum. Otherwise nobody would notice the outage before the
 /// next day. An acquire reports only how it ended, so the time is cut into slices.
-class Patience {
+class StandbyDeadline {
   public:
-    Patience(Instant now, Nanos wait)
+    StandbyDeadline(Instant now, Nanos wait)
         : end_(now +
                std::min<Nanos>(wait < Nanos{0} ? ServiceRef::bounded({.wait = wait}).wait : wait,
                                kLongestTime)),
@@ -38,8 +38,8 @@ class Patience {
         const Nanos slice = outage_end_ == kNoOutage ? 60s : 10s;
         return std::clamp(std::min(end_, outage_end_) - now, Nanos{0}, slice);
     }
-    /// Returns false if the standby gives up with this error.
-    bool bears(const Error& error, Instant now) {
+    /// Returns true if the standby keeps waiting after this error.
+    bool keeps_waiting(const Error& error, Instant now) {
         const Errc why = error.code();
         if (why == Errc::contended) {
             outage_end_ = kNoOutage;
@@ -92,7 +92,8 @@ std::vector<std::string> names_to_read(const Invocation& call) {
             last_name(call.job)};
 }
 
-/// Rules O1, O3: one copy of a record proves its run.
+/// Returns a run that makes this caller skip the job. One copy of its record is proof enough
+/// (rules O1 and O3).
 std::optional<StoredRun> covering_run(const Invocation& call, const RecordSet& records) {
     const std::string& key = call.options.key;
     for (const RecordSet::Version& version : records.versions()) {
@@ -109,14 +110,16 @@ std::optional<JobTurn> skip(const Invocation& call, const RecordSet& records, bo
     if (call.options.again) return std::nullopt;
     std::optional<StoredRun> earlier = covering_run(call, records);
     if (!earlier) {
-        earlier = records.plain_run(call.job);  // Rule O6
+        // Clients of 0.2.0 write only this record (rule O6).
+        earlier = records.plain_run(call.job);
         if (!earlier || !earlier->covers(call.at)) return std::nullopt;
         if (has_lock && !records.check()) adopt_plain_run(call, records, *earlier);
     }
     return JobTurn(Run(earlier->by, earlier->started, earlier->counts_for(call.service.now())));
 }
 
-/// Rule O1
+/// The caller runs the job only if it holds the lock, a majority has answered, and no record covers
+/// it. A minority could have missed the last run (rule O1).
 Result<JobTurn> decide(const Invocation& call, Result<JobLocks> lock, const RecordSet& records) {
     (void)records.restore();
     if (auto skipped = skip(call, records, lock.has_value())) return *std::move(skipped);
@@ -131,10 +134,10 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
                      std::unique_ptr<Cancellation> cancellation, OpenOperation<JobTurn> answer) {
     const ServiceRef& service = call->service;
     const std::stop_token stop = cancellation->token();
-    Patience patience(call->at, call->options.wait);
+    StandbyDeadline deadline(call->at, call->options.wait);
     Nanos pause{0};
     for (;;) {
-        const Nanos slice = patience.next_slice(service.now());
+        const Nanos slice = deadline.next_slice(service.now());
         const Instant slice_end = service.now() + slice;
         auto acquiring = acquire_job_locks(*call, slice, stop);
         Result<JobLocks> lock = co_await acquiring;
@@ -142,22 +145,26 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
         const bool slice_used = !lock && lock.error().code() != Errc::expired;
         const Instant now = slice_used ? std::max(service.now(), slice_end) : service.now();
         if (!lock && lock.error().code() != Errc::contended) {
-            // If it did not wait, waiting cannot help: the random generator has failed, say.
+            // An error that came long before the end of the slice, such as a failed random
+            // generator, is not cured by waiting.
             const bool waited = now - service.now() < 1s;
-            if (waited && patience.bears(lock.error(), now)) continue;
+            if (waited && deadline.keeps_waiting(lock.error(), now)) continue;
             co_return answer.complete(std::move(lock).error());
         }
-        // Also without the lock: its holder may work on a later period, or on another key.
+        // Read the records even without the lock. This caller may be covered already, while the
+        // holder works on a later period or on another key.
         auto reading = read_records(service, names_to_read(*call), pause);
         Result<RecordSet> records = co_await reading;
         if (!records) co_return answer.complete(std::move(records).error());
         if (stop.stop_requested()) co_return answer.complete(cancelled_error());
         Result<JobTurn> turn = decide(*call, std::move(lock), *records);
-        // Rule A10: an outage has begun after the acquire, and the next acquire waits for its end.
+        // If an outage has begun after the acquire, start again: the next acquire waits for its end
+        // (rule A10).
         const bool has_grace = !turn && turn.error().code() == Errc::no_quorum &&
                                call->options.wait == 0s &&
                                service.now() < call->at + service.grace(call->options.ttl);
-        if (turn || records->hopeless() || !(has_grace || patience.bears(turn.error(), now))) {
+        if (turn || records->hopeless() ||
+            !(has_grace || deadline.keeps_waiting(turn.error(), now))) {
             co_return answer.complete(std::move(turn));
         }
         pause = turn.error().code() == Errc::no_quorum ? 200ms : 0ms;
@@ -175,7 +182,7 @@ Operation<JobTurn> begin_job(LockService& locks, std::string_view job, Nanos per
     if (auto wrong = check_invocation(*call)) return service.done<JobTurn>(*std::move(wrong));
     auto cancellation = std::make_unique<Cancellation>(stop);
     auto answer = service.open<JobTurn>();
-    // Rule T4, as for a single lock
+    // The lock may expire before the caller takes the result, so check again then (rule T4).
     auto handle = and_then<JobTurn>(cancellation->tie(answer.handle()),
                                     [name = std::string(job)](Result<JobTurn> turn) {
                                         if (!turn) return with_name(name, std::move(turn));
@@ -195,13 +202,14 @@ Result<Once> LockService::run_once(std::string_view job, Nanos period, const Onc
                                    const std::function<bool(Lock&)>& f) {
     auto turn = detail::begin_job(*this, job, period, options, stop).get();
     if (!turn) return std::move(turn).error();
-    if (!turn->must_run()) return Once{false, turn->run()};
-    (void)detail::begin_block(turn->lock());  // The work is this thread's.
+    if (!turn->must_run()) return Once{/*ran=*/false, turn->run()};
+    (void)detail::begin_block(turn->lock());  // Records that this thread works under the lock.
     bool succeeded = false;
     try {
         succeeded = f(turn->lock());
     } catch (...) {
-        (void)turn->end({}).get();  // The exception may destroy the service.
+        // Wait for the record now, because unwinding may destroy the service.
+        (void)turn->end({}).get();
         throw;
     }
     return turn->end({.succeeded = succeeded}).get();

@@ -9,7 +9,8 @@ namespace quorumlock::detail {
 
 namespace {
 
-/// Rule O4: the runs' own numbers order them, so a server whose clock was set cannot.
+/// Versions are ordered by the runs' own numbers first, so that a server with a wrong clock cannot
+/// reorder them (rule O4).
 auto age_order(const RecordSet::Version& version) {
     const std::optional<StoredRun>& run = version.run;
     return std::tuple(run ? run->number : 0, run && run->outcome != RunOutcome::running,
@@ -40,7 +41,8 @@ RecordSet::RecordSet(ServiceRef service, MarkReplies replies)
     std::ranges::stable_sort(versions_, std::ranges::greater(), age_order);
 }
 
-/// Rule O1
+/// A result is stored on a majority, so only the answers of a majority are sure to include it
+/// (rule O1).
 std::optional<Error> RecordSet::check() const {
     if (replies_.complete.size() >= service_.quorum()) return std::nullopt;
     return Error(Errc::no_quorum,
@@ -74,7 +76,7 @@ Instant RecordSet::latest_end(const std::vector<std::string>& names) const {
     return end;
 }
 
-/// Rule O4
+/// Without this, servers that restart one after another would lose the record for good (rule O4).
 Operation<void> RecordSet::restore() const {
     const NodeSet reached = NodeSet::first(service_.node_count()).minus(replies_.silent);
     MarkRequest request;

@@ -16,9 +16,9 @@ class RecordSet {
     /// One text of one record, and the nodes that have it.
     struct Version {
         std::string name{};
-        nodes::Mark mark{};  ///< It ends when the median of the nodes says so.
+        nodes::Mark mark{};  ///< Its expiry is the median of the nodes' copies.
         NodeSet nodes{};
-        std::optional<StoredRun> run{};  ///< Empty for the mark under the job's own name.
+        std::optional<StoredRun> run{};  ///< Empty for a record in the format of 0.2.0.
     };
 
     RecordSet(ServiceRef service, MarkReplies replies);
@@ -33,10 +33,11 @@ class RecordSet {
     const std::vector<Version>& versions() const noexcept { return versions_; }
     /// Returns null if no node has the record.
     const Version* newest(std::string_view name) const;
-    /// Returns the run in the mark under the job's own name, unless another record has that run.
-    /// 0.2.0 and LockService::record_run() write only this mark.
+    /// Returns the run in the record under the job's own name, unless another record has that run.
+    /// 0.2.0 and LockService::record_run() write only this record.
     std::optional<StoredRun> plain_run(std::string_view job) const;
-    /// Returns the latest end of these records on any node. A mark has to end later to replace one.
+    /// Returns the latest expiry of these records on any node. A new version must expire later to
+    /// be sure to replace them.
     Instant latest_end(const std::vector<std::string>& names) const;
 
     /// Writes the newest version of each record to the nodes that lack it. The operation is done

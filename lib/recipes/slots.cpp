@@ -1,4 +1,5 @@
-// Checks the arguments for the slots of a semaphore. The loop finds them. Rule S1.
+// Checks the arguments for a semaphore, whose slots are ordinary locks (rule S1). The wait queues
+// on the loop find the free ones.
 #include <algorithm>
 #include <cstdint>
 #include <functional>
@@ -19,7 +20,7 @@ namespace quorumlock {
 
 namespace {
 
-/// Returns the mistake, or an empty text.
+/// Returns what is wrong with the arguments, or an empty text.
 std::string check_slots(std::string_view name, int slots, int permits, bool shared) {
     if (slots < 1 || slots > detail::kMaxSlots)
         return "slots is " + std::to_string(slots) + "; 1 .. 1000 are possible";
@@ -52,7 +53,8 @@ Operation<Lock> start_slots(const detail::ServiceRef& service, std::string_view 
 
 Operation<Lock> LockService::acquire_slot(std::string_view name, int slots, AcquireOptions options,
                                           std::stop_token stop) {
-    return start_slots(detail::ServiceRef(*this), name, slots, 1, options, stop, nullptr);
+    return start_slots(detail::ServiceRef(*this), name, slots, /*permits=*/1, options, stop,
+                       /*set=*/nullptr);
 }
 
 Operation<std::vector<Lock>> LockService::acquire_slots(std::string_view name, int slots,
@@ -65,8 +67,9 @@ Operation<std::vector<Lock>> LockService::acquire_slots(std::string_view name, i
         if (!last) return std::move(last).error();
         Locks all = set ? std::move(set->locks) : Locks();
         all.push_back(*std::move(last));
+        // A slot may have expired before the caller took the result (rule T4).
         const auto ended = std::ranges::find_if_not(all, std::mem_fn(&Lock::held));
-        if (ended != all.end()) return detail::ended_early_error(*ended);  // Rule T4
+        if (ended != all.end()) return detail::ended_early_error(*ended);
         std::ranges::sort(all, {}, &Lock::slot);
         return all;
     });

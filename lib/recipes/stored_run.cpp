@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view kRecordInfix = "#quorumlock:";
 constexpr std::string_view kRunFormat = "run1";
-/// A server returns 300 bytes of a mark, including its end.
+/// A server returns only 300 bytes of a record, which include its expiry.
 constexpr std::size_t kMaxRunText = 280;
 constexpr std::size_t kMaxShownKey = 72;
 
@@ -23,7 +23,8 @@ std::string record_name(std::string_view job, std::string_view kind) {
     return std::string(job).append(kRecordInfix).append(kind);
 }
 
-/// Braces would change the key's hash slot and its prefix, on which permissions depend.
+/// Percent-encodes a run key. Braces in particular would change the Redis key's hash slot and its
+/// prefix, on which permissions depend.
 std::string escaped_key(std::string_view key, std::size_t most = std::string::npos) {
     std::string text;
     for (const char c : key) {
@@ -151,7 +152,8 @@ Run plain_run_in(const nodes::Mark& mark, Instant now) {
 
 StoredRun stored_run_of_plain(const nodes::Mark& mark, Instant now, Nanos wall) {
     const Run run = plain_run_in(mark, now);
-    // The wall clocks are all there is to date it. They don't decide whom it covers.
+    // This format can be dated only by the wall clocks. That affects the displayed age, but which
+    // callers skip depends only on the expiry.
     const Nanos age = std::clamp(wall - run.started, Nanos{0}, kLongestPeriod);
     const Instant invoked = std::min(now - age, mark.until - std::chrono::milliseconds(1));
     return {.id = "at" + ms_text(run.started),

@@ -1,4 +1,5 @@
-// How the runs of a job are stored. Each record is a mark under a name of its own:
+// How the runs of a job are stored. Each record is a nodes::Mark, a text with an expiry, under a
+// name of its own:
 //
 //   JOB                      the run that counts now, in the format that 0.2.0 reads and writes
 //   JOB#quorumlock:last      the run that started last
@@ -23,7 +24,8 @@ namespace quorumlock::detail {
 inline constexpr Nanos kShortestPeriod = std::chrono::seconds(1);
 inline constexpr Nanos kLongestPeriod = std::chrono::hours(24 * 366);
 
-/// Rule O3: for how long a run without a key counts, from its invocation.
+/// For how long after its invocation a run without a key makes other callers skip. That is less
+/// than the period, so the next scheduled call runs even if it comes a little early (rule O3).
 constexpr Nanos counts_for(Nanos period) { return period / 6 * 5; }
 
 struct StoredRun {
@@ -32,17 +34,18 @@ struct StoredRun {
     std::string key_hash{};  ///< Only a parallel run has one. `id` is then that of the key's lock.
     RunOutcome outcome = RunOutcome::running;
     std::optional<int> exit_code{};
-    /// Stored as the distance from the mark's end, so the machines' wall clocks don't matter.
+    /// Stored as the distance from the record's expiry, so the machines' wall clocks don't matter.
     Instant invoked{};
     Nanos waited{0};
     std::optional<Nanos> duration{};
     Nanos period{0};
     Nanos counts{0};    ///< Callers that are invoked before `invoked + counts` skip. 0: none do.
     Nanos started{0};   ///< By the runner's wall clock, in whole ms.
-    std::string key{};  ///< May be cut.
+    std::string key{};  ///< The run key. A long one is truncated.
     std::string by{};
 
-    /// Rule O3
+    /// True if a caller that was invoked at this instant skips the job because of this run
+    /// (rule O3).
     bool covers(Instant caller) const { return counts > Nanos{0} && caller < invoked + counts; }
     /// Returns the time for which it covers new callers.
     Nanos counts_for(Instant now) const { return covers(now) ? invoked + counts - now : Nanos{0}; }

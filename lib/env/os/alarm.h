@@ -28,7 +28,7 @@ class Alarm {
     Ring ring_ = nullptr;
 };
 
-/// uv_loop_init(), for a loop that leaves no trace in the program's threads.
+/// uv_loop_init(), but without an io_uring, whose closing would interrupt the program's threads.
 int open_loop(uv_loop_t& loop);
 /// uv_loop_close(), in a way that a program's ThreadSanitizer can follow.
 int close_loop(uv_loop_t& loop) noexcept;

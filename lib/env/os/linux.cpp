@@ -46,6 +46,8 @@ int descriptor_of(const uv_handle_t* handle) noexcept {
     return fd;
 }
 
+/// Installs a seccomp filter that fails io_uring_setup() with ENOSYS, for this thread only. Errors
+/// are ignored: the loop works with a ring too. See open_loop().
 void deny_io_uring_to_this_thread() noexcept {
     constexpr unsigned kIoUringSetup = 425;  // Older C libraries have no name for it.
     sock_filter steps[]{BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
@@ -148,7 +150,8 @@ void Sentry::set_limited(bool limited) noexcept {
 
 bool on_main_thread() noexcept { return syscall(SYS_gettid) == getpid(); }
 
-/// A directory has two links, and one for each subdirectory.
+/// /proc/self/task has a subdirectory for each thread. A directory's link count is two plus the
+/// number of its subdirectories, so one stat() counts the threads.
 long count_threads() noexcept {
     struct stat tasks {};
     if (stat("/proc/self/task", &tasks) != 0 || tasks.st_nlink < 2) return 0;
@@ -156,7 +159,9 @@ long count_threads() noexcept {
 }
 
 /// From 1.45 on, libuv gives a loop an io_uring, and has no option against it. Closing the ring
-/// interrupts (EINTR) each thread that made or used it, such as a caller that borrowed the loop.
+/// interrupts (EINTR) each thread that made or used it, such as a caller that borrowed the loop. So
+/// the loop is created on a short-lived thread that may not make a ring. A filter cannot be
+/// removed, but it ends with its thread.
 int open_loop(uv_loop_t& loop) try {
     if (uv_version() < 0x012d00) return uv_loop_init(&loop);
     int error = 0;

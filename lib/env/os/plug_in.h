@@ -12,7 +12,8 @@ bool is_this() noexcept;
 /// For exit handlers and destructors. Returns false if dlclose() runs them. If exit() does, the
 /// code stays loaded from now on, because a later handler of the host may call dlclose().
 bool stay_if_exiting() noexcept;
-/// Unloading waits for our threads. Their starter calls the first, and each thread the second.
+/// dlclose() waits for our threads. Call count_thread() for each thread that you start. The thread
+/// itself calls report_end_of_this_thread().
 void count_thread() noexcept;
 void report_end_of_this_thread() noexcept;
 #else

@@ -35,6 +35,7 @@ void Alarm::close(uv_close_cb closed) noexcept { uv_close(handle(), closed); }
 int open_loop(uv_loop_t& loop) { return uv_loop_init(&loop); }
 int close_loop(uv_loop_t& loop) noexcept { return uv_loop_close(&loop); }
 
+/// These systems lend no loop: open() returns false, and the other methods are only placeholders.
 Sentry::~Sentry() { QL_CHECK(fd_ < 0 && timer_fd_ < 0); }
 
 bool Sentry::open(int loop_fd, Nanos limit) noexcept {

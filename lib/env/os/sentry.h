@@ -5,8 +5,8 @@
 
 namespace quorumlock::env::os {
 
-/// Lets a thread wait for a loop's events without being on that loop. Other threads can change what
-/// it waits for, and don't wake it by that. One thread at a time may make changes.
+/// Lets a thread wait for a loop's events without running that loop. Other threads can change what
+/// it waits for without waking it. Only one thread at a time may make changes.
 class Sentry {
   public:
     Sentry() = default;
@@ -20,7 +20,7 @@ class Sentry {
     void wait() const noexcept;
     void set_muted(bool muted) noexcept;
     bool muted() const noexcept { return muted_; }
-    /// Starts or stops the limit. One that runs already is not started again.
+    /// Starts or stops the time limit. A limit that is already running keeps its deadline.
     void set_limited(bool limited) noexcept;
     void restart_limit() noexcept {
         limited_ = false;

@@ -13,12 +13,13 @@ namespace quorumlock::nodes {
 
 class CounterStart {
   public:
-    /// `clock` is considered until it is removed.
+    /// Proposals take `clock` into account until it is removed.
     void add(const ServerClock& clock) { clocks_.push_back(&clock); }
     void remove(const ServerClock& clock) { std::erase(clocks_, &clock); }
 
-    /// Returns a number that no server's clock will have passed when the question arrives, or 0 if
-    /// no clock is known. Each Ask::number gets one proposal, whichever node asks first.
+    /// Returns a number that no server's clock should have passed when the request arrives, or 0 if
+    /// no clock is known. `question` is Ask::number. All nodes of a round get the same proposal,
+    /// whichever of them asks first.
     std::int64_t propose(std::uint64_t question, Instant now);
 
   private:

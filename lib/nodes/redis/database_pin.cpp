@@ -10,7 +10,7 @@ namespace quorumlock::nodes {
 
 namespace {
 
-/// These two remove what they return from `bytes`.
+/// This and take_word() parse the next part of a RESP command, and remove it from `bytes`.
 std::size_t take_header(std::string_view& bytes) {
     const Cut line = cut(bytes, '\r');
     bytes = line.after.substr(1);

@@ -14,8 +14,8 @@ inline constexpr std::string_view kAfterDatabase = "') ";
 inline constexpr std::string_view kOneCommand =
     "return redis.pcall(ARGV[1], KEYS[1], unpack(ARGV, 2))";
 
-/// `command` is one whole command, and not an EVALSHA. If it uses the database, writes its pinned
-/// form to `room` and returns that.
+/// If `command` uses the database, wraps it in a script that selects `database` first, and returns
+/// that. The result is stored in `room`. `command` must be one whole command, and not an EVALSHA.
 std::string_view pin_database(std::string_view command, int database, std::string& room);
 
 }  // namespace quorumlock::nodes

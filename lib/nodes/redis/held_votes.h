@@ -1,4 +1,5 @@
-// Votes that wait until the server has shown its run_id again. Rule G9.
+// Holds votes back until the server has confirmed its run_id. Behind a proxy, the server may have
+// restarted although the connection stayed open. Rule G9.
 #pragma once
 
 #include <cstddef>
@@ -34,7 +35,7 @@ class HeldVotes {
             if (votes_[i].ticket == ticket) votes_[i].to = nullptr;
         }
     }
-    /// They came from the process that the handshake has identified.
+    /// Passes the votes on: they came from the process that the handshake has identified.
     void deliver() {
         while (!empty()) {
             Vote& vote = votes_[next_++];
@@ -43,7 +44,8 @@ class HeldVotes {
             if (vote.to != nullptr) vote.to->on_answer(vote.tag, vote.answer);
         }
     }
-    /// Some process has executed their commands, so they are `unknown`.
+    /// Reports the votes as `unknown`: their commands were executed, but perhaps by another
+    /// process.
     void discard(const Cause& why) {
         while (!empty()) {
             const Vote& vote = votes_[next_++];
@@ -54,7 +56,7 @@ class HeldVotes {
 
   private:
     struct Vote {
-        AnswerEvents* to = nullptr;  ///< Null: given up.
+        AnswerEvents* to = nullptr;  ///< Null if the request was given up.
         std::uint32_t tag = 0;
         Ticket ticket = 0;
         Answer answer{};

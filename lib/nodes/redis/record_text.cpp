@@ -14,7 +14,7 @@ namespace quorumlock::nodes {
 
 namespace {
 
-/// Far more than clients write.
+/// Clients write far less, so a larger value is not a record.
 constexpr std::size_t kMaxRecordBytes = 65536;
 
 std::string record_header(const ServerInfo& server) { return "server:" + server.run_id + ".\n"; }

@@ -15,8 +15,8 @@ namespace {
 /// A busy connection sends INFO at most once in this time. No server becomes a replica, loads its
 /// primary's data and is promoted in less: two empty servers on one machine need 3.7 ms.
 constexpr Nanos kHistoryLasts = std::chrono::milliseconds(1);
-/// Rule N12. In a longer pause, a replica can connect and be promoted by a Sentinel. Only the full
-/// INFO, which costs more, counts such a visit.
+/// After a longer pause, a replica may have connected and been promoted by a Sentinel in between.
+/// Only the full INFO, which costs more, shows that it was there (rule N12).
 constexpr Nanos kReplicaCountLasts = std::chrono::milliseconds(50);
 
 }  // namespace
@@ -40,12 +40,14 @@ Outstanding& RedisSender::ask(const Ask& ask, bool alone) {
     entry.asked = env_.event_now();
     if (subscribes) entry.subscription = wakeups_.subscription();
     encode(entry);
+    // An Identify that was appended invalidates `entry`, which is then the last but one.
     return identify_after(entry) ? pipeline_.at(pipeline_.size() - 2) : entry;
 }
 
 /// The switch has no default, so the compiler demands a request for each step.
 requests::Any RedisSender::choose(const Ask& ask) {
-    // Rule N21. After ASKING, the fallback would be redirected.
+    // Optional keys need a fallback without them (rule N21). ASKING covers only one command, so
+    // that fallback would be redirected. After ASKING, the keys are left out from the start.
     const bool all_keys = !asked_for_import_;
     switch (ask.step) {
         case Step::acquire:
@@ -61,10 +63,13 @@ requests::Any RedisSender::choose(const Ask& ask) {
             return choose_release(ask);
         case Step::swap:
             if (ask.former.shared() == ask.token->shared())
-                return requests::Swap{ask.former, all_keys && ask.former == *ask.token};
+                return requests::Swap{.former = ask.former,
+                                      .with_counter = all_keys && ask.former == *ask.token};
             if (!ask.fence) return requests::Downgrade{ask.former};
-            return requests::Downgrade{ask.former, true,
-                                       commands_.propose(ask, clock_, env_.event_now())};
+            return requests::Downgrade{
+                .former = ask.former,
+                .counts = true,
+                .proposal = commands_.propose(ask, clock_, env_.event_now())};
         case Step::read_mark:
             return requests::ReadMark{env_.event_now()};
         case Step::write_mark:
@@ -78,7 +83,8 @@ requests::Any RedisSender::choose(const Ask& ask) {
         case Step::line:
             if (ask.line.action == LineAsk::Action::peek) return requests::PeekAtLine{};
             // The handshake does not load this script, so its text is sent once.
-            return requests::MoveInLine{!std::exchange(lines_up_, true), ask.wake, ask.line};
+            return requests::MoveInLine{!std::exchange(sent_line_script_, true), ask.wake,
+                                        ask.line};
         case Step::survey:
             if (ask.wake) return requests::WatchSlots{ask.slots, ask.want_remaining};
             return requests::SurveySlots{ask.slots, all_keys && !ask.note.empty()};
@@ -94,8 +100,9 @@ requests::Any RedisSender::choose_acquire(const Ask& ask) {
     if (!shared && !ask.fence && !subscribes && !ask.want_remaining) return requests::SetAcquire{};
     const Instant now = env_.event_now();
     const Proposal proposal = ask.fence ? commands_.propose(ask, clock_, now) : Proposal{};
-    // Rule F9. ASKING holds for one command only, and Redis 6.0 has no SET PXAT. A proxy may
-    // answer TIME with its own clock.
+    // A name that is probably new needs no script (rule F9). That takes three commands, so it does
+    // not work after ASKING, which covers only one. It also needs SET PXAT (Redis 6.2), and no
+    // proxy, which may answer TIME with its own clock.
     if (ask.fence && !shared && !asked_for_import_ && connector_.ready() &&
         !connector_.server().before_6_2 && !connector_.behind_proxy()) {
         const bool is_new = names_.expects_new(ask.resource, clock_.trip());
@@ -105,28 +112,30 @@ requests::Any RedisSender::choose_acquire(const Ask& ask) {
     using Count = requests::ScriptAcquire::Count;
     // The handshake does not load the readers' script, so its text is sent once.
     return requests::ScriptAcquire{
-        .by_text = (shared && !std::exchange(shares_, true)) || by_text(),
+        .by_text = (shared && !std::exchange(sent_shared_script_, true)) || by_text(),
         .count = ask.fence ? Count::yes : Count::no,
         .proposal = proposal,
         .asked = now};
 }
 
-/// Rule R5. DELEX and DELIFEQ compare the whole value, so they miss a key that has a note. After
-/// ASKING, the script that follows a miss would be redirected.
+/// Uses DELEX or DELIFEQ where possible, because they cost less than a script (rule R5). They
+/// compare the whole value, so they miss a key that has a note. After ASKING, the script that
+/// follows a miss would be redirected.
 requests::Any RedisSender::choose_release(const Ask& ask) {
     const requests::Release script{by_text()};
     if (writes_notes_ || ask.token->shared() || asked_for_import_ || wire_.database) return script;
     if (!deletion_ && connector_.ready() && connector_.server().deletes_if_equal) {
         deletion_ = Deletion::script;  // until the reply
-        keep_house(requests::FindDeletion{ask.resource});
+        send_housekeeping(requests::FindDeletion{ask.resource});
     }
     const Deletion how = deletion_.value_or(Deletion::script);
     if (how == Deletion::script) return script;
     return requests::DeleteIfEqual{how};
 }
 
-/// Rule N9. A release always falls back. Any other step does so only if somebody waits for the
-/// answer and no later command with its token was sent.
+/// A release always falls back. Any other step does so only if somebody waits for the answer and no
+/// later command with its token was sent. Otherwise an ACQUIRE could run after its own RELEASE
+/// (rule N9).
 bool RedisSender::fall_back() {
     const Outstanding& front = pipeline_.front();
     const auto fallback_of = []<class Request>(const Request& its) -> std::optional<requests::Any> {
@@ -144,7 +153,7 @@ bool RedisSender::fall_back() {
             if (later.has_token() && later.token == front.token) return false;
         }
     }
-    // NOSCRIPT has used up the subscription.
+    // CLIENT CACHING covers only the next command, so the fallback needs its own.
     const bool subscribes =
         front.subscription != 0 && front.step == Step::acquire && !front.token.shared();
     if (subscribes) write_caching();
@@ -161,11 +170,11 @@ bool RedisSender::fall_back() {
 // ---- housekeeping commands ----
 
 void RedisSender::ping() {
-    ask_history();                                 // as good as a ping
+    ask_history();                                 // If this sends INFO, no PING is needed.
     if (connector_.doubts_identity()) identify();  // A proxy answers a ping itself.
     if (!pipeline_.empty()) return;
     ++commands_sent_;
-    keep_house(requests::Ping{});
+    send_housekeeping(requests::Ping{});
     asked_at_ = silence_.quiet_since();
 }
 
@@ -178,58 +187,61 @@ void RedisSender::ask_history() {
     if (pause <= kHistoryLasts || connector_.server().replication_id.empty()) return;
     asked_at_ = now;
     const bool full = pause > kReplicaCountLasts && connector_.uri().locates_primary();
-    keep_house(requests::History{full});
+    send_housekeeping(requests::History{full});
 }
 
-/// Rule G9. In the same write as the vote, it costs no round trip. Returns true if it was sent,
-/// which makes `entry` invalid.
+/// Asks for the run_id after a vote, if the server process may have changed unnoticed (rule G9).
+/// That goes out in the same write, so it costs no round trip. Returns true if it was sent, which
+/// makes `entry` invalid.
 bool RedisSender::identify_after(const Outstanding& entry) {
     if (!entry.needs_identity() || !connector_.doubts_identity()) return false;
     identify();
     return true;
 }
 
-void RedisSender::identify() { pipeline_.mark_identify(keep_house(requests::Identify{})); }
+void RedisSender::identify() { pipeline_.mark_identify(send_housekeeping(requests::Identify{})); }
 
 void RedisSender::update_record(std::span<const RecordEntry> entries) {
     const std::string command = record_command(connector_.record_key(), entries,
                                                connector_.server(), clock_, env_.event_now());
-    keep_house(requests::UpdateRecord{command});
+    send_housekeeping(requests::UpdateRecord{command});
 }
 
 void RedisSender::asking() {
     ask_history();  // Now, so that INFO does not come between ASKING and the command.
     ++commands_sent_;
-    keep_house(requests::Asking{});
+    send_housekeeping(requests::Asking{});
     asked_for_import_ = true;
 }
 
 void RedisSender::track(std::int64_t client_id) {
-    keep_house(requests::Tracking{client_id}).subscription = wakeups_.subscription();
+    send_housekeeping(requests::Tracking{client_id}).subscription = wakeups_.subscription();
 }
 
 void RedisSender::write_caching() {
-    keep_house(requests::Caching{}).subscription = wakeups_.subscription();
+    send_housekeeping(requests::Caching{}).subscription = wakeups_.subscription();
     wakeups_.expect();
 }
 
-/// Rule W1. In the same write as the request, so it costs no round trip.
+/// Asks the server to notify us when the keys that a waiter depends on change (rule W1). That goes
+/// out in the same write as the request, so it costs no round trip.
 void RedisSender::subscribe(const Ask& ask, const requests::Any& request) {
     if (ask.step == Step::line && ask.line.action == LineAsk::Action::leave) return;
     if (std::holds_alternative<requests::PlainAcquire>(request))
         return;  // Its fallback subscribes.
     write_caching();
     if (ask.step == Step::line) {
-        keep_house(requests::TrackBell{ask.resource, ask.note});
+        send_housekeeping(requests::TrackBell{ask.resource, ask.note});
     } else if (ask.step == Step::survey) {
         wakeups_.expect(static_cast<std::size_t>(ask.slots));
     } else if (ask.token->shared()) {
-        // Up to Redis 7.0, its script would subscribe to two absent keys, which then stay tracked.
-        keep_house(requests::TrackBell{ask.resource, {}});
+        // A reader subscribes with a separate PTTL. Up to Redis 7.0, its script would also
+        // subscribe to two absent keys, which would then stay tracked.
+        send_housekeeping(requests::TrackBell{ask.resource, /*member=*/{}});
     }
 }
 
-Outstanding& RedisSender::keep_house(const requests::Any& request) {
+Outstanding& RedisSender::send_housekeeping(const requests::Any& request) {
     Outstanding& entry = push(std::nullopt, request);
     encode(entry);
     return entry;
@@ -274,7 +286,7 @@ void RedisSender::write(std::string_view bytes) {
 /// Sends the commands that have waited for this connection, except those that nobody waits for any
 /// more. None of them was sent before.
 void RedisSender::on_ready() {
-    shares_ = lines_up_ = false;
+    sent_shared_script_ = sent_line_script_ = false;
     wire_.database.reset();
     if (connector_.server().pins_database) wire_.database = connector_.uri().database;
     written_ = session().accepted();

@@ -44,11 +44,12 @@ class RedisSender {
     bool fall_back();
 
     void ping();
-    /// Makes sure that an Identify follows the oldest request. Rule G9.
+    /// Makes sure that an Identify follows the oldest request, to confirm which server process has
+    /// answered it (rule G9).
     void identify_once() {
         if (!pipeline_.has_identify()) identify();
     }
-    void log_in(std::string_view command) { keep_house(requests::LogIn{command}); }
+    void log_in(std::string_view command) { send_housekeeping(requests::LogIn{command}); }
     void update_record(std::span<const RecordEntry> entries);
     /// The next command is for a slot that this cluster member is importing.
     void asking();
@@ -76,7 +77,7 @@ class RedisSender {
     requests::Any choose_acquire(const Ask& ask);
     requests::Any choose_release(const Ask& ask);
     Outstanding& push(std::optional<Step> step, const requests::Any& request);
-    Outstanding& keep_house(const requests::Any& request);
+    Outstanding& send_housekeeping(const requests::Any& request);
     void encode(Outstanding& entry);
     void write(std::string_view bytes);
     bool by_text() const noexcept { return !connector_.server().loads_scripts; }
@@ -100,12 +101,14 @@ class RedisSender {
     std::string waiting_;        ///< The commands that wait for the next connection.
     std::uint64_t commands_sent_ = 0;
     Instant asked_at_{};
-    bool shares_ = false;    ///< The text of a reader's ACQUIRE was sent on this connection.
-    bool lines_up_ = false;  ///< Likewise for the line's script.
+    bool sent_shared_script_ =
+        false;  ///< The text of a reader's ACQUIRE was sent on this connection.
+    bool sent_line_script_ = false;  ///< The text of the line's script was sent on this connection.
     protocol::NameGuess names_;
+    /// Our locks have had a note in their value: see choose_release().
     bool writes_notes_ = false;
     bool asked_for_import_ = false;     ///< The last command was ASKING.
-    std::optional<Deletion> deletion_;  ///< Null: not asked on this connection.
+    std::optional<Deletion> deletion_;  ///< Empty until this connection has sent FindDeletion.
 };
 
 }  // namespace quorumlock::nodes

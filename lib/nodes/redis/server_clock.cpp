@@ -61,7 +61,8 @@ bool ServerClock::is_reliable() const noexcept {
 std::int64_t ServerClock::first_sure_count(const ServerInfo& server,
                                            std::optional<Instant> promoted_at,
                                            Nanos counter_life) const {
-    // Rule F10: it may lose counts at any time, even behind a proxy that keeps the connection.
+    // A server that hides its restarts may have loaded an old snapshot at any time, so none of its
+    // counters is trusted (rule F10).
     if (!hidden_fields(server).empty()) return kMaxFence;
     const Instant now = env_.event_now();
     Nanos sure = to_server(now);

@@ -38,7 +38,7 @@ class ServerClock {
     /// drift apart while a connection lasts, so this corrects the conversion as far as that proves
     /// it wrong.
     void correct(std::int64_t ms, Instant asked);
-    /// An acquire was answered after this time.
+    /// Adds the time that an acquire took to the moving average of round trips.
     void note_trip(Nanos took) noexcept { trip_ += (took - trip_) / 8; }
     Nanos trip() const noexcept { return trip_; }
     /// Reads this machine's wall clock again.
@@ -52,9 +52,11 @@ class ServerClock {
     /// Rule F5: this machine's wall clock as it was last read, plus the time since then. So setting
     /// the clock does not make every server look wrong.
     std::int64_t own_seconds() const noexcept;
-    /// Rule F7: the server is connected, and rule F5 lets it start counters.
+    /// True if the server is connected, and its clock is trusted or close to ours. Only such clocks
+    /// count for a proposal (rules F5 and F7).
     bool is_reliable() const noexcept;
-    /// Rule F5: returns true if the server's clock can show this now without having been set.
+    /// True if `us` is within 10 s of what the server's clock should show now. Otherwise that clock
+    /// has been set since the handshake (rule F5).
     bool is_plausible(std::int64_t us) const noexcept;
     /// Rule F7: how far the server's clock may be past to_server() when a command arrives. One
     /// round trip covers the way there and the error of the conversion. The rest is a margin.
@@ -64,7 +66,8 @@ class ServerClock {
     /// Rule F11: how far the former primary's clock may be ahead. Zero once this server's clock
     /// has passed all numbers that the former primary can have given.
     Nanos lag(Instant now) const noexcept { return now < lags_until_ ? lag_ : Nanos{0}; }
-    /// Rule F3: counters below this may lack the last counts. In us of the server's clock.
+    /// A counter below the result dates from before a restart or promotion, so it may have lost
+    /// increments, and must start again (rule F3). In microseconds of the server's clock.
     std::int64_t first_sure_count(const ServerInfo& server, std::optional<Instant> promoted_at,
                                   Nanos counter_life) const;
 

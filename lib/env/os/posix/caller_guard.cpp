@@ -62,8 +62,9 @@ bool CallerGuard::has_room() noexcept {
     return here >= stack.low + kStackForATurn && here < stack.high;
 }
 
-/// A signal for the process goes to the main thread unless that blocks it. No other thread can
-/// count on getting it while a second one accepts it.
+/// The kernel delivers a signal for the process to the main thread, unless that thread blocks it.
+/// So only a guard on the main thread changes where a handler runs, and only if the program has a
+/// handler and another thread.
 bool CallerGuard::diverts_signals() noexcept {
     if (handlers_are_trusted || !os::on_main_thread()) return false;
     return os::count_threads() != own_threads + 1 && handles_a_blocked_signal();

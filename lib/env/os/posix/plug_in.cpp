@@ -36,9 +36,11 @@ long running_threads() noexcept {
     Dl_info info{};
     void *self = nullptr, *thread_locals = nullptr;
     if (dladdr1(&ended, &info, &self, RTLD_DL_LINKMAP) == 0) return;
-    // Code that is loaded with the program has its thread-locals from the start.
+    // Code that is loaded with the program has its thread-local storage from the start. Code from
+    // dlopen() has none yet, which identifies a plug-in.
     if (dlinfo(self, RTLD_DI_TLS_DATA, &thread_locals) != 0 || thread_locals != nullptr) return;
-    // The C library itself reports the end of a thread, so no instruction of ours follows.
+    // sem_post() is the key's destructor, so the C library itself reports that a thread has ended.
+    // A function of ours could be unmapped between its report and its return.
     auto* const post = reinterpret_cast<void (*)(void*)>(reinterpret_cast<void (*)()>(sem_post));
     if (pthread_key_create(&end_key, post) != 0) return;
     file = info.dli_fname;

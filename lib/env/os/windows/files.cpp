@@ -55,7 +55,8 @@ bool may_sign_servers(const CERT_CONTEXT* certificate) {
     // An empty list means all purposes or none. Only the last error says which.
     if (purposes.empty()) return GetLastError() == static_cast<DWORD>(CRYPT_E_NOT_FOUND);
     return std::ranges::any_of(purposes, [](std::string_view purpose) {
-        return purpose == szOID_PKIX_KP_SERVER_AUTH || purpose == "2.5.29.37.0";  // or any
+        // The number is the OID of anyExtendedKeyUsage.
+        return purpose == szOID_PKIX_KP_SERVER_AUTH || purpose == "2.5.29.37.0";
     });
 }
 

@@ -26,7 +26,8 @@ quorumlock::Instant quorumlock::BootClock::now() noexcept {
 
 namespace quorumlock::env::os {
 
-/// Linking ntdll could replace functions of the C library with its own.
+/// The function is looked up at run time, because linking ntdll could replace functions of the C
+/// library with ntdll's own.
 bool threads_are_gone() noexcept {
     static const auto in_shutdown =
         find_function<BOOLEAN NTAPI()>(L"ntdll.dll", "RtlDllShutdownInProgress");
@@ -49,7 +50,8 @@ Flag::~Flag() {
 }
 
 int Flag::open() noexcept {
-    const HANDLE event = CreateEventW(nullptr, TRUE, FALSE, nullptr);
+    const HANDLE event =
+        CreateEventW(nullptr, /*bManualReset=*/TRUE, /*bInitialState=*/FALSE, nullptr);
     if (event == nullptr) return errno = EMFILE;
     fd_ = write_fd_ = HandleToLong(event);
     return 0;

@@ -36,7 +36,8 @@ void refuse_at_once(int fd) noexcept {
 
 }  // namespace
 
-/// A loop exists, so libuv has started Winsock. Handles have only 32 significant bits.
+/// A loop exists, so libuv has started Winsock. The socket fits in an int, because handles have
+/// only 32 significant bits.
 int open_socket(int family) noexcept {
     const SOCKET opened = WSASocketW(family, SOCK_STREAM, 0, nullptr, 0,
                                      WSA_FLAG_OVERLAPPED | WSA_FLAG_NO_HANDLE_INHERIT);

@@ -83,7 +83,7 @@ FileContent read_variable(const std::string& name) {
     return {.ok = true, .bytes = std::move(value), .why = {}};
 }
 
-/// The address of an imported function is that of a stub in the importer.
+/// Unknown on Windows: the address of an imported function is that of a stub in the importer.
 std::string file_with_code(const void*) { return {}; }
 
 /// Windows cannot say whether a write would block, so another thread takes that risk.
@@ -110,7 +110,7 @@ void warn_on_stderr(std::string_view text) {
         --unwritten;
         return;
     }
-    // The process may exit next.
+    // Wait briefly for the write, because the process may exit next.
     if (!others_wait) (void)written->wait_for(std::chrono::milliseconds(10));
 }
 

@@ -43,6 +43,7 @@ void with_counting(ScriptAcquire::Count count, const Proposal& proposal, const W
         resp::Decimal(in_us(proposal.max_lead)).view());
 }
 
+/// Parses {0, remaining ms, note, token}. The last two may be missing: see scripts/parts/take.lua.
 Reading read_refusal(const resp::Value& reply, bool subscribed) {
     const bool has_token =
         reply.is_array_of({Type::integer, Type::integer, Type::string, Type::string});
@@ -96,17 +97,20 @@ Reading ScriptAcquire::read(const resp::Value& reply, const ReplyContext& contex
         return read_refusal(reply, context.subscribed);
     ServerClock& clock = context.clock;
     if (context.awaited && !is_fallback) clock.note_trip(context.now - asked);
-    // Rule F7. A server that has ignored the proposal replies {its clock}.
+    // A server that has ignored our proposal replies {its clock}, which improves the next proposal
+    // (rule F7).
     const bool at_its_clock = reply.is_array_of({Type::integer});
     const resp::Value& counted = at_its_clock ? reply.elements[0] : reply;
     const std::int64_t number = counted.type == Type::integer ? counted.integer : 0;
     if (at_its_clock) {
         clock.correct(number / 1000, asked);
     } else if (!is_fallback) {
+        // The name was new if its counter has just started: at the proposal, or else at the clock.
         context.names.note(proposal.number != 0 ? number == proposal.number
                                                 : number >= in_us(clock.to_server(asked)) - 1000);
     }
-    // Rule F1. Other commands reply 1 at most, and a counter is always larger.
+    // Only a valid fencing token is a vote (rule F1). Other commands reply 1 at most, and a counter
+    // is always larger.
     if (number <= 1 || number > kMaxFence) return read_refusal(counted, context.subscribed);
     return Reading::of({.vote = NodeVote::granted, .counter = number});
 }
@@ -143,7 +147,8 @@ Reading PlainAcquire::read(const resp::Value& reply, const ReplyContext& context
     return {Reading::Kind::fall_back, {.vote = NodeVote::unknown, .cause = &not_counted}};
 }
 
-/// The script counts a lock that has its token already.
+/// If our SET has taken the lock, the script recognises the token, and only issues the fencing
+/// token.
 std::optional<ScriptAcquire> PlainAcquire::fallback() const {
     using Count = ScriptAcquire::Count;
     return ScriptAcquire{.count = start.started ? Count::anew : Count::yes,

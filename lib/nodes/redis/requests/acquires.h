@@ -1,4 +1,5 @@
-// The three ways to ask a Redis server for a lock, and the downgrade, which counts like them.
+// The three ways to ask a Redis server for a lock, and the downgrade, which also issues a fencing
+// token.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +9,7 @@
 
 namespace quorumlock::nodes::requests {
 
-/// One SET. It counts nothing, and its refusal names no holder.
+/// A single SET NX. It issues no fencing token, and its refusal does not name the holder.
 struct SetAcquire {
     static constexpr Step kStep = Step::acquire;
 
@@ -19,6 +20,7 @@ struct SetAcquire {
 
 struct ScriptAcquire {
     static constexpr Step kStep = Step::acquire;
+    /// Whether the script increments the fencing counter.
     enum class Count : std::uint8_t {
         no,
         yes,
@@ -28,8 +30,9 @@ struct ScriptAcquire {
     Count count = Count::no;
     Proposal proposal{};
     Instant asked{};
-    bool is_fallback = false;    ///< Of a PlainAcquire.
-    bool may_be_locked = false;  ///< By that one, so even a refused script needs an undo.
+    bool is_fallback = false;  ///< It follows a PlainAcquire that gave no vote.
+    /// The PlainAcquire may have set the key, so even a rejected script needs an undo.
+    bool may_be_locked = false;
 
     void encode(const Subject& subject, Wire& wire) const;
     Reading read(const resp::Value& reply, const ReplyContext& context) const;
@@ -50,7 +53,7 @@ struct PlainAcquire {
     std::optional<ScriptAcquire> fallback() const;
 };
 
-/// The swap of a writer's token for a reader's. Always by text, like any swap. Rule C6.
+/// Swaps a writer's token for a reader's (rule C6). Like any swap, it is sent with EVAL: see Swap.
 struct Downgrade {
     static constexpr Step kStep = Step::swap;
     Token former{};

@@ -18,7 +18,8 @@ struct Raise {
     std::optional<Raise> fallback() const { return as_text(*this); }
 };
 
-/// Rule G7
+/// Puts a holder's counter back after the only server has restarted. It fails if there is a
+/// counter, because the lock may then have been broken or had another holder (rule G7).
 struct RestoreCounter {
     static constexpr Step kStep = Step::raise;
     std::int64_t number = 0;
@@ -37,7 +38,8 @@ struct Extend {
     std::optional<Extend> fallback() const { return as_text(*this); }
 };
 
-/// A reader's goes by text, because the server has usually just restarted.
+/// Puts a missing key back. A reader's script is sent with EVAL, because the server has usually
+/// just restarted and forgotten its scripts.
 struct Repair {
     static constexpr Step kStep = Step::repair;
 
@@ -46,11 +48,13 @@ struct Repair {
     static std::nullopt_t fallback() { return std::nullopt; }
 };
 
-/// Always by text, so no NOSCRIPT can change the order of two swaps.
+/// Always sent with EVAL, because a retry after NOSCRIPT could change the order of two swaps.
 struct Swap {
     static constexpr Step kStep = Step::swap;
     Token former{};
-    bool with_counter = false;  ///< Only if it changes nothing, so that its place does not matter.
+    /// Also reads the counter. That may need the fallback, which runs later, so it is set only for
+    /// a swap that changes nothing.
+    bool with_counter = false;
 
     void encode(const Subject& subject, Wire& wire) const;
     Reading read(const resp::Value& reply, const ReplyContext& context) const;

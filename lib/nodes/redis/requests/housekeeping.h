@@ -1,5 +1,5 @@
-// What a node sends for its own purposes. The replies change its connection, so it reads them
-// itself.
+// The commands that a node sends to maintain its connection. They have no read(), because the node
+// handles their replies itself.
 #pragma once
 
 #include <cstdint>
@@ -50,7 +50,8 @@ struct FindDeletion {
     void encode(Wire& wire) const { wire.command("EVAL", kFindDeleteScript, "0", resource); }
 };
 
-/// Reads the absent key by which a line rings its member (rule U3), or without a member, this key.
+/// Reads a key only to subscribe to it. That is the member's bell, an absent key that the line
+/// touches to wake the member (rule U3). If `member` is empty, it is the key in `line`.
 struct TrackBell {
     std::string_view line, member;  ///< Valid until it is encoded.
     void encode(Wire& wire) const {

@@ -14,11 +14,11 @@ using resp::Type;
 
 namespace {
 
-/// See scripts/parts/members.lua.
+/// How long the line's key outlives its lease. It must match scripts/parts/members.lua.
 constexpr std::int64_t kLineKeptMs = 10'000;
 
-/// A server that grants nothing has no say in who asks next, or for which slot.
-Reading without_a_say() {
+/// A quarantined server grants nothing, so its view of the line and the slots must not count.
+Reading quarantined_reading() {
     return Reading::failed(env::lasting([] {
         return Cause{CauseClass::quarantined, "restarted, and may have lost its locks"};
     }));
@@ -86,7 +86,7 @@ Reading MoveInLine::read(const resp::Value& reply, const ReplyContext& context) 
     constexpr Type kInteger = Type::integer;
     if (!reply.is_array_of({kInteger, kInteger, kInteger, kInteger, kInteger, kInteger}))
         return other_or_fewer_keys(reply, ask.waiting != 0);
-    if (context.quarantined) return without_a_say();
+    if (context.quarantined) return quarantined_reading();
     const resp::Value* const parts = reply.elements;
     return Reading::of({.vote = NodeVote::granted,
                         .subscribed = context.subscribed,
@@ -112,7 +112,7 @@ Reading SurveySlots::read(const resp::Value& reply, const ReplyContext& context)
         std::ssize(reply.elements[0].text) != slots) {
         return other_or_fewer_keys(reply, with_line);
     }
-    if (context.quarantined) return without_a_say();
+    if (context.quarantined) return quarantined_reading();
     return Reading::of({.vote = NodeVote::granted,
                         .value = reply.elements[1].integer,
                         .text = reply.elements[0].text,

@@ -18,12 +18,14 @@ struct PeekAtLine {
 struct MoveInLine {
     static constexpr Step kStep = Step::line;
     bool by_text = false;
-    bool tracked = false;  ///< A member that leaves rings itself, so that the server forgets it.
+    /// The server tracks the member's bell. Leaving then rings it, which ends the tracking.
+    bool tracked = false;
     LineAsk ask{};
 
     void encode(const Subject& subject, Wire& wire) const;
     Reading read(const resp::Value& reply, const ReplyContext& context) const;
-    /// It also does without the note, whose key a cluster refuses while their slot moves.
+    /// The fallback also leaves out the note, because a cluster refuses that second key while the
+    /// hash slot moves.
     std::optional<MoveInLine> fallback() const;
 };
 
@@ -39,10 +41,11 @@ struct SurveySlots {
     }
 };
 
-/// The subject's note says which slots it is about.
+/// Subscribes to some slots of a semaphore. The subject's note has a '1' for each of them.
 struct WatchSlots {
     static constexpr Step kStep = Step::survey;
     int slots = 0;
+    /// Also asks when the first of them expires.
     bool timed = false;
 
     void encode(const Subject& subject, Wire& wire) const;

@@ -57,7 +57,8 @@ Reading ReadMark::read(const resp::Value& reply, const ReplyContext& context) co
         const auto& lost = env::lasting([] {
             return Cause{CauseClass::busy, "restarted, and may have lost the record of a run"};
         });
-        if (context.quarantined) return Reading::failed(lost);  // Rule G1
+        // After a restart, a missing record does not prove that the job has not run (rule G1).
+        if (context.quarantined) return Reading::failed(lost);
         return Reading::of({.vote = NodeVote::absent});
     }
     const Cut mark = cut(stored.text, ' ');

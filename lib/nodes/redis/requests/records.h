@@ -1,4 +1,4 @@
-// The steps without a vote. They are rare, so their scripts go by text.
+// The steps without a vote. They are rare, so their scripts are sent with EVAL.
 #pragma once
 
 #include <optional>

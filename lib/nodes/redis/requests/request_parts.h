@@ -21,13 +21,16 @@
 
 namespace quorumlock::nodes::requests {
 
-/// What a step is about. It is kept for a fallback, and for an undo on another connection.
+/// The lock and token that a step applies to. They are kept for a fallback, and for an undo on
+/// another connection.
 struct Subject {
     SmallBytes resource{};
     SmallBytes note{};
     Token token{};
     Nanos ttl{0};
-    bool alone = false;  ///< A reader names only the lock's key, as a writer does. Rule C5.
+    /// A reader's request names only the lock's key, because a cluster refuses scripts with an
+    /// absent key while the hash slot moves (rule C5).
+    bool alone = false;
 
     bool with_readers() const noexcept { return token.shared() && !alone; }
 };
@@ -51,6 +54,7 @@ class Wire {
     void command(const Words&... words) {
         encoded(resp::write_command(room_, words...));
     }
+    /// `by_text`: sends the whole script with EVAL, instead of its hash with EVALSHA.
     template <class... Words>
     void script(bool by_text, std::string_view text, std::string_view sha, const Words&... words) {
         by_text = by_text || database;
@@ -95,7 +99,8 @@ class Wire {
 
     const RedisCommands& commands;
     const ServerClock& clock;
-    std::optional<int> database;  ///< If set, a request has one command, which selects it.
+    /// If set, each request is one script that selects this database first: see database_pin.h.
+    std::optional<int> database;
 
   private:
     std::string bytes_, room_, pinned_, value_, counter_, bell_;
@@ -110,6 +115,7 @@ struct ReplyContext {
     protocol::NameGuess& names;
     std::string& text;  ///< Answer::text may point into it.
     Instant now{};
+    /// Somebody still waits for the answer.
     bool awaited = false;
     bool quarantined = false;
     bool subscribed = false;  ///< The server will report the next change of a key that it refuses.
@@ -120,8 +126,8 @@ struct Reading {
     enum class Kind : std::uint8_t {
         answered,
         more,        ///< Another reply follows.
-        fall_back,   ///< The fallback decides. If it may not be sent, the answer holds.
-        error,       ///< The node judges it: redis_errors.h.
+        fall_back,   ///< Send the fallback. If that is not allowed, `answer` is the result.
+        error,       ///< An error reply, which the node classifies: see redis_errors.h.
         impossible,  ///< The command cannot have this reply.
     };
     Kind kind = Kind::impossible;
@@ -132,7 +138,7 @@ struct Reading {
     static Reading failed(const Cause& why) {
         return of({.vote = NodeVote::failed, .cause = &why});
     }
-    /// For a reply that is none of the request's own.
+    /// For a reply that the request does not recognise.
     static Reading other(const resp::Value& reply) {
         return {reply.type == resp::Type::error ? Kind::error : Kind::impossible, {}};
     }

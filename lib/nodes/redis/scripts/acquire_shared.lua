@@ -33,7 +33,8 @@ end
 
 --#include reader_notes
 
--- Only its count shows when the first reader came, if it has no label.
+-- A first reader without a label has stored no time. Its fencing token, which follows the clock, is
+-- the only hint of when it came.
 local first_count = token_of(held) ~= ALL_READERS and counter and peek(counter)
 
 -- Moves the only reader from the lock's key into the set.

@@ -1,4 +1,4 @@
--- Replaces a writer's token by a reader's, and counts that like a grant. Rule C6.
+-- Replaces a writer's token by a reader's, and issues a new fencing token. Rule C6.
 --
 -- KEYS[1]  the lock
 -- KEYS[2]  its fencing counter, or the lock again if nothing is counted

@@ -16,12 +16,13 @@
 
 local line, action, me, life_ms = KEYS[1], ARGV[1], ARGV[2], ARGV[3] + KEPT_MS
 local MAX_MEMBERS = 10000
--- Nobody needs to know its exact place further back.
+-- Usually only this many members are read: a waiter further back needs no exact position.
 local FRONT = 64
 local reads = permits_of(me) == 0
 
--- The member tracks this absent key. The documented ACL has no PUBLISH. A bell cannot be declared,
--- because only the line knows its members. If a server refuses it for that, the member polls.
+-- Wakes a member by touching its bell, an absent key that it tracks. PUBLISH would be simpler, but
+-- the documented ACL lacks it. A bell cannot be declared in KEYS, because only the line knows its
+-- members. If a server refuses undeclared keys, the member polls.
 local function ring(member)
     local bell = line .. ':' .. member
     redis.pcall('SET', bell, 1, 'PX', 1000)
@@ -41,7 +42,8 @@ end
 
 local my_slots = slots_of(me)
 
--- This member has left or moved. Rule S5: it may have been ahead of one that has more slots than the first.
+-- Wakes the members whose turn has come now that this member has left or moved. That includes
+-- members with more slots than all ahead of them, which may use the extra slots (rule S5).
 local function ring_called(first, former)
     if not reads and permits_of(first) == 0 then
         ring_readers()
@@ -58,7 +60,7 @@ local function ring_called(first, former)
     end
 end
 
--- Rule S4: there are slots to spare for those behind the first.
+-- Wakes members behind the first, because there are free slots for them too (rule S4).
 local function ring_followers(front)
     for i = 2, math.min(#front, tonumber(ARGV[5])) do
         if front[i] ~= me then ring(front[i]) end
@@ -78,7 +80,8 @@ local function leave(former)
     return 1
 end
 
--- Returns the permits ahead, the floor, whether this member is among these, and the index of its rival.
+-- Returns the permits ahead of this member, its floor (see LineAnswer), whether it is in `members`,
+-- and the index of the first member that has to wait for it.
 local function find_me(members)
     local ahead, floor, found = 0, 0, false
     for i, member in ipairs(members) do
@@ -96,6 +99,8 @@ local function find_me(members)
     return ahead, floor, found
 end
 
+-- Removes all other members, and wakes them. Only live ones enter again, so this drops all dead
+-- waiters at once (rule U4).
 local function call_the_roll()
     for _, member in ipairs(range(-1)) do
         if member ~= me then ring(member) end
@@ -124,7 +129,8 @@ end
 local rivals_ticket = ahead == 0 and rival and
     math.floor(tonumber(redis.call('ZRANGE', line, rival, rival, 'WITHSCORES')[2]))
 
--- A newcomer whose clock is behind is first for a moment. It must not renew the lease of the dead.
+-- A newcomer whose clock is behind is first for a moment. It must check for a lapse too, or it
+-- would renew the lease of a line of dead waiters.
 local displaces = former and former ~= me and front[1] == me
 local lapsed = (displaces or ahead + floor > 0 and front[1] == former) and redis.call('PTTL', line) < KEPT_MS
 if lapsed then

@@ -26,7 +26,9 @@ end
 if not line then return {table.concat(taken), -1, 0} end
 local members = redis.pcall('ZRANGE', line, 0, -1)
 local alive = members[1] and redis.call('PTTL', line) >= KEPT_MS
--- Rule S4. The first waiter may stand behind a holder, or behind newcomers whose tickets are still wrong.
+-- A try leaves the first waiter's permits free, so that it does not starve (rule S4). Several
+-- members are checked, because that waiter may stand behind a holder, or behind newcomers whose
+-- tickets are still wrong.
 local FRONT, kept = 8, 0
 for i = 1, alive and math.min(#members, FRONT) or 0 do
     if slots_of(members[i]) >= #slots then kept = math.max(kept, permits_of(members[i])) end

@@ -34,7 +34,7 @@ void LinePlace::begin(std::string_view resource, int slots) {
 }
 
 protocol::Place LinePlace::view(const Claim& first, const Claim& next) const noexcept {
-    // Only the tries of a semaphore care about a crowd.
+    // Only the tries of a semaphore need to know whether others were in the line recently.
     return place_.view(first, next,
                        {lines_.round_trip(), place_.slots() > 1 && lines_.is_crowded(key_)});
 }
@@ -47,9 +47,9 @@ void LinePlace::check(const Claim& claim, int spare) {
         place_.check(claim, {lines_.round_trip(), lines_.is_crowded(key_)}, env_.event_now());
     if (needed == Check::nothing) return;
     if (needed == Check::peek) return peek();
-    if (!entered()) place_.on_line_seen(false);
+    if (!entered()) place_.on_line_seen(/*lapsed=*/false);
     move_to(claim, spare);
-    // An attempt that follows usually wins, and then needs no bell.
+    // Subscribe only if others are ahead. Otherwise an attempt follows, which usually wins.
     send_entry(waits(), needed == Check::pass ? Action::pass : Action::enter);
 }
 
@@ -64,7 +64,7 @@ void LinePlace::peek() {
 
 void LinePlace::enter(const Claim& claim, int spare) {
     move_to(claim, spare);
-    send_entry(true);
+    send_entry(/*subscribes=*/true);
 }
 
 void LinePlace::leave(int spare) {
@@ -112,8 +112,8 @@ void LinePlace::set_waiting(int calls) {
     arm();
 }
 
-/// A place that moves sooner costs no note. Without a label, nor does a single call, or a number of
-/// calls that has changed back.
+/// The note is written after a delay, so that short waits cost no extra write. Without a label,
+/// none is needed for a single call, or for a count that has changed back.
 void LinePlace::plan_note() {
     const Instant now = env_.event_now();
     const bool has_label = !context_.settings().options.label.empty();
@@ -125,7 +125,7 @@ void LinePlace::plan_note() {
 
 // ---- requests ----
 
-/// A node that has not answered the same question yet is left alone.
+/// Enters the line on each node, except where the same request is still unanswered.
 void LinePlace::send_entry(bool subscribes, Action action, bool with_note) {
     place_.on_entering(action == Action::pass);
     const Instant now = env_.event_now();
@@ -150,7 +150,7 @@ void LinePlace::send_entry(bool subscribes, Action action, bool with_note) {
         send(node, ask);
     });
     line().on_entering(asked, subscribing, now);
-    if (congested) line().doubt(now + kAfterCongestion);
+    if (congested) line().reenter_by(now + kAfterCongestion);
     arm();
 }
 
@@ -172,7 +172,8 @@ void LinePlace::send(int node, const nodes::Ask& ask) {
                          ask.line.action, ask.wake, tag};
 }
 
-/// Rule U4: only the first entry after a roll call shows it, so the oldest open one is kept.
+/// Sets the open request aside for a newer one. The oldest open entry is still awaited, because
+/// only the first reply after a roll call reveals it (rule U4).
 void LinePlace::outdate(int node) {
     Question& open = questions_[static_cast<std::size_t>(node)];
     Question& oldest = outdated_[static_cast<std::size_t>(node)];
@@ -182,7 +183,7 @@ void LinePlace::outdate(int node) {
 
 void LinePlace::give_up(int node, Question& question) {
     const nodes::Ticket open = std::exchange(question, {}).number;
-    if (open != 0) context_.node(node).give_up(open, false);
+    if (open != 0) context_.node(node).give_up(open, /*unresponsive=*/false);
 }
 
 void LinePlace::arm() {
@@ -202,7 +203,8 @@ void LinePlace::on_timer() {
         note_at_ = Instant::max();
     }
     // The note expires like the line, so the regular entries renew it.
-    if (notes || line().enters_at() <= now) return send_entry(true, Action::enter, true);
+    if (notes || line().enters_at() <= now)
+        return send_entry(/*subscribes=*/true, Action::enter, /*with_note=*/true);
     line().on_peeking(now);
     peek();
     arm();
@@ -228,7 +230,9 @@ void LinePlace::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     } else if (question.action != Action::peek) {
         on_entry_answer(node, question, answer);
     } else if (answer.vote == NodeVote::absent || answer.line.lapsed) {
-        line().doubt(env_.event_now());  // Rule U4
+        // The line is gone, or nobody renews it. Entering again restores our place, and removes
+        // dead waiters (rule U4).
+        line().reenter_by(env_.event_now());
     }
     const bool lost_nodes = entered() && give_up_silent_nodes(question.asked);
     arm();
@@ -236,15 +240,16 @@ void LinePlace::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
         events_.on_turn_changed(!waits());
 }
 
-/// Rule U7. `answered`: when a question was asked that has a reply. The time alone would prove
-/// nothing, because this process may have been paused.
+/// Counts a node as failed if another has answered a request that was sent a whole time limit
+/// later, at `answered`. Otherwise a waiter without a majority would block the line (rule U7).
+/// Elapsed time alone would prove nothing, because this process may have been paused.
 bool LinePlace::give_up_silent_nodes(Instant answered) {
     bool found = false;
     lines_.keepers().each([&](int node) {
         Question& open = questions_[static_cast<std::size_t>(node)];
         if (open.number == 0 || answered - open.asked < lines_.time_limit() || lines_.congested())
             return;
-        context_.node(node).give_up(std::exchange(open, {}).number, true);
+        context_.node(node).give_up(std::exchange(open, {}).number, /*unresponsive=*/true);
         line().on_failed(node, env_.event_now());
         found = true;
     });

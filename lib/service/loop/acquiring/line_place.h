@@ -37,17 +37,18 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
     bool entered() const noexcept { return place_.entered(); }
     /// Others come first.
     bool waits() const noexcept { return place_.line().waits(); }
-    /// For the first waiter, and the first one that has no open attempt.
+    /// `first`: the service's first waiter. `next`: its first waiter without an open attempt.
     protocol::Place view(const Claim& first, const Claim& next) const noexcept;
 
-    // These carry out the steps of protocol::Waiting. `spare`: how many others are rung if the
-    // place moves back or leaves.
+    // These carry out the steps of protocol::Waiting. `spare`: how many waiters at the front of the
+    // line are woken if the place moves back or leaves, because slots are free for them.
     void check(const Claim& claim, int spare);
     void peek();
     void enter(const Claim& claim, int spare);
     void leave(int spare = 0);
     void step_aside(int spare);
-    /// How many calls wait. Operators see the number a moment later.
+    /// Sets how many local calls wait. The number reaches the servers a moment later, in a note for
+    /// operators.
     void set_waiting(int calls);
 
   private:
@@ -57,7 +58,8 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
         Instant asked{};
         Action action = Action::peek;
         bool subscribes = false;
-        std::uint32_t tag = 0;  ///< Twice the node, plus a bit that the outdated one does not have.
+        /// Twice the node's index, plus a bit that distinguishes this request from an outdated one.
+        std::uint32_t tag = 0;
     };
 
     protocol::Line& line() noexcept { return place_.line(); }
@@ -82,12 +84,14 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
     env::Env& env_;
     Events& events_;
     std::vector<Question> questions_;  ///< By node.
-    std::vector<Question> outdated_;   ///< Likewise: an open entry that another has followed.
+    /// By node: an open entry that a newer request has superseded.
+    std::vector<Question> outdated_;
     const std::size_t number_;
     std::string key_, member_;
     protocol::Placement place_;
-    int spare_ = 0;                ///< For the next entry to ring.
-    int waiting_ = 0, noted_ = 0;  ///< The calls that wait, and those in its note. 0: it has none.
+    int spare_ = 0;  ///< How many waiters the next entry wakes.
+    /// How many calls wait, and how many the note reports. `noted_` is 0 while there is no note.
+    int waiting_ = 0, noted_ = 0;
     Instant noted_at_{}, note_at_ = Instant::max();
     env::TimerOf<&LinePlace::on_timer> timer_{*this};
 };

@@ -14,7 +14,7 @@ namespace quorumlock::detail {
 namespace {
 
 constexpr Nanos kCrowdStays = std::chrono::seconds(1);
-/// A round trip that was measured across a pause is far too long.
+/// A cap, because a round trip that was measured while a process was paused is far too long.
 constexpr Nanos kMaxLineTrip = std::chrono::milliseconds(500);
 
 std::uint32_t line_hash(std::string_view key) noexcept {
@@ -44,6 +44,7 @@ void Lines::name_member(std::string& name, std::size_t number, int permits, int 
 }
 
 void Lines::on_change(int node, std::string_view key) {
+    // An empty key means that the node has lost all its subscriptions.
     if (key.empty()) {
         for (Member* const member : members_) member->on_unsubscribed(node);
         return;
@@ -99,7 +100,7 @@ bool Lines::is_crowded(std::string_view key) const noexcept {
     return crowd.hash == hash && context.env().event_now() < crowd.until;
 }
 
-void Lines::note_crowded(std::string_view key) noexcept { note(line_hash(key), true); }
+void Lines::note_crowded(std::string_view key) noexcept { note(line_hash(key), /*crowded=*/true); }
 
 void Lines::note(std::uint32_t hash, bool crowded) noexcept {
     Crowd& crowd = crowds_[hash % crowds_.size()];

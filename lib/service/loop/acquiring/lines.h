@@ -1,4 +1,5 @@
-// What the places of a service in the servers' lines have in common. On the loop.
+// The state that all LinePlace objects of a service share. It also routes each notification to its
+// place. On the loop.
 #pragma once
 
 #include <array>
@@ -32,21 +33,22 @@ class Lines final : private nodes::AnswerEvents {
 
     /// The member must live as long as this object. Returns its number.
     std::size_t add(Member& member);
-    /// Sets `name` to a new one, so that no late bell of the member's last place reaches it.
+    /// Generates a fresh member name, so that a late notification for an earlier place is ignored.
     void name_member(std::string& name, std::size_t number, int permits, int slots);
     /// See NodeEvents::on_wake().
     void on_change(int node, std::string_view key);
-    /// Rule W1: only a service that has to wait needs notifications.
+    /// Opens the connections for notifications. That is put off until a caller has to wait
+    /// (rule W1).
     void prepare_wake();
 
-    /// The nodes that keep lines. Empty if they are no majority.
+    /// The nodes that support lines. Empty if they are not a majority.
     NodeSet keepers() const noexcept { return keepers_; }
     /// A quorum can report changes.
     bool notifies() const noexcept;
     /// The backlogs have room only for the requests that locks depend on.
     bool congested() const noexcept;
     Nanos round_trip() const noexcept;
-    /// For a reply (rule T5).
+    /// How long a node may take to reply (rule T5).
     Nanos time_limit() const noexcept;
 
     /// Sends a request to leave to the keepers. `tracked`: those that track the member's bell.
@@ -70,7 +72,7 @@ class Lines final : private nodes::AnswerEvents {
     struct Peeks final : nodes::AnswerEvents {
         explicit Peeks(Lines& owner) : lines(owner) {}
         void on_answer(std::uint32_t hash, const nodes::Answer& answer) override {
-            if (answer.vote == NodeVote::refused) lines.note(hash, true);
+            if (answer.vote == NodeVote::refused) lines.note(hash, /*crowded=*/true);
         }
         Lines& lines;
     };
@@ -84,7 +86,7 @@ class Lines final : private nodes::AnswerEvents {
     std::vector<Member*> members_;
     std::size_t open_leaves_ = 0;
     bool wakes_prepared_ = false, met_crowd_ = false;
-    std::array<Crowd, 64> crowds_{};  ///< The last ones, by hash.
+    std::array<Crowd, 64> crowds_{};  ///< The lines that recently had other waiters, by hash.
 };
 
 }  // namespace quorumlock::detail

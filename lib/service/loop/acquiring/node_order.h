@@ -1,4 +1,5 @@
-// The order of the nodes for a resource. Rules W4 and V2.
+// The order in which clients prefer the nodes for a resource. Competitors that agree on it don't
+// keep splitting the votes. Rules W4 and V2.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +19,7 @@ inline std::uint64_t node_weight(std::uint64_t resource, const nodes::Node& node
                                  int index) noexcept {
     const std::uint64_t identity = node.identity();
     const std::uint64_t number = identity != 0 ? identity : static_cast<std::uint64_t>(index) + 1;
+    // The mixing function of SplitMix64.
     std::uint64_t mixed = resource ^ (number * 0x9e3779b97f4a7c15ULL);
     mixed = (mixed ^ (mixed >> 30)) * 0xbf58476d1ce4e5b9ULL;
     mixed = (mixed ^ (mixed >> 27)) * 0x94d049bb133111ebULL;

@@ -18,7 +18,7 @@ constexpr char kMixed = '\0';
 void SlotSurvey::start(const nodes::Ask& ask, Nanos time_limit, bool for_tries) {
     taken_.assign(static_cast<std::size_t>(ask.slots), {});
     marks_.assign(taken_.size(), '0');
-    sight_ = {.taken = taken_};
+    result_ = {.taken = taken_};
     watches_ = ask.wake;
     for_tries_ = for_tries;
     line_ = false;
@@ -42,14 +42,14 @@ void SlotSurvey::stop() {
     doubtful_ = -1;
     for (std::size_t i = 0; i < questions_.size(); ++i) {
         if (questions_[i] != 0)
-            context_.nodes()[i]->give_up(std::exchange(questions_[i], 0), false);
+            context_.nodes()[i]->give_up(std::exchange(questions_[i], 0), /*unresponsive=*/false);
     }
 }
 
 bool SlotSurvey::is_over() const noexcept {
     const int needed = protocol::quorum(context_.node_count());
-    const int able = context_.node_count() - unable_ - sight_.failed.size();
-    const int answers = sight_.answered.size();
+    const int able = context_.node_count() - unable_ - result_.failed.size();
+    const int answers = result_.answered.size();
     // Rule S4: a node that was away may lack a waiter, or have one that has left.
     const int agreeing = for_tries_ ? std::max(reserving_, answers - reserving_) : answers;
     return agreeing >= needed || answers == able || able < needed;
@@ -59,33 +59,33 @@ void SlotSurvey::on_answer(std::uint32_t node, const nodes::Answer& answer) {
     questions_[node] = 0;
     const int index = static_cast<int>(node);
     if (answer.vote != NodeVote::granted || answer.text.size() != taken_.size()) {
-        sight_.failed.add(index);
+        result_.failed.add(index);
         if (is_over()) finish();
         return;
     }
-    sight_.answered.add(index);
+    result_.answered.add(index);
     for (std::size_t slot = 0; slot < taken_.size(); ++slot) {
         const char mark = answer.text[slot];
         if (mark == '0') continue;
         marks_[slot] = taken_[slot].empty() || marks_[slot] == mark ? mark : kMixed;
         taken_[slot].add(index);
     }
-    if (answer.subscribed) sight_.subscribed.add(index);
+    if (answer.subscribed) result_.subscribed.add(index);
     if (watches_ && answer.subscribed && answer.value >= 0) {
         const Nanos left =
             std::chrono::milliseconds(std::min<std::int64_t>(answer.value, INT32_MAX));
-        sight_.remaining = std::min(sight_.remaining.value_or(left), left);
+        result_.remaining = std::min(result_.remaining.value_or(left), left);
     }
     line_ = line_ || (!watches_ && answer.value > 0);
     if (answer.line.ahead > 1) ++reserving_;
-    sight_.first_permits = std::max(sight_.first_permits, answer.line.ahead);
+    result_.first_permits = std::max(result_.first_permits, answer.line.ahead);
     if (is_over()) finish();
 }
 
 int SlotSurvey::find_doubtful() const noexcept {
     const int needed = protocol::quorum(context_.node_count());
-    for (std::size_t slot = 0; slot < taken_.size() && sight_.answered.size() >= needed; ++slot) {
-        const bool is_free = sight_.answered.minus(taken_[slot]).size() >= needed;
+    for (std::size_t slot = 0; slot < taken_.size() && result_.answered.size() >= needed; ++slot) {
+        const bool is_free = result_.answered.minus(taken_[slot]).size() >= needed;
         const bool is_held = taken_[slot].size() >= needed && marks_[slot] != kMixed;
         if (!is_free && !is_held) return static_cast<int>(slot);
     }
@@ -96,9 +96,9 @@ void SlotSurvey::finish() {
     const int slot = watches_ ? doubtful_ : find_doubtful();
     stop();
     doubtful_ = slot;
-    // A minority may have missed a departure.
-    if (reserving_ <= sight_.answered.size() / 2) sight_.first_permits = 0;
-    events_.on_surveyed(sight_, line_);
+    // Believe in a waiter only if most replies show it: a minority may have missed that it left.
+    if (reserving_ <= result_.answered.size() / 2) result_.first_permits = 0;
+    events_.on_surveyed(result_, line_);
 }
 
 }  // namespace quorumlock::detail

@@ -19,7 +19,7 @@ class SlotSurvey final : private nodes::AnswerEvents {
     class Events {
       public:
         /// Never called from within a method of the survey. `line`: a node has waiters.
-        virtual void on_surveyed(const protocol::Sight& sight, bool line) = 0;
+        virtual void on_surveyed(const protocol::SurveyResult& result, bool line) = 0;
 
       protected:
         ~Events() = default;
@@ -28,10 +28,11 @@ class SlotSurvey final : private nodes::AnswerEvents {
     SlotSurvey(Context& context, Events& events)
         : context_(context), events_(events), questions_(context.nodes().size()) {}
 
-    /// `for_tries`: it lasts until a quorum agrees whether a waiter needs several slots.
+    /// `for_tries`: the survey lasts until a quorum agrees whether a waiter needs several slots.
     void start(const nodes::Ask& ask, Nanos time_limit, bool for_tries);
     void stop();
-    /// A slot that the last survey has shown neither free nor with one holder, or -1. Rule R9.
+    /// A slot that the last survey found neither free nor held by one client, or -1. It may have
+    /// leftover keys, so the error names it (rule R9).
     int doubtful() const noexcept { return doubtful_; }
 
   private:
@@ -44,11 +45,12 @@ class SlotSurvey final : private nodes::AnswerEvents {
     Events& events_;
     std::vector<nodes::Ticket> questions_;
     std::vector<NodeSet> taken_;
-    std::string marks_;  ///< By slot: the mark of its keys, or kMixed if they differ.
+    /// By slot: a one-character hash of its token, or kMixed if the nodes differ.
+    std::string marks_;
     int doubtful_ = -1;
-    protocol::Sight sight_;
+    protocol::SurveyResult result_;
     bool watches_ = false, for_tries_ = false, line_ = false;
-    int unable_ = 0;     ///< Nodes that have no survey.
+    int unable_ = 0;     ///< Nodes that don't support surveys.
     int reserving_ = 0;  ///< Nodes that show a waiter for several slots.
     env::TimerOf<&SlotSurvey::finish> timer_{*this};
     env::TaskOf<&SlotSurvey::finish> task_{*this};

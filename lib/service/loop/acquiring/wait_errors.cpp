@@ -12,7 +12,8 @@ namespace quorumlock::detail {
 
 namespace {
 
-/// `one`: the refusal of a slot, if it has asked for one. `kept`: free slots are for others.
+/// `one`: the error for one slot, if the caller has asked for any. `kept`: free slots are reserved
+/// for a waiter. `here`: this program holds a slot.
 Error slots_error(const OperationState& operation, const Error* one, bool kept, bool here) {
     const std::string all = std::to_string(operation.slots) + " slots";
     std::string text = "all " + all + " are taken";
@@ -65,7 +66,7 @@ Error wait_error(const WaitQueue& queue, const OperationState& operation) {
 
 Error only_slot_error(const OperationState& operation, const Error& error) {
     if (error.code() != Errc::contended) return error;
-    return slots_error(operation, &error, false, error.held_here());
+    return slots_error(operation, &error, /*kept=*/false, error.held_here());
 }
 
 void explain_starving(Error& error) {

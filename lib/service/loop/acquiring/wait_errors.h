@@ -1,4 +1,4 @@
-// The words for an acquire that has waited in vain, or has found no slot. Rules A9 and A11.
+// The errors of an acquire whose wait has run out, or that has found no slot. Rules A9 and A11.
 #pragma once
 
 #include <string>
@@ -10,15 +10,16 @@ namespace quorumlock::detail {
 class OperationState;
 class WaitQueue;
 
-/// The line has others ahead.
+/// The wait has ended while other clients were ahead in the line.
 Error others_first_error();
 /// Why the acquire, which is in this queue, gives up.
 Error wait_error(const WaitQueue& queue, const OperationState& operation);
-/// The error of an attempt for the only slot of a semaphore, as that of the semaphore.
+/// Rewords the error for a semaphore's only slot, so that it describes the semaphore.
 Error only_slot_error(const OperationState& operation, const Error& error);
 /// Adds that the servers' ACL lets readers keep this writer out.
 void explain_starving(Error& error);
-/// The warning for a wait without a limit. Empty if the refusal needs no person.
+/// The warning for an unlimited wait that the servers refuse. Empty if the refusal can end without
+/// an operator's help.
 std::string refusal_notice(const Error& error);
 
 }  // namespace quorumlock::detail

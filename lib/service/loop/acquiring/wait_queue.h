@@ -1,5 +1,5 @@
-// The acquires of this service for one lock or semaphore, with their machine, their place in the
-// servers' line and their survey. WaitQueues works on it. On the loop.
+// The acquires of this service for one lock or semaphore, with their state machine, their place in
+// the servers' line and their survey. WaitQueues drives it. On the loop.
 #pragma once
 
 #include <map>
@@ -25,14 +25,15 @@ class WaitQueue final : public ListHook<WaitQueue>,
   public:
     class Events {
       public:
-        /// The machine may have something to do.
+        /// The queue's state machine may have a next step.
         virtual void on_due(WaitQueue& queue) = 0;
-        virtual void on_surveyed(WaitQueue& queue, const protocol::Sight& sight, bool line) = 0;
+        virtual void on_surveyed(WaitQueue& queue, const protocol::SurveyResult& result,
+                                 bool line) = 0;
 
       protected:
         ~Events() = default;
     };
-    /// Its entry among the queues that wait for room in the window.
+    /// The queue's entry in the list of queues that wait for room in protocol::AskWindow.
     struct Applicant : ListHook<Applicant> {
         explicit Applicant(WaitQueue& its) noexcept : queue(its) {}
         WaitQueue& queue;
@@ -51,11 +52,13 @@ class WaitQueue final : public ListHook<WaitQueue>,
     protocol::Waiting plan;
     LinePlace place;
     SlotSurvey survey;
-    std::optional<Error> last_error;  ///< Of the last round that asked all nodes (rule A9).
+    /// From the last round that asked all nodes. A caller that gives up gets it (rule A9).
+    std::optional<Error> last_error;
     Applicant applicant{*this};
     bool in_window = false;
     bool advancing = false;
-    Table::node_type entry;  ///< Its entry while it is not in the table.
+    /// Its map node, kept while it is not in the table, so that reuse allocates nothing.
+    Table::node_type entry;
 
   private:
     void on_timer() { events_.on_due(*this); }
@@ -63,8 +66,8 @@ class WaitQueue final : public ListHook<WaitQueue>,
         if (called) plan.on_called();
         events_.on_due(*this);
     }
-    void on_surveyed(const protocol::Sight& sight, bool line) override {
-        events_.on_surveyed(*this, sight, line);
+    void on_surveyed(const protocol::SurveyResult& result, bool line) override {
+        events_.on_surveyed(*this, result, line);
     }
 
     Events& events_;

@@ -316,7 +316,7 @@ void WaitQueues::on_acquired(OperationState& operation, Lease& lease) {
     leave(operation);
 }
 
-void WaitQueues::on_surveyed(WaitQueue& queue, const protocol::Sight& sight, bool line) {
+void WaitQueues::on_surveyed(WaitQueue& queue, const protocol::SurveyResult& sight, bool line) {
     queue.plan.on_surveyed(sight, env_.event_now(), context_.random());
     if (line) lines_.note_crowded(queue.place.key());
     const bool saw = sight.answered.size() >= protocol::quorum(context_.node_count());

@@ -84,7 +84,7 @@ class WaitQueues final : private WaitQueue::Events {
     void drop(WaitQueue& queue);
 
     void on_due(WaitQueue& queue) override { advance(queue); }
-    void on_surveyed(WaitQueue& queue, const protocol::Sight& sight, bool line) override;
+    void on_surveyed(WaitQueue& queue, const protocol::SurveyResult& sight, bool line) override;
     void advance(WaitQueue& queue, bool admitted = false);
     protocol::Waiting::Scene scene_of(WaitQueue& queue, bool admitted) const;
     void perform(WaitQueue& queue, const Action& action);

@@ -10,7 +10,7 @@ namespace quorumlock::detail {
 
 /// Returns true if the quorum depends on servers that may still come up.
 inline bool awaits_late_servers(const Context& context) {
-    // With the default, a program reports a server that is down at once.
+    // With the default connect_timeout, a server that is down is reported at once.
     if (context.settings().options.connect_timeout <= std::chrono::seconds(1)) return false;
     int ready = 0, late = 0, quarantined = 0;
     for (const auto& node : context.nodes()) {

@@ -87,7 +87,7 @@ void PasswordChanges::review() {
     const Instant now = context_.env().event_now();
     Instant next = Instant::max();
     for (std::size_t i = 0; i < logins_.size(); ++i) {
-        if (const auto result = context_.nodes()[i]->login_result()) judge(i, *result);
+        if (const auto result = context_.nodes()[i]->login_result()) on_login_result(i, *result);
         if (const auto again = logins_[i].again_at; again && *again > now)
             next = std::min(next, *again);
     }
@@ -97,8 +97,9 @@ void PasswordChanges::review() {
     if (next != Instant::max() && !timer_.armed()) context_.env().arm(timer_, next);
 }
 
-/// Rule N20
-void PasswordChanges::judge(std::size_t node, const Cause& result) {
+/// Handles the result of a login. An accepted password replaces all others. After a refusal the
+/// node tries the next older one, because the server may not have the new one yet (rule N20).
+void PasswordChanges::on_login_result(std::size_t node, const Cause& result) {
     Login& login = logins_[node];
     const bool awaited = std::exchange(login.awaited, false);
     if (result.kind == CauseClass::none) {

@@ -1,4 +1,5 @@
-// Gives the nodes new passwords, and returns to former ones that a server still wants. Rule N20.
+// Gives the nodes new passwords, and falls back to an earlier one if a server refuses the new one.
+// Rule N20.
 #pragma once
 
 #include <cstddef>
@@ -25,7 +26,7 @@ class PasswordChanges {
     void offer(std::size_t node, const std::string& password);
     /// Returns true if the program has given this node a password.
     bool has_password(std::size_t node) const { return !logins_[node].passwords.front().empty(); }
-    /// Returns true if a newer password was refused, and the server has not judged this one yet.
+    /// Returns true if a newer password was refused, and the node is now trying an earlier one.
     bool tries_former(std::size_t node) const {
         return logins_[node].in_use > 0 && !logins_[node].again_at;
     }
@@ -35,11 +36,11 @@ class PasswordChanges {
 
   private:
     struct Login {
-        /// Newest first. The server has accepted none but the last. An empty one is the URI's.
+        /// Newest first. Only the last can have been accepted. An empty one stands for the URI's.
         std::vector<std::string> passwords = std::vector<std::string>(1);
         std::size_t in_use = 0;
-        bool awaited = false;   ///< The open call waits for the server's verdict on the first.
-        bool provided = false;  ///< The first is from the provider.
+        bool awaited = false;   ///< set_password() waits for the server's reply to the newest.
+        bool provided = false;  ///< The newest password is from the provider.
         std::optional<Instant> again_at;  ///< All were refused, and are tried again then.
     };
 
@@ -48,14 +49,14 @@ class PasswordChanges {
     void send();
     void use(std::size_t node, std::size_t password);
     void review();
-    void judge(std::size_t node, const Cause& result);
+    void on_login_result(std::size_t node, const Cause& result);
     void finish();
 
     Context& context_;
     Operations& operations_;
     std::vector<Login> logins_;         ///< By node.
-    std::list<OperationState*> queue_;  ///< The first one waits for the servers,
-    Instant deadline_{};                ///< until then.
+    std::list<OperationState*> queue_;  ///< Calls of set_password(). Only the first is under way.
+    Instant deadline_{};                ///< When that call stops waiting for the servers.
     std::vector<NodeReport> refusals_;
     env::TimerOf<&PasswordChanges::review> timer_{*this};
 };

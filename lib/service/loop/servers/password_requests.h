@@ -30,10 +30,13 @@ class PasswordRequests {
     void close() { context_.env().disarm(timer_); }
 
   private:
-    struct Supply {
-        Instant call_at = Instant::max();     ///< When the next call is due.
-        Instant give_up_at = Instant::max();  ///< Of the current call. max: there is none.
-        Instant wait_until = Instant::max();  ///< Of the node. max: it does not wait.
+    struct NodeState {
+        Instant call_at = Instant::max();  ///< When the next call is due.
+        /// When the current call times out. max: no call is open.
+        Instant give_up_at = Instant::max();
+        /// Until when the node delays its connect for the call. max: it does not wait.
+        Instant wait_until = Instant::max();
+        /// Until then, connects reuse the last result.
         Instant fresh_until = Instant::min();
         std::optional<Instant> first_ended;
         std::uint64_t calls = 0;
@@ -51,7 +54,7 @@ class PasswordRequests {
 
     Context& context_;
     PasswordChanges& changes_;
-    std::vector<Supply> supplies_;  ///< By node. Empty without a provider.
+    std::vector<NodeState> states_;  ///< By node. Empty without a provider.
     env::TimerOf<&PasswordRequests::on_timer> timer_{*this};
 };
 

@@ -41,7 +41,9 @@ void RestartWatch::update() {
         if (std::exchange(must_share_, false)) share_record();  // A delayed release may follow.
         return;
     }
-    returned.each([&](int node) { restorer_.restore_missed(node); });  // Rule H3
+    // A node that is back gets the keys that it has missed, so that our locks survive the next
+    // failure (rule H3).
+    returned.each([&](int node) { restorer_.restore_missed(node); });
     if (!watching_) return;
     review();
     // While a node is not connected, its first tries fail, and the next ones follow soon.
@@ -58,7 +60,8 @@ Instant RestartWatch::start_not_before(Instant deadline) const {
     const auto young = static_cast<int>(quarantines.quarantined(now));
     if (!quarantines.first_start_lacks_nodes(now) ||
         young < protocol::quorum(context_.node_count())) {
-        return quarantines.head_start_end(now);  // Rule G5
+        // Holders get a head start to put their keys back on a restarted server (rule G5).
+        return quarantines.head_start_end(now);
     }
     const Instant opened = deadline - context_.settings().options.connect_timeout;
     return std::min(deadline, opened + kLastServerTakes);
@@ -92,7 +95,9 @@ void RestartWatch::record_use(Nanos ttl) {
     if (!watching_) return;
     protocol::Quarantines& quarantines = context_.servers().quarantines();
     const Settings& settings = context_.settings();
-    recorded_ttl_ = settings.trusted(protocol::rounded_for_record(ttl));  // Rule G4
+    // Tell other clients how long a quarantine our locks need, because their own max_ttl may be
+    // shorter (rule G4).
+    recorded_ttl_ = settings.trusted(protocol::rounded_for_record(ttl));
     const Nanos span = protocol::quarantine_span(recorded_ttl_, settings.drift_ppm);
     use_due_ = env_.event_now() + span;
     if (quarantines.waives_all()) return;

@@ -53,9 +53,9 @@ class RestartWatch {
     Restorer restorer_;
     bool watching_ = false;  ///< The guard is on, and a server has reported its identity.
     bool must_share_ = false;
-    NodeSet unconfirmed_;  ///< Have not replied to the last update of the record.
+    NodeSet unconfirmed_;  ///< Nodes that have not replied to the last update of the record.
     NodeSet may_lack_keys_;
-    NodeSet away_;           ///< Were not ready at the last update().
+    NodeSet away_;           ///< Nodes that were not ready at the last update().
     Nanos recorded_ttl_{0};  ///< The record covers locks up to this TTL until use_due_.
     Instant use_due_ = Instant::min();
     env::TimerOf<&RestartWatch::update> head_start_timer_{*this};

@@ -1,5 +1,6 @@
--- Counts one grant in `counter`. It counts in microseconds, and starts at the server's clock or just
--- ahead of it. Rules F1, F3, F4, F5, F7.
+-- Issues the next fencing token from `counter`. A counter starts at the server's clock in
+-- microseconds, or just ahead of it, so a server that has lost its data repeats no number.
+-- Rules F1, F3, F4, F5, F7.
 --
 -- If the counter is young, this part returns its new number. Otherwise the code after it must call
 -- finish_count(). Lua makes functions anew for each run, and a young counter needs none. That saves a

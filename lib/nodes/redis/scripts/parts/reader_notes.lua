@@ -1,4 +1,4 @@
--- Who each of several readers is. Rule C7.
+-- Stores who each of several readers is, for `list` and `inspect`. Rule C7.
 --
 -- The set of readers has a second member for each reader: its token, a space and its note. Without
 -- a label, the note is only the second in which it joined. The score is negative, so older scripts
@@ -8,7 +8,7 @@
 -- single reader, which then do not pay for making these functions.
 local NOTE_START = TOKEN_LENGTH + #' readers ' + 1
 
--- It follows from the token, so that a release finds the note.
+-- The score is computed from the token, so that a release can find the note without its text.
 local function note_score(token)
     return string.format('%.0f', -1 - (tonumber(string.sub(token, 2, 11), 16) or 0))
 end
