@@ -290,6 +290,9 @@ class Node {
     /// If the node is pausing between two attempts to connect, it makes the next one now. A service
     /// without a quorum calls this several times a second.
     virtual void reconnect() {}
+    /// Like reconnect(), but a held lock will expire soon. That justifies another connection even
+    /// to a server that may be overloaded. It is called a few times before the lock expires.
+    virtual void reconnect_before_expiry() { reconnect(); }
     /// The clocks of the other servers agree with this one's. If this machine's clock differs, then
     /// that one is wrong.
     virtual void trust_clock(bool /*trust*/) {}

@@ -163,6 +163,8 @@ struct Endpoint {
 /// Callbacks from a stream to its user. Each call may destroy the stream.
 class StreamEvents {
   public:
+    /// TLS only: TCP is connected, so the server now has work to do for this stream.
+    virtual void on_accepted() {}
     virtual void on_open() = 0;
     virtual void on_data(const char* bytes, std::size_t size) = 0;
     /// The connection was lost or could not be made. No more calls follow. `why` is one line, e.g.

@@ -49,6 +49,7 @@ void TlsStream::shut() noexcept {
 void TlsStream::on_open() {
     state_ = State::handshaking;
     env_->handshakes.push(*this);
+    events_.on_accepted();
 }
 
 void TlsStream::on_data(const char* bytes, std::size_t size) {
