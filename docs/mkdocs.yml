@@ -70,6 +70,7 @@ nav:
       - reference/json.md
       - reference/configuration.md
       - reference/languages.md
+      - reference/host-process.md
       - reference/uris.md
       - reference/keys.md
       - reference/metrics.md
