@@ -41,7 +41,7 @@ def publish(saved: pathlib.Path, docs: pathlib.Path) -> None:
         print(f"no new figures for {found[2]}")
         return found[0]
 
-    for page in sorted(docs.glob("internals/*.md")):
+    for page in [docs.parent / "README.md", *sorted(docs.glob("internals/*.md"))]:
         page.write_text(GENERATED.sub(fill, page.read_text(encoding="utf-8")), encoding="utf-8")
     for picture in saved.glob("*.svg"):
         shutil.copyfile(picture, docs / "pictures" / picture.name)

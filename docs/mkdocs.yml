@@ -40,6 +40,7 @@ nav:
       - start/install.md
       - start/first-lock.md
       - start/first-hour.md
+      - start/ways-to-lock.md
       - guarantees.md
   - Guides:
       - guides/patterns.md
@@ -73,6 +74,7 @@ nav:
       - reference/host-process.md
       - reference/uris.md
       - reference/keys.md
+      - reference/quarantine.md
       - reference/metrics.md
       - reference/cpp.md
       - reference/cpp-locks.md

@@ -10,8 +10,8 @@ int main() {
         std::cerr << locks.error() << '\n';
         return 1;
     }
-    // The lock expires after 30 s. If your work may take longer, add .renew = true.
-    auto lock = locks->acquire("orders:42", {.ttl = 30s, .wait = 5s}).get();
+    // Wait up to 5 s for the lock, and renew it until it is released.
+    auto lock = locks->acquire("orders:42", {.wait = 5s, .renew = true}).get();
     if (!lock) {
         std::cerr << lock.error() << '\n';
         return 1;

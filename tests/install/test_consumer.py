@@ -12,6 +12,7 @@ import pytest
 from cache import JOBS
 from project import BUILD, ROOT
 from pytest import fail
+from redis_servers import Servers
 
 pytestmark = pytest.mark.ci
 
@@ -47,6 +48,14 @@ def run(*command, **more):
     subprocess.run([str(part) for part in command], check=True, **more)
 
 
+def with_nodes(code, nodes):
+    """Replaces the reader's Redis in a page's code, so that no test uses a server that it has not started."""
+    code = re.sub(r"redis://localhost(:6379)?", nodes, code)
+    if "localhost" in code:
+        fail(f"this code may connect to a server of this machine: {code}")
+    return code
+
+
 def readme_program(work):
     """The first C++ block of the README with a main()."""
     readme = (ROOT / "README.md").read_text(encoding="utf-8")
@@ -55,7 +64,7 @@ def readme_program(work):
     if not programs:
         fail("README.md has no C++ program (a ```cpp block with int main)")
     path = work / "readme_program.cpp"
-    path.write_text(programs[0], encoding="utf-8")
+    path.write_text(with_nodes(programs[0], "memory:"), encoding="utf-8")
     return path
 
 
@@ -201,7 +210,7 @@ def test_configure(arguments):
     check_parents_targets(build, "static_uv", "own_json")
 
 
-# What the pages' shell commands print. They are pasted as they stand, each page into a shell of its own.
+# What the pages' shell commands print. They are pasted as they stand, except for the server, each page into a shell of its own.
 PASTED = {
     "README.md": ["writing the report"],
     "docs/start/install.md": [],
@@ -224,14 +233,15 @@ def page_blocks(page):
     return re.findall(r'^```(\w*)(?: title="(.*?)")?\n(.*?)^```$', text, re.MULTILINE | re.DOTALL)
 
 
-def paste(page, arguments, environment):
-    """Saves the files that the page names, and pastes its commands."""
+def paste(page, arguments, environment, nodes):
+    """Saves the files that the page names, and pastes its commands. `nodes` stands for the reader's Redis."""
     folder = arguments.work / "pages" / page.removesuffix(".md")
     folder.mkdir(parents=True)
-    for _, title, text in page_blocks(page):
+    blocks = [(language, title, with_nodes(text, nodes)) for language, title, text in page_blocks(page)]
+    for _, title, text in blocks:
         if title:
             (folder / title).write_text(text, encoding="utf-8")
-    lines = "".join(text for language, _, text in page_blocks(page) if language == "sh").splitlines(keepends=True)
+    lines = "".join(text for language, _, text in blocks if language == "sh").splitlines(keepends=True)
     for line in lines:
         if "cmake --install" in line:
             install_line(arguments, line, folder)
@@ -295,7 +305,8 @@ def test_readme(arguments):
     command = [prefix / "bin/quorumlock", "cluster"]
     for page in PASTED:
         try:
-            paste(page, arguments, environment)
+            with Servers(1) as readers_redis:
+                paste(page, arguments, environment, readers_redis.nodes)
         finally:
             subprocess.run([*command, "down"], env=environment)
     hello = folder / "docs/start/first-lock"

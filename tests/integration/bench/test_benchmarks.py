@@ -13,6 +13,7 @@ from project import BIN, ROOT, output_of, until
 from redis_servers import HOST, ask
 
 sys.path.extend([str(ROOT / "benchmarks"), str(ROOT / "benchmarks/peers")])
+import headline
 import ratios
 import tables
 import wire
@@ -91,6 +92,7 @@ def test_memory_is_measured_and_published(tmp_path):
     [figures] = run("memory", tmp_path, "--seconds", "1", "--rates", "200", miss="200 a second: no key is left")
     assert 0 < figures["keys"] < figures["bytes"]
     docs = shutil.copytree(ROOT / "docs", tmp_path / "docs")
+    shutil.copy(ROOT / "README.md", tmp_path)
     tables.publish(tmp_path, docs)
     assert (tmp_path / "memory.md").read_text() in (docs / "internals/performance.md").read_text()
     assert (docs / "internals/peers.md").read_text().count("\n") == (ROOT / "docs/internals/peers.md").read_text().count("\n")
@@ -124,6 +126,14 @@ def test_a_ratio_is_that_to_the_best_peer_of_the_language():
     times = {"quorumlock (Python)": 3, "slow (Python)": 12, "fast (Python)": 6, "fast (Go)": 2, ratios.FLOOR: 1}
     results = {("work", name): [{"p50": p50}] for name, p50 in times.items()}
     assert [ratios.ratio(results, "Python", word, "work", "p50") for word in ("Python", "", ratios.FLOOR)] == ["0.50", "1.50", "3.00"]
+
+
+def test_the_readme_gets_our_time_and_that_of_the_fastest_peer_in_the_language(tmp_path):
+    times = {"quorumlock (Python)": 300, "slow (Python)": 1200, "fast (Python)": 600, "faster (Go)": 200}
+    tables.save(tmp_path, "headline.md", headline.markdown({("work", name): [{"p50": p50}] for name, p50 in times.items()}))
+    shutil.copy(ROOT / "README.md", tmp_path)
+    tables.publish(tmp_path, tmp_path / "docs")
+    assert "| Python |  | 0.30 ms |  |  | 0.60 ms (fast) |" in (tmp_path / "README.md").read_text()
 
 
 def test_the_floor_leaves_no_lock_on_a_slow_server():
