@@ -163,9 +163,10 @@ typedef struct ql_error {
  * environment variable QUORUMLOCK_NODES. Does not wait for the servers. Returns NULL on an error;
  * `error` may be NULL. */
 ql_service *ql_open(const char *uris, const ql_service_options *options, ql_error *error);
-/* Stops the service gracefully. New and waiting calls get QL_CLOSED, and elections end. Every held
- * lock stays held and renewed until you release it. Done when the last one has ended, so don't wait
- * for it under a lock. Events continue as after ql_await_closed(). You may call it again.
+/* Stops the service. Call it last, after your work has finished: new and waiting acquires get
+ * QL_CLOSED, also those of running work. Elections end. Any other held lock stays held and renewed
+ * until you release it. Done when the last one has ended, so release your own locks first. Events
+ * continue as after ql_await_closed(). You may call it again.
  *
  * `timeout`: 0 is 25 s, and QL_ZERO is zero. After that, the result is QL_TIMED_OUT, and its
  * message names the locks that are left. They stay held, even after ql_close() or
@@ -180,6 +181,14 @@ ql_ticket *ql_close(ql_service *service);
 /* The same for a framework that closes the service on the user's behalf. All locks stay, because
  * it cannot know which of them have work. */
 ql_ticket *ql_close_for_host(ql_service *service);
+/* For a framework that begins to stop. From now on, a ql_once() that would only stand by for
+ * another caller's run gets QL_CLOSED. A job that nobody else runs is not affected. */
+void ql_end_standbys(ql_service *service);
+/* For a framework that is about to close what your work needs, such as a database. Waits for the
+ * locks that are held now, and then once more for those that were taken meanwhile. It ignores
+ * elections, and refuses no call. QL_TIMED_OUT: some are still held after `timeout`, which has no
+ * default. */
+ql_ticket *ql_await_releases(ql_service *service, int64_t timeout);
 /* Also releases the locks of work. Call it only if that work has stopped for good. */
 ql_ticket *ql_close_now(ql_service *service);
 /* Done when the service is closed and its last lock has ended. Once you have called this, events,

@@ -1,10 +1,9 @@
 // Leader election: of all processes that take part, at most one leads at a time.
 //
-//   Election election(locks, "scheduler",
-//                     {.on_elected = [&](std::uint64_t) { scheduler.start(); },
-//                      .on_lost = [&] { scheduler.stop(); }});
-//   ...
-//   if (election.leads()) schedule_next_job();
+//   const auto lead = [](std::uint64_t term, const std::stop_token& stop) {
+//       while (!stop.stop_requested()) schedule_next_job(term);
+//   };
+//   const Election election(locks, "scheduler", {.on_term = lead});
 #pragma once
 
 #include <quorumlock/detail/standard.h>
@@ -52,8 +51,9 @@ struct ElectionOptions {
 /// The leader is the holder of the lock `name`. So `quorumlock leader NAME` shows it, if
 /// ServiceOptions::label is set.
 ///
-/// Closing the service ends the term, but another process can lead only when on_term and on_lost
-/// have returned.
+/// Closing or shutting down the service ends the term, but another process can lead only when
+/// on_term and on_lost have returned. Nothing waits for a thread of yours that polls leads(), so
+/// join it before you resign or stop the service. Otherwise the next leader can overlap with it.
 ///
 /// Any thread may call any method. An Election may outlive its service. Make it after fork(): in a
 /// child, the parent's election never leads, and warns of that if you ask it.

@@ -279,9 +279,11 @@ class LockService {
     /// Errors: `invalid_argument` lists the nodes that refuse it. They keep their former password.
     Operation<void> set_password(std::string_view password, std::string_view node = {});
 
-    /// Stops the service gracefully. New and waiting calls get `closed`, and elections end. Every
-    /// held lock stays held and renewed until you release it. Done when the last one has ended, so
-    /// don't wait for it under a lock. You may call it again, also after close().
+    /// Stops the service. Call it last: stop taking work, cancel your waits, and join your workers
+    /// first. New and waiting acquires get `closed`, also those of running work. Elections end, and
+    /// a leader that only polls Election::leads() loses its lock at once. Any other held lock stays
+    /// held and renewed until you release it. Done when the last one has ended, so release your own
+    /// locks first. You may call it again, also after close().
     ///
     /// Errors: `timed_out` names the locks that are still held after `timeout`. They stay held,
     /// even if you then close or destroy the service. Otherwise those of close().

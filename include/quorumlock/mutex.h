@@ -44,6 +44,7 @@ class Mutex {
     ~Mutex();
 
     /// Waits until this thread has the lock, also while the servers are down.
+    /// Throws `closed` if the service stops, so join your threads before LockService::shutdown().
     void lock();
     /// Returns false if somebody holds the lock, at once or after the given time.
     [[nodiscard]] bool try_lock() { return try_for(false, Seconds(0)); }

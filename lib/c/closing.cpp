@@ -109,6 +109,16 @@ void on_opened(ql_service& service) {
 
 }  // namespace quorumlock::c
 
+void ql_end_standbys(ql_service* service) {
+    if (!service->desk->forked()) service->host_stops.request_stop();
+}
+
+ql_ticket* ql_await_releases(ql_service* service, int64_t timeout) {
+    return c::ticket_for(service->desk, "", [&](auto&) {
+        return detail::ServiceRef(service->locks).await_releases(c::ms(timeout));
+    });
+}
+
 ql_ticket* ql_shutdown(ql_service* service, int64_t timeout) {
     service->ending->serve_until_end();
     return c::ticket_for(service->desk, "", [&](auto&) {

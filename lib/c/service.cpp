@@ -15,6 +15,7 @@
 #include "lib/c/lock.h"
 #include "lib/c/loss_watches.h"
 #include "lib/recipes/campaign.h"
+#include "lib/recipes/once.h"
 #include "lib/recipes/several.h"
 #include "lib/service/handles/service_ref.h"
 
@@ -250,7 +251,7 @@ ql_ticket* ql_once(ql_service* service, const char* job, int64_t period,
         once.parallel = all->parallel != 0;
         ticket.stop = std::stop_source();
         return detail::begin_job(service->locks, text(job), ms(period), once,
-                                 ticket.stop.get_token());
+                                 ticket.stop.get_token(), service->host_stops.get_token());
     });
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <stop_token>
 
 #include <quorumlock/c.h>
 #include <quorumlock/lock_service.h>
@@ -24,6 +25,7 @@ struct ql_service {
     quorumlock::c::Defaults defaults;
     std::shared_ptr<quorumlock::c::PasswordQueue> passwords;
     std::shared_ptr<quorumlock::c::Ending> ending;
+    std::stop_source host_stops{};  ///< See ql_end_standbys().
 };
 
 namespace quorumlock::c {

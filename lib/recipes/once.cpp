@@ -1,4 +1,6 @@
 // Decides whether a caller has to run a job. Rules O1 and O3.
+#include "lib/recipes/once.h"
+
 #include <algorithm>
 #include <chrono>
 #include <functional>
@@ -130,17 +132,37 @@ Result<JobTurn> decide(const Invocation& call, Result<JobLocks> lock, const Reco
     return JobTurn(std::make_shared<JobRun>(call, *std::move(lock), records));
 }
 
+/// Returns true if the holder of the lock does this caller's work. Behind a run with another key,
+/// the caller has work of its own, which nobody else may do.
+bool is_standby(const Invocation& call, const RecordSet& records) {
+    if (call.options.again) return false;
+    if (call.options.key.empty() || call.options.parallel) return true;
+    const auto& newest_first = records.versions();
+    if (newest_first.empty()) return false;
+    const std::optional<StoredRun>& run = newest_first.front().run;
+    return run && run->outcome == RunOutcome::running && run->key == call.options.key;
+}
+
 Unawaited await_turn(std::unique_ptr<const Invocation> call,
-                     std::unique_ptr<Cancellation> cancellation, OpenOperation<JobTurn> answer) {
+                     std::unique_ptr<Cancellation> cancellation, std::stop_token host_stops,
+                     OpenOperation<JobTurn> answer) {
     const ServiceRef& service = call->service;
     const std::stop_token stop = cancellation->token();
     StandbyDeadline deadline(call->at, call->options.wait);
     Nanos pause{0};
+    Nanos slice_while_stopping{0};
     for (;;) {
-        const Nanos slice = deadline.next_slice(service.now());
+        // When the host stops, a single try shows whether there is another holder (rule R11).
+        const bool is_stopping = host_stops.stop_requested();
+        Nanos slice = deadline.next_slice(service.now());
+        if (is_stopping) slice = std::min(slice, std::exchange(slice_while_stopping, 2s));
+        Cancellation of_slice(stop);
+        const std::stop_callback<std::function<void()>> on_host_stop(
+            is_stopping ? std::stop_token() : host_stops, [&of_slice] { of_slice.cancel(); });
         const Instant slice_end = service.now() + slice;
-        auto acquiring = acquire_job_locks(*call, slice, stop);
+        auto acquiring = acquire_job_locks(*call, slice, of_slice.token());
         Result<JobLocks> lock = co_await acquiring;
+        if (!lock && lock.error().code() == Errc::cancelled && !stop.stop_requested()) continue;
         // An acquire gives up a little early if there is no time for another attempt.
         const bool slice_used = !lock && lock.error().code() != Errc::expired;
         const Instant now = slice_used ? std::max(service.now(), slice_end) : service.now();
@@ -167,6 +189,10 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
             !(has_grace || deadline.keeps_waiting(turn.error(), now))) {
             co_return answer.complete(std::move(turn));
         }
+        if (is_stopping && turn.error().code() == Errc::contended && is_standby(*call, *records)) {
+            co_return answer.complete(
+                Error(Errc::closed, "this program is stopping, and another caller runs the job"));
+        }
         pause = turn.error().code() == Errc::no_quorum ? 200ms : 0ms;
     }
 }
@@ -175,6 +201,12 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
 
 Operation<JobTurn> begin_job(LockService& locks, std::string_view job, Nanos period,
                              const OnceOptions& options, const std::stop_token& stop) {
+    return begin_job(locks, job, period, options, stop, {});
+}
+
+Operation<JobTurn> begin_job(LockService& locks, std::string_view job, Nanos period,
+                             const OnceOptions& options, const std::stop_token& stop,
+                             const std::stop_token& host_stops) {
     const ServiceRef service(locks);
     if (!service) return Operation<JobTurn>::ready(moved_from_error());
     auto call = std::make_unique<const Invocation>(
@@ -189,7 +221,7 @@ Operation<JobTurn> begin_job(LockService& locks, std::string_view job, Nanos per
                                         if (!turn->must_run() || turn->lock().held()) return turn;
                                         return Result<JobTurn>(ended_early_error(turn->lock()));
                                     });
-    await_turn(std::move(call), std::move(cancellation), std::move(answer));
+    await_turn(std::move(call), std::move(cancellation), host_stops, std::move(answer));
     return handle;
 }
 

@@ -52,9 +52,10 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
     internal HostOfService? Host { get; set; }
 
     /// <summary>
-    /// Stops the service, and waits until your program has released all its locks. New and waiting acquires throw an
-    /// <see cref="ObjectDisposedException"/>, and leaders are cancelled. Every held lock stays held and renewed, even if you then
-    /// dispose of the service. You may also call this after a host has disposed of it.
+    /// Stops the service, and waits until your program has released all its locks. Call it last, after your work has finished: new
+    /// and waiting acquires throw an <see cref="ObjectDisposedException"/>, also those of running work. Leaders are cancelled, and
+    /// keep their lock only until their function returns. Any other held lock stays held and renewed, even if you then dispose of
+    /// the service. You may also call this after a host has disposed of it.
     /// </summary>
     /// <param name="timeout">How long to wait for the locks. It may be <see cref="Timeout.InfiniteTimeSpan"/>.</param>
     /// <exception cref="LockException">

@@ -256,6 +256,8 @@ internal static class Native
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_shutdown(ServicePointer @service, long @timeout);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_close(ServicePointer @service);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_close_for_host(ServicePointer @service);
+    [DllImport(Library, ExactSpelling = true)] public static extern void ql_end_standbys(ServicePointer @service);
+    [DllImport(Library, ExactSpelling = true)] public static extern nint ql_await_releases(ServicePointer @service, long @timeout);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_close_now(ServicePointer @service);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_await_closed(ServicePointer @service);
     [DllImport(Library, ExactSpelling = true)] public static extern void ql_service_free(nint @service);

@@ -123,6 +123,7 @@ class Lease : public ListHook<Lease> {
         with_successors = false;
         lacks_votes = false;
         is_term = false;
+        delays_host = false;
         is_looked_after = false;
         has_note = false;
         note_at = Instant::max();
@@ -197,9 +198,10 @@ class Lease : public ListHook<Lease> {
     bool lacks_votes = false;      ///< Some nodes had not granted it when it was won (rule H3).
     bool is_term = false;          ///< It belongs to a candidate of an election.
     bool has_note = false;         ///< Its note was written beside the key.
-    // Only the loop uses these two, so they can share a byte.
+    // Only the loop uses these, so they can share a byte.
     bool release_queued : 1 = false;         ///< Its release waits in the BurstQueue.
     bool is_looked_after : 1 = false;        ///< It was granted, and the loop has not seen its end.
+    bool delays_host : 1 = false;            ///< A stopping host waits for its release.
     std::atomic<std::uint32_t> worker{0};    ///< The tag of the thread that began the work.
     Instant awaited_until = Instant::max();  ///< Its grant. max(): its call had no wait.
     Instant held_since = Instant::max();     ///< max(): the observer does not count it as held.

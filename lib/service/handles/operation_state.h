@@ -65,6 +65,7 @@ enum class Verb : std::uint8_t {
     nodes,
     marks,
     set_password,
+    await_releases,
     close,
     custom,  ///< completed by code above the service, not by the loop
 };

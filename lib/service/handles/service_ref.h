@@ -83,6 +83,8 @@ class ServiceRef {
     /// Fails only if the nodes cannot be asked: `closed`, `unsupported`. Continues if you drop it.
     Operation<MarkReplies> ask_marks(MarkRequest request) const;
 
+    /// See ql_await_releases().
+    Operation<void> await_releases(Nanos timeout) const;
     Operation<void> close(const Closing& how) const;
     /// The same for each service of this process that is closed, but whose work runs. It blocks.
     static void end_lingering(const Closing& how) noexcept;

@@ -9,6 +9,7 @@
 #include "lib/service/errors.h"
 #include "lib/service/first_start_notice.h"
 #include "lib/service/long_quarantine_text.h"
+#include "lib/service/loop/holding/host_wait.h"
 #include "lib/service/loop/servers/server_risks.h"
 #include "lib/service/loop/servers/servers.h"
 #include "lib/service/loop/survey.h"
@@ -192,6 +193,8 @@ void Core::start(OperationState& operation) {
         operations_.fail(operation, closed());
     } else if (operation.verb == Verb::set_password) {
         passwords_.start(operation);
+    } else if (operation.verb == Verb::await_releases) {
+        poll_host_wait(operation, operations_, leases_, env_);
     } else if (operation.pause > Nanos{0}) {
         env_.arm(operation.timer(), operation.started + operation.pause);
     } else {
@@ -251,6 +254,8 @@ void Core::list_nodes(OperationState& operation) {
 
 void Core::on_operation_timer(OperationState& operation) {
     if (operation.verb == Verb::close) return on_shutdown_limit(operation);
+    if (operation.verb == Verb::await_releases)
+        return poll_host_wait(operation, operations_, leases_, env_);
     if (std::exchange(operation.pause, {}) > Nanos{0}) return admit(operation);
     if (operation.waiting_for_nodes) {
         std::vector<NodeReport> lines;

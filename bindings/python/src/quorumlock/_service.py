@@ -487,9 +487,10 @@ class LockService(_c.Unique):
                 return buffer.value.decode(errors="replace")
 
     def shutdown(self, timeout: Time | None = 25) -> None:
-        """Stops the service gracefully. New and waiting calls raise Closed, and elections end. Every
-        held lock stays held and renewed until you release it, and this waits for that. So don't call
-        it under a lock, or in a signal handler, which may have interrupted such work.
+        """Stops the service. Call it last, after your work has finished: new and waiting acquires
+        raise Closed, also those of running work. Elections end, and a leader that only polls leads()
+        may lose its lock at once. Any other held lock stays held and renewed, and this waits until you
+        release it. So don't call it under a lock, or in a signal handler.
 
         After `timeout` (None: no limit), TimedOut names the locks that are left. They stay held."""
         self._ask(self._begin_shutdown, timeout)

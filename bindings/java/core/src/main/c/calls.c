@@ -146,6 +146,15 @@ JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlCloseForHost(JNIEnv *env, jclas
     return result;
 }
 
+JNIEXPORT void JNICALL Java_quorumlock_Native_qlEndStandbys(JNIEnv *env, jclass type, jlong service) {
+    ql_end_standbys((ql_service *)(intptr_t)service);
+}
+
+JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlAwaitReleases(JNIEnv *env, jclass type, jlong service, jlong timeout) {
+    jlong result = (jlong)(intptr_t)ql_await_releases((ql_service *)(intptr_t)service, (int64_t)timeout);
+    return result;
+}
+
 JNIEXPORT jlong JNICALL Java_quorumlock_Native_qlAwaitClosed(JNIEnv *env, jclass type, jlong service) {
     jlong result = (jlong)(intptr_t)ql_await_closed((ql_service *)(intptr_t)service);
     return result;

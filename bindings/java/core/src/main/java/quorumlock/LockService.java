@@ -41,7 +41,10 @@ public final class LockService implements AutoCloseable {
         return open("");
     }
 
-    /** Opens a service over these servers: URIs, separated by commas. It does not wait for them. */
+    /**
+     * Opens a service over these servers: URIs such as {@code redis://:password@host:6379/0}, separated by commas. It opens its own
+     * connections, so it takes no Redis client. It does not wait for the servers.
+     */
     public static LockService open(String uris) {
         return open(uris, new ServiceOptions());
     }
@@ -258,9 +261,31 @@ public final class LockService implements AutoCloseable {
     }
 
     /**
-     * Stops the service, and waits until your program has released all its locks. New and waiting acquires fail with CLOSED, and
-     * leaders are interrupted. Every held lock stays held and renewed. Call it in a shutdown hook, and not under a lock, for which it
-     * would wait. An interrupt does not end the wait, and stays set.
+     * For a framework that begins to stop. From now on, a {@link #once} that would only stand by for another caller's run throws
+     * CLOSED. A job that nobody else runs is not affected. The Spring Boot starter calls it for you.
+     */
+    public void endStandbys() {
+        service.use(it -> {
+            Native.qlEndStandbys(it);
+            return null;
+        }, null);
+    }
+
+    /**
+     * For a framework that is about to close what your work needs, such as a database. Waits for the locks that are held now, and then
+     * once more for those that were taken meanwhile. It ignores elections, and refuses no call. The Spring Boot starter calls it for you.
+     *
+     * @throws LockException TIMED_OUT if some of these locks are still held after {@code timeout}, or CLOSED
+     */
+    public void awaitReleases(Duration timeout) {
+        call(it -> Native.qlAwaitReleases(it, Arguments.time("timeout", timeout)), Results::check);
+    }
+
+    /**
+     * Stops the service, and waits until your program has released all its locks. Call it last, after your work has finished: new and
+     * waiting acquires fail with CLOSED, also those of running work. Leaders are interrupted, and keep their lock only until their
+     * listener returns. Any other held lock stays held and renewed, so release your own locks first. An interrupt does not end the
+     * wait, and stays set.
      *
      * @throws LockException TIMED_OUT, which names the locks that are still held after {@code timeout}, and takes none away. Also if
      *     too few servers confirm the releases.

@@ -76,6 +76,8 @@ final class Native {
     static native long qlShutdown(long service, long timeout);
     static native long qlClose(long service);
     static native long qlCloseForHost(long service);
+    static native void qlEndStandbys(long service);
+    static native long qlAwaitReleases(long service, long timeout);
     static native long qlAwaitClosed(long service);
     static native void qlServiceFree(long service);
     static native String qlArgumentOf(long ticket);
