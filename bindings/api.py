@@ -11,7 +11,7 @@ HEADER = ROOT / "include/quorumlock/c.h"
 
 _LIMITS = {"INT32_MIN": -(2**31), "INT64_MIN": -(2**63), "UINT64_MAX": 2**64 - 1}
 #: All other options of the type int64_t are times.
-_NOT_TIMES = {"parallel", "permits", "password_requests"}
+_NOT_TIMES = {"parallel", "permits", "password_requests", "node_timeout_inherited"}
 _COMMENT = re.compile(r"/\*(.*?)\*/", re.DOTALL)
 
 

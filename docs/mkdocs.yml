@@ -66,6 +66,7 @@ nav:
   - Reference:
       - reference/glossary.md
       - reference/errors.md
+      - reference/failures.md
       - reference/command.md
       - reference/help.md
       - reference/json.md

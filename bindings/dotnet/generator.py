@@ -55,7 +55,7 @@ OWN_OPTIONS = {
     },
 }
 #: What LockServiceOptions.cs has in their place is not a text, except for Debug.
-OWN_SERVICE_OPTIONS = {"events", "password_requests"}
+OWN_SERVICE_OPTIONS = {"events", "password_requests", "node_timeout_inherited"}
 #: The method of Setting.cs that reads each type.
 READERS = {"TimeSpan?": "Time", "string?": "Text", "int?": "Count", "double?": "Number", "bool": "Flag", "RestartGuard": "Guard"}
 FENCE = Option("Fence", "bool", "Fence ? 0 : 1", "Whether to ask for a fencing token. Default: true.", " = true;")

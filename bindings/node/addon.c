@@ -514,6 +514,7 @@ static ql_service_options service_options(Arguments *in, napi_value given) {
     options.prefix = text(in, get(in, given, "prefix"));
     options.password_requests = integer(in, get(in, given, "passwordRequests"));
     options.outage_grace = duration(in, get(in, given, "outageGrace"));
+    options.node_timeout_inherited = integer(in, get(in, given, "nodeTimeoutInherited"));
     // end generated service options
     return options;
 }
@@ -607,6 +608,14 @@ static napi_value cancel(napi_env env, napi_callback_info info) {
     if (service->locks == NULL) return NULL;
     count(service, service->slots[slot].call, -1);
     free_slot(service, slot);
+    return NULL;
+}
+
+// interrupt(service, slot): unlike after cancel(), the result still arrives.
+static napi_value interrupt(napi_env env, napi_callback_info info) {
+    const Arguments in = arguments_of(env, info);
+    Service *service = in.first;
+    if (service->locks != NULL) ql_cancel(service->slots[integer(&in, in.at[1])].ticket);
     return NULL;
 }
 
@@ -797,6 +806,7 @@ NAPI_MODULE_INIT() {
     offer(env, exports, "open", open_service, 0);
     offer(env, exports, "end", end_service, 0);
     offer(env, exports, "cancel", cancel, 0);
+    offer(env, exports, "interrupt", interrupt, 0);
     offer(env, exports, "elect", elect, 0);
     offer(env, exports, "answer", answer, 0);
     offer(env, exports, "metrics", metrics, 0);

@@ -13,7 +13,7 @@ HERE = api.ROOT / "bindings/node"
 _READERS = {"const char *": "text", "double": "fraction"}
 _TYPES = {"const char *": "string", "ql_restart_guard": "'auto' | 'automatic' | 'strict' | 'off'"}
 #: index.js sets these from options of its own.
-_INTERNAL = {"events", "password_requests"}
+_INTERNAL = {"events", "password_requests", "node_timeout_inherited"}
 #: Node.js explains these options of an acquire as C does.
 _ACQUIRE_OPTIONS = ("ttl", "permits")
 

@@ -47,7 +47,10 @@ export interface ConnectOptions {
   label?: string
   /** [none] All keys on the servers begin with it, such as 'app:'. Clients that share locks need the same prefix. */
   prefix?: string
-  /** [5000] How long calls keep trying after an outage of the servers has begun. */
+  /**
+   * [5000] How long calls keep trying after an outage of the servers has begun. With more than the default, they also
+   * wait for servers that are down when the service opens.
+   */
   outageGrace?: number
   // end generated service options
   /** Gets the name of a server, and returns its password. It is called before each connect, and once a minute. */
@@ -63,7 +66,7 @@ export interface AcquireOptions {
   /** [1] Takes this many slots of the semaphore, all or none. */
   permits?: number
   // end generated acquire options
-  /** [0] How long to wait while another client holds the lock. Infinity is possible. */
+  /** [0] How long to wait while another client holds the lock. Infinity is possible. With 0, the call still retries for `outageGrace` in an outage. */
   wait?: number
   /**
    * Extend the lock as long as you hold it. The default is `true` for using(), and `false` for

@@ -207,6 +207,20 @@ function done(service, slot, signal) {
   })
 }
 
+/** Like done(), for the end of a block. The signal only ends the wait for stalled servers, so the result still arrives. */
+function verdict(service, slot, signal) {
+  if (typeof slot !== 'number' || signal == null) return done(service, slot)
+  return new Promise((resolve) => {
+    const interrupt = () => native.interrupt(service.handle, slot)
+    service.pending[slot] = (result) => {
+      signal.removeEventListener('abort', interrupt)
+      resolve(result)
+    }
+    if (signal.aborted) interrupt()
+    else signal.addEventListener('abort', interrupt, { once: true })
+  })
+}
+
 /** Errors are made here, and not where the results arrive, so that their stacks show the caller. */
 function value(result, own) {
   if (result?.error === undefined) return result
@@ -315,8 +329,10 @@ class Lock {
   #service
   #handle
   #loss
+  #cancellation // The signal of the acquire.
 
-  constructor(service, handle, names) {
+  constructor(service, handle, names, cancellation) {
+    this.#cancellation = cancellation
     this.#service = service
     this.#handle = handle
     this.names = names
@@ -374,7 +390,10 @@ class Lock {
   [beginBlock]() { value(native.beginBlock(this.#handle)) }
 
   /** Releases the lock unless you did. Throws `lost` if it was lost before. */
-  #endBlock() { return this.#ask(native.endBlock) }
+  async #endBlock() {
+    const slot = native.endBlock(this.#service.handle, this.#handle)
+    return value(await verdict(this.#service, slot, this.#cancellation), this.name)
+  }
 
   /** `await using` reads this at the declaration, which is where its block begins. */
   get [asyncDispose]() {
@@ -641,19 +660,19 @@ class Locks extends EventEmitter {
     if (!Array.isArray(name)) {
       const slot = native.acquire(service.handle, text(name, 'the name'), acquireOptions(options, renewsByDefault))
       const handle = value(await done(service, slot, signal), name)
-      return this.#granted(handle, slots ? namesOf(handle) : [name])
+      return this.#granted(handle, slots ? namesOf(handle) : [name], signal)
     }
     if (slots) refuse('slots is for a single name, not for several')
     inRange(name.length, 'names')
     const names = Array.from(name, (each) => text(each, 'a name'))
     const slot = native.acquireAll(service.handle, names.join('\0'), acquireOptions(options, renewsByDefault), names.length)
-    return this.#granted(value(await done(service, slot, signal), names), names)
+    return this.#granted(value(await done(service, slot, signal), names), names, signal)
   }
 
   /** A grant may cross the close() that releases it. */
-  #granted(handle, names) {
+  #granted(handle, names, signal) {
     if (this.#service.releasesHandles) throw new LockError({ error: 'closed', message: 'the service is closed' })
-    return new Lock(this.#service, handle, names)
+    return new Lock(this.#service, handle, names, signal)
   }
 
   adopt(handover, options = {}, work = undefined) {

@@ -963,3 +963,26 @@ test('the examples in README.md fit the types and run, also with work that throw
   assert.equal(outputs[4], 'writing the report\ndone\n')
   assert.match(outputs[5], /^leading in term \d+ false\n$/)
 })
+
+test('a signal ends the wait of a block for stalled servers, and the block keeps its result', async () => {
+  const own = await new Servers().start()
+  const service = connect(own.uris, { nodeTimeout: 60_000 })
+  try {
+    for (const delay of [undefined, 300]) {
+      const controller = new AbortController()
+      const began = Date.now()
+      const result = await service.using('stalled', { signal: controller.signal, wait: 30_000 }, async () => {
+        await own.signal('SIGSTOP')
+        if (delay) setTimeout(() => controller.abort(), delay)
+        else controller.abort()
+        return 'committed'
+      })
+      assert.equal(result, 'committed')
+      assert(Date.now() - began < 20_000)
+      await own.signal('SIGCONT')
+    }
+  } finally {
+    await service.close()
+    await own.stop()
+  }
+})

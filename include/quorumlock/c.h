@@ -106,6 +106,8 @@ typedef enum ql_event_mode {
  * that cannot be zero then fails with QL_INVALID_ARGUMENT. See also ql_time(). */
 #define QL_ZERO INT64_MIN
 #define QL_ZERO_INT INT32_MIN
+/* See ql_table_enter(). */
+#define QL_DEADLINE_PASSED (INT64_MIN + 1)
 
 /* The options of a service. Set `size` to sizeof(ql_service_options), and what you don't need to 0
  * or NULL. That selects the default, which is in brackets. docs/reference/configuration.md has the
@@ -149,8 +151,12 @@ typedef struct ql_service_options {
     const char *prefix;
     /* [0] 1: you supply the passwords of the Redis servers. See ql_next_password_request(). */
     int64_t password_requests;
-    /* [5000] How long calls keep trying after an outage of the servers has begun. */
+    /* [5000] How long calls keep trying after an outage of the servers has begun. With more
+     * than the default, they also wait for servers that are down when the service opens. */
     int64_t outage_grace;
+    /* [0] 1: node_timeout is copied from the application's other Redis settings. It then limits
+     * each request, but does not shorten an outage_grace that you have set. */
+    int64_t node_timeout_inherited;
 } ql_service_options;
 
 /* Why a call without a ticket failed. */
@@ -338,7 +344,8 @@ typedef struct ql_acquire_options {
     size_t size;
     /* [30000] How long the servers keep the lock unless it is extended. */
     int64_t ttl;
-    /* [0] How long to wait while another client holds the lock. */
+    /* [0] How long to wait while another client holds the lock. With 0, the call still retries
+     * during an outage of the servers. */
     int64_t wait;
     /* [0] 1: The service extends the lock as long as you hold it. */
     int renew;
@@ -517,7 +524,8 @@ ql_ticket *ql_table_release(ql_table *table, const char *name, size_t length, ui
  * reader's hold, which a writer may add too. The lock is renewed unless you say QL_RENEW_OFF.
  * QL_WOULD_DEADLOCK: a reader cannot become a writer. QL_LOST: the owner has holds, but their lock
  * is lost. QL_CONTENDED also if the owner has the lock from ql_table_acquire(). After a lock
- * without renewal has expired, its holds end as by ql_table_release(), and this acquires anew. */
+ * without renewal has expired, its holds end as by ql_table_release(), and this acquires anew.
+ * With a `wait` of QL_DEADLINE_PASSED it asks the servers once, and does not retry in an outage. */
 QL_NODISCARD
 ql_ticket *ql_table_enter(ql_table *table, const char *name, size_t length, uint64_t owner,
                           const ql_acquire_options *options);
@@ -578,7 +586,9 @@ void *ql_tag(const ql_ticket *ticket);
 /* A file descriptor that is readable once this ticket is done, for schedulers that wait for one
  * thing at a time. It belongs to the ticket. -1: the process has no descriptors left. */
 int ql_ticket_fd(ql_ticket *ticket);
-/* Ends an acquire that is not done with QL_CANCELLED. Another thread may be waiting for it. */
+/* Ends an acquire that is not done with QL_CANCELLED. Another thread may be waiting for it. After
+ * ql_end_block() or ql_table_leave(), it ends the wait for stalled servers: you get the usual
+ * result, and the release continues in the background. */
 void ql_cancel(ql_ticket *ticket);
 /* Frees the ticket and its result. If the operation is not done, an acquire is cancelled and
  * undone; any other operation goes on. NULL is possible. */
@@ -705,7 +715,8 @@ void ql_keep_until_expiry(ql_lock *lock);
  * of that time. Where ql_release_after() would refuse that, it stays until it expires. Your own
  * release is not affected. Each call replaces the last one. */
 void ql_keep_at_exit(ql_lock *lock, int64_t time);
-/* Ends a block of work: releases the lock, and says whether it was held until now.
+/* Ends a block of work: releases the lock, and says whether it was held until now. It waits for the
+ * servers' replies, but not for a reconnect: the release then continues in the background.
  *   QL_OK: it was, even if the servers don't reply to the release. Also if you have released,
  *   detached or handed it over before.
  *   QL_LOST: another client may have held it at the same time.

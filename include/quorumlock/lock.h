@@ -27,10 +27,11 @@ class Lease;
 /// Begins a block of work, for which a service that is closed keeps the lock. Error: `closed`.
 Result<void> begin_block(const Lock& lock);
 /// Releases the lock at the end of a block of work, and says whether it was held until then.
+/// It does not wait for a reconnect, and `stop` ends its wait for stalled servers.
 /// Errors: `lost`, `closed`.
-Operation<void> end_block(Lock& lock);
+Operation<void> end_block(Lock& lock, const std::stop_token& stop = {});
 /// The same for with_lock(). It blocks, and its only error is `lost`.
-Result<void> end_with_lock(Lock& lock);
+Result<void> end_with_lock(Lock& lock, const std::stop_token& stop);
 }  // namespace detail
 
 /// Owns one acquired lock. Can be moved, not copied. The destructor releases the lock in the
@@ -110,8 +111,9 @@ class Lock {
     /// Releases the lock on all nodes. held() is false when this call returns, before the operation
     /// is done.
     ///
-    /// Errors: `not_held` if the lock was gone already; `no_quorum` if too few nodes replied. The
-    /// release is then repeated until the service closes.
+    /// Errors: `not_held` if the lock was gone before this call; `no_quorum` if too few nodes
+    /// replied within ServiceOptions::outage_grace. The release is then repeated until the service
+    /// closes.
     Operation<void> release();
     /// Gives the lock up now, and lets the nodes keep it for `delay` from now: up to 24 h, which
     /// may be shorter or longer than its TTL. Once the operation is done, that holds even if this

@@ -216,7 +216,8 @@ class LockService {
     /// `closed`, `unsupported`, `invalid_argument`.
     [[nodiscard]] Operation<Lock> acquire(std::string_view resource, AcquireOptions options = {},
                                           std::stop_token stop = {});
-    /// The same, but never waits: `options.wait` has no effect.
+    /// The same, but never waits for another holder: `options.wait` has no effect. In an outage, it
+    /// still retries for ServiceOptions::outage_grace.
     [[nodiscard]] Operation<Lock> try_acquire(std::string_view resource,
                                               AcquireOptions options = {},
                                               std::stop_token stop = {});
@@ -311,7 +312,7 @@ class LockService {
     template <class F>
     auto with_lock(std::string_view resource, AcquireOptions options, F&& f,
                    std::stop_token stop = {}) -> Result<detail::ValueWithLock<F>> {
-        return run_with_lock(acquire(resource, options, std::move(stop)), std::forward<F>(f));
+        return run_with_lock(acquire(resource, options, stop), std::forward<F>(f), stop);
     }
     /// If f is a coroutine or returns a future, the compiler warns: its work is not under the lock.
     template <class F>
@@ -319,7 +320,7 @@ class LockService {
     auto with_lock(std::string_view resource, AcquireOptions options, F&& f,
                    std::stop_token stop = {}) -> Result<detail::ValueWithLock<F>>
     requires detail::Unfinished<detail::ValueWithLock<F>> {
-        return run_with_lock(acquire(resource, options, std::move(stop)), std::forward<F>(f));
+        return run_with_lock(acquire(resource, options, stop), std::forward<F>(f), stop);
     }
 
     /// Runs a job once per `period` (1 s .. 366 days) on all machines together. Acquires the lock
@@ -386,16 +387,16 @@ class LockService {
 
   private:
     template <class F, class Value = detail::ValueWithLock<F>>
-    static Result<Value> run_with_lock(Operation<Lock> asked, F&& f) {
+    static Result<Value> run_with_lock(Operation<Lock> asked, F&& f, const std::stop_token& stop) {
         auto lock = detail::get_outside_callback(asked);
         if (!lock) return std::move(lock).error();
         if (auto begun = detail::begin_block(*lock); !begun) return std::move(begun).error();
         if constexpr (std::is_void_v<Value>) {
             std::forward<F>(f)(*lock);
-            return detail::end_with_lock(*lock);
+            return detail::end_with_lock(*lock, stop);
         } else {
             Result<Value> result(std::forward<F>(f)(*lock));
-            auto ended = detail::end_with_lock(*lock);
+            auto ended = detail::end_with_lock(*lock, stop);
             if (!ended) return std::move(ended).error();
             return result;
         }

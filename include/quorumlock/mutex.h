@@ -47,6 +47,9 @@ class Mutex {
     /// Throws `closed` if the service stops, so join your threads before LockService::shutdown().
     void lock();
     /// Returns false if somebody holds the lock, at once or after the given time.
+    ///
+    /// In an outage, try_lock() and a wait of zero retry for ServiceOptions::outage_grace before
+    /// they throw. Any other time is a deadline. If it has passed, the servers are asked once.
     [[nodiscard]] bool try_lock() { return try_for(false, Seconds(0)); }
     template <class Rep, class Period>
     [[nodiscard]] bool try_lock_for(std::chrono::duration<Rep, Period> wait) {
@@ -56,7 +59,8 @@ class Mutex {
     [[nodiscard]] bool try_lock_until(std::chrono::time_point<Clock, Duration> end) {
         return try_for(false, until(end));
     }
-    /// Releases the lock and waits for the servers. If they don't reply, it expires after its TTL.
+    /// Releases the lock and waits for the servers' replies. If the servers are disconnected, it
+    /// returns at once, and the release continues in the background.
     void unlock() noexcept;
 
     /// The same for a reader. See AcquireOptions::shared.
@@ -90,7 +94,9 @@ class Mutex {
     using Seconds = std::chrono::duration<long double>;  // max() of any duration fits
     template <class Clock, class Duration>
     static Seconds until(std::chrono::time_point<Clock, Duration> end) {
-        return Seconds(end.time_since_epoch()) - Seconds(Clock::now().time_since_epoch());
+        const Seconds left =
+            Seconds(end.time_since_epoch()) - Seconds(Clock::now().time_since_epoch());
+        return left > Seconds(0) ? left : Seconds(-1);  // Zero would be a try without a deadline.
     }
     bool try_for(bool shared, Seconds wait);
 

@@ -187,6 +187,9 @@ struct Abilities {
     /// Calls may be repeated during an outage (ServiceOptions::outage_grace), if all nodes allow
     /// it. A token can then get several undos and releases.
     bool repeats = false;
+    /// It calls NodeEvents::on_late_answer(). With this, a release that is repeated after an outage
+    /// still notices that the lock was lost.
+    bool late_answers = false;
 
     bool repairs() const noexcept { return repair || heal; }
 };
@@ -243,6 +246,10 @@ class NodeEvents {
     virtual void on_record(int /*index*/, std::span<const RecordEntry> /*record*/) {}
     /// The server has replied to a step that was given up, or to an undo. Only metrics use this.
     virtual void on_late_reply(int /*index*/, Nanos /*round_trip*/) {}
+    /// The outcome of an acquire or a release that was given up, or of an undo, which counts as a
+    /// release. With Abilities::late_answers, report each one in order, also if it is `unknown`.
+    virtual void on_late_answer(int /*index*/, Step /*step*/, const Token& /*token*/,
+                                NodeVote /*vote*/) {}
     [[deprecated("use on_handshake")]] Admission on_greeting(int index, const Greeter& greeter) {
         Admission admission = on_handshake(index, {.run_id = greeter.run_id,
                                                    .started = greeter.started,

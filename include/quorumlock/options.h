@@ -78,7 +78,8 @@ struct AcquireOptions {
     Nanos ttl = std::chrono::seconds(30);
     /// How long to wait while another client holds the lock. Zero: don't wait. More than a year
     /// means a year, so Nanos::max() waits "forever". The max() of a coarser duration is refused,
-    /// because it overflows to a negative time.
+    /// because it overflows to a negative time. Zero is not a deadline: in an outage, the call
+    /// still retries for ServiceOptions::outage_grace.
     Nanos wait{0};
     Renewal renew{};
     /// Ask for a fencing token (Lock::fence()). Dapr has none: it is then 0.
@@ -165,8 +166,12 @@ struct ServiceOptions {
     /// How long calls keep trying after the service has lost its majority of the servers. It counts
     /// from the start of the outage, so later calls fail at once. A call with a `wait` keeps that
     /// limit. Others try for at most node_timeout if you set that, or else for half of a TTL above
-    /// 2 s. 0 .. 60 s. Zero: calls fail at once.
+    /// 2 s. With more than the default, they also wait for servers that are down when the service
+    /// opens. 0 .. 60 s. Zero: calls fail at once.
     Nanos outage_grace = std::chrono::seconds(5);
+    /// For integrations with a framework: node_timeout is copied from the application's other Redis
+    /// settings. It then limits each request, but does not shorten outage_grace.
+    bool node_timeout_inherited = false;
 };
 
 }  // namespace quorumlock

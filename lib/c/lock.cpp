@@ -4,6 +4,7 @@
 #include <functional>
 #include <new>
 #include <optional>
+#include <stop_token>
 #include <utility>
 
 #include <quorumlock/handover.h>
@@ -238,13 +239,18 @@ ql_ticket* ql_release(ql_lock* lock) {
     return on_all(*lock, std::mem_fn(&Lock::release));
 }
 
-ql_ticket* ql_end_block(ql_lock* lock) {
+ql_ticket* ql_end_block(ql_lock* lock) try {
+    std::stop_source stop;
     const bool was_open = lock->watches.end(*lock->desk);
-    return on_all(*lock, [&](Lock& each) {
+    ql_ticket* const ticket = on_all(*lock, [&](Lock& each) {
         if (!was_open) return Operation<void>::ready({});
         if (lock->watches.lost()) return Operation<void>::ready(detail::lost_in_block_error());
-        return detail::end_block(each);
+        return detail::end_block(each, stop.get_token());
     });
+    if (ticket != nullptr) ticket->stop = std::move(stop);
+    return ticket;
+} catch (const std::bad_alloc&) {
+    return nullptr;
 }
 
 ql_ticket* ql_release_after(ql_lock* lock, int64_t delay) {

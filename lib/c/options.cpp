@@ -87,6 +87,8 @@ Result<ServiceOptions> service_options(const ql_service_options& all) {
     set(options.retry_delay, all.retry_delay);
     set(options.retry_delay_max, all.retry_delay_max);
     set(options.outage_grace, all.outage_grace);
+    // With the default grace, the application's timeout is the only limit that anybody has chosen.
+    options.node_timeout_inherited = all.node_timeout_inherited != 0 && all.outage_grace != 0;
     if (all.drift_factor != 0) options.drift_factor = all.drift_factor;
     if (all.drift_factor == static_cast<double>(QL_ZERO)) options.drift_factor = 0;
     if (all.max_backlog != 0) options.max_backlog = all.max_backlog;
@@ -112,7 +114,8 @@ Result<ServiceOptions> service_options(const ql_service_options& all) {
 
 Result<ql_acquire_options> checked_options(const ql_acquire_options* given, Takes takes) {
     auto all = whole(given, "ql_acquire_options");
-    if (all && ms(all->wait) < Nanos{0})
+    const bool is_late = all && takes == Takes::passed_deadline && all->wait == QL_DEADLINE_PASSED;
+    if (all && !is_late && ms(all->wait) < Nanos{0})
         return Error(Errc::invalid_argument, "wait must not be negative");
     if (all && (all->renew_every == QL_ZERO || all->max_hold == QL_ZERO)) {
         return Error(Errc::invalid_argument,
@@ -158,7 +161,7 @@ AcquireOptions acquire_options(const ql_acquire_options& all, const Defaults& de
     AcquireOptions options;
     auto& [ttl, wait, renew, fence, shared] = options;  // A new option fails to compile here.
     ttl = ttl_of(all.ttl, ttl, defaults);
-    set(wait, all.wait);
+    if (all.wait != QL_DEADLINE_PASSED) set(wait, all.wait);
     renew = renewal_of(all, false, defaults);
     fence = all.no_fence == 0;
     shared = all.shared != 0;

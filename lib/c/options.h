@@ -19,7 +19,7 @@ struct Defaults {
 };
 
 /// What an operation can do besides the options that all have.
-enum class Takes : std::uint8_t { nothing, slots, run_key };
+enum class Takes : std::uint8_t { nothing, slots, run_key, passed_deadline };
 
 /// QL_ZERO is zero.
 Nanos ms(std::int64_t count) noexcept;

@@ -51,14 +51,19 @@ ql_ticket* table_ticket(const ql_table& table, const char* name, size_t length, 
     });
 }
 
-Result<AcquireOptions> table_options(const ql_table& table, const ql_acquire_options* given,
-                                     uint64_t owner, bool renews) {
+struct TableOptions : AcquireOptions {
+    bool has_deadline = false;
+};
+
+Result<TableOptions> table_options(const ql_table& table, const ql_acquire_options* given,
+                                   uint64_t owner, bool is_reentrant) {
     if (owner == QL_ANY_OWNER)
         return Error(Errc::invalid_argument, "QL_ANY_OWNER cannot acquire a lock");
-    const auto all = c::checked_options(given, c::Takes::nothing);
+    const auto all =
+        c::checked_options(given, is_reentrant ? c::Takes::passed_deadline : c::Takes::nothing);
     if (!all) return all.error();
-    AcquireOptions options = c::acquire_options(*all, table.defaults);
-    options.renew = c::renewal_of(*all, renews, table.defaults);
+    TableOptions options{c::acquire_options(*all, table.defaults), all->wait == QL_DEADLINE_PASSED};
+    options.renew = c::renewal_of(*all, is_reentrant, table.defaults);
     return options;
 }
 
@@ -151,7 +156,9 @@ ql_ticket* ql_table_enter(ql_table* table, const char* name, size_t length, uint
             return handle_for(*lock, desk);
         };
         if (*has_it) return Operation<Locks>::ready(Locks());
-        return detail::and_then<Locks>(table->locks->service().acquire(holder.name, *its, stop),
+        auto acquiring = table->locks->service().acquire(holder.name, *its, stop,
+                                                         {.has_deadline = its->has_deadline});
+        return detail::and_then<Locks>(std::move(acquiring),
                                        [](Result<Lock> lock) -> Result<Locks> {
                                            if (!lock) return std::move(lock).error();
                                            Locks one;
@@ -172,12 +179,14 @@ ql_ticket* ql_table_leave(ql_table* table, const char* name, size_t length, uint
         if (left.lock == nullptr) return Operation<void>::ready(detail::lost_in_block_error());
         if (left.effect == Effect::keep) return Operation<void>::ready({});
         if (left.effect == Effect::downgrade)
-            return detail::and_then<void>(left.lock->downgrade(), [lock = left.lock](auto result) {
-                return only_loss(std::move(result));
-            });
+            return detail::and_then<void>(
+                detail::ServiceRef::downgrade_for_block(*left.lock),
+                [lock = left.lock](auto result) { return only_loss(std::move(result)); });
         ticket.released = left.lock;
-        return watches_of(*left.lock).end(*table->desk) ? detail::end_block(*left.lock)
-                                                        : Operation<void>::ready({});
+        ticket.stop = std::stop_source();
+        return watches_of(*left.lock).end(*table->desk)
+                   ? detail::end_block(*left.lock, ticket.stop.get_token())
+                   : Operation<void>::ready({});
     };
     return table_ticket<void>(*table, name, length, owner, start);
 }

@@ -164,7 +164,7 @@ struct ql_ticket final : quorumlock::ListHook<ql_ticket> {
 
     const std::shared_ptr<quorumlock::c::Desk> desk;
     std::condition_variable changed;
-    std::stop_source stop{std::nostopstate};  ///< Cancels an operation that waits for a lock.
+    std::stop_source stop{std::nostopstate};  ///< For ql_cancel().
     int owners = 2;
     std::atomic<bool> is_done = false;  ///< Written after the result, under the desk's mutex.
     bool enqueued = false;

@@ -33,17 +33,17 @@ Result<void> begin_block(const Lock& lock) {
     return closed_error();
 }
 
-Operation<void> end_block(Lock& lock) {
+Operation<void> end_block(Lock& lock, const std::stop_token& stop) {
     const BlockEnd end(lock);
     if (end.given_up()) return Operation<void>::ready({});
-    return and_then<void>(lock.release(),
+    return and_then<void>(ServiceRef::release_for_block(lock, stop),
                           [end](const Result<void>& released) { return end.verdict(released); });
 }
 
 /// For with_lock(), `closed` means that the function was not called.
-Result<void> end_with_lock(Lock& lock) {
+Result<void> end_with_lock(Lock& lock, const std::stop_token& stop) {
     const BlockEnd end(lock);
-    if (end.given_up() || end.verdict(lock.release().get())) return {};
+    if (end.given_up() || end.verdict(ServiceRef::release_for_block(lock, stop).get())) return {};
     return lost_in_function_error(lock.resource());
 }
 

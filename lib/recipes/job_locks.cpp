@@ -16,6 +16,10 @@ constexpr Nanos kLongestNumbering = std::chrono::seconds(1);
 
 /// The lock of the run key comes first, so that a standby keeps no other caller from the job's
 /// lock, and so that the fencing tokens of one key grow (rule O7).
+AcquireManner job_manner(const Invocation& call) {
+    return {.purpose = Purpose::job, .has_deadline = call.options.wait != Nanos{0}};
+}
+
 Unawaited acquire_for_parallel_run(const Invocation& call, Nanos wait, std::stop_token stop,
                                    OpenOperation<JobLocks> answer) {
     const ServiceRef& service = call.service;
@@ -25,14 +29,14 @@ Unawaited acquire_for_parallel_run(const Invocation& call, Nanos wait, std::stop
     auto acquiring =
         service.acquire(key_lock_name(call.job, key_hash(call.options.key)),
                         {.ttl = ttl, .wait = wait, .renew = Renewal(renew.every), .fence = false},
-                        stop, {Purpose::job});
+                        stop, job_manner(call));
     Result<Lock> key = co_await acquiring;
     if (!key) co_return answer.complete(std::move(key).error());
     (void)key->lost();  // Silences the warning of an unwatched loss: the caller starts again.
 
     acquiring = service.acquire(call.job,
                                 call.acquire_options(std::max(deadline - service.now(), Nanos{0})),
-                                stop, {.purpose = Purpose::job, .ends_wait = wait > Nanos{0}});
+                                stop, job_manner(call));
     Result<Lock> share = co_await acquiring;
     if (!share) co_return answer.complete(std::move(share).error());
     JobLocks locks{*std::move(share), std::make_shared<Lock>(*std::move(key))};
@@ -55,7 +59,7 @@ Operation<JobLocks> acquire_job_locks(const Invocation& call, Nanos wait,
                                       const std::stop_token& stop) {
     if (!call.options.parallel) {
         return and_then<JobLocks>(
-            call.service.acquire(call.job, call.acquire_options(wait), stop, {Purpose::job}),
+            call.service.acquire(call.job, call.acquire_options(wait), stop, job_manner(call)),
             [](Result<Lock> lock) -> Result<JobLocks> {
                 if (!lock) return std::move(lock).error();
                 return JobLocks{*std::move(lock)};

@@ -121,7 +121,7 @@ Unawaited record_and_release(std::shared_ptr<JobRun> run, JobResult result,
     auto recording = record_result(run, result);
     Result<void> recorded = co_await recording;
     const bool held = run->lock.held();
-    auto releasing = run->lock.release();
+    auto releasing = ServiceRef::release_for_block(run->lock);
     const Result<void> released = co_await releasing;
     // A lock that has expired during the recording did not fail the job.
     const bool lost = !end.verdict(held ? released : Result<void>());

@@ -61,21 +61,22 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         }
     }
 
-    bool try_lock(bool shared, Nanos wait) {
-        if (lock(shared, wait)) return true;
+    bool try_lock(bool shared, Nanos wait, bool has_deadline) {
+        if (lock(shared, wait, has_deadline)) return true;
         if (wait == Nanos{0}) check_not_spinning(shared);
         return false;
     }
 
     /// False if the lock is taken.
-    bool lock(bool shared, Nanos wait) {
+    bool lock(bool shared, Nanos wait, bool has_deadline = false) {
         if (own_lock() != nullptr) return lock_again(shared, wait);
         const Instant start = BootClock::now();
         const AcquireOptions options{.ttl = options_.ttl,
                                      .wait = wait,
                                      .renew = {Nanos{0}, options_.max_hold},
                                      .shared = shared};
-        Operation<Lock> acquiring = locks_.acquire(name_, options);
+        Operation<Lock> acquiring =
+            detail::ServiceRef(locks_).acquire(name_, options, {}, {.has_deadline = has_deadline});
         if (recursive_ && wait == limits::kMaxWait) warn_if_stuck(acquiring, shared);
         Result<Lock> lock = detail::get_outside_callback(acquiring);
         if (!lock) {
@@ -123,7 +124,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         std::erase_if(this_thread().locked, [this](const Locked& each) {
             return each.state.expired() || each.state.lock().get() == this;
         });
-        (void)left.lock->release().get();
+        (void)detail::ServiceRef::release_for_block(*left.lock).get();
     }
 
   private:
@@ -278,7 +279,8 @@ void Mutex::lock_shared() { state_->lock_without_limit(true); }
 bool Mutex::try_for(bool shared, Seconds wait) {
     const Seconds bounded =
         wait > Seconds(0) ? std::min<Seconds>(wait, limits::kMaxWait) : Seconds(0);
-    return state_->try_lock(shared, std::min(std::chrono::ceil<Nanos>(bounded), limits::kMaxWait));
+    return state_->try_lock(shared, std::min(std::chrono::ceil<Nanos>(bounded), limits::kMaxWait),
+                            /*has_deadline=*/wait != Seconds(0));
 }
 
 void Mutex::unlock() noexcept { state_->unlock(); }

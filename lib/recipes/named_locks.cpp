@@ -49,8 +49,13 @@ void observe_run(const ServiceRef& service, std::string_view resource, Instant s
 /// The lock that execute() holds. Ends only this acquisition, not a later one of the same name.
 class NamedRunHold final : public RunHold {
   public:
-    NamedRunHold(std::shared_ptr<LockTable> table, LockPtr lock, Instant started, Nanos expiry)
-        : table_(std::move(table)), lock_(std::move(lock)), started_(started), expiry_(expiry) {}
+    NamedRunHold(std::shared_ptr<LockTable> table, LockPtr lock, Instant started, Nanos expiry,
+                 std::stop_token stop)
+        : table_(std::move(table)),
+          lock_(std::move(lock)),
+          started_(started),
+          expiry_(expiry),
+          stop_(std::move(stop)) {}
     ~NamedRunHold() override { leave_table(); }
 
     std::stop_token lost() const override { return lock_->lost(); }
@@ -66,8 +71,8 @@ class NamedRunHold final : public RunHold {
             return service.done<bool>(false);
         }
         return detail::and_then<bool>(
-            detail::end_block(*lock_), [lock = lock_, table = table_, started = started_,
-                                        expiry = expiry_](const Result<void>& verdict) {
+            detail::end_block(*lock_, stop_), [lock = lock_, table = table_, started = started_,
+                                               expiry = expiry_](const Result<void>& verdict) {
                 const bool to_the_end = verdict.has_value();
                 observe_run(table->service(), lock->resource(), started, expiry, true, to_the_end);
                 return Result<bool>(to_the_end);
@@ -83,6 +88,7 @@ class NamedRunHold final : public RunHold {
     const LockPtr lock_;
     const Instant started_;
     const Nanos expiry_;
+    const std::stop_token stop_;
 };
 
 /// Keeps an acquired lock under its name. Returns null if the lock is contended, and other errors
@@ -179,7 +185,7 @@ Operation<RunHoldPtr> NamedLocks::hold_for_run(std::string_view resource,
     const ServiceRef& service = table_->service();
     return acquire<RunHoldPtr>(
         table_, resource, options, stop,
-        [table = table_, name = std::string(resource), expiry = options.expiry,
+        [table = table_, name = std::string(resource), expiry = options.expiry, stop,
          started = service.now()](Result<LockPtr> lock) -> Result<RunHoldPtr> {
             if (!lock || *lock == nullptr) {
                 std::optional<Errc> error;
@@ -188,8 +194,8 @@ Operation<RunHoldPtr> NamedLocks::hold_for_run(std::string_view resource,
                 if (!lock) return std::move(lock).error();
                 return RunHoldPtr();
             }
-            RunHoldPtr hold =
-                std::make_unique<NamedRunHold>(table, std::move(lock).value(), started, expiry);
+            RunHoldPtr hold = std::make_unique<NamedRunHold>(table, std::move(lock).value(),
+                                                             started, expiry, stop);
             if (auto begun = detail::begin_block(*hold->lock()); !begun) return begun.error();
             return hold;
         });

@@ -91,7 +91,7 @@ class NameChain final : public std::enable_shared_from_this<NameChain> {
                 std::min<Nanos>(options.renew.max_hold + options.wait, limits::kMaxWait);
         }
         return service_.acquire(names_[order_[next_]], options, cancellation_.token(),
-                                {.gives_way = next_ > 0, .ends_wait = options_.wait > Nanos{0}});
+                                {.gives_way = next_ > 0, .has_deadline = options_.wait > Nanos{0}});
     }
 
     void go_on(Operation<Lock> operation) {
@@ -118,7 +118,7 @@ class NameChain final : public std::enable_shared_from_this<NameChain> {
         release_all();
         AcquireOptions options = options_;
         options.wait = left();
-        service_.acquire(names_[name], options, cancellation_.token(), {.ends_wait = true})
+        service_.acquire(names_[name], options, cancellation_.token(), {.has_deadline = true})
             .then([self = shared_from_this(), name](Result<Lock> lock) {
                 if (!lock) return self->fail(name, lock.error());
                 self->locks_[name] = *std::move(lock);

@@ -38,7 +38,8 @@ struct AcquireManner {
     /// The caller holds other locks meanwhile. So the wait ends as `cancelled` if the lock may be
     /// free for clients that reach other nodes (rule U7).
     bool gives_way = false;
-    bool ends_wait = false;  ///< It has the rest of a wait, so even a rest of 0 is its limit.
+    /// `wait` is what remains of the caller's deadline. Don't retry beyond it, even if it is 0.
+    bool has_deadline = false;
     std::int16_t slots = 0;  ///< If not 0, the resource is the name of a semaphore.
     std::int16_t permits = 1;
     std::string semaphore{};  ///< That name. During an attempt, the resource is a slot.

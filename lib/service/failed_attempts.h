@@ -1,6 +1,7 @@
 // What a call remembers of the attempts that an outage has failed. Rule A10.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include <quorumlock/token.h>
 
 #include "lib/base/node_set.h"
+#include "lib/protocol/release_verdict.h"
 
 namespace quorumlock::detail {
 
@@ -26,6 +28,8 @@ struct FailedAttempts {
     std::optional<Instant> reconnected_by;
     std::vector<Key> keys;  ///< An acquire may have left these on the servers.
     NodeSet had_key;        ///< For a release: all nodes but those that lacked the key.
+    std::shared_ptr<protocol::ReleaseVerdict> verdict;  ///< For the release of a valid handle.
+    bool met_outage = false;  ///< If not, the call only waits for a new lock's missing vote.
 };
 
 }  // namespace quorumlock::detail

@@ -78,7 +78,8 @@ internal static class ConnectionString
         // A server that is silent for ConnectTimeout gets no more commands, so that must not end before a reply is due.
         var connect = new[] { Longest("connectTimeout"), reply > TimeSpan.FromSeconds(1) ? reply : null }.Max();
         options ??= new();
-        return options with { NodeTimeout = options.NodeTimeout ?? reply, ConnectTimeout = options.ConnectTimeout ?? connect };
+        if (options.NodeTimeout is null && reply is not null) options = options with { NodeTimeout = reply, NodeTimeoutInherited = true };
+        return options with { ConnectTimeout = options.ConnectTimeout ?? connect };
     }
 
     private static TimeSpan? Milliseconds(Dictionary<string, string> values, string key)

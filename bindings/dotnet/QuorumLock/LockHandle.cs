@@ -9,15 +9,16 @@ public sealed class LockHandle : ILockHandle
     private readonly LockService service;
     private readonly LockPointer pointer;
     private readonly Lazy<CancellationToken> lost;
+    private readonly CancellationToken cancellation; // That of the acquire.
     private volatile LockPart[] parts;
     private UnusedGrant? unused;
     private volatile bool hasReported;
     private int released;
     private int disposed;
 
-    internal LockHandle(LockService service, LockPointer pointer, bool isLate = false)
+    internal LockHandle(LockService service, LockPointer pointer, bool isLate = false, CancellationToken cancellation = default)
     {
-        (this.service, this.pointer) = (service, pointer);
+        (this.service, this.pointer, this.cancellation) = (service, pointer, cancellation);
         parts = ReadParts();
         lost = new(Watch);
         string name = Name;
@@ -80,11 +81,7 @@ public sealed class LockHandle : ILockHandle
 
     /// <summary>Releases the lock, and throws unless it was held until now. Call it as the last step of your work.</summary>
     /// <exception cref="LockException">The lock was lost, so another client may have held it at the same time.</exception>
-    public async Task CompleteAsync()
-    {
-        hasReported = true;
-        await Ticket.CheckAsync(Release().WaitAsync(Name, ql_end_block(Pointer))).ConfigureAwait(false);
-    }
+    public Task CompleteAsync() => EndBlockAsync(CancellationToken.None);
 
     /// <summary>Gives the lock up without releasing it. It expires with its TTL, unless its owner token releases it.</summary>
     public void Detach()
@@ -110,17 +107,18 @@ public sealed class LockHandle : ILockHandle
 
     /// <summary>
     /// Releases the lock. It never throws, which would hide the exception of your work. A loss goes to the log, unless
-    /// <see cref="CompleteAsync"/> has reported it.
+    /// <see cref="CompleteAsync"/> has reported it. It does not wait for a reconnect, and the acquire's cancellation token ends its wait for
+    /// stalled servers. The release then continues in the background.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        if (BeginDispose() is var started && started != 0) EndDispose(await Release().WaitAsync(Name, started).ConfigureAwait(false));
+        if (BeginDispose() is var started && started != 0) EndDispose(await Release().WaitAsync(Name, started, cancellation).ConfigureAwait(false));
     }
 
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose()
     {
-        if (BeginDispose() is var started && started != 0) EndDispose(Release().Wait(Name, started));
+        if (BeginDispose() is var started && started != 0) EndDispose(Release().Wait(Name, started, cancellation));
     }
 
     internal async Task RunAsync(Func<LockHandle, Task> work)
@@ -129,8 +127,14 @@ public sealed class LockHandle : ILockHandle
         {
             if (ql_begin_block(Pointer) != LockError.Ok) throw new ObjectDisposedException(nameof(LockService));
             await work(this).ConfigureAwait(false);
-            if (disposed == 0) await CompleteAsync().ConfigureAwait(false);
+            if (disposed == 0) await EndBlockAsync(cancellation).ConfigureAwait(false);
         }
+    }
+
+    private async Task EndBlockAsync(CancellationToken cancellationToken)
+    {
+        hasReported = true;
+        await Ticket.CheckAsync(Release().WaitAsync(Name, ql_end_block(Pointer), cancellationToken)).ConfigureAwait(false);
     }
 
     private T Used<T>(T part)

@@ -118,6 +118,6 @@ public sealed partial class LockService
     {
         long began = Environment.TickCount64;
         using var ticket = await Span.Acquire.WaitAsync(name, started, cancellationToken).ConfigureAwait(false);
-        return ticket.TakeLock(tries, parameters) is { } taken ? new LockHandle(this, taken, Environment.TickCount64 - began >= UnusedGrant.LateInMilliseconds) : null;
+        return ticket.TakeLock(tries, parameters) is { } taken ? new LockHandle(this, taken, Environment.TickCount64 - began >= UnusedGrant.LateInMilliseconds, cancellationToken) : null;
     }
 }

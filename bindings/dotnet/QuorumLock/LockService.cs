@@ -26,6 +26,7 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
         var native = settings.ToNative();
         if (settings.OnEvent is not null) native.events = settings.Debug ? ql_event_mode.EventsDebug : ql_event_mode.EventsQueue;
         native.password_requests = settings.PasswordProvider is null ? 0 : 1;
+        native.node_timeout_inherited = settings.NodeTimeoutInherited ? 1 : 0;
         service = ql_open(servers is null ? null : ConnectionString.ToUris(servers), native, out var error);
         if (service.IsInvalid) throw LockException.Of(error, new Parameters(nameof(servers)));
         nint ended = ql_await_closed(service); // Keeps the service's thread, events and passwords going for work that outlasts a close.

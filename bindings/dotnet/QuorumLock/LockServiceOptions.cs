@@ -15,4 +15,7 @@ public sealed partial record LockServiceOptions
     /// pool, before each connect and once a minute. If it fails, the service keeps the last password.
     /// </summary>
     public Func<string, Task<string>>? PasswordProvider { get; set; }
+
+    /// <summary>Whether <see cref="NodeTimeout"/> comes from a connection string.</summary>
+    internal bool NodeTimeoutInherited { get; init; }
 }

@@ -110,6 +110,7 @@ internal static class Native
     private const string Library = "libquorumlock";
     public const long QL_ZERO = -9223372036854775808;
     public const int QL_ZERO_INT = -2147483648;
+    public const long QL_DEADLINE_PASSED = -9223372036854775807;
     public const int QL_RENEW_OFF = -2147483648;
     public const int QL_RENEW_IF_POSSIBLE = -2147483647;
     public const ulong QL_ANY_OWNER = 18446744073709551615;
@@ -134,6 +135,7 @@ internal static class Native
         [MarshalAs(UnmanagedType.LPUTF8Str)] public string? prefix;
         public long password_requests;
         public long outage_grace;
+        public long node_timeout_inherited;
     }
 
     public struct ql_error

@@ -36,7 +36,7 @@ public sealed partial record LockServiceOptions
     public string? Label { get; set; }
     /// <summary>All keys on the servers begin with it, such as "app:". Clients that share locks need the same prefix. Default: none.</summary>
     public string? Prefix { get; set; }
-    /// <summary>How long calls keep trying after an outage of the servers has begun. Default: 5 s.</summary>
+    /// <summary>How long calls keep trying after an outage of the servers has begun. With more than the default, they also wait for servers that are down when the service opens. Default: 5 s.</summary>
     public TimeSpan? OutageGrace { get; set; }
 
     internal ql_service_options ToNative() => new()

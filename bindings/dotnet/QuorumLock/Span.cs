@@ -20,7 +20,7 @@ internal sealed class Span
         Source.HasListeners() ? TraceAsync(name, started, cancellationToken) : Ticket.WaitAsync(started, cancellationToken);
 
     /// <summary><see cref="Ticket.Wait"/> in a span below the caller's.</summary>
-    public Ticket Wait(string name, nint started) => End(Begin(name, started), Ticket.Wait(started));
+    public Ticket Wait(string name, nint started, CancellationToken cancellationToken = default) => End(Begin(name, started), Ticket.Wait(started, cancellationToken));
 
     private async ValueTask<Ticket> TraceAsync(string? name, nint started, CancellationToken cancellationToken) =>
         End(Begin(name, started), await Ticket.WaitAsync(started, cancellationToken).ConfigureAwait(false));

@@ -34,10 +34,10 @@ internal readonly struct Ticket : IDisposable
     }
 
     /// <summary>Blocks, and needs no other thread of the runtime.</summary>
-    public static Ticket Wait(nint pointer)
+    public static Ticket Wait(nint pointer, CancellationToken cancellationToken = default)
     {
-        _ = ql_wait(Started(pointer), -1);
-        return new Ticket(pointer, CancellationToken.None);
+        using (cancellationToken.UnsafeRegister(static its => ql_cancel((nint)its!), pointer)) _ = ql_wait(Started(pointer), -1);
+        return new Ticket(pointer, cancellationToken);
     }
 
     /// <summary>

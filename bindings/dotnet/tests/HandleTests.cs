@@ -37,6 +37,35 @@ internal static class HandleTests
         Equal("a", await locks.RunAsync("a", held => Task.FromResult(held.Name)));
     }
 
+    public static async Task A_cancellation_ends_a_block_in_a_stall()
+    {
+        await using var servers = await Servers.Start(1);
+        await using var locks = new LockService(servers.Uris, new LockServiceOptions { NodeTimeout = Patience });
+        using var cancellation = new CancellationTokenSource();
+        var held = await locks.AcquireAsync("a", cancellationToken: cancellation.Token);
+        await locks.RunAsync("b", async _ =>
+        {
+            await servers.Signal(0, "STOP");
+            cancellation.CancelAfter(300);
+        }, cancellationToken: cancellation.Token).WaitAsync(Patience / 3);
+        await Task.Run(held.Dispose).WaitAsync(Patience / 3);
+        await servers.Signal(0, "CONT");
+        await Until(async () => (await servers.Command(0, "EXISTS", "a", "b")).Trim() == "0");
+    }
+
+    public static async Task An_inherited_timeout_does_not_shorten_a_configured_grace()
+    {
+        await using var servers = await Servers.Start(1);
+        await servers.Command(0, "CONFIG", "SET", "port", "0");
+        await using var inherits = new LockService($"{servers.Endpoint(0)},syncTimeout=500", new LockServiceOptions { OutageGrace = Patience });
+        await using var own = new LockService(servers.Uris, new LockServiceOptions { OutageGrace = Patience, NodeTimeout = TimeSpan.FromSeconds(1) });
+        var trying = inherits.TryAcquireAsync("a").AsTask();
+        Equal(LockError.NoQuorum, (await Throws<LockException>(async () => await own.TryAcquireAsync("b"))).Code);
+        await servers.Command(0, "CONFIG", "SET", "port", servers.Port(0));
+        await using var held = await trying;
+        True(held is not null);
+    }
+
     public static async Task A_forgotten_handle_is_not_released_under_its_work()
     {
         var log = new ConcurrentQueue<LockEvent>();

@@ -69,7 +69,9 @@ net::awaitable<Result<T>> asio_with_lock(Locks locks, std::string name, AcquireO
     const bool kept = lock->held();  // The work must not give it up.
     const Result<void> verdict = co_await locks.async_get(end_block(*lock), net::use_awaitable);
     if (ended.thrown) std::rethrow_exception(ended.thrown);
-    if (kept && verdict && ended.result) co_return *std::move(ended.result);
+    // A cancellation only ends the wait for the servers' replies. The work is done by then.
+    const bool is_lost = !verdict && verdict.error().code() != Errc::cancelled;
+    if (kept && !is_lost && ended.result) co_return *std::move(ended.result);
     co_return Error(Errc::lost, "the lock on " + name + " was lost before the work had finished");
 }
 

@@ -28,7 +28,8 @@ namespace quorumlock {
 
 QUORUMLOCK_OLD_NAMES_BEGIN
 /// What you leave empty or at its default comes from the environment variables that OpenTelemetry
-/// defines; docs/operations/monitoring.md lists them. OTEL_SDK_DISABLED=true turns everything off.
+/// defines; docs/reference/configuration.md lists them. OTEL_SDK_DISABLED=true turns everything
+/// off.
 struct OtlpOptions {
     /// Where the collector is: "http://host[:port][/path]", to which /v1/traces and /v1/metrics are
     /// added. If empty: OTEL_EXPORTER_OTLP_ENDPOINT, or http://localhost:4318. The complete URLs in

@@ -519,6 +519,8 @@ void RedisNode::on_error_reply(std::string_view text) {
             undos_.not_executed(entry);
         }
     }
+    // The removal of a note precedes a release, whose reply can reveal a loss (rule R12).
+    const bool is_replica = meaning.what == ServerError::readonly && entry.step != Step::write_note;
     const std::uint64_t connection = session().number();
     finish({.vote = failed ? NodeVote::failed : NodeVote::unknown, .cause = &refusal_.cause});
     if (connection != session().number()) return;
@@ -527,8 +529,8 @@ void RedisNode::on_error_reply(std::string_view text) {
     const bool cut_off = meaning.what == ServerError::no_replicas &&
                          (connector_.uri().locates_primary() || session().by_name()) &&
                          env_.event_now() - ready_since_ >= kSteady;
-    if (unguarded || meaning.what == ServerError::noauth || meaning.what == ServerError::readonly ||
-        cut_off || (meaning.what == ServerError::moved && connector_.report_cluster())) {
+    if (unguarded || meaning.what == ServerError::noauth || is_replica || cut_off ||
+        (meaning.what == ServerError::moved && connector_.report_cluster())) {
         lose(refusal_.cause);
     }
 }
@@ -548,6 +550,8 @@ void RedisNode::on_bad_reply() { lose(connector_.bad_reply()); }
 
 void RedisNode::finish(const Answer& answer) {
     const Outstanding& entry = pipeline_.front();
+    if (entry.to == nullptr && entry.has_token())
+        events_->on_late_answer(index_, *entry.step, entry.token, answer.vote);
     if (entry.to == nullptr && entry.subscription != 0 && entry.step == Step::acquire &&
         !answer.subscribed && connector_.ready()) {
         return finish_unheard();

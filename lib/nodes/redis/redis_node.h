@@ -45,7 +45,8 @@ inline constexpr Abilities kRedisAbilities{.fence = true,
                                            .survey = true,
                                            .token_patterns = true,
                                            .notes = true,
-                                           .repeats = true};
+                                           .repeats = true,
+                                           .late_answers = true};
 
 class RedisNode final : public Node, private ConnectorEvents, private WakeupEvents {
   public:

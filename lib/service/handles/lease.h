@@ -122,6 +122,8 @@ class Lease : public ListHook<Lease> {
         exit_keeps_until.store({}, std::memory_order_relaxed);
         with_successors = false;
         lacks_votes = false;
+        is_new = false;
+        completing.clear();
         is_term = false;
         delays_host = false;
         is_looked_after = false;
@@ -166,6 +168,22 @@ class Lease : public ListHook<Lease> {
         holders_.store((holders() | NodeSet::only(node)).bits(), std::memory_order_relaxed);
     }
 
+    /// A REPAIR is about to be sent. On a node that never had the key of a new lock, it is like a
+    /// late ACQUIRE, and this returns true. Elsewhere the key needs the proof of rule H4.
+    bool begin_repair(int node) noexcept {
+        const bool completes = is_new && !may_hold.has(node);
+        may_hold.add(node);  // It is undone like an acquire (rule A6).
+        if (completes) completing.add(node);
+        if (!completes) returned.on_repair(node);
+        return completes;
+    }
+    /// The answer to a REPAIR for which begin_repair() has returned true.
+    void end_completion(int node, NodeVote vote) noexcept {
+        completing.remove(node);
+        if (vote == NodeVote::granted && !obstacles.has(node)) add_holder(node);
+        if (vote == NodeVote::refused || vote == NodeVote::failed) may_hold.remove(node);
+    }
+
     Round* round = nullptr;  ///< Null while the nodes are asked nothing.
     Nanos ttl{0};            ///< The longest so far: a node may keep the key for this long.
     Nanos renew_ttl{0};      ///< The ttl of the acquire.
@@ -182,6 +200,8 @@ class Lease : public ListHook<Lease> {
     /// The key was put back there during a quarantine. It keeps others away, but is not a vote.
     NodeSet obstacles;
     protocol::ReturnedKeys returned;
+    /// The first REPAIR is on its way there. A second one would make the key unproven.
+    NodeSet completing;
 
     // ---- owned by the front, Acquirer and HeldLocks ----
     std::shared_ptr<Lock> basis;               ///< see ServiceRef::rest_on(); the handle owns it
@@ -199,6 +219,7 @@ class Lease : public ListHook<Lease> {
     bool is_term = false;          ///< It belongs to a candidate of an election.
     bool has_note = false;         ///< Its note was written beside the key.
     // Only the loop uses these, so they can share a byte.
+    bool is_new : 1 = false;  ///< It may still complete its votes without a proof (rule H3).
     bool release_queued : 1 = false;         ///< Its release waits in the BurstQueue.
     bool is_looked_after : 1 = false;        ///< It was granted, and the loop has not seen its end.
     bool delays_host : 1 = false;            ///< A stopping host waits for its release.

@@ -38,7 +38,12 @@ void end_lingering(const Closing& how) noexcept try {
     guard.unlock();
     std::vector<Operation<void>> closing;
     for (const auto& each : services) {
-        if (auto service = each.lock()) closing.push_back(ServiceState::close(service, how));
+        const std::shared_ptr<ServiceState> service = each.lock();
+        if (!service) continue;
+        // An open service keeps its locks, because other threads may still work under them.
+        closing.push_back(service->is_closed() ? ServiceState::close(service, how)
+                                               : ServiceState::start<void>(service, Verb::flush,
+                                                                           [](auto&, auto&) {}));
     }
     for (Operation<void>& each : closing) handle_of(each)->wait_for_loop();
 } catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the locks expire.

@@ -1,5 +1,5 @@
-// The services of this process that are closed, but still look after the locks of running work.
-// The exit of the process ends them. Rule R6.
+// The services that the exit of this process waits for: closed ones that still look after the locks
+// of running work (rule R6), and those with a block's release in the background (rule R13).
 #pragma once
 
 #include <memory>
@@ -11,7 +11,7 @@ namespace quorumlock::detail {
 class ServiceState;
 
 void add_lingering(const std::shared_ptr<ServiceState>& service);
-/// Closes each of them in this way, and waits for the servers.
+/// Ends the closed ones in this way, and waits for the releases of all.
 void end_lingering(const Closing& how) noexcept;
 
 }  // namespace quorumlock::detail

@@ -143,32 +143,44 @@ Operation<void> Lock::extend(Nanos ttl) {
                                      });
 }
 
-Operation<void> Lock::downgrade() {
-    if (has_no_lock(lease_)) return no_lock(*this);
-    return ServiceState::start<void>(lease_->keep, Verb::downgrade,
-                                     [&](auto& call, auto& settings) {
-                                         call.lease = lease_;
-                                         call.refuse(check_downgrade(*lease_, settings.abilities));
-                                     });
+Operation<void> Lock::downgrade() { return detail::Core::downgrade(*this, nullptr); }
+
+Operation<void> detail::Core::downgrade(Lock& lock, const std::stop_token* block) {
+    Lease* const lease = lock.lease_;
+    if (has_no_lock(lease)) return no_lock(lock);
+    return ServiceState::start<void>(lease->keep, Verb::downgrade, [&](auto& call, auto& settings) {
+        call.lease = lease;
+        call.ends_block = block != nullptr;
+        call.refuse(check_downgrade(*lease, settings.abilities));
+    });
 }
 
 Operation<void> Lock::release() { return release_after(Nanos{0}); }
 
 Operation<void> Lock::release_after(Nanos delay) {
-    if (lease_ == nullptr) return no_lock(*this);
+    return detail::Core::release(*this, delay, nullptr);
+}
+
+Operation<void> detail::Core::release(Lock& lock, Nanos delay, const std::stop_token* block) {
+    Lease* const lease = lock.lease_;
+    if (lease == nullptr) return no_lock(lock);
     if (delay > Nanos{0}) {
-        if (const auto refused = check_delay(delay, lease_->keep->core().settings()))
-            return lease_->keep->done_operation<void>(detail::with_name(resource(), *refused));
-        detail::Core::keep_for(*this, delay);
+        if (const auto refused = check_delay(delay, lease->keep->core().settings()))
+            return lease->keep->done_operation<void>(with_name(lock.resource(), *refused));
+        keep_for(lock, delay);
     }
-    lease_->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
-    if (has_no_lock(lease_)) return no_lock(*this);
-    const auto claim = take_claim(*lease_);
-    if (lease_->basis) (void)lease_->basis->release_after(delay);
-    return ServiceState::start<void>(lease_->keep, Verb::release_lock, [&](auto& call, auto&) {
-        call.lease = lease_;
-        call.ttl = delay;
-    });
+    lease->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
+    if (has_no_lock(lease)) return no_lock(lock);
+    const auto claim = take_claim(*lease);
+    if (lease->basis) (void)release(*lease->basis, delay, block);
+    auto started =
+        ServiceState::start<void>(lease->keep, Verb::release_lock, [&](auto& call, auto&) {
+            call.lease = lease;
+            call.ttl = delay;
+            call.ends_block = block != nullptr;
+        });
+    if (block != nullptr) handle_of(started)->watch_stop(*block);
+    return started;
 }
 
 void detail::Core::rest_on(Lock& lock, std::shared_ptr<Lock> basis) {

@@ -80,7 +80,7 @@ void OperationState::clear() {
     failed.reset();
     attempts = 0;
     waiting_for_nodes = false;
-    by_handoff = false;
+    ends_block = by_handoff = lacked_votes = held_back = false;
 }
 
 bool OperationState::orphaned() const noexcept {

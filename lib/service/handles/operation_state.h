@@ -67,6 +67,7 @@ enum class Verb : std::uint8_t {
     set_password,
     await_releases,
     close,
+    flush,   ///< Waits for the releases that blocks have left in the background.
     custom,  ///< completed by code above the service, not by the loop
 };
 
@@ -169,9 +170,12 @@ class OperationState final : public ListHook<OperationState>,
     }
     int attempts = 0;
     bool waiting_for_nodes = false;
-    bool by_handoff = false;
-    bool after_idle = false;    ///< No node had voted for a while when the attempt began.
-    Verb verb = Verb::acquire;  ///< An argument. Here it takes no room.
+    bool ends_block = false;  ///< An argument of a release or a downgrade (rule R13).
+    bool by_handoff : 1 = false;
+    bool lacked_votes : 1 = false;  ///< Its lock was still completing its votes when it was sent.
+    bool held_back : 1 = false;     ///< It waits for new connections after a pause of the process.
+    bool after_idle : 1 = false;    ///< No node had voted for a while when the attempt began.
+    Verb verb = Verb::acquire;      ///< An argument. Here it takes no room.
     env::Timer& timer() noexcept { return timer_; }
     env::Task& start_task() noexcept { return start_task_; }
     std::shared_ptr<OperationHome> take_keep() noexcept { return std::move(keep_); }

@@ -143,6 +143,15 @@ void ServiceRef::rest_on(Lock& lock, std::shared_ptr<Lock> basis) {
     Core::rest_on(lock, std::move(basis));
 }
 
+Operation<void> ServiceRef::release_for_block(Lock& lock, const std::stop_token& stop) {
+    return Core::release(lock, Nanos{0}, &stop);
+}
+
+Operation<void> ServiceRef::downgrade_for_block(Lock& lock) {
+    const std::stop_token never;
+    return Core::downgrade(lock, &never);
+}
+
 void ServiceRef::end_renewals_by(const Lock& lock, Instant end) noexcept {
     Core::end_renewals_by(lock, end);
 }

@@ -152,9 +152,13 @@ void ServiceState::call_provider(std::size_t node, std::uint64_t call) {
 
 void ServiceState::on_lingering(bool lingers) {
     lingers_ = lingers;
+    if (lingers) await_at_exit();
+}
+
+void ServiceState::await_at_exit() {
     // Nobody turns another kind of loop while the process exits.
-    if (lingers && loop_runner_ != nullptr && !loop_runner_->in_callers_loop())
-        add_lingering(shared_from_this());
+    if (loop_runner_ == nullptr || loop_runner_->in_callers_loop()) return;
+    if (!std::exchange(is_awaited_at_exit_, true)) add_lingering(shared_from_this());
 }
 
 void ServiceState::when_closed(std::function<void()> function) {

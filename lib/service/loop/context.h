@@ -30,6 +30,8 @@ class Front {
     virtual void on_closed() = 0;
     /// Says whether the closed service still looks after the locks of running work.
     virtual void on_lingering(bool lingers) = 0;
+    /// A block has ended before its release, which an exit of the process must now wait for.
+    virtual void on_background_release() = 0;
     /// The nodes are closed. Call Core::finish_close() when everything else is.
     virtual void on_nodes_closed() = 0;
     /// The lock is lost. Stops the tokens of Lock::lost().

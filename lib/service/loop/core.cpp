@@ -26,6 +26,9 @@ constexpr Nanos kGrace = std::chrono::milliseconds(100);
 /// How often close() checks whether the nodes have answered.
 constexpr Nanos kDrainStep = std::chrono::milliseconds(1);
 
+/// How often a call checks whether the nodes have reconnected after a pause of the process.
+constexpr Nanos kRecheckStep = std::chrono::milliseconds(5);
+
 /// Well before Docker kills a program that does not stop.
 constexpr Nanos kWarnOfLingeringAfter = std::chrono::seconds(5);
 
@@ -136,17 +139,21 @@ void Core::consider_running() {
     Instant wait_until = restarts_.start_not_before(phase_end_);
     if (awaits_late_servers(context_)) wait_until = std::max(wait_until, phase_end_);
     // A caller with a short wait keeps half of it to ask for the lock.
+    Instant latest = Instant::max();
     operations_.each([&](OperationState& operation) {
         if (!operation.waiting_for_nodes || operation.wait <= Nanos{0}) return;
-        wait_until = std::min(wait_until, operation.deadline - operation.wait / 2);
+        latest = std::min(latest, operation.deadline - operation.wait / 2);
     });
+    wait_until = std::min(wait_until, latest);
     if (settled == context_.node_count() && wait_until > env_.event_now()) {
         env_.arm(phase_timer_, wait_until);
     } else if (settled == context_.node_count()) {
         run();
-    } else if (ready >= protocol::quorum(context_.node_count()) && !quorum_seen_) {
-        quorum_seen_ = true;
-        env_.arm(phase_timer_, std::min(phase_end_, env_.event_now() + kGrace));
+    } else if (ready >= protocol::quorum(context_.node_count())) {
+        const Instant end = std::exchange(quorum_seen_, true)
+                                ? phase_timer_.when()
+                                : std::min(phase_end_, env_.event_now() + kGrace);
+        env_.arm(phase_timer_, std::min(end, latest));
     }
 }
 
@@ -189,6 +196,8 @@ void Core::start(OperationState& operation) {
         if (operation.closing.kind == Closing::Kind::shutdown)
             env_.arm(operation.timer(), operation.deadline);
         start_close(operation.closing);
+    } else if (operation.verb == Verb::flush) {
+        flush(operation);
     } else if (closed_ && !(lingers_ && is_for_work(operation))) {
         operations_.fail(operation, closed());
     } else if (operation.verb == Verb::set_password) {
@@ -209,9 +218,25 @@ void Core::admit(OperationState& operation) {
         env_.arm(operation.timer(), operation.deadline);
         // Only a short wait can change how long the service waits for the servers.
         if (operation.deadline - operation.wait / 2 < phase_timer_.when()) consider_running();
+    } else if (awaits_recheck(operation)) {
+        operation.held_back = true;
+        env_.arm(operation.timer(), env_.event_now() + kRecheckStep);
     } else {
         burst_.admit(operation);
     }
+}
+
+/// A process that was paused tries the servers before it reports a failure (rule A13). Waits and
+/// the calls of a handle do that by their own retries.
+bool Core::awaits_recheck(const OperationState& operation) {
+    const Outage& outage = rounds_.outage();
+    if (outage.has_quorum() || !settings_.abilities.repeats) return false;
+    if (operation.wait > Nanos{0} || operation.has_deadline || operation.lease != nullptr)
+        return false;
+    const Instant now = env_.event_now();
+    if (settings_.limits_calls() && now >= operation.started + settings_.options.node_timeout)
+        return false;
+    return now < outage.recheck_end();
 }
 
 void Core::dispatch(OperationState& operation) {
@@ -256,6 +281,11 @@ void Core::on_operation_timer(OperationState& operation) {
     if (operation.verb == Verb::close) return on_shutdown_limit(operation);
     if (operation.verb == Verb::await_releases)
         return poll_host_wait(operation, operations_, leases_, env_);
+    if (operation.verb == Verb::flush) return flush(operation);
+    if (operation.held_back) {
+        operation.held_back = false;
+        return admit(operation);
+    }
     if (std::exchange(operation.pause, {}) > Nanos{0}) return admit(operation);
     if (operation.waiting_for_nodes) {
         std::vector<NodeReport> lines;
@@ -272,7 +302,9 @@ void Core::on_operation_timer(OperationState& operation) {
 }
 
 void Core::cancel(OperationState& operation) {
-    if (operation.done() || operation.verb != Verb::acquire) return;
+    if (operation.done()) return;
+    if (operation.ends_block) return HeldLocks::cancel_block_end(operation);
+    if (operation.verb != Verb::acquire) return;
     burst_.remove(operation);
     retries_.remove(operation);
     acquirer_.cancel(operation, cancelled_error());
@@ -295,6 +327,7 @@ void Core::on_granted(OperationState& operation, Lease& lease) {
 void Core::start_close(const Closing& how) {
     if (context_.phase == Phase::closing) return;
     if (context_.phase == Phase::closed) return finish_close();
+    if (how.kind == Closing::Kind::shutdown) shuts_down_ = true;
     if (!closed_ || !how.may_linger()) close_locks(how);
     if (!drain_) drain_.emplace(settings_.options.drain_timeout, env_.event_now());
     drain_->on_written(env_.now());
@@ -309,9 +342,14 @@ void Core::close_locks(const Closing& how) {
     adopter_.close();
     passwords_.close();
     lingers_ = held_.linger(how, phase_timer_);
+    const bool finishes_releases = how.kind == Closing::Kind::shutdown && before == Phase::running;
     operations_.each([&](OperationState& operation) {
-        if (operation.verb != Verb::close && !(lingers_ && is_for_work(operation)))
+        if (operation.verb == Verb::close || operation.verb == Verb::flush) return;
+        if (finishes_releases && operation.verb == Verb::release_token) {
+            lingers_ = true;
+        } else if (!held_.lingers() || !is_for_work(operation)) {
             end_for_close(operation);
+        }
     });
     held_.close(how);
     lingers_ = lingers_ || held_.is_in_exit_grace();
@@ -329,6 +367,8 @@ void Core::close_locks(const Closing& how) {
 
 bool Core::is_for_work(const OperationState& operation) const {
     if (operation.verb == Verb::marks) return operation.marks->request.of_running_job;
+    // The work that a shutdown waits for may end with a release by token (rule R10).
+    if (operation.verb == Verb::release_token) return shuts_down_ && held_.lingers();
     const bool is_of_handle = operation.verb == Verb::extend_lock ||
                               operation.verb == Verb::downgrade ||
                               operation.verb == Verb::release_lock;
@@ -438,6 +478,7 @@ bool Core::await_releases() {
 
 /// Rule R10: the last releases of a shutdown outlast a short outage. A close keeps its limit.
 Instant Core::await_outage_until() {
+    if (awaits_background_releases()) return Instant::max();
     std::optional<Instant> limit;
     operations_.each([&](OperationState& each) {
         if (each.verb != Verb::close) return;
@@ -452,12 +493,26 @@ Instant Core::await_outage_until() {
     return std::min(*limit, rounds_.outage().grace_end());
 }
 
+/// A short script must not leave the lock of a block that ended during an outage (rule R13). The
+/// user's own drain_timeout takes precedence.
+bool Core::awaits_background_releases() {
+    return context_.phase != Phase::closed && !out_of_memory_ &&
+           settings_.options.drain_timeout == kDrainWhileServersReply &&
+           rounds_.late().has_background_releases();
+}
+
+void Core::flush(OperationState& operation) {
+    if (!awaits_background_releases()) return operations_.complete(operation, Result<void>());
+    env_.arm(operation.timer(), env_.event_now() + kDrainStep);
+}
+
 bool Core::is_minority(const std::vector<NodeReport>& nodes) const {
     return std::ssize(nodes) <= context_.node_count() - protocol::quorum(context_.node_count());
 }
 
 void Core::finish_close() {
     operations_.each([&](OperationState& closer) {
+        if (closer.verb == Verb::flush) return flush(closer);
         if (closer.verb != Verb::close) return;
         if (lingers_ && closer.closing.kind == Closing::Kind::shutdown) return;  // Rule R10
         // Some frameworks kill the process next, so a later warning would never appear.

@@ -67,6 +67,10 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     static std::optional<Error> check_detach(const Lock& lock);
     /// Lock::detach() without that check.
     static void detach(Lock& lock) noexcept;
+    /// Lock::release_after() and Lock::downgrade(). `block` is the stop token of the block of work
+    /// that ends with this call, or null.
+    static Operation<void> release(Lock& lock, Nanos delay, const std::stop_token* block);
+    static Operation<void> downgrade(Lock& lock, const std::stop_token* block);
     /// Sets Lease::stays.
     static void keep_on_nodes(const Lock& lock) noexcept;
     static void keep_at_exit(const Lock& lock, Nanos time) noexcept;
@@ -107,12 +111,16 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     void on_wake(int index, std::string_view resource) override;
     void on_wake_refused(int index, const Cause& why) override;
     void on_late_reply(int index, Nanos round_trip) override;
+    void on_late_answer(int index, nodes::Step step, const Token& token, NodeVote vote) override {
+        rounds_.late().on_answer(index, step, token, vote);
+    }
     void on_record(int index, std::span<const nodes::RecordEntry> record) override;
     void on_phase_timer();
     void consider_running();
     void run();
 
     void admit(OperationState& operation);
+    bool awaits_recheck(const OperationState& operation);
     void dispatch(OperationState& operation) override;
     void on_granted(OperationState& operation, Lease& lease) override;
     Lock hold(const OperationState& operation, Lease& lease) override;
@@ -126,6 +134,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     void end_for_close(OperationState& operation);
     bool await_releases();
     Instant await_outage_until();
+    bool awaits_background_releases();
+    void flush(OperationState& operation);
     void consider_closed();
     bool is_minority(const std::vector<NodeReport>& nodes) const;
     void on_shutdown_limit(OperationState& operation);
@@ -157,6 +167,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     env::TimerOf<&Core::warn_of_lingering> lingering_timer_{*this};
     bool destroyed_ = false;
     bool out_of_memory_ = false;
+    bool shuts_down_ = false;
     bool closed_ = false;   ///< New calls get `closed`.
     bool lingers_ = false;  ///< It is closed, but still looks after the locks of running work.
 };

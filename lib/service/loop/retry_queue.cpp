@@ -14,6 +14,17 @@ namespace {
 
 constexpr Nanos kLookForQuorum = std::chrono::milliseconds(5);
 constexpr Nanos kMaxRetryPause = std::chrono::milliseconds(200);
+/// A new lock usually has all votes by then, so it no longer depends on a server that has failed.
+constexpr Nanos kWaitForMissingVote = std::chrono::seconds(1);
+
+bool has_majority_of_replies(const Error& error) {
+    const auto has_voted = [](const NodeReport& node) {
+        return node.vote == NodeVote::granted || node.vote == NodeVote::refused ||
+               node.kind == CauseClass::not_needed;
+    };
+    return error.code() == Errc::no_quorum &&
+           2 * std::ranges::count_if(error.nodes(), has_voted) > std::ssize(error.nodes());
+}
 
 bool is_lasting(CauseClass why) {
     return why == CauseClass::rejected || why == CauseClass::unsupported ||
@@ -60,13 +71,21 @@ RetryQueue::Prospect RetryQueue::prospect() const {
 
 void RetryQueue::retry_or_fail(OperationState& operation, Error error, Instant until,
                                Lease* lease) {
-    const bool has_begun =
-        rounds_.outage().has_begun() || (operation.failed && operation.failed->error);
-    if (!is_outage(error, has_begun)) return operations_.fail(operation, std::move(error));
-    rounds_.outage().on_failure();
     const Instant now = context_.env().event_now();
+    const bool has_begun =
+        rounds_.outage().has_begun() || (operation.failed && operation.failed->met_outage);
+    if (is_outage(error, has_begun)) {
+        rounds_.outage().on_failure();
+        operation.failed_attempts().met_outage = true;
+        until = std::min(until, rounds_.outage().grace_end());
+    } else if (operation.lacked_votes && has_majority_of_replies(error)) {
+        until =
+            std::min(until, operation.failed ? operation.failed->until : now + kWaitForMissingVote);
+    } else {
+        return operations_.fail(operation, std::move(error));
+    }
     FailedAttempts& failed = operation.failed_attempts();
-    failed.until = std::min(until, rounds_.outage().grace_end());
+    failed.until = until;
     if (now >= std::max(failed.until, failed.reconnected_by.value_or(now)) ||
         prospect() == Prospect::none)
         return operations_.fail(operation, std::move(error));
@@ -87,15 +106,19 @@ void RetryQueue::remove(OperationState& operation) {
     if (calls_.empty()) context_.env().disarm(timer_);
 }
 
-void RetryQueue::look() {
+void RetryQueue::retry_due_calls() {
     const Instant now = context_.env().event_now();
     const Prospect nodes = prospect();
+    const bool was_paused = now < rounds_.outage().recheck_end();
     for (std::size_t left = calls_.size(); left > 0 && !calls_.empty(); --left) {
         OperationState& operation = calls_.first()->operation;
         FailedAttempts& failed = *operation.failed;
         calls_.remove(operation.waiter);
         const bool reconnects = nodes >= Prospect::reconnecting && now < failed.reconnected_by;
-        const bool has_time = now < failed.until || reconnects;
+        // The time may have run out while the process was paused, and then the error is old.
+        const bool rechecks =
+            was_paused && operation.verb == Verb::acquire && !context_.settings().limits_calls();
+        const bool has_time = now < failed.until || reconnects || rechecks;
         // Without a prospect, the next attempt gets the error that says why.
         const bool asks =
             nodes == Prospect::none || (nodes == Prospect::ready && now >= failed.next_at);
@@ -104,10 +127,15 @@ void RetryQueue::look() {
             continue;
         }
         if (failed.reconnected_by) failed.reconnected_by = now;
-        Lease* const lease = has_time ? operation.lease : std::exchange(operation.lease, nullptr);
-        has_time ? burst_.admit(operation) : operations_.fail(operation, *std::move(failed.error));
+        Lease* const lease = operation.lease;
+        if (has_time) {
+            burst_.admit(operation);
+        } else {
+            operation.lease = nullptr;
+            operations_.fail(operation, *std::move(failed.error));
+        }
         if (lease == nullptr) continue;
-        --lease->users;
+        --lease->users;  // The reference that retry_or_fail() took.
         leases_.recycle_if_unused(*lease);
     }
     if (!calls_.empty()) context_.env().arm(timer_, now + kLookForQuorum);

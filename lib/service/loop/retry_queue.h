@@ -31,7 +31,7 @@ class RetryQueue {
 
     bool is_outage(const Error& error, bool has_begun) const;
     Prospect prospect() const;
-    void look();
+    void retry_due_calls();
 
     Context& context_;
     Operations& operations_;
@@ -39,7 +39,7 @@ class RetryQueue {
     Rounds& rounds_;
     BurstQueue& burst_;
     List<Waiter> calls_;
-    env::TimerOf<&RetryQueue::look> timer_{*this};
+    env::TimerOf<&RetryQueue::retry_due_calls> timer_{*this};
 };
 
 }  // namespace quorumlock::detail

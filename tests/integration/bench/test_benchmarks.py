@@ -29,9 +29,7 @@ def run(workload, directory, *options, miss=None):
     """Returns the saved figures. `miss`: a goal that the run must report as missed."""
     ended = subprocess.run([ROOT / "benchmarks/run", workload, "--bin", BIN, "--rounds", "1", "--save", directory, *options],
                            text=True, capture_output=True, check=False)
-    # On a busy machine two more servers can fall behind. A release then needs the frozen one, as the guarantees say.
-    lacked_votes = workload == "stalled" and "because it never granted this lock" in ended.stdout + ended.stderr
-    assert ended.returncode == (1 if miss or lacked_votes else 0) and "Traceback" not in ended.stderr, ended.stdout + ended.stderr
+    assert ended.returncode == (1 if miss else 0) and "Traceback" not in ended.stderr, ended.stdout + ended.stderr
     assert not miss or f"MISS {miss}" in ended.stdout
     return json.loads((directory / f"{workload}.json").read_text())
 

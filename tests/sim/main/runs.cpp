@@ -6,6 +6,7 @@
 #include "tests/sim/main/crash.h"
 #include "tests/sim/main/story.h"
 #include "tests/sim/plan/schedule_plan.h"
+#include "tests/sim/simulation/call_limits.h"
 #include "tests/sim/simulation/crowd.h"
 #include "tests/sim/simulation/deployments.h"
 #include "tests/sim/simulation/drill.h"
@@ -47,6 +48,8 @@ void Runs::run(std::uint64_t seed) {
     note_seed(seed);
     ++seeds_;
     const auto runs = [this](Only part) { return only_ == Only::all || only_ == part; };
+    if (has_calls_in_outage(seed) && runs(Only::hiccups)) run_beside(run_calls_in_outage, seed);
+    if (has_failed_minority(seed) && runs(Only::hiccups)) run_beside(run_failed_minority, seed);
     if (has_crowd(seed) && runs(Only::crowds)) run_beside(run_crowd, seed);
     if (has_partition(seed) && runs(Only::partitions)) run_beside(run_partition, seed);
     if (has_hiccup(seed) && runs(Only::hiccups)) run_beside(run_hiccup, seed);
@@ -121,6 +124,14 @@ int replay(std::uint64_t seed) {
     if (has_relay(seed) && !outcome.violation) {
         std::printf("--- the relay\n");
         outcome.violation = print_lines(run_relay(seed, true)).violation;
+    }
+    if (has_calls_in_outage(seed) && !outcome.violation) {
+        std::printf("--- the calls in an outage\n");
+        outcome.violation = print_lines(run_calls_in_outage(seed, true)).violation;
+    }
+    if (has_failed_minority(seed) && !outcome.violation) {
+        std::printf("--- the failed minority\n");
+        outcome.violation = print_lines(run_failed_minority(seed, true)).violation;
     }
     if (has_crowd(seed) && !outcome.violation) {
         std::printf("--- the crowd\n");

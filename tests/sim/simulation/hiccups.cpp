@@ -124,12 +124,7 @@ class Hiccup {
             std::string(what) + " of process " + std::to_string(process) + " at " + text_of(began);
         if (error != nullptr && began >= back_)
             report("reconnecting", call + ": " + error->to_string());
-        // A lock that was just granted may depend on a minority, for which no call waits.
-        const bool lacks_vote =
-            error != nullptr && error->code() == Errc::no_quorum && error->nodes().size() == 3 &&
-            std::ranges::count(error->nodes(), NodeVote::refused, &NodeReport::vote) == 1 &&
-            drill_.now() - began < 600 * kMilli;
-        if (error != nullptr && !lacks_vote && process == kPatient && end_ - begin_ <= 3 * kSecond)
+        if (error != nullptr && process == kPatient && end_ - begin_ <= 3 * kSecond)
             report("hiccups", call + ": " + error->to_string());
         // A survey and an attempt may reach their time limits, and a try waits for one new
         // connection.

@@ -1,10 +1,11 @@
-// Calls outlast a short outage, and keep their limits. Rules A10, R2 and T6.
+// Calls outlast a short outage, and keep their limits. Rules A10, A12, A13, R2, R13 and T6.
 #include <gtest/gtest.h>
 
 #include <memory>
 #include <stop_token>
 #include <utility>
 
+#include "lib/service/handles/service_ref.h"
 #include "tests/support/service_world.h"
 
 namespace quorumlock::testing {
@@ -95,6 +96,111 @@ TEST_F(OutageGrace, calls_keep_their_limits) {
     EXPECT_EQ(limit({.node_timeout = 1min}, {}), 5s);
     EXPECT_EQ(limit({.outage_grace = 0s}, {}), 0s);
     EXPECT_EQ(limit({.outage_grace = 12s}, {}), 12s);
+    const ServiceOptions inherits{
+        .node_timeout = 1s, .outage_grace = 12s, .node_timeout_inherited = true};
+    EXPECT_EQ(limit(inherits, {}), 12s);
+    EXPECT_EQ(limit(inherits, {.ttl = 4s}), 2s);
+}
+
+TEST_F(OutageGrace, a_deadline_that_has_passed_asks_once) {
+    open();
+    const auto late_try = [this] {
+        return detail::ServiceRef(locks()).acquire("r", {}, {}, {.has_deadline = true});
+    };
+    EXPECT_TRUE(world->after(0s, late_try()));
+    node().cause = {CauseClass::broken, "the connection was reset"};
+    set_up(false);
+    EXPECT_EQ(time_to_fail(late_try()), 0s);
+    EXPECT_EQ(node().tokens.size(), 2U);
+}
+
+TEST_F(OutageGrace, a_longer_grace_covers_the_start) {
+    open({.outage_grace = 10s}, 1, false);
+    set_up(false);
+    EXPECT_TRUE(across_outage(locks().acquire("r")));
+    open({.outage_grace = 10s}, 1, false);
+    set_up(false);
+    world->env.advance(4s);
+    EXPECT_EQ(time_to_fail(locks().acquire("r")), 6s);
+    EXPECT_EQ(time_to_fail(locks().acquire("r")), 0s);
+}
+
+TEST_F(OutageGrace, a_server_that_is_loading_at_the_start_gets_the_grace) {
+    open({}, 1, false);
+    node().cause = {CauseClass::busy, "LOADING"};
+    set_up(false);
+    EXPECT_TRUE(across_outage(locks().acquire("r")));
+}
+
+TEST_F(OutageGrace, a_short_wait_works_beside_a_server_that_is_frozen_at_the_start) {
+    world = std::make_unique<ServiceWorld>(3);
+    node().is_ready = node().is_settled = false;
+    node().mode = Mode::hang;
+    world->open();
+    EXPECT_TRUE(world->after(40ms, locks().acquire("r", {.wait = 80ms})));
+}
+
+TEST_F(OutageGrace, a_process_that_was_paused_tries_the_servers_first) {
+    open();
+    set_up(false);
+    auto before_pause = locks().acquire("r");
+    world->env.advance(1s);
+    world->env.skip(1min);
+    auto without_grace = locks().acquire("s", {.ttl = 2s});
+    auto inspection = locks().inspect("t");
+    world->env.advance(600ms);
+    set_up(true);
+    EXPECT_TRUE(world->after(5ms, std::move(before_pause)));
+    EXPECT_TRUE(without_grace.get());
+    EXPECT_TRUE(inspection.get().value().nodes.at(0).answered);
+
+    set_up(false);
+    world->env.skip(1min);
+    EXPECT_EQ(time_to_fail(locks().acquire("r")), 2s) << "the outage lasts";
+    EXPECT_EQ(time_to_fail(locks().acquire("r")), 0s);
+}
+
+TEST_F(OutageGrace, only_the_release_of_a_block_lets_a_close_wait_for_the_grace) {
+    const auto time_to_close = [this](const ServiceOptions& options, bool ends_block) {
+        open(options);
+        Lock lock = hold();
+        set_up(false);
+        node().unconfirmed_undos = 1;
+        world->env.advance(1s);
+        if (ends_block) {
+            auto ending = detail::end_block(lock);
+            world->env.run();
+            EXPECT_TRUE(ending.done() && ending.get());
+        }
+        return time_to_fail(locks().close(), Errc::timed_out);
+    };
+    EXPECT_EQ(time_to_close({}, true), 4s);
+    EXPECT_EQ(time_to_close({}, false), 1s);
+    EXPECT_EQ(time_to_close({.drain_timeout = 200ms}, true), 200ms);
+}
+
+TEST_F(OutageGrace, a_shutdown_lets_releases_by_token_through) {
+    open();
+    Lock detached = world->try_acquire("detached", 30s).value();
+    detached.detach();
+    const Lock held = hold();
+    auto stopping = locks().shutdown();
+    EXPECT_TRUE(world->after(1s, locks().release("detached", detached.token())));
+    EXPECT_FALSE(node().holds("detached") || stopping.done());
+    EXPECT_TRUE(world->after(10ms, locks().release("r", held.token())));
+    EXPECT_TRUE(stopping.done() && stopping.get()) << "nothing is held any more";
+}
+
+TEST_F(OutageGrace, a_shutdown_waits_for_a_release_by_token_that_has_begun) {
+    open();
+    Lock lock = hold();
+    lock.detach();
+    set_up(false);
+    auto releasing = locks().release("r", lock.token());
+    auto stopping = locks().shutdown();
+    EXPECT_TRUE(across_outage(std::move(releasing)));
+    EXPECT_TRUE(world->after(10ms, std::move(stopping)));
+    EXPECT_FALSE(node().holds("r"));
 }
 
 TEST_F(OutageGrace, a_cancel_or_a_close_ends_the_calls) {

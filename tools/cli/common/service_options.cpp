@@ -101,7 +101,7 @@ constexpr std::array<ServiceOption, 15> kOptions{{
      time_flag<&ServiceOptions::retry_delay_max>},
     {"drain-timeout", "how long to wait at exit for releases [while servers reply]",
      time_flag<&ServiceOptions::drain_timeout>},
-    {"outage-grace", "how long calls keep trying after an outage has begun [5s]",
+    {"outage-grace", "how long calls keep trying in an outage; above 5s, also at the start [5s]",
      time_flag<&ServiceOptions::outage_grace>},
     {"max-backlog", "commands that may wait for an unresponsive node [1024]", max_backlog},
     {"client-name", "shown by CLIENT LIST on the servers [quorumlock]", client_name},

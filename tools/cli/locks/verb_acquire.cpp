@@ -2,7 +2,9 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
+#include <thread>
 
 #include "lib/service/errors.h"
 #include "lib/service/handles/service_state.h"
@@ -30,6 +32,18 @@ nlohmann::ordered_json describe(const Lock& lock) {
     object["validity_ms"] = in_milliseconds(lock.remaining());
     object["nodes"] = lock.nodes();
     return object;
+}
+
+/// A contended lock often begins with a bare majority. The service adds the other votes in the
+/// background, but nobody does after this process has exited. Servers that are away cost no time.
+void await_missing_votes(LockService& service, const Lock& lock) {
+    using namespace std::chrono_literals;
+    const Instant end = BootClock::now() + std::min<Nanos>(300ms, lock.remaining() / 10);
+    while (lock.votes() < lock.node_count() && BootClock::now() < end) {
+        const auto nodes = service.nodes().get();
+        if (!nodes || lock.votes() >= std::ranges::count(*nodes, true, &NodeInfo::ready)) return;
+        std::this_thread::sleep_for(500us);
+    }
 }
 
 int run_acquire(const Context& context, const AcquireFlags& flags) {
@@ -71,6 +85,7 @@ int run_acquire(const Context& context, const AcquireFlags& flags) {
         // With --conflict-exit-code 0, a script would go on with an empty token.
         return flags.only_token && code == kOk ? kContended : code;
     }
+    await_missing_votes(*service, *lock);
     // If this program was stopped for a while, the lock can end before its token is printed.
     const bool printed =
         lock->held() && (flags.only_token ? print_text(std::string(lock->token()) + "\n")

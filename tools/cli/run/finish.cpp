@@ -50,7 +50,11 @@ CommandLocks::Released CommandLocks::release(bool keep) {
     for (Lock& lock : locks_) releases.push_back(lock.release_after(delay));
     Released all;
     for (std::size_t i = 0; i < releases.size(); ++i) {
-        const Result<void> released = releases[i].get();
+        Result<void> released = releases[i].get();
+        // A key that has expired since the command exited, while the servers stalled, is no loss.
+        const bool has_expired = !released && released.error().code() == Errc::not_held &&
+                                 BootClock::now() >= locks_[i].validity_end();
+        if (has_expired && ends_[i].verdict({})) released = {};
         const Result<void> verdict = ends_[i].verdict(released);
         if (!verdict && !all.loss) all.loss = released ? verdict.error() : released.error();
         if (!released && !all.failure) all.failure = released.error();

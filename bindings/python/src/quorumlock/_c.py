@@ -109,7 +109,7 @@ class ServiceOptions(Structure):
                 ("retry_delay_max", c_int64), ("drift_factor", c_double), ("max_backlog", c_size_t),
                 ("restart_guard", c_int), ("client_name", c_char_p), ("label", c_char_p),
                 ("events", c_int), ("prefix", c_char_p), ("password_requests", c_int64),
-                ("outage_grace", c_int64)]
+                ("outage_grace", c_int64), ("node_timeout_inherited", c_int64)]
 
 
 class Error(Structure):
@@ -210,6 +210,7 @@ next = _function("ql_next", c_void_p, c_void_p)
 trust_signal_handlers = _function("ql_trust_signal_handlers", None)
 fd = _function("ql_fd", c_int, c_void_p)
 ticket_fd = _function("ql_ticket_fd", c_int, c_void_p)
+cancel = _function("ql_cancel", None, c_void_p)
 result = _function("ql_result", c_int, c_void_p)
 message = _function("ql_message", c_char_p, c_void_p)
 holder_remaining = _function("ql_holder_remaining", c_int64, c_void_p)

@@ -273,7 +273,9 @@ class Lock(_c.Unique):
 
 
 def end_block(connection: Connection, verdict: _c.Ticket, error: BaseException | None) -> None:
-    """An error of the body takes precedence."""
+    """An error of the body takes precedence, so it need not wait for stalled servers."""
+    if error is not None:
+        _c.cancel(verdict)
     connection.wait(verdict)
     if error is None:
         check(verdict)
@@ -285,6 +287,8 @@ async def aend_block(
     loss = None if watch is None else watch.end(error)
     if isinstance(error, GeneratorExit):  # The event loop may be gone.
         return
+    if error is not None:
+        _c.cancel(verdict)
     await connection.wait_async(verdict)
     if loss is not None:
         raise (error_of(verdict) if _c.result(verdict) == _c.LOST else loss) from error

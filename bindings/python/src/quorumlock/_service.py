@@ -219,6 +219,7 @@ class LockService(_c.Unique):
             name them in another order do not block each other for ever.
         ttl: [30 s] How long the servers keep the lock unless it is extended.
         wait: How long to wait while another client holds the lock. None: without a limit.
+            With 0, the call still retries for `outage_grace` while the servers are unreachable.
         renew: Extend the lock as long as you hold it. With False it ends after the ttl, even if
             your code still runs.
         max_hold: Stop extending it after this time, in case your code hangs.
@@ -568,7 +569,8 @@ def connect(
     connect_timeout: [1 s] How long the first operations wait for the connections.
     min_validity: [0 s] A lock that would be valid for less than this is not acquired.
     drain_timeout: [while the servers reply] How long closing may take.
-    outage_grace: [5 s] How long calls keep trying after an outage of the servers has begun.
+    outage_grace: [5 s] How long calls keep trying after an outage of the servers has begun. With
+        more than the default, they also wait for servers that are down when the service opens.
     fence_retention: [a minute] How long the servers remember the fencing token of an unused lock.
     drift_factor: [0.01] By how much the speeds of two clocks may differ.
     restart_guard: [automatic] A server that restarts may have lost its locks, so it grants none

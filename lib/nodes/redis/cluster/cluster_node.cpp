@@ -350,6 +350,8 @@ void ClusterNode::deliver(std::uint32_t place, const Answer& answer) {
     const Question& question = questions_[place];
     AnswerEvents* const to = question.to;
     const std::uint32_t tag = question.tag;
+    if (to == nullptr)
+        events_->on_late_answer(index_, question.plain.step, question.token, answer.vote);
     forget(place);
     if (to != nullptr) to->on_answer(tag, answer);
 }

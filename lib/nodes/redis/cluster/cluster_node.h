@@ -100,6 +100,9 @@ class ClusterNode final : public Node,
     void on_late_reply(int /*member*/, Nanos trip) override {
         events_->on_late_reply(index_, trip);
     }
+    void on_late_answer(int /*member*/, Step step, const Token& token, NodeVote vote) override {
+        events_->on_late_answer(index_, step, token, vote);
+    }
     void on_record(int member, std::span<const RecordEntry> record) override;
     void on_answer(std::uint32_t place, const Answer& answer) override;
     bool on_seed_reply(const resp::Value& reply, const NodeUri& seed) override;

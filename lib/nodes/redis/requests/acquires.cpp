@@ -144,7 +144,8 @@ Reading PlainAcquire::read(const resp::Value& reply, const ReplyContext& context
     const auto& not_counted = env::lasting([] {
         return Cause{CauseClass::busy, "gave no fencing token in time"};
     });
-    return {Reading::Kind::fall_back, {.vote = NodeVote::unknown, .cause = &not_counted}};
+    const NodeVote without_script = may_be_locked ? NodeVote::unknown : NodeVote::failed;
+    return {Reading::Kind::fall_back, {.vote = without_script, .cause = &not_counted}};
 }
 
 /// If our SET has taken the lock, the script recognises the token, and only issues the fencing

@@ -196,7 +196,7 @@ void Acquirer::on_try_failed(Attempt& attempt) {
     if (attempt.decision() == protocol::AcquireDecision::contended) {
         pause = settle(attempt);
     } else if (attempt.decision() == protocol::AcquireDecision::no_quorum &&
-               lost_connections(attempt)) {
+               !operation.has_deadline && lost_connections(attempt)) {
         operation.failed_attempts().reconnected_by =
             env_.event_now() + settings_.options.connect_timeout;
     }
@@ -325,7 +325,7 @@ void Acquirer::fail(OperationState& operation, Error error) {
     leave(operation);
     if (operation.wait > Nanos{0}) return operations_.fail(operation, std::move(error));
     operation.settlement.reset();
-    const Nanos grace = operation.ends_wait ? Nanos{0} : settings_.grace(operation.ttl);
+    const Nanos grace = operation.has_deadline ? Nanos{0} : settings_.grace(operation.ttl);
     retries_.retry_or_fail(operation, std::move(error), operation.started + grace);
 }
 

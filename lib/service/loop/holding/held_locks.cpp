@@ -37,6 +37,10 @@ bool is_extending(const Lease& lease) {
 }
 bool is_in_use(const Lease& lease) { return lease.is_looked_after && lease.use() != Use::closed; }
 bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step::release); }
+/// Returns true if a handle's lock was valid until this release was called.
+bool was_valid(const OperationState& release, const Lease& lease) {
+    return lease.hold() == Hold::let_go && release.started < lease.validity_end();
+}
 
 }  // namespace
 
@@ -66,7 +70,7 @@ void HeldLocks::begin(Lease& lease, const Renewal& renew) {
     if (renew.on) lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
     plan_renewal(lease, &protocol::RenewalPlan::after_success);
     rounds_.notes().on_granted(lease);
-    lease.lacks_votes = lease.holders() != context_.all_nodes();
+    lease.lacks_votes = lease.is_new = lease.holders() != context_.all_nodes();
     watch(lease);
 }
 
@@ -124,8 +128,7 @@ void HeldLocks::on_lease_timer(Lease& lease) {
     if (now >= lease.validity_end()) return lose(lease);  // rule L1: whatever the nodes do
     if (is_downgrading(lease)) return env_.arm(WatchedLease::of(lease), lease.validity_end());
     if (std::exchange(lease.lacks_votes, false)) {  // rule H3
-        restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()),
-                                     context_.all_nodes().minus(lease.may_hold));
+        restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()));
     }
     if (now >= lease.note_at) rounds_.notes().write(lease);
     const bool due = now >= std::min(lease.renew_at, lease.confirm_at);
@@ -156,6 +159,7 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
         return;
     }
     attach_lease(lease, operation);
+    operation.lacked_votes = lease.is_new && lease.holders() != context_.all_nodes();
     if (operation.verb == Verb::downgrade) return downgrade(lease);
     extend(lease, operation.ttl, false);
 }
@@ -240,7 +244,9 @@ void HeldLocks::end_call(Lease& lease, Result<void> result) {
     OperationState& operation = *lease.operation;
     detach_lease(lease, operation);
     if (result) return operations_.complete(operation, std::move(result));
-    retries_.retry_or_fail(operation, std::move(result).error(), retries_end(operation, lease),
+    // The work of a block is done, so its end does not wait for a reconnect (rule R13).
+    const Instant until = operation.ends_block ? operation.started : retries_end(operation, lease);
+    retries_.retry_or_fail(operation, std::move(result).error(), until,
                            lease.hold() == Hold::none ? nullptr : &lease);
 }
 
@@ -252,8 +258,7 @@ Instant HeldLocks::retries_end(const OperationState& operation, const Lease& lea
     const Nanos left = lease.validity_end() - operation.started;
     if (operation.verb != Verb::release_lock)
         return operation.started + std::min(grace, left * 3 / 4);
-    const bool was_valid = lease.hold() == Hold::let_go && left > Nanos{0};
-    return operation.started + (was_valid ? grace : Nanos{0});
+    return operation.started + (was_valid(operation, lease) ? grace : Nanos{0});
 }
 
 /// The lock was given up, so the current extension and those that wait for it fail.
@@ -297,8 +302,20 @@ void HeldLocks::start_release(OperationState& operation, Lease& lease) {
 
 Release& HeldLocks::release_round(const OperationState& operation, Lease& lease) {
     Release& round = rounds_.release(lease, *this);
-    round.set_call(operation.failed != nullptr, retries_end(operation, lease));
+    const bool is_delayed = operation.ttl > Nanos{0} || lease.kept_until != Instant{};
+    round.set_call({.is_repeated = operation.failed != nullptr,
+                    .was_valid = operation.failed ? operation.failed->verdict != nullptr
+                                                  : was_valid(operation, lease) && !is_delayed,
+                    .ends_block = operation.ends_block,
+                    .grace_end = retries_end(operation, lease),
+                    .verdict = operation.failed ? operation.failed->verdict : nullptr});
     return round;
+}
+
+void HeldLocks::cancel_block_end(const OperationState& operation) {
+    const Lease* const lease = operation.lease;
+    if (lease != nullptr && lease->operation == &operation && is_releasing(*lease))
+        static_cast<Release*>(lease->round)->cancel();
 }
 
 void HeldLocks::keep_for(Lease& lease, Nanos delay) {
@@ -335,10 +352,21 @@ void HeldLocks::on_released(Release& release) {
             result = release_error(release.decision(), release.report(), known_ttl);
             operation->failed_attempts().had_key =
                 context_.all_nodes().minus(release.report().votes.no);
+            operation->failed->verdict = release.share_verdict();
+        } else if (operation->verb == Verb::release_token && lingers()) {
+            lose_handle_of(lease);
         }
         end_call(lease, std::move(result));
     }
     leases_.recycle_if_unused(lease);
+}
+
+/// A shutdown must not wait for a handle whose lock the program has released by its token.
+void HeldLocks::lose_handle_of(const Lease& bare) {
+    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        if (lease->hold() == Hold::held && lease->token() == bare.token())
+            return lose(*lease, Hold::closed);
+    }
 }
 
 /// Extends or releases a lock by its bare token. Any node may hold it. The lock is not ours, so it
@@ -455,6 +483,8 @@ void HeldLocks::close(const Closing& how) {
     using Kind = Closing::Kind;
     std::vector<Lease*> leases;
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        // A shutdown lets a release by token finish.
+        if (lease->operation != nullptr && lease->operation->verb == Verb::release_token) continue;
         if (!lingers() || lease->use() == Use::closed) leases.push_back(lease);
     }
     for (Lease* const lease : leases) {

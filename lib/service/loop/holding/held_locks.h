@@ -36,6 +36,8 @@ class HeldLocks final : private LeaseEvents,
     void start_release(OperationState& operation, Lease& lease);
     /// If the delayed release that follows gets no round, the nodes keep the lock all the same.
     void keep_for(Lease& lease, Nanos delay);
+    /// The release goes on, but its caller stops waiting for servers that have stalled.
+    static void cancel_block_end(const OperationState& operation);
     void start_bare(OperationState& operation);
     /// The lock was detached, or its handle was dropped. May be called twice.
     void let_go(Lease& lease);
@@ -75,6 +77,7 @@ class HeldLocks final : private LeaseEvents,
     void on_released(Release& release) override;
     void on_keeping(Nanos delay) override { restarts_.on_lock_kept(delay); }  // Rule G4
     void on_taken_over(Lease& lease) override;
+    void lose_handle_of(const Lease& bare);
     void lose(Lease& lease, Hold end = Hold::lost);
     void observe_hold_end(Lease& lease, HoldEnd end);
     void warn_once(const Lease& lease, std::string_view what);

@@ -23,10 +23,9 @@ Restorer::Restorer(Context& context, Leases& leases, Rounds& rounds)
       rounds_(rounds),
       lanes_(context.nodes().size()) {}
 
-void Restorer::restore(Lease& lease, NodeSet nodes, NodeSet never_had) {
+void Restorer::restore(Lease& lease, NodeSet nodes) {
     (nodes & context_.settings().repairers).each([&](int node) {
-        lane(node).waiting.emplace(env_.event_now(),
-                                   Job{&lease, lease.token(), node, never_had.has(node)});
+        lane(node).waiting.emplace(env_.event_now(), Job{&lease, lease.token(), node});
         env_.arm(timer_, env_.event_now());
     });
 }
@@ -79,11 +78,7 @@ void Restorer::send(Job job) {
     Lease& lease = *job.lease;
     nodes::Node& node = context_.node(job.node);
     if (job.step == nodes::Step::repair) {
-        lease.may_hold.add(job.node);  // Rule A6: it is undone like an acquire.
-        // Rule H4. Another job or an extension may have set the key meanwhile.
-        if (lease.holders().has(job.node) || lease.returned.unproven(job.node))
-            job.completes = false;
-        if (!job.completes) lease.returned.on_repair(job.node);
+        job.completes = lease.begin_repair(job.node);
         job.was_obstacle = lease.obstacles.has(job.node);
         if (!node.ready() && !context_.servers().quarantines().waives_all()) {
             lease.obstacles.add(job.node);
@@ -142,6 +137,7 @@ void Restorer::on_extended(Job job, const nodes::Answer& answer) {
     if (alone && !can_prove_alone(*job.lease)) {
         return events_->on_taken_over(*job.lease);
     }
+    if (job.lease->completing.has(job.node)) return try_later(job);
     job.step = nodes::Step::repair;
     send(job);
     if (alone) restore_counter(job);  // In the same write, so that no extension comes between them.
@@ -149,12 +145,11 @@ void Restorer::on_extended(Job job, const nodes::Answer& answer) {
 
 void Restorer::on_repaired(Job job, NodeVote vote) {
     Lease& lease = *job.lease;
+    if (job.completes) lease.end_completion(job.node, vote);
     if (vote != NodeVote::granted) {
         if (vote != NodeVote::unknown && !job.was_obstacle) lease.obstacles.remove(job.node);
-        if (vote == NodeVote::unknown) job.completes = false;
         return try_later(job);
     }
-    if (job.completes && !lease.obstacles.has(job.node)) lease.add_holder(job.node);
     on_present(job);
 }
 
@@ -192,7 +187,7 @@ void Restorer::try_later(Job job) {
     const bool urgent = context_.servers().quarantines().waives_all();
     job.pause = std::clamp(2 * job.pause, kFirstRestorePause,
                            urgent ? kFirstRestorePause : kMaxRestorePause);
-    if (job.pause == kMaxRestorePause) job.completes = false;  // The lock is not new any more.
+    if (job.pause == kMaxRestorePause) job.lease->is_new = false;
     lane(job.node).waiting.emplace(env_.event_now() + job.pause, job);
 }
 

@@ -35,8 +35,7 @@ class Restorer final : private nodes::AnswerEvents {
     /// Call it before the first restore().
     void report_to(Events& events) noexcept { events_ = &events; }
 
-    /// `never_had`: those of them that have certainly not granted this new lock.
-    void restore(Lease& lease, NodeSet nodes, NodeSet never_had = {});
+    void restore(Lease& lease, NodeSet nodes);
     /// The node's server may have lost all keys.
     void restore_all(int node);
     /// The node is back. It may lack the keys of the locks that were extended without it.

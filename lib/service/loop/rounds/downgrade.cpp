@@ -120,7 +120,8 @@ void Downgrade::commit() {
     lease.counter_end = started_ + voters_.settings.options.fence_retention;
     lease.returned = {};
     lease.obstacles.clear();
-    lease.lacks_votes = false;
+    lease.completing.clear();
+    lease.lacks_votes = lease.is_new = false;
 }
 
 void Downgrade::undo(const Token& token, NodeSet nodes) {

@@ -14,8 +14,14 @@ namespace {
 constexpr Nanos kBetweenReconnects = std::chrono::milliseconds(150);
 /// A server may connect and still not vote. So without a round, only time shows an outage's end.
 constexpr Nanos kCalmAfter = std::chrono::seconds(2);
+/// A timer that is this late shows that the process was paused.
+constexpr Nanos kPausedIfLateBy = std::chrono::seconds(1);
+/// Enough for a new connection, and for the holders' head start on a server that has restarted.
+constexpr Nanos kRecheckTakes = std::chrono::seconds(2);
 
 }  // namespace
+
+Outage::Outage(const Context& context) : context_(context), opened_at_(context.env().now()) {}
 
 void Outage::on_node_changed() {
     const bool has_quorum = std::ranges::count_if(context_.nodes(), &nodes::Node::ready) >=
@@ -28,8 +34,8 @@ void Outage::on_node_changed() {
 
 void Outage::on_failure() {
     hurry();
-    if (had_quorum_ && !began_) {
-        began_ = context_.env().event_now();
+    if (!began_ && (had_quorum_ || covers_start())) {
+        began_ = had_quorum_ ? context_.env().event_now() : opened_at_;
         is_stall_ = std::ranges::any_of(context_.nodes(), [](const auto& node) {
             return node->status().cause.kind == CauseClass::unresponsive;
         });
@@ -42,6 +48,24 @@ void Outage::hurry() {
     plan_reconnect();
 }
 
+/// Servers that have never replied usually mean a wrong address, which should fail at once. But a
+/// server that is loading has replied, and a user can ask for more patience (rule A12).
+bool Outage::covers_start() const {
+    if (context_.settings().options.outage_grace > ServiceOptions().outage_grace) return true;
+    const auto will_vote = [](const auto& node) {
+        return node->ready() || node->status().cause.kind == CauseClass::busy;
+    };
+    return std::ranges::count_if(context_.nodes(), will_vote) >=
+           protocol::quorum(context_.node_count());
+}
+
+/// A call may come before the overdue timer.
+Instant Outage::recheck_end() const noexcept {
+    const Instant now = context_.env().event_now();
+    const bool was_paused = timer_.armed() && now >= timer_.when() + kPausedIfLateBy;
+    return was_paused && !has_quorum_ ? now + kRecheckTakes : recheck_end_;
+}
+
 bool Outage::needs_nodes() const noexcept {
     return !has_quorum_ || context_.env().event_now() < calm_at_;
 }
@@ -52,7 +76,8 @@ bool Outage::has_begun() const noexcept { return began_ && needs_nodes(); }
 Instant Outage::grace_end() const noexcept {
     const ServiceOptions& options = context_.settings().options;
     if (!began_) return Instant::min();
-    return *began_ + std::max(options.outage_grace, is_stall_ ? options.node_timeout : Nanos{0});
+    const Nanos grace = std::max(options.outage_grace, is_stall_ ? options.node_timeout : Nanos{0});
+    return std::max(*began_ + grace, recheck_end());
 }
 
 void Outage::plan_reconnect() {
@@ -62,6 +87,8 @@ void Outage::plan_reconnect() {
 }
 
 void Outage::reconnect() {
+    const Instant now = context_.env().event_now();
+    if (!has_quorum_ && now >= timer_.when() + kPausedIfLateBy) recheck_end_ = now + kRecheckTakes;
     if (!needs_nodes()) return;
     plan_reconnect();
     for (const auto& node : context_.nodes()) node->reconnect();

@@ -13,7 +13,7 @@ class Context;
 
 class Outage {
   public:
-    explicit Outage(const Context& context) : context_(context) {}
+    explicit Outage(const Context& context);
 
     void on_node_changed();
     /// A quorum has voted in one round.
@@ -29,20 +29,27 @@ class Outage {
     bool has_begun() const noexcept;
     /// Calls keep trying until then.
     Instant grace_end() const noexcept;
+    /// After a pause of the process, the nodes' failures may be long over. Returns until when calls
+    /// wait for new connections before they report one (rule A13).
+    Instant recheck_end() const noexcept;
+    bool has_quorum() const noexcept { return has_quorum_; }
 
     std::size_t held_locks = 0;  ///< Their holders need a head start (rule G5).
 
   private:
     bool needs_nodes() const noexcept;
+    bool covers_start() const;
     void plan_reconnect();
     void reconnect();
 
     const Context& context_;
+    const Instant opened_at_;
     bool has_quorum_ = false;  ///< A quorum of the nodes is ready.
     bool had_quorum_ = false;
     bool is_stall_ = false;  ///< A node has been silent, and not just down.
     std::optional<Instant> began_;
     Instant calm_at_ = Instant::min();  ///< With a ready quorum, the outage is over by then.
+    Instant recheck_end_ = Instant::min();
     env::TimerOf<&Outage::reconnect> timer_{*this};
 };
 

@@ -16,18 +16,12 @@ namespace quorumlock::detail {
 using nodes::Step;
 using protocol::AcquireDecision;
 using protocol::ExtendDecision;
-using protocol::ReleaseDecision;
 using protocol::Votes;
 
 namespace {
 
 /// Added to the tag of a REPAIR.
 constexpr std::uint32_t kRepairTag = limits::kMaxNodes;
-
-/// Only repairs and messages need to know why a node said no.
-constexpr NodeVote counted(NodeVote vote) {
-    return vote == NodeVote::absent ? NodeVote::refused : vote;
-}
 
 /// How long a refused attempt waits for more answers if the refusals name no holder: this time, or
 /// twice the time that it has taken so far (rule V1).
@@ -169,6 +163,8 @@ bool Round::outlasts_stall(const Votes& votes, Instant grace_end) {
 
 void Round::give_up(bool unresponsive) {
     env_.disarm(timer_);
+    if (step_ == Step::acquire && lease_->hold() == Hold::held)
+        voters_.late.expect_votes(*lease_, open_.minus(lease_->holders()));
     open_.each([&](int node) {
         const NodeReply& its = reply(node);
         voters_.node(node).give_up(its.ticket, unresponsive);
@@ -444,10 +440,9 @@ void Extension::repair(NodeSet nodes) {
     // token is not held here, and its end is unknown.
     const bool held = decision() == ExtendDecision::extended && lease_->hold() == Hold::held;
     if (!held || env_.event_now() >= lease_->validity_end()) return;
-    (nodes & voters_.settings.repairers).minus(repairing_).each([&](int node) {
+    (nodes & voters_.settings.repairers).minus(repairing_ | lease_->completing).each([&](int node) {
         if (reply(node).vote != NodeVote::absent) return;
-        lease_->may_hold.add(node);  // rule A6: it is undone like an acquire
-        lease_->returned.on_repair(node);
+        (void)lease_->begin_repair(node);
         const nodes::Ask question{.step = Step::repair,
                                   .resource = lease_->resource(),
                                   .token = &lease_->token(),
@@ -480,6 +475,7 @@ void Extension::keep_counter() {
 
 void Extension::on_repair_answer(int node, const nodes::Answer& answer) {
     repairing_.remove(node);
+    if (lease_->completing.has(node)) lease_->end_completion(node, answer.vote);
     if (answer.vote == NodeVote::granted && lease_->returned.on_present(node)) {
         events_->on_key_returned(*lease_);
     }
@@ -496,123 +492,8 @@ void Extension::end() {
     set_renewal(false);
     std::exchange(repairing_, {}).each([&](int node) {
         voters_.node(node).give_up(repair_tickets_[static_cast<std::size_t>(node)], false);
+        lease_->completing.remove(node);
     });
-    leave_lease();
-    pool_.give_back(*this);
-}
-
-// ---- a release ----
-
-void Release::begin() {
-    Lease& lease = *lease_;
-    voters_.notes.remove(lease);
-    // Rule R1: nodes that certainly never held the token are not asked.
-    voters_.all.minus(lease.may_hold).each([&](int node) {
-        reply(node).answered = true;
-        reply(node).asked = false;
-        reply(node).cause.kind = CauseClass::none;
-        reply(node).vote = NodeVote::absent;
-    });
-    machine_.begin(voters_.count(), lease.may_hold);
-}
-
-void Release::start(Nanos time_limit) {
-    Lease& lease = *lease_;
-    begin();
-    ask({.step = Step::release,
-         .resource = lease.resource(),
-         .token = &lease.token(),
-         .ttl = lease.ttl},
-        lease.may_hold, time_limit);
-    lease.may_hold.clear();
-    apply(machine_.decision());
-}
-
-/// Rule R8. With another token, no late extension or undo of the holder's can change the expiry.
-void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
-    Lease& lease = *lease_;
-    begin();
-    events_->on_keeping(delay);
-    kept_ = kept;
-    kept_until_ = env_.event_now() + delay;
-    delayed_on_ = std::exchange(lease.may_hold, {});
-    unchecked_ = is_repeated_ ? delayed_on_ : NodeSet{};
-    voters_.swaps.on_round(delayed_on_, true);
-    lease.ttl = std::max(lease.ttl, delay);
-    delayed_on_.each([&](int node) {
-        if (voters_.node(node).abilities().swap) return;
-        reply(node).answered = true;
-        reply(node).vote = NodeVote::failed;
-        reply(node).cause = {CauseClass::unsupported, "cannot replace a lock's token"};
-        (void)machine_.on_vote(node, NodeVote::failed);
-    });
-    ask({.step = Step::swap,
-         .resource = lease.resource(),
-         .token = &kept_,
-         .ttl = std::chrono::ceil<std::chrono::milliseconds>(delay),
-         .note = voters_.notes.in_kept_key(lease),
-         .former = lease.token()},
-        machine_.votes().open, time_limit);
-    apply(machine_.decision());
-}
-
-/// Rule R8: without a decision, neither token is undone before the nodes have swapped.
-void Release::tidy_up(ReleaseDecision decision) {
-    const NodeSet asked = std::exchange(delayed_on_, {});
-    if (asked.empty()) return;
-    voters_.swaps.on_round(asked, false);
-    if (decision == ReleaseDecision::unknown)
-        return voters_.swaps.keep(*lease_, asked, kept_, voters_.notes.in_kept_key(*lease_),
-                                  kept_until_);
-    asked.each([&](int i) {
-        nodes::Node& node = voters_.node(i);
-        node.undo(lease_->resource(), lease_->token(), lease_->ttl);
-        if (decision == ReleaseDecision::not_held)
-            node.undo(lease_->resource(), kept_, lease_->ttl);
-    });
-}
-
-void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
-    if (lease_ == nullptr) return;  // See Attempt.
-    const int node = static_cast<int>(tag);
-    const bool must_be_kept = !delayed_on_.empty() && env_.event_now() < kept_until_;
-    if (must_be_kept && unchecked_.has(node) && counted(answer.vote) == NodeVote::refused) {
-        // Rule R8: an earlier swap has replaced the holder's token, or the lock is gone.
-        unchecked_.remove(node);
-        return ask(
-            {.step = Step::swap, .resource = lease_->resource(), .token = &kept_, .former = kept_},
-            node);
-    }
-    NodeVote vote = record(node, answer, env_.event_now());
-    // Rule R2: the node has carried out the first release by now. Without a handle, nothing shows
-    // that a lock with another token was ever ours.
-    const bool has_handle = lease_->hold() != Hold::none;
-    if (is_repeated_ && !must_be_kept &&
-        (has_handle ? vote == NodeVote::refused : answer.vote == NodeVote::absent))
-        vote = reply(node).vote = NodeVote::granted;
-    apply(machine_.on_vote(node, vote));
-}
-
-/// Rule R2: only the replies to the first release show whether the lock was still there.
-bool Release::waits_longer() {
-    return delayed_on_.empty() && outlasts_stall(machine_.votes(), grace_end_);
-}
-
-void Release::on_time_limit() { apply(machine_.on_time_limit()); }
-
-void Release::apply(ReleaseDecision decision) {
-    if (decision == ReleaseDecision::open) return;
-    Lease& lease = *lease_;
-    decided_ = true;
-    // Nobody waits for the other answers. The nodes still carry out the release (rule N5).
-    give_up(false);
-    tidy_up(decision);
-    events_->on_released(*this);
-    end_if_over(lease);
-}
-
-void Release::end() {
-    tidy_up(ReleaseDecision::unknown);
     leave_lease();
     pool_.give_back(*this);
 }

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <quorumlock/node.h>
@@ -23,6 +24,11 @@
 namespace quorumlock::detail {
 
 class Rounds;
+
+/// Only repairs and messages need to know why a node said no.
+constexpr NodeVote counted(NodeVote vote) {
+    return vote == NodeVote::absent ? NodeVote::refused : vote;
+}
 
 /// What all kinds share: the open questions, their time limit, and the replies.
 class Round : protected nodes::AnswerEvents {
@@ -192,7 +198,7 @@ class Extension final : public Round {
     protocol::ExtendRound machine_;
 };
 
-/// Releases a lease. Rules R1, R2.
+/// Releases a lease. Rules R1, R2, R12.
 class Release final : public Round {
   public:
     class Events {
@@ -207,26 +213,42 @@ class Release final : public Round {
 
     Release(Voters& voters, Pool<Release>& pool)
         : Round(voters, nodes::Step::release), pool_(pool) {}
-    /// Call it first. `is_repeated`: an earlier round may have released the lock. In a stall, the
-    /// round waits for its replies until `grace_end`. Rules A10 and R2.
-    void set_call(bool is_repeated, Instant grace_end) noexcept {
-        is_repeated_ = is_repeated;
-        grace_end_ = grace_end;
-    }
+    /// The call that the round belongs to.
+    struct Call {
+        bool is_repeated = false;  ///< An earlier round may have released the lock.
+        /// It releases a handle without a delay, and the lock was valid until the call. Then a
+        /// ReleaseVerdict decides.
+        bool was_valid = false;
+        bool ends_block = false;
+        Instant grace_end{};  ///< In a stall, the round waits for its replies until then.
+        LateAnswers::SharedVerdict verdict{};  ///< From share_verdict() of the earlier round.
+    };
+    /// Call it first.
+    void set_call(Call call) noexcept { call_ = std::move(call); }
     /// May be decided within this call.
     void start(Nanos time_limit);
     /// The same, but the nodes keep the lock for `delay`, under the token `kept`. Rule R8.
     void start_delayed(const Token& kept, Nanos delay, Nanos time_limit);
 
-    protocol::ReleaseDecision decision() const noexcept { return machine_.decision(); }
-    RoundReport report() { return Round::report(machine_.votes()); }
+    /// The caller no longer waits for a stall to end.
+    void cancel() { shorten_wait(started_); }
+
+    protocol::ReleaseDecision decision() const noexcept { return decision_; }
+    RoundReport report();
+    /// Returns what the replies have shown, and keeps it up to date. Null without `was_valid`.
+    const LateAnswers::SharedVerdict& share_verdict();
 
   private:
     void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
     void on_time_limit() override;
     bool waits_longer() override;
     void begin();
-    void apply(protocol::ReleaseDecision decision);
+    protocol::ReleaseVerdict& verdict() { return call_.verdict ? *call_.verdict : first_verdict_; }
+    protocol::Votes votes();
+    void shorten_wait(Instant since);
+    protocol::ReleaseDecision decide();
+    void apply();
+    void continue_in_background();
     void tidy_up(protocol::ReleaseDecision decision);
     void end() override;
 
@@ -234,8 +256,10 @@ class Release final : public Round {
     Pool<Release>& pool_;
     Events* events_ = nullptr;
     protocol::ReleaseRound machine_;
-    bool is_repeated_ = false;
-    Instant grace_end_{};
+    protocol::ReleaseVerdict first_verdict_;  ///< Until it is shared.
+    protocol::ReleaseDecision decision_ = protocol::ReleaseDecision::open;
+    protocol::Votes reported_;  ///< A report refers to them.
+    Call call_;
     Token kept_;
     Instant kept_until_{};
     NodeSet delayed_on_;  ///< Empty unless the release is delayed and not decided yet.
@@ -282,6 +306,7 @@ class Rounds {
     Instant last_heard() const noexcept { return voters_.last_heard; }
     void on_node_changed(int index) { voters_.on_node_changed(index); }
     Outage& outage() noexcept { return voters_.outage; }
+    LateAnswers& late() noexcept { return voters_.late; }
     PendingSwaps& swaps() noexcept { return voters_.swaps; }
     std::string_view note(const Lease& lease) { return voters_.notes.in_key(lease); }
     HolderNotes& notes() noexcept { return voters_.notes; }

@@ -29,6 +29,7 @@ class RoundTrips {
         trip = trip == Nanos{0} ? took : trip + (took - trip) / 8;
         latest_[static_cast<std::size_t>(node)] = took;
     }
+    Nanos of(int node) const noexcept { return trips_[static_cast<std::size_t>(node)]; }
     /// That of the slowest node, because any node may be needed for a quorum.
     Nanos longest() const noexcept { return *std::max_element(trips_.begin(), trips_.end()); }
     /// A slow minority does not change it.

@@ -14,7 +14,8 @@ Voters::Voters(const Context& context)
       trips(settings, nodes.size()),
       notes(context),
       swaps(context),
-      outage(context) {}
+      outage(context),
+      late(context) {}
 
 /// A node measures its handshake, and the probe that ends a silence.
 void Voters::on_node_changed(int index) {

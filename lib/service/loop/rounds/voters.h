@@ -14,6 +14,7 @@
 #include "lib/base/node_set.h"
 #include "lib/env/env.h"
 #include "lib/service/loop/rounds/holder_notes.h"
+#include "lib/service/loop/rounds/late_answers.h"
 #include "lib/service/loop/rounds/outage.h"
 #include "lib/service/loop/rounds/pending_swaps.h"
 #include "lib/service/loop/rounds/round_trips.h"
@@ -44,6 +45,7 @@ class Voters {
     HolderNotes notes;
     PendingSwaps swaps;
     Outage outage;
+    LateAnswers late;
     Instant last_heard{};  ///< When a node last voted, or became ready.
     std::size_t open_renewals = 0;
     std::uint64_t questions = 0;  ///< The last nodes::Ask::number.

@@ -3,8 +3,8 @@
 #include "support.h"
 
 static ql_service_options to_ql_service_options(jni_scope *scope, jlongArray numbers, jobjectArray texts) {
-    jlong given[18];
-    (*scope->env)->GetLongArrayRegion(scope->env, numbers, 0, 18, given);
+    jlong given[19];
+    (*scope->env)->GetLongArrayRegion(scope->env, numbers, 0, 19, given);
     ql_service_options all = {0};
     all.size = sizeof all;
     all.max_ttl = (int64_t)given[1];
@@ -24,6 +24,7 @@ static ql_service_options to_ql_service_options(jni_scope *scope, jlongArray num
     all.prefix = jni_text_at(scope, texts, 15);
     all.password_requests = (int64_t)given[16];
     all.outage_grace = (int64_t)given[17];
+    all.node_timeout_inherited = (int64_t)given[18];
     return all;
 }
 
@@ -483,6 +484,10 @@ JNIEXPORT jint JNICALL Java_quorumlock_Native_qlNextWait(JNIEnv *env, jclass typ
 JNIEXPORT jint JNICALL Java_quorumlock_Native_qlSubmit(JNIEnv *env, jclass type, jlong ticket, jlong tag) {
     jint result = (jint)ql_submit((ql_ticket *)(intptr_t)ticket, (void *)(intptr_t)tag);
     return result;
+}
+
+JNIEXPORT void JNICALL Java_quorumlock_Native_qlCancel(JNIEnv *env, jclass type, jlong ticket) {
+    ql_cancel((ql_ticket *)(intptr_t)ticket);
 }
 
 JNIEXPORT void JNICALL Java_quorumlock_Native_qlTicketFree(JNIEnv *env, jclass type, jlong ticket) {

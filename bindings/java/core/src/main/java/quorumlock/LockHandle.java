@@ -224,7 +224,8 @@ public final class LockHandle implements AutoCloseable {
     }
 
     /**
-     * Releases the lock, and waits for the servers. It does nothing if you have given the lock up before.
+     * Releases the lock, and waits for the servers' replies. If the servers are disconnected, or stall while this thread is interrupted,
+     * the release continues in the background. It does nothing if you have given the lock up before.
      *
      * @throws LockException LOST if another client may have held the lock meanwhile, or CLOSED if the service was closed
      */
@@ -233,7 +234,7 @@ public final class LockHandle implements AutoCloseable {
         long ticket = use(Native::qlEndBlock, 0L);
         free();
         if (ticket != 0) {
-            tickets.await(ticket, Results::check);
+            tickets.awaitBlockEnd(ticket, Results::check);
         }
     }
 

@@ -72,7 +72,7 @@ public class Mutex implements Lock {
     }
 
     /**
-     * Asks the servers once. Returns false if the lock is taken.
+     * Returns false if the lock is taken. In an outage, it retries for the outageGrace.
      *
      * @throws LockException NO_QUORUM if too few servers reply, or LOST if this thread had the lock and has lost it
      */
@@ -81,16 +81,19 @@ public class Mutex implements Lock {
         return connection.tickets.await(enter(Duration.ZERO, options), ticket -> entered(ticket, false));
     }
 
-    /** Like {@link #tryLock()}, but waits while the lock is taken. */
+    /**
+     * Like {@link #tryLock()}, but waits while the lock is taken. Any time but zero is a deadline that also holds in an outage. With a
+     * negative time, the servers are asked once.
+     */
     @Override
     public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
-        Duration wait = Duration.ofNanos(Math.max(0, Arguments.given("unit", unit).toNanos(time)));
+        Duration wait = Duration.ofNanos(Arguments.given("unit", unit).toNanos(time));
         return connection.tickets.awaitInterruptibly(() -> enter(wait, options), ticket -> entered(ticket, false));
     }
 
     /** Like {@link #lockFor}, but returns false if the lock is still taken after {@code wait}. */
     public boolean tryLockFor(Duration wait, Duration ttl) throws InterruptedException {
-        Duration limit = Arguments.given("wait", wait).isNegative() ? Duration.ZERO : wait;
+        Duration limit = Arguments.given("wait", wait);
         boolean locked = connection.tickets.awaitInterruptibly(() -> enter(limit, options.lease(ttl)), ticket -> entered(ticket, false));
         if (locked) {
             extendIfNested(ttl);
@@ -99,7 +102,7 @@ public class Mutex implements Lock {
     }
 
     /**
-     * Ends one hold. The last one releases the lock, and waits for the servers.
+     * Ends one hold. The last one releases the lock, as {@link LockHandle#close} does.
      *
      * @throws IllegalMonitorStateException if this thread has not locked it
      * @throws LockException LOST if another client may have held the lock meanwhile
@@ -107,7 +110,7 @@ public class Mutex implements Lock {
     @Override
     public void unlock() {
         ORDER.incrementAndGet();
-        connection.tickets.await(connection.table.start(table -> Native.qlTableLeave(table, bytes, owner(), shared)), ticket -> {
+        connection.tickets.awaitBlockEnd(connection.table.start(table -> Native.qlTableLeave(table, bytes, owner(), shared)), ticket -> {
             if (Native.qlResult(ticket) == Native.QL_NOT_HELD) {
                 throw notLocked();
             }
@@ -191,7 +194,11 @@ public class Mutex implements Lock {
     }
 
     private long enter(Duration wait, LockOptions how) {
-        return connection.table.start(table -> Native.qlTableEnter(table, bytes, owner(), how.waiting(wait), how.texts));
+        long[] numbers = how.waiting(wait);
+        if (wait.isNegative()) {
+            numbers[Native.ACQUIRE_WAIT] = Native.QL_DEADLINE_PASSED;
+        }
+        return connection.table.start(table -> Native.qlTableEnter(table, bytes, owner(), numbers, how.texts));
     }
 
     private boolean entered(long ticket, boolean insists) {

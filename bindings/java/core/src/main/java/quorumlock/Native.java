@@ -5,6 +5,7 @@ package quorumlock;
 final class Native {
     static final long QL_ZERO = -9223372036854775808L;
     static final int QL_ZERO_INT = -2147483648;
+    static final long QL_DEADLINE_PASSED = -9223372036854775807L;
     static final int QL_RENEW_OFF = -2147483648;
     static final int QL_RENEW_IF_POSSIBLE = -2147483647;
     static final int QL_PENDING = -1;
@@ -39,7 +40,8 @@ final class Native {
     static final int SERVICE_PREFIX = 15;
     static final int SERVICE_PASSWORD_REQUESTS = 16;
     static final int SERVICE_OUTAGE_GRACE = 17;
-    static final int SERVICE_OPTIONS = 18;
+    static final int SERVICE_NODE_TIMEOUT_INHERITED = 18;
+    static final int SERVICE_OPTIONS = 19;
     static final int ACQUIRE_SIZE = 0;
     static final int ACQUIRE_TTL = 1;
     static final int ACQUIRE_WAIT = 2;
@@ -57,7 +59,7 @@ final class Native {
     static final String OPTION_NAMES = String.join("",
             "max_ttl|node_timeout|connect_timeout|min_validity|drain_timeout|fence_retention|retry_delay|",
             "retry_delay_max|drift_factor|max_backlog|restart_guard|client_name|password_requests|",
-            "outage_grace|renew_every|max_hold|no_fence|run_key");
+            "outage_grace|node_timeout_inherited|renew_every|max_hold|no_fence|run_key");
 
     private Native() {}
 
@@ -124,6 +126,7 @@ final class Native {
     static native long qlTableLock(long table, byte[] name, long owner);
     static native int qlNextWait(long service, long timeout, long[] tag);
     static native int qlSubmit(long ticket, long tag);
+    static native void qlCancel(long ticket);
     static native void qlTicketFree(long ticket);
     static native int qlResult(long ticket);
     static native String qlMessage(long ticket);

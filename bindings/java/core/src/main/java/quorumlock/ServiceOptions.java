@@ -26,6 +26,15 @@ public final class ServiceOptions {
         return this;
     }
 
+    /**
+     * For integrations with a framework: the nodeTimeout is copied from the application's other Redis settings. It then limits each
+     * request, but does not shorten an outageGrace that you have set.
+     */
+    public ServiceOptions nodeTimeoutInherited(boolean inherited) {
+        numbers[Native.SERVICE_NODE_TIMEOUT_INHERITED] = inherited ? 1 : 0;
+        return this;
+    }
+
     // begin generated options
 
     /**
@@ -122,7 +131,10 @@ public final class ServiceOptions {
         return this;
     }
 
-    /** How long calls keep trying after an outage of the servers has begun. Default: 5 s. */
+    /**
+     * How long calls keep trying after an outage of the servers has begun. With more than the default, they also
+     * wait for servers that are down when the service opens. Default: 5 s.
+     */
     public ServiceOptions outageGrace(Duration outageGrace) {
         numbers[Native.SERVICE_OUTAGE_GRACE] = Arguments.time("outageGrace", outageGrace);
         return this;

@@ -95,6 +95,21 @@ final class Tickets {
         return readAndFree(ticket, read);
     }
 
+    /** An interrupt ends the wait for stalled servers, and stays set. The ticket still gets its verdict. */
+    <T> T awaitBlockEnd(long ticket, LongFunction<T> read) {
+        CompletableFuture<Void> done = submit(ticket, tags.incrementAndGet());
+        try {
+            done.get();
+        } catch (InterruptedException interrupt) {
+            Native.qlCancel(ticket);
+            done.join();
+            Thread.currentThread().interrupt();
+        } catch (ExecutionException impossible) {
+            throw new AssertionError(impossible);
+        }
+        return readAndFree(ticket, read);
+    }
+
     /** After an interrupt, freeing the ticket cancels an acquire, or releases the lock that came too late. */
     <T> T awaitInterruptibly(LongSupplier start, LongFunction<T> read) throws InterruptedException {
         return readAndFree(awaitTicket(start), read);

@@ -29,6 +29,25 @@ class MutexTest extends WithServers {
     }
 
     @Test
+    void anInterruptAndAPassedDeadlineDoNotWaitForAStall() throws Exception {
+        try (LockService patient = LockService.open(servers.uris(), new ServiceOptions().outageGrace(Duration.ofMinutes(1)))) {
+            Mutex mutex = patient.mutex("m");
+            assertThat(mutex.tryLock(-1, TimeUnit.NANOSECONDS)).isTrue();
+            servers.signal("STOP", 0);
+            servers.signal("STOP", 1);
+            long began = System.nanoTime();
+            Thread.currentThread().interrupt();
+            mutex.unlock();
+            assertThat(Thread.interrupted()).isTrue();
+            assertFails(ErrorCode.NO_QUORUM, () -> patient.mutex("n").tryLock(-1, TimeUnit.SECONDS));
+            assertThat(Duration.ofNanos(System.nanoTime() - began)).isLessThan(Duration.ofSeconds(10));
+            servers.signal("CONT", 0);
+            servers.signal("CONT", 1);
+            Servers.until(() -> servers.count("m") == 0);
+        }
+    }
+
+    @Test
     void threadsOfTwoServicesTakeTurnsWithGrowingFences() throws Exception {
         List<Long> fences = new ArrayList<>();
         try (LockService other = servers.open()) {

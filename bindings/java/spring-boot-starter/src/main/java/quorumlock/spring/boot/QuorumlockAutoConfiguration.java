@@ -65,7 +65,7 @@ public class QuorumlockAutoConfiguration {
             }
             SpringDataRedis redis = new SpringDataRedis(context, SpringBootVersion.getVersion());
             uris = redis.uri();
-            options = redis.options();
+            options = redis.options().nodeTimeoutInherited(properties.getNodeTimeout() == null);
         } else if (properties.isUseSpringDataRedis()) {
             LOG.log(Level.WARNING, "quorumlock.nodes is set, so quorumlock.use-spring-data-redis has no effect");
         }

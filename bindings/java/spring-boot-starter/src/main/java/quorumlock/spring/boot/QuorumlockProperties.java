@@ -264,7 +264,10 @@ public class QuorumlockProperties {
         this.prefix = prefix;
     }
 
-    /** How long calls keep trying after an outage of the servers has begun. Default: 5 s. */
+    /**
+     * How long calls keep trying after an outage of the servers has begun. With more than the default, they also
+     * wait for servers that are down when the service opens. Default: 5 s.
+     */
     private Duration outageGrace;
 
     public Duration getOutageGrace() {

@@ -1,0 +1,223 @@
+// The round of a release: for a handle, by a bare token, or with a delay.
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "lib/service/loop/rounds/round.h"
+
+namespace quorumlock::detail {
+
+using nodes::Step;
+using protocol::ReleaseDecision;
+
+namespace {
+
+/// A server that works replies within this time, or within four of its round trips.
+constexpr Nanos kPromptReply = std::chrono::milliseconds(100);
+/// A round trip that was measured across an earlier stall is far too long.
+constexpr Nanos kLongestPromptReply = std::chrono::milliseconds(500);
+
+}  // namespace
+
+void Release::begin() {
+    Lease& lease = *lease_;
+    voters_.notes.remove(lease);
+    // Rule R1: nodes that certainly never held the token are not asked.
+    voters_.all.minus(lease.may_hold).each([&](int node) {
+        reply(node).answered = true;
+        reply(node).asked = false;
+        reply(node).cause.kind = CauseClass::none;
+        reply(node).vote = NodeVote::absent;
+    });
+    machine_.begin(voters_.count(), lease.may_hold);
+    impatient_ = false;
+    if (!call_.was_valid) return;
+    if (!call_.is_repeated) {
+        return first_verdict_.begin(voters_.count(), lease.holders(), lease.may_hold,
+                                    lease.validity_end());
+    }
+    // These nodes may have repeated the release without a report.
+    voters_.all.minus(voters_.settings.reporters).each([&](int node) {
+        voters_.late.count(verdict(), node, NodeVote::unknown);
+    });
+}
+
+/// Only a release that meets a failure needs this, so a steady one allocates nothing.
+const LateAnswers::SharedVerdict& Release::share_verdict() {
+    if (call_.was_valid && !call_.verdict) {
+        call_.verdict = std::make_shared<protocol::ReleaseVerdict>(first_verdict_);
+        voters_.late.expect_releases(lease_->token(), call_.verdict);
+    }
+    return call_.verdict;
+}
+
+/// The votes of this round, completed by what the verdict knows from earlier replies.
+protocol::Votes Release::votes() {
+    protocol::Votes all = machine_.votes();
+    if (!call_.was_valid) return all;
+    verdict().released().each([&](int node) { all.move(node, NodeVote::granted); });
+    verdict().lacking().each([&](int node) { all.move(node, NodeVote::refused); });
+    return all;
+}
+
+RoundReport Release::report() {
+    reported_ = votes();
+    (reported_.yes.minus(machine_.votes().yes) | reported_.no.minus(machine_.votes().no))
+        .each([&](int node) {
+            reply(node).answered = true;
+            reply(node).step = Step::release;
+            reply(node).cause = {};
+            reply(node).vote = reported_.yes.has(node) ? NodeVote::granted : NodeVote::absent;
+        });
+    return Round::report(reported_);
+}
+
+void Release::start(Nanos time_limit) {
+    Lease& lease = *lease_;
+    begin();
+    ask({.step = Step::release,
+         .resource = lease.resource(),
+         .token = &lease.token(),
+         .ttl = lease.ttl},
+        lease.may_hold, time_limit);
+    lease.may_hold.clear();
+    apply();
+}
+
+/// Rule R8. With another token, no late extension or undo of the holder's can change the expiry.
+void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
+    Lease& lease = *lease_;
+    begin();
+    events_->on_keeping(delay);
+    kept_ = kept;
+    kept_until_ = env_.event_now() + delay;
+    delayed_on_ = std::exchange(lease.may_hold, {});
+    unchecked_ = call_.is_repeated ? delayed_on_ : NodeSet{};
+    voters_.swaps.on_round(delayed_on_, true);
+    lease.ttl = std::max(lease.ttl, delay);
+    delayed_on_.each([&](int node) {
+        if (voters_.node(node).abilities().swap) return;
+        reply(node).answered = true;
+        reply(node).vote = NodeVote::failed;
+        reply(node).cause = {CauseClass::unsupported, "cannot replace a lock's token"};
+        (void)machine_.on_vote(node, NodeVote::failed);
+    });
+    ask({.step = Step::swap,
+         .resource = lease.resource(),
+         .token = &kept_,
+         .ttl = std::chrono::ceil<std::chrono::milliseconds>(delay),
+         .note = voters_.notes.in_kept_key(lease),
+         .former = lease.token()},
+        machine_.votes().open, time_limit);
+    apply();
+}
+
+/// Rule R8: without a decision, neither token is undone before the nodes have swapped.
+void Release::tidy_up(ReleaseDecision decision) {
+    const NodeSet asked = std::exchange(delayed_on_, {});
+    if (asked.empty()) return;
+    voters_.swaps.on_round(asked, false);
+    if (decision == ReleaseDecision::unknown)
+        return voters_.swaps.keep(*lease_, asked, kept_, voters_.notes.in_kept_key(*lease_),
+                                  kept_until_);
+    asked.each([&](int i) {
+        nodes::Node& node = voters_.node(i);
+        node.undo(lease_->resource(), lease_->token(), lease_->ttl);
+        if (decision == ReleaseDecision::not_held)
+            node.undo(lease_->resource(), kept_, lease_->ttl);
+    });
+}
+
+void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
+    if (lease_ == nullptr) return;  // See Attempt.
+    const int node = static_cast<int>(tag);
+    const bool must_be_kept = !delayed_on_.empty() && env_.event_now() < kept_until_;
+    if (must_be_kept && unchecked_.has(node) && counted(answer.vote) == NodeVote::refused) {
+        // Rule R8: an earlier swap has replaced the holder's token, or the lock is gone.
+        unchecked_.remove(node);
+        return ask(
+            {.step = Step::swap, .resource = lease_->resource(), .token = &kept_, .former = kept_},
+            node);
+    }
+    NodeVote vote = record(node, answer, env_.event_now());
+    if (call_.was_valid) {
+        // The node now repeats the release by itself, and the reply to that counts too.
+        if (vote == NodeVote::failed) share_verdict();
+        voters_.late.count(verdict(), node, answer.vote);
+    }
+    // Rule R2: the node has carried out the first release by now. Without a handle, nothing shows
+    // that a lock with another token was ever ours.
+    const bool has_handle = lease_->hold() != Hold::none;
+    if (call_.is_repeated && !call_.was_valid && !must_be_kept &&
+        (has_handle ? vote == NodeVote::refused : answer.vote == NodeVote::absent))
+        vote = reply(node).vote = NodeVote::granted;
+    (void)machine_.on_vote(node, vote);
+    apply();
+}
+
+/// Only the replies to the first release show whether the lock was still there (rule R2).
+bool Release::waits_longer() {
+    return delayed_on_.empty() && !impatient_ && outlasts_stall(votes(), call_.grace_end);
+}
+
+void Release::on_time_limit() {
+    (void)machine_.on_time_limit();
+    apply();
+}
+
+/// From now on, the round waits only as long as servers that work need to reply, from `since`.
+void Release::shorten_wait(Instant since) {
+    impatient_ = true;
+    Nanos enough = kPromptReply;
+    open_.each([&](int node) { enough = std::max(enough, 4 * voters_.trips.of(node)); });
+    const Instant end = since + std::min(enough, kLongestPromptReply);
+    if (end < timer_.when()) env_.arm(timer_, std::max(end, env_.event_now()));
+}
+
+ReleaseDecision Release::decide() {
+    if (!call_.was_valid) return machine_.decision();
+    const ReleaseDecision decision = verdict().decide(machine_.votes().open);
+    if (decision != ReleaseDecision::open || !verdict().is_free()) return decision;
+    // The lock is free, and the open replies could only reveal a loss. They are those of a
+    // minority, which must not hold the caller up (rule R12).
+    NodeSet responsive;
+    machine_.votes().open.each([&](int node) {
+        const nodes::Node& its = voters_.node(node);
+        if (its.ready() || its.status().quarantined > Nanos{0}) responsive.add(node);
+    });
+    shorten_wait(env_.event_now());
+    return verdict().decide(responsive);
+}
+
+void Release::apply() {
+    const ReleaseDecision decision = decision_ = decide();
+    if (decision == ReleaseDecision::open) return;
+    // The nodes' own undos may have decided it, and then no vote of this round ends the outage.
+    if (call_.is_repeated && decision != ReleaseDecision::unknown) voters_.outage.on_votes();
+    Lease& lease = *lease_;
+    decided_ = true;
+    // Nobody waits for the other answers. The nodes still carry out the release (rule N5).
+    give_up(false);
+    tidy_up(decision);
+    events_->on_released(*this);
+    end_if_over(lease);
+}
+
+/// The nodes repeat the release by themselves. Closing must give them the time (rule R13).
+void Release::continue_in_background() {
+    const Outage& outage = voters_.outage;
+    if (decided_ && (decision_ != ReleaseDecision::unknown || !outage.has_begun())) return;
+    const Instant grace_end = outage.has_begun() ? outage.grace_end() : Instant::max();
+    voters_.late.continue_in_background(share_verdict(), std::min(call_.grace_end, grace_end));
+}
+
+void Release::end() {
+    if (call_.ends_block && call_.was_valid) continue_in_background();
+    call_.verdict.reset();
+    tidy_up(ReleaseDecision::unknown);
+    leave_lease();
+    pool_.give_back(*this);
+}
+
+}  // namespace quorumlock::detail
