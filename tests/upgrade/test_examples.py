@@ -11,8 +11,8 @@ import releases
 from project import BUILD, ROOT, output_of
 
 pytestmark = pytest.mark.ci
-DEFINITIONS = {"0.1.0": ["-DQUORUMLOCK_COMPAT_0_1"], "0.2.0": [], "0.5.2": [], "0.6.0": [], "0.7.0": [], "0.8.0": []}
-COUNTS = {"0.1.0": 22, "0.2.0": 23, "0.5.2": 23, "0.6.0": 21, "0.7.0": 21, "0.8.0": 22}
+DEFINITIONS = {"0.1.0": ["-DQUORUMLOCK_COMPAT_0_1"]}
+COUNTS = {"0.1.0": 22, "0.2.0": 23, "0.5.2": 23, "0.6.0": 21, "0.7.0": 21, "0.8.0": 22, "0.9.0": 22}
 COMMON = "chrono coroutine functional future iostream map memory optional stop_token string thread vector".split()
 LIBRARIES = {"gtest/": ["-lgmock", "-lgtest"], "sqlite3.h": ["-lsqlite3"]}
 BESIDE = {  # Programs that start the server that an example needs, and then the example.
@@ -34,7 +34,7 @@ def check(version, source, compile_, link, work):
     program = work / f"{version}-{source.stem}"
     extra = [each for header, its in LIBRARIES.items() if header in source.read_text() for each in its]
     beside = BESIDE.get(source.stem)
-    steps = [[*compile_, *DEFINITIONS[version], "-c", source, "-o", f"{program}.o"],
+    steps = [[*compile_, *DEFINITIONS.get(version, []), "-c", source, "-o", f"{program}.o"],
              [link[0], f"{program}.o", *link[1:], *extra, "-o", program],
              [sys.executable, releases.sources(version) / beside[0], *beside[1:], program] if beside else [program]]
     for step in steps:
@@ -50,7 +50,7 @@ def check(version, source, compile_, link, work):
 def test_the_examples_compile_and_run(version, directory):
     sources = sorted((releases.sources(version) / "examples").glob("*.cpp"))
     assert len(sources) == COUNTS[version], sources
-    chosen = [source for source in sources if DEFINITIONS[version] or not is_still_an_example(source)]
+    chosen = [source for source in sources if version in DEFINITIONS or not is_still_an_example(source)]
     (directory / "common.h").write_text("".join(f"#include <{name}>\n" for name in COMMON))
     flags = ["-std=c++20", "-O0", "-Wno-deprecated-declarations", f"-I{ROOT}/include"]
     if len(chosen) > 2:

@@ -28,6 +28,7 @@ PROGRAMS = {
                            "holds true 2", "ran true", "ran false", "free after close true"],
                  ["mutex", "open", "unlocked"], ["finished", "running"]),
     "Released08": ("0.8.0", ["held false true", "paid", "held true"], ["bare", "stage", "late", "cut", "hosted"], ["least", "claimed"]),
+    "Released09": ("0.9.0", ["held true, shut down false"], ["work", "next", "open"], ["kept"]),
 }
 
 

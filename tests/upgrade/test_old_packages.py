@@ -55,7 +55,7 @@ def old_bindings(version, directory):
         place.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / "tests/support/redis_servers.py", place)  # It takes its ports in turn with the other tests.
     old = directory / "old/bindings"
-    changes = CLOSED_IN_A_BLOCK | ONE_SERVER_LAGS | ({} if version >= "0.7.0" else CORRECTED_STEPS | LONGER_TTLS)
+    changes = CLOSED_IN_A_BLOCK | ONE_SERVER_LAGS | ({} if version in releases.since("0.7.0") else CORRECTED_STEPS | LONGER_TTLS)
     for path in (old / "scenarios.json", old / "node/tests.mjs", *old.glob("python/tests/test_*.py")):
         text = path.read_text()
         for before, after in changes.items():
@@ -70,7 +70,7 @@ def test_python(version, directory):
     output_of(sys.executable, "-m", "pip", "--python", interpreter, "install", "--quiet", "--no-compile",
               "-c", ROOT / "tests/constraints.txt", "pytest", "anyio", "uvloop", "gevent", "pyuwsgi", built("python", directory))
     output_of(interpreter, "-m", "pytest", "-q", "-p", "no:cacheprovider",
-              *(f"--deselect=tests/{name}" for name in CORRECTED["python"] if version < "0.7.0"),
+              *(f"--deselect=tests/{name}" for name in CORRECTED["python"] if version not in releases.since("0.7.0")),
               cwd=old_bindings(version, directory) / "python")
 
 
