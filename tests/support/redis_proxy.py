@@ -54,6 +54,8 @@ class _Session(socketserver.StreamRequestHandler):
         name = command.split(b"\r\n")[2].upper()
         if name in (b"CLIENT", b"SUBSCRIBE"):
             return b"-ERR unknown command '%s'\r\n" % name
+        if self.server.scripts_lack_time:  # No script may call SAVE, so Redis itself words the refusal.
+            command = command.replace(b"call('TIME')", b"call('SAVE')")
         if name == b"SELECT":
             self.server.select = command
         # Envoy has noticed a closed connection before the next command. Here that takes a try.
@@ -93,6 +95,7 @@ class Proxy(socketserver.ThreadingTCPServer):
         super().__init__((HOST, free_port()), _Session)
         self.upstream_port, self.summarises = upstream_port, summarises
         self.handshakes = 0
+        self.scripts_lack_time = False  #: Set it to imitate a provider that refuses TIME in scripts.
         self.select = _FIRST_DATABASE
         self.uri = f"redis://{HOST}:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, daemon=True).start()

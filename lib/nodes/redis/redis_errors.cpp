@@ -25,6 +25,14 @@ constexpr std::string_view kPassCommand =
     "the server, and any proxy before it, must have the command";
 constexpr std::string_view kRename =
     "do not rename or remove SET, GET, INCR, DEL, PEXPIRE, PTTL or TIME";
+constexpr std::string_view kScriptsLackTime = "some providers refuse TIME in scripts";
+constexpr std::string_view kWithoutTime =
+    "; without TIME, only exclusive locks without a fencing token work: use --no-fence, or turn "
+    "off "
+    "the lock's fence option";
+
+// The reply does not name the command, so the script may have written something before it.
+constexpr ErrorMeaning kNotInScripts{E::other, C::rejected, false, kScriptsLackTime};
 
 // Rule N4: `true` only if the server raises the error before it executes the command, or if our
 // script leaves nothing written (rule N10).
@@ -90,6 +98,9 @@ constexpr Row kRows[] = {
     {"Unknown Redis command called from", {E::unknown_command, C::rejected, true, kRename}},
     {"ERR Unknown command called from",
      {E::unknown_command, C::rejected, true, kRename}},  // Valkey
+    {"ERR This Redis command is not allowed from script", kNotInScripts},
+    {"ERR This Valkey command is not allowed from script", kNotInScripts},
+    {"This Redis command is not allowed from script", kNotInScripts},
     {"ERR The user executing the script can't", {E::noperm, C::rejected, true, kAllow}},
     {"The user executing the script ", {E::noperm, C::rejected, true, kAllow}},
     {"ERR ACL failure in script", {E::noperm, C::rejected, true, kAllow}},  // since 7.2
@@ -136,6 +147,13 @@ std::string permission_advice(std::string_view text) {
            one_line(cut(text.substr(at + kBeforeCommand.size()), '\'').before);
 }
 
+/// Whether a script was refused TIME, or a command that the server does not name.
+bool may_lack_time(std::string_view text, const ErrorMeaning& meaning) {
+    if (meaning.advice == kScriptsLackTime || meaning.advice == kRename) return true;
+    return meaning.what == E::noperm && (text.find("to run the 'time'") != text.npos ||
+                                         text.find("script can't run this") != text.npos);
+}
+
 }  // namespace
 
 const ErrorMeaning& classify(std::string_view text) noexcept {
@@ -178,6 +196,7 @@ Cause cause_of(std::string_view text) {
     Cause cause{meaning.kind, one_line(text.substr(0, arguments))};
     std::string advice(meaning.advice);
     if (meaning.what == ServerError::noperm) advice = permission_advice(text).append(kAskDoctor);
+    if (may_lack_time(text, meaning)) advice += kWithoutTime;
     if (!advice.empty()) cause.text += " (" + advice + ")";
     return cause;
 }

@@ -4,11 +4,13 @@ import contextlib
 import json
 import os
 import re
+import shlex
 import signal
 import subprocess
 
 import pytest
 from project import BIN, COMMAND, ROOT, output_of, until
+from redis_proxy import Proxy
 from redis_servers import HOST, ReplyError, Server, Servers, free_port
 
 pytestmark = pytest.mark.ci
@@ -144,6 +146,71 @@ def test_turning_persistence_on_keeps_the_data_through_a_crash(source, directory
         server.start()
         assert "already ran" in call(server.uri, *job).stderr
         assert server.command("GET", "cart") == "1"
+
+
+@pytest.mark.parametrize("options", [
+    ("--rename-command", "CONFIG", ""), *(f"--user default on nopass ~* &* +@all {rule}".split() for rule in ("-config", "-config|set"))])
+def test_doctor_advises_no_config_set_where_that_is_refused(options, directory):
+    certificate, key = directory / "cert", directory / "key"
+    output_of("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=redis", "-days", "2", "-out", certificate, "-keyout", key)
+    with Server("--save", "", *options, tls=(certificate, key)) as server:
+        nodes = f"{server.uri}?ca={certificate}&verify=ca"
+        assert call(nodes, "run", "daily", "--once-per", "24h", "--", "true").returncode == 0
+        report = call(nodes, "doctor", "--json", "--restart-guard", "off").stdout
+    assert "CONFIG SET" not in report
+    assert {each["check"] for each in json.loads(report)["findings"] if "ask the provider" in (each.get("advice") or "")} == {
+        "records", "persistence", "certificate"}
+
+
+@pytest.mark.parametrize("refuser", ["provider", "provider, and a confined user", "acl", "rename-command"])
+def test_without_time_in_scripts_the_advised_option_works(refuser):
+    with Server(*(("--rename-command", "TIME", "") if refuser == "rename-command" else ())) as server, Proxy(server.port, False) as proxy:
+        proxy.scripts_lack_time = True
+        nodes = proxy.uri if "provider" in refuser else server.uri
+        if refuser == "acl":
+            server.command("ACL", "SETUSER", "default", "-time")
+        if "confined" in refuser:
+            server.command(*shlex.split(re.search(r"(?m)^ACL SETUSER .*", (ROOT / "docs/operations/permissions.md").read_text())[0]))
+            nodes = nodes.replace("//", "//locks:PASSWORD@")
+        failed = call(nodes, "run", "orders:1", "--", "true")
+        assert failed.returncode == 69 and "--no-fence" in failed.stderr, failed
+        doctor = ("doctor", "--resource", "orders:1")
+        assert "--no-fence" in call(nodes, *doctor).stdout
+        assert (report := call(nodes, *doctor, "--no-fence")).returncode < 2, report.stdout
+        for verb, *options in ["run"], ["run", "--slots", "2"], ["run", "--once-per", "1h"], ["lead"]:
+            assert (ended := call(nodes, verb, "orders:1", "--no-fence", *options, "--", "echo", "ran")).stdout == "ran\n", ended
+
+
+def test_the_check_before_a_failover_finds_a_primary_that_cannot_replicate(server, replica):
+    page = (ROOT / "docs/operations/choosing-servers.md").read_text()
+    check, failover, abort = (re.search(f"`({start}.*?)`", page)[1].replace("HOST PORT", f"{HOST} {replica.port}").split()
+                              for start in ("CONFIG GET master", "FAILOVER TO", "FAILOVER ABORT"))
+
+    def settings(of):
+        reply = of.command(*check)
+        return dict(zip(reply[::2], reply[1::2]))
+
+    for each in server, replica:
+        each.command("ACL", "SETUSER", "copier", "on", ">secret", "+@all")
+        each.command("CONFIG", "SET", "masteruser", "copier", "masterauth", "secret" if each is replica else "outdated")
+    assert settings(server) != settings(replica)
+    nodes = listed(server.port, replica.port)
+    assert call(nodes, "acquire", "held", "--ttl", "1h", "--wait", "1m").returncode == 0
+    server.command(*failover)
+    until(lambda: server.log.read_text().count("Unable to AUTH") > 7)  # It tries once a second, so TIMEOUT has passed.
+    assert [each.command("ROLE")[0] for each in (server, replica)] == ["slave", "slave"]
+    assert "master_failover_state:failover-in-progress" in server.command("INFO")
+    assert call(nodes, "acquire", "job").returncode == 69
+
+    server.command(*abort)
+    assert grants(nodes)
+    server.command("CONFIG", "SET", "masterauth", "secret")
+    assert settings(server) == settings(replica)
+    follow(replica, server)
+    server.command(*failover)
+    until(lambda: "master_link_status:up" in server.command("INFO"))
+    assert grants(nodes)
+    assert call(nodes, "acquire", "held").returncode == 75
 
 
 def test_a_full_server_keeps_its_locks_after_the_advice_on_eviction():

@@ -26,9 +26,11 @@ const char* shown_as(Whose whose) {
 }
 
 /// Files are read again at each connect by clients, and by servers at `CONFIG SET tls-cert-file`.
-const char* advice_for(Whose whose) {
+const char* advice_for(Whose whose, const DoctorNode& node) {
     switch (whose) {
         case Whose::server:
+            if (node.redis && node.redis->config_refused)
+                return "ask the provider or an administrator to renew the server's certificate";
             return "renew the server's certificate (CONFIG SET tls-cert-file FILE tls-key-file "
                    "FILE)";
         case Whose::authority:
@@ -91,7 +93,7 @@ class CertificateJudge {
                     "take it out of ca= once no server's certificate is signed by it");
             } else {
                 say(Severity::error, is + ": connections that check it fail",
-                    advice_for(one.whose));
+                    advice_for(one.whose, node_));
             }
             return true;
         }
@@ -99,7 +101,7 @@ class CertificateJudge {
         say(Severity::warning,
             text_of(one) + " expires in " + days(days_left(one, node_)) + ", on " +
                 date_text(one.it.end) + ": new connections fail after that",
-            advice_for(one.whose));
+            advice_for(one.whose, node_));
         return true;
     }
 

@@ -63,13 +63,16 @@ class FailoverJudge {
     /// while it has them.
     Finding cut_off(const nodes::RedisFacts& server) const {
         const std::int64_t needed = replicas_ - replicas_ / 2;
+        const char* const how = server.config_refused ? "through the provider or an administrator"
+                                                      : "and save that with CONFIG REWRITE";
         const std::string advice =
-            replicas_ == 1 ? "add a second replica, and run doctor again; with only one, "
-                             "min-replicas-to-write would stop all writes after a failover"
-                           : "set min-replicas-to-write " + std::to_string(needed) +
-                                 " and min-replicas-max-lag 10 on the primary and each replica, "
-                                 "and save that with CONFIG REWRITE; a primary with fewer replicas "
-                                 "then refuses all writes, also your application's";
+            replicas_ == 1
+                ? "add a second replica, and run doctor again; with only one, "
+                  "min-replicas-to-write would stop all writes after a failover"
+                : "set min-replicas-to-write " + std::to_string(needed) +
+                      " and min-replicas-max-lag 10 on the primary and each replica, " + how +
+                      "; a primary with fewer replicas "
+                      "then refuses all writes, also your application's";
         if (!server.min_replicas || !server.max_lag) {
             return {index_, "failover", Severity::note,
                     "it is not known whether a primary that is cut off from its replicas stops "

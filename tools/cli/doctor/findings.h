@@ -25,6 +25,14 @@ struct Finding {
 inline constexpr std::string_view kAppendOnlyAdvice =
     "run CONFIG SET appendonly yes and CONFIG REWRITE (if you only edit redis.conf, the next "
     "restart loses all data)";
+/// The same for a server that refuses CONFIG SET.
+inline constexpr std::string_view kAskForAppendOnly =
+    "ask the provider or an administrator to turn on appendonly while the server runs (if they "
+    "only edit redis.conf, the next restart loses all data)";
+/// For a server whose scripts may not call TIME.
+inline constexpr std::string_view kNoFenceAdvice =
+    "use --no-fence, and turn off the fence option of your programs' locks; if you need "
+    "fencing tokens or readers, use another kind of server";
 
 /// What the findings depend on besides the answers.
 struct DoctorTerms {
@@ -39,8 +47,8 @@ struct DoctorTerms {
 /// the set.
 std::vector<Finding> judge(const std::vector<DoctorNode>& nodes, const DoctorTerms& terms);
 
-/// Judges one Redis server that answered (doctor_server.cpp), and what it lets this user do
-/// (doctor_rights.cpp). `alone`: there is no other node.
+/// Judges one Redis server that answered (server.cpp), and what it lets this user do
+/// (rights.cpp). `alone`: there is no other node.
 void judge_server(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                   std::vector<Finding>& findings);
 void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms,
@@ -51,10 +59,10 @@ void judge_settings(int index, const DoctorNode& node, const DoctorTerms& terms,
 /// Judges whether locks would work after a failover. Call it after the node's other checks.
 void judge_failover(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                     std::vector<Finding>& findings);
-/// Judges when its certificates expire (doctor_certificates.cpp), even if it was not reached.
+/// Judges when its certificates expire (certificates.cpp), even if it was not reached.
 void judge_certificates(int index, const DoctorNode& node, const DoctorTerms& terms,
                         std::vector<Finding>& findings);
-/// Judges all nodes together (doctor_set.cpp).
+/// Judges all nodes together (set.cpp).
 void judge_set(const std::vector<DoctorNode>& nodes, const DoctorTerms& terms,
                std::vector<Finding>& findings);
 

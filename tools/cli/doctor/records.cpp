@@ -18,12 +18,15 @@ void judge_records(const std::vector<DoctorNode>& nodes, const DoctorTerms& term
     const bool certain = std::ranges::all_of(redis_servers(nodes), [](const DoctorNode* server) {
         return server->redis->saves_data().has_value();
     });
+    const bool refused = std::ranges::any_of(redis_servers(nodes), [](const DoctorNode* server) {
+        return server->redis->config_refused;
+    });
     findings.push_back({-1, "records", certain ? Severity::warning : Severity::note,
                         std::string("jobs (--once-per) have records, and ") +
                             (certain ? "no server saves its data"
                                      : "it is unknown whether a server saves its data") +
                             ": if all servers restart, a job may run twice",
-                        std::string(kAppendOnlyAdvice) +
+                        std::string(refused ? kAskForAppendOnly : kAppendOnlyAdvice) +
                             "; or restart one server at a time, with quorumlock nodes --wait-ready "
                             "before the next"});
 }

@@ -105,6 +105,12 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
         if (said.empty()) continue;
         lacks(weight(need, terms), nodes::right_name(need.right), need.follows, said);
     }
+    if (facts.scripts_lack_time) {
+        findings.push_back({index, "rights", terms.fence ? Severity::error : Severity::note,
+                            "scripts may not call TIME: there are no fencing tokens, and " +
+                                std::string(kNoReaders),
+                            std::string(terms.fence ? kNoFenceAdvice : "")});
+    }
     if (!facts.select_refused.empty()) {
         lacks(Severity::error, "+select", "the database in the URI cannot be selected",
               facts.select_refused);

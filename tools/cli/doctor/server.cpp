@@ -207,9 +207,15 @@ class ServerJudge {
             how + " and --restart-guard off: a restart " + (known ? "loses" : "may lose") +
                 " held locks, and then grants them again",
             aof && !known ? "run doctor as an administrator, to be sure of appendfsync always"
-                          : "use --restart-guard auto; or run CONFIG SET appendfsync always, which "
-                            "slows all writes, and then " +
-                                std::string(kAppendOnlyAdvice));
+                          : "use --restart-guard auto; or " + fsync_advice());
+    }
+
+    std::string fsync_advice() const {
+        if (facts_.config_refused)
+            return std::string(kAskForAppendOnly) +
+                   ", with appendfsync always, which slows all writes";
+        return "run CONFIG SET appendfsync always, which slows all writes, and then " +
+               std::string(kAppendOnlyAdvice);
     }
 
     /// Promises a quarantine only if clients can see what it is for. `how`: its persistence.

@@ -83,12 +83,15 @@ std::string trial_name(const std::string& resource) {
 Finding trial_failure(int node, const TrialKind& kind, const Error& error, bool explained) {
     const std::string cause = error.nodes().empty() ? error.message() : error.nodes()[0].cause;
     const bool is_plain = kind.run == &LockTrial::plain;
-    if (cause.find("NOPERM") != std::string::npos || (explained && !is_plain)) {
+    // The checkup cannot see this if the user may only use the keys of its own locks.
+    const bool lacks_time = cause.find(nodes::kNotFromScripts) != std::string::npos;
+    if (cause.find("NOPERM") != std::string::npos || ((explained || lacks_time) && !is_plain)) {
         return {node, "locks", Severity::note, std::string(kind.name) + " was not tried: " + cause,
                 is_plain ? "name one of your locks with --resource" : ""};
     }
     return {node, "locks", Severity::error, std::string(kind.name) + " does not work: " + cause,
-            "see the server's log, or use another kind of server"};
+            std::string(lacks_time ? kNoFenceAdvice
+                                   : "see the server's log, or use another kind of server")};
 }
 
 std::vector<Finding> try_on_node(int node, const std::string& uri, const DoctorTerms& terms,

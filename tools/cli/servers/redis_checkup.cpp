@@ -116,6 +116,8 @@ void RedisCheckup::ask_first() {
     ask({Part::right, Right::client_setname}, {"CLIENT", "SETNAME", options_.client_name});
     ask({Part::right, Right::info}, {"INFO"});
     ask({Part::appendfsync}, {"CONFIG", "GET", "appendfsync"});
+    // No server has this setting, so nothing changes.
+    ask({Part::config_set}, {"CONFIG", "SET", "quorumlock-checkup", ""});
     ask({Part::save}, {"CONFIG", "GET", "save"});
     ask({Part::min_replicas}, {"CONFIG", "GET", "min-replicas-*"});
     ask({Part::sentinels}, {"PUBSUB", "NUMSUB", "__sentinel__:hello"});
@@ -148,6 +150,8 @@ void RedisCheckup::ask_rights() {
     // if this user may not write the probe's key.
     right(Right::eval, {"EVAL", "#!lua\nreturn 1", "0"});
     right(Right::time, {"TIME"});
+    // With a key, because a proxy may need one to choose the server.
+    ask({Part::time_in_script}, {"EVAL", "return redis.call('TIME')", "1", key});
     right(Right::client_id, {"CLIENT", "ID"});
     // No client has this ID. Before Redis 7, the ID 0 would match all of them.
     right(Right::client_kill, {"CLIENT", "KILL", "ID", "9223372036854775807"});
@@ -187,6 +191,12 @@ void RedisCheckup::ask_scan() {
 
 namespace {
 
+/// Whether CONFIG SET got as far as looking up the setting. The second text is that of Redis 6.
+bool is_unknown_setting(std::string_view error) {
+    return error.starts_with("ERR Unknown option") ||
+           error.starts_with("ERR Unsupported CONFIG parameter");
+}
+
 /// Takes the reply to an INSPECT. Returns true if the key is not a lock.
 bool shows_foreign_key(const resp::Value& reply) {
     if (classify(reply.text).what == ServerError::wrongtype) return true;
@@ -209,6 +219,13 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
             break;
         case Part::select_in_script:
             facts_.scripts_select = !refused;
+            break;
+        case Part::time_in_script:
+            facts_.scripts_lack_time = reply.text.find(kNotFromScripts) != std::string_view::npos;
+            break;
+        case Part::config_set:
+            // A provider may have the command, but only for a few settings. It hides the others.
+            facts_.config_refused = !facts_.appendfsync || !is_unknown_setting(reply.text);
             break;
         case Part::right:
             take_right(question.right, reply);

@@ -60,6 +60,7 @@ class RedisCheckup final : private QuestionEvents {
     enum class Part : std::uint8_t {
         select,
         select_in_script,
+        time_in_script,
         right,  ///< Question::right says which.
         resource,
         counter,  ///< The counter of that resource.
@@ -67,6 +68,7 @@ class RedisCheckup final : private QuestionEvents {
         line,     ///< The line of its waiters, or of any lock.
         holder,   ///< What its key has.
         appendfsync,
+        config_set,
         save,
         min_replicas,
         sentinels,

@@ -49,6 +49,9 @@ inline constexpr std::size_t kRights = 23;
 /// In the form that ACL SETUSER takes: "+script|load".
 std::string_view right_name(Right right) noexcept;
 
+/// Part of the error for a command that no script may call.
+inline constexpr std::string_view kNotFromScripts = "not allowed from script";
+
 /// The server's clock, compared with ours.
 struct ClockSample {
     Nanos ahead{0};  ///< Ahead of this machine's wall clock, in the middle of the round trip.
@@ -76,6 +79,8 @@ struct RedisFacts {
     std::optional<std::string> save;  ///< The same: when it writes snapshots. Empty: never.
     /// The same: min-replicas-to-write, and min-replicas-max-lag in seconds.
     std::optional<std::int64_t> min_replicas, max_lag;
+    /// This user cannot change those settings with CONFIG SET.
+    bool config_refused = false;
     /// How many Sentinels watch it. nullopt: PUBSUB NUMSUB is refused.
     std::optional<std::int64_t> sentinels;
     std::string user = "default";  ///< The ACL user that has asked.
@@ -92,6 +97,7 @@ struct RedisFacts {
     bool resource_foreign = false;  ///< Another program uses the key of CheckupOptions::resource.
     /// Whether a script may select the URI's database. nullopt: that is database 0.
     std::optional<bool> scripts_select;
+    bool scripts_lack_time = false;  ///< The server has TIME, but no script may call it.
     std::optional<ClockSample> first_clock, last_clock;
     std::size_t scanned = 0;     ///< Keys that were checked.
     bool scan_complete = false;  ///< All keys were checked.
