@@ -216,6 +216,17 @@ def test_another_process_can_release_a_detached_lock(locks, servers, name):
     assert locks.inspect(name).holder is None
 
 
+def test_a_redis_client_in_place_of_a_uri_gets_an_example():
+    class Redis:
+        def __repr__(self):
+            return "Redis(password=secret)"
+
+    for nodes in Redis(), [Redis(), Redis(), Redis()]:
+        with pytest.raises(TypeError, match=r'not Redis\..*connect\("redis://') as refused:
+            quorumlock.connect(nodes)
+        assert "secret" not in str(refused.value)
+
+
 def test_nodes(locks, servers):
     eventually(lambda: [node.name for node in locks.nodes() if node.ready] == servers.sockets)
 

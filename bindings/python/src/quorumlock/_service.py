@@ -537,6 +537,17 @@ class LockService(_c.Unique):
             await self.aclose()
 
 
+def _uri(value: object) -> bytes:
+    """Other lock libraries take a Redis client here. The error names only the type, because the
+    value may contain a password."""
+    if not isinstance(value, str):
+        raise TypeError(
+            f"nodes must be of type str, not {type(value).__name__}. quorumlock opens its own "
+            'connections, so pass a URI: quorumlock.connect("redis://localhost:6379/0")'
+        )
+    return text("nodes", value)
+
+
 def connect(
     nodes: str | Iterable[str] = "",
     *,
@@ -611,7 +622,7 @@ def connect(
     )
     several = isinstance(nodes, Iterable) and not isinstance(nodes, (str, bytes))
     uris = nodes if several else [cast(str, nodes)]
-    texts = [text("nodes", uri) for uri in uris]
+    texts = [_uri(uri) for uri in uris]
     if several and texts == [b""]:  # It would mean QUORUMLOCK_NODES.
         raise InvalidArgument("the only URI in nodes is empty")
     return LockService(b",".join(texts), options, password_provider)
