@@ -66,7 +66,7 @@ endforeach()
 
 # What the script tests without a mark need, and what tools/test builds.
 add_custom_target(for_scripts)
-foreach(target IN ITEMS quorumlock_cli quorumlock_alone quorumlock_cli_alone contender clock_shift moving_name)
+foreach(target IN ITEMS quorumlock_cli quorumlock_alone quorumlock_cli_alone contender clock_shift late_server moving_name)
     if(TARGET ${target})
         add_dependencies(for_scripts ${target})
     endif()

@@ -32,6 +32,7 @@ OurWorld::OurWorld(const Made& made) {
         } else {
             RedisOptions options;
             options.unix_socket = made.unix_socket;
+            options.late = is_late(i, made.nodes);
             if (made.tls) options.tls = make_certificates(i);
             servers.push_back(std::make_unique<RedisServer>(options));
             uris_.push_back(servers.back()->uri());

@@ -68,7 +68,15 @@ std::string log_of(const TempDir& dir) {
 
 /// Only async-signal-safe calls are allowed between fork and exec, because other threads may be
 /// running.
-pid_t run(const char* program, const char* config, bool sentinel, const char* output) {
+pid_t run(const RedisOptions& options, const char* config, const char* output) {
+    std::vector<const char*> words;
+    // LD_PRELOAD cannot hold a path with a space.
+    if (options.late)
+        words = {"env", "LD_LIBRARY_PATH=" QUORUMLOCK_PRELOADS, "LD_PRELOAD=liblate_server.so"};
+    words.push_back(options.program.c_str());
+    words.push_back(config);
+    if (options.sentinel) words.push_back("--sentinel");
+    words.push_back(nullptr);
     const pid_t parent = ::getpid();
     const pid_t child = ::fork();
     if (child != 0) return child;
@@ -83,12 +91,16 @@ pid_t run(const char* program, const char* config, bool sentinel, const char* ou
     ::dup2(in, 0);
     ::dup2(out, 1);
     ::dup2(out, 2);
-    ::execlp(program, program, config, sentinel ? "--sentinel" : nullptr,
-             static_cast<char*>(nullptr));
+    ::execvp(words[0], const_cast<char* const*>(words.data()));
     ::_exit(127);
 }
 
 }  // namespace
+
+bool is_late(int index, int count) {
+    const char* const setting = std::getenv("TEST_LATE_SERVER");
+    return setting != nullptr && std::string(setting) == "1" && count >= 3 && index == count - 1;
+}
 
 bool RedisServer::available(const std::string& program) {
     const char* path = std::getenv("PATH");
@@ -116,7 +128,7 @@ bool RedisServer::launch() {
     if (options_.tls) text += tls_configuration(*options_.tls, tls_port_);
     const std::string config = dir_.write("redis.conf", text);
     const std::string output = dir_.file("log");
-    pid_ = run(options_.program.c_str(), config.c_str(), options_.sentinel, output.c_str());
+    pid_ = run(options_, config.c_str(), output.c_str());
     if (pid_ < 0) give_up("RedisServer: fork failed");
     return wait_until_it_answers();
 }
@@ -225,7 +237,11 @@ std::string RedisServer::command(const std::vector<std::string>& args) const {
 
 std::vector<std::unique_ptr<RedisServer>> start_servers(int count, const RedisOptions& options) {
     std::vector<std::unique_ptr<RedisServer>> servers;
-    for (int i = 0; i < count; ++i) servers.push_back(std::make_unique<RedisServer>(options));
+    for (int i = 0; i < count; ++i) {
+        RedisOptions its = options;
+        its.late = options.late || is_late(i, count);
+        servers.push_back(std::make_unique<RedisServer>(its));
+    }
     return servers;
 }
 

@@ -38,7 +38,13 @@ struct RedisOptions {
     std::string program = "redis-server";
     /// Start as a Sentinel.
     bool sentinel = false;
+    /// Reads each request 150 ms late, also those of command().
+    bool late = false;
 };
+
+/// Whether this server of a group is to be late. With TEST_LATE_SERVER=1 in the environment, the
+/// last of three or more is.
+bool is_late(int index, int count);
 
 /// Not thread-safe. The server gets SIGKILL when the thread that started it ends, so start servers
 /// on a thread that lives as long as they do. Ends the test program if something fails.
@@ -95,7 +101,7 @@ class RedisServer {
     pid_t pid_ = -1;
 };
 
-/// Starts `count` new servers with the same options.
+/// Starts `count` new servers with the same options, apart from is_late().
 std::vector<std::unique_ptr<RedisServer>> start_servers(int count,
                                                         const RedisOptions& options = {});
 /// Their URIs, in order.

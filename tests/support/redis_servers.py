@@ -106,14 +106,24 @@ def ask(address: str | tuple[str, int], *words: object) -> Any:
             return _read_reply(stream)
 
 
+def _late_launcher() -> list[str]:
+    """The words before a server's command that preload programs/late_server.cpp."""
+    build = Path(os.environ.get("TEST_BUILD") or Path(__file__).resolve().parents[2] / "build/release")
+    library = (build / "bin/liblate_server.so").resolve(strict=True)
+    # LD_PRELOAD cannot hold a path with a space.
+    return ["env", f"LD_LIBRARY_PATH={library.parent}", f"LD_PRELOAD={library.name}"]
+
+
 class Server:
     """A server on a loopback port and on a unix socket, with default settings apart from `options`.
 
     `tls` is a certificate and its key. The port then speaks TLS, and asks for no certificate.
+    A `late` server reads each request 150 ms late, also those of command().
     """
 
     def __init__(self, *options: str | Path, host: str = HOST, port: int = 0, program: str | Path = "redis-server",
-                 directory: str | Path | None = None, tls: Sequence[str | Path] = ()) -> None:
+                 directory: str | Path | None = None, tls: Sequence[str | Path] = (), late: bool = False) -> None:
+        launcher = _late_launcher() if late else []
         self.host, self.port = host, port or free_port(with_bus="--cluster-enabled" in options)
         self._owns_directory = directory is None
         self.directory = Path(directory or tempfile.mkdtemp(prefix="redis-"))
@@ -122,7 +132,7 @@ class Server:
         self.uri = f"{'rediss' if tls else 'redis'}://{host}:{self.port}"
         secure = ("--tls-port", str(self.port), "--tls-cert-file", tls[0], "--tls-key-file", tls[1],
                   "--tls-auth-clients", "no") if tls else ()
-        self._command = [program, *secure, *options, "--port", str(0 if tls else self.port), "--bind", host,
+        self._command = [*launcher, program, *secure, *options, "--port", str(0 if tls else self.port), "--bind", host,
                          "--unixsocket", self.socket, "--dir", self.directory]
         try:
             self.start()
@@ -171,12 +181,16 @@ class Server:
 
 
 class Servers(list[Server]):
-    """Independent servers. The other arguments are those of Server."""
+    """Independent servers. The other arguments are those of Server.
+
+    With TEST_LATE_SERVER=1 in the environment, the last of three or more is late, unless they form a cluster.
+    """
 
     def __init__(self, count: int, *options: str | Path, **more: Any) -> None:
+        one_is_late = os.environ.get("TEST_LATE_SERVER") == "1" and count >= 3 and "--cluster-enabled" not in options
         try:
-            for _ in range(count):
-                self.append(Server(*options, **more))
+            for index in range(count):
+                self.append(Server(*options, late=one_is_late and index == count - 1, **more))
         except BaseException:
             self.close()
             raise

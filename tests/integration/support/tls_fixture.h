@@ -20,14 +20,15 @@ class TlsServers : public ::testing::Test {
                 .query = std::move(query)};
     }
     /// Adds a server. `set_up` contains its own files.
-    RedisServer& add(RedisTls set_up) {
+    RedisServer& add(RedisTls set_up, bool late = false) {
         RedisOptions options;
+        options.late = late;
         options.tls = std::move(set_up);
         servers_.push_back(std::make_unique<RedisServer>(options));
         return *servers_.back();
     }
     void start(int count) {
-        for (int i = 0; i < count; ++i) add(tls(files_));
+        for (int i = 0; i < count; ++i) add(tls(files_), is_late(i, count));
     }
     std::vector<std::string> uris() const { return uris_of(servers_); }
     std::string ca() const { return "ca=" + authority_.file(); }
