@@ -93,7 +93,7 @@ std::optional<Error> check_number(std::string_view what, double number) {
 }  // namespace quorumlock::c
 
 int64_t ql_time(double milliseconds) {
-    constexpr double kLongest = 1e15;  // More than any bound, and exact.
+    constexpr double kLongest = 1e15;  // Above every option's range, and exact as a double.
     if (std::isnan(milliseconds)) return -1;
     if (milliseconds == 0) return QL_ZERO;
     const auto size = static_cast<int64_t>(std::ceil(std::min(std::abs(milliseconds), kLongest)));

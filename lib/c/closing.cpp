@@ -17,7 +17,7 @@ using detail::Closing;
 
 namespace quorumlock::c {
 
-/// Ends what serves a program's threads: the queue, the events and the password requests.
+/// Shuts down the queues that the program's threads wait on: results, events and password requests.
 class Ending {
   public:
     explicit Ending(const ql_service& service)
@@ -32,7 +32,8 @@ class Ending {
 
     void serve_until_end() noexcept { is_awaited_ = true; }
 
-    /// Without ql_await_closed(), a program expects these to end although its work still runs.
+    /// A program that has not called ql_await_closed() expects the queues to end at the close, even
+    /// if its work still runs.
     void on_closed() noexcept {
         if (!is_awaited_) stop_serving();
     }
@@ -91,7 +92,7 @@ void close_all_services(Closing::Kind kind) noexcept try {
     }
     detail::ServiceRef::end_lingering({kind});
     for (ql_ticket* const ticket : closing) {
-        if (ticket != nullptr) ql_wait(ticket, -1);
+        if (ticket != nullptr) ql_wait(ticket, /*timeout=*/-1);
         ql_ticket_free(ticket);
     }
 } catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the locks expire.

@@ -34,7 +34,7 @@ struct Candidate {
 
     std::shared_ptr<Desk> desk;
     std::string name;
-    std::optional<Error> refused;  ///< An argument is not valid, so it never stands.
+    std::optional<Error> refused;  ///< An argument is not valid, so no campaign starts.
     std::shared_ptr<detail::Candidacy> candidacy;
     std::mutex mutex;  // guards the awaiters
     Awaiters awaiters;

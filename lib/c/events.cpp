@@ -107,7 +107,7 @@ void Events::on_node_answer(const NodeAnswerEvent& event) {
     const bool down = event.vote == NodeVote::failed || event.vote == NodeVote::unknown;
     if (mode_ == QL_EVENTS_DEBUG) calls_.on_node_answer(event);
     if (!down && servers_.empty()) return;
-    // A quarantined server answers these too.
+    // A quarantined server answers these steps too, so they don't show that it can vote.
     if (!down && (event.step == NodeStep::release || event.step == NodeStep::repair)) return;
     auto found = servers_.find(event.node);
     if (found == servers_.end()) found = servers_.emplace(event.node, Server{}).first;

@@ -25,7 +25,8 @@ class Events final : public Observer {
   public:
     Events(std::shared_ptr<Desk> desk, ql_event_mode mode);
 
-    /// Takes the oldest event, or only looks if `event` is null. Returns false if there is none.
+    /// Takes the oldest event, or only checks for one if `event` is null. Returns false if there is
+    /// none.
     bool next(ql_event* event);
     /// Ends `ticket` when there is an event, or with `closed` when none can follow.
     void await(ql_ticket& ticket);

@@ -37,9 +37,9 @@ bool is_gone(const Result<void>& result) {
 }
 
 /// The operations on several locks that share a ticket.
-struct Together {
-    /// All operations are done.
-    ~Together() {
+struct JointResult {
+    /// Runs when the last operation has dropped its reference, and completes the ticket.
+    ~JointResult() {
         if (ticket == nullptr) return;
         if (finish) finish(*this);
         ticket->name = std::move(name);
@@ -54,7 +54,7 @@ struct Together {
     }
 
     ql_ticket* ticket = nullptr;  ///< Null until all have started: memory may run out before that.
-    std::function<void(Together&)> finish;
+    std::function<void(JointResult&)> finish;
     std::mutex mutex;
     Result<void> result;
     std::string name;  ///< Of the lock that failed.
@@ -62,13 +62,13 @@ struct Together {
 
 /// Starts an operation on each lock. If there are several, finish() may change their result.
 template <class F>
-ql_ticket* on_all(ql_lock& lock, F start, std::function<void(Together&)> finish = {}) {
+ql_ticket* on_all(ql_lock& lock, F start, std::function<void(JointResult&)> finish = {}) {
     if (lock.locks.size() == 1) {
         return c::ticket_for(lock.desk, lock.texts[0].resource,
                              [&](auto&) { return start(lock.locks[0]); });
     }
     return c::new_ticket(lock.desk, [&](ql_ticket& ticket) {
-        const auto all = std::make_shared<Together>();
+        const auto all = std::make_shared<JointResult>();
         all->finish = std::move(finish);
         for (Lock& each : lock.locks) {
             start(each).then([all, name = std::string(each.resource())](Result<void> one) {
@@ -86,7 +86,7 @@ std::ptrdiff_t writers_among(std::span<const Lock> locks) {
 }
 
 /// Rule C6: after a failure, the caller must be the writer of all names or hold none.
-void settle_downgrade(Together& all, c::OwnLocks& own, std::ptrdiff_t writers) noexcept try {
+void settle_downgrade(JointResult& all, c::OwnLocks& own, std::ptrdiff_t writers) noexcept try {
     if (all.result || all.result.error().code() == Errc::not_held) return;
     if (all.result.error().code() != Errc::lost && writers_among(own.locks) == writers) return;
     own.watches.lose(*all.ticket->desk);
@@ -224,7 +224,7 @@ ql_ticket* ql_extend(ql_lock* lock, int64_t ttl) {
 
 ql_ticket* ql_downgrade(ql_lock* lock) try {
     const auto settle = [weak = std::weak_ptr(lock->own),
-                         writers = writers_among(lock->locks)](Together& all) {
+                         writers = writers_among(lock->locks)](JointResult& all) {
         if (const auto own = weak.lock()) settle_downgrade(all, *own, writers);
     };
     return on_all(*lock, std::mem_fn(&Lock::downgrade), settle);
@@ -275,7 +275,8 @@ void ql_detach(ql_lock* lock) {
     if (ql_try_detach(lock, nullptr) == QL_OK) return;
     const auto refused = std::ranges::find_if(
         lock->locks, [](const Lock& each) { return ServiceRef::check_detach(each).has_value(); });
-    if (refused != lock->locks.end()) refused->detach();  // It only warns.
+    // A refused detach() only prints the warning.
+    if (refused != lock->locks.end()) refused->detach();
 }
 
 const char* ql_try_hand_over(ql_lock* lock, ql_error* error) try {
@@ -300,7 +301,8 @@ void ql_lock_free(ql_lock* lock) {
     if (lock == nullptr) return;
     if (lock->own) {
         lock->watches.end(*lock->desk);
-    } else if (lock->desk->forked()) {  // The parent's threads may have been using its watches.
+    } else if (lock->desk->forked()) {
+        // Leak the owner: the parent's threads may have been using its watches at the fork.
         (void)new (std::nothrow) std::shared_ptr<void>(std::move(lock->other_owner));
     }
     delete lock;
@@ -308,8 +310,9 @@ void ql_lock_free(ql_lock* lock) {
 
 void c::let_expire(Desk& desk, std::shared_ptr<Lock> lock) {
     if (!ServiceRef::check_detach(*lock)) return lock->detach();
-    // Rule E9: the service goes on looking after it until it expires.
-    ServiceRef::end_renewals_by(*lock, {});
+    // The strict guard forbids detaching this lock, so the service keeps confirming it until it
+    // expires (rule E9).
+    ServiceRef::end_renewals_by(*lock, /*end=*/{});
     desk.keep_until_expiry(std::move(lock));
 }
 

@@ -17,7 +17,7 @@
 
 namespace quorumlock::c {
 
-/// What a ql_lock owns, unless it only shows the lock of a job or a table.
+/// The locks that a ql_lock owns. A handle for the lock of a job or a table owns none.
 struct OwnLocks {
     std::vector<Lock> locks;
     LossWatches watches;
@@ -36,7 +36,7 @@ struct ql_lock {
     ql_lock(std::shared_ptr<void> owner, quorumlock::Lock& lock,
             quorumlock::c::LossWatches& its_watches, std::shared_ptr<quorumlock::c::Desk> its_desk);
 
-    const std::shared_ptr<quorumlock::c::OwnLocks> own;  ///< This or the next is null.
+    const std::shared_ptr<quorumlock::c::OwnLocks> own;  ///< Either this or `other_owner` is null.
     std::shared_ptr<void> other_owner;
     const std::span<quorumlock::Lock> locks;
     quorumlock::c::LossWatches& watches;
@@ -47,7 +47,7 @@ struct ql_lock {
         std::string resource;
         std::array<char, quorumlock::Token::kLength + 1> token{}, downgraded{};
     };
-    const std::vector<Texts> texts;  ///< Of each lock, with a null byte.
+    const std::vector<Texts> texts;  ///< For each lock, as C strings.
     std::mutex handover_mutex;
     std::string handover;  ///< Set once, by ql_hand_over().
 };

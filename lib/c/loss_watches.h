@@ -42,7 +42,7 @@ class LossWatches {
         return !given_up_.exchange(true);
     }
 
-    /// The library releases the lock although the caller has not asked for that.
+    /// Reports a loss, because the library releases the lock without the caller's request.
     void lose(const Desk& desk) noexcept {
         if (desk.forked()) return;
         std::list<Watch> ended;

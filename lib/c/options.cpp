@@ -21,7 +21,7 @@ void set(Nanos& option, std::int64_t given) {
 /// the missing options are zero. If it is newer, the options that this library does not know must
 /// be zero, because they would have no effect.
 template <class T>
-Result<T> whole(const T* given, const char* name) {
+Result<T> copy_versioned(const T* given, const char* name) {
     T all{};
     if (given == nullptr) return all;
     const std::size_t size = given->size;
@@ -70,7 +70,7 @@ ql_code report(const Error& why, ql_error* error) noexcept {
 // ---- the options of a service ----
 
 Result<ql_service_options> checked_options(const ql_service_options* given) {
-    return whole(given, "ql_service_options");
+    return copy_versioned(given, "ql_service_options");
 }
 
 Result<ServiceOptions> service_options(const ql_service_options& all) {
@@ -113,7 +113,7 @@ Result<ServiceOptions> service_options(const ql_service_options& all) {
 // ---- the options of an acquire ----
 
 Result<ql_acquire_options> checked_options(const ql_acquire_options* given, Takes takes) {
-    auto all = whole(given, "ql_acquire_options");
+    auto all = copy_versioned(given, "ql_acquire_options");
     const bool is_late = all && takes == Takes::passed_deadline && all->wait == QL_DEADLINE_PASSED;
     if (all && !is_late && ms(all->wait) < Nanos{0})
         return Error(Errc::invalid_argument, "wait must not be negative");
@@ -162,7 +162,7 @@ AcquireOptions acquire_options(const ql_acquire_options& all, const Defaults& de
     auto& [ttl, wait, renew, fence, shared] = options;  // A new option fails to compile here.
     ttl = ttl_of(all.ttl, ttl, defaults);
     if (all.wait != QL_DEADLINE_PASSED) set(wait, all.wait);
-    renew = renewal_of(all, false, defaults);
+    renew = renewal_of(all, /*by_default=*/false, defaults);
     fence = all.no_fence == 0;
     shared = all.shared != 0;
     return options;

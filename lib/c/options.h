@@ -18,10 +18,10 @@ struct Defaults {
     bool can_renew = false;
 };
 
-/// What an operation can do besides the options that all have.
+/// Which extra options an operation accepts.
 enum class Takes : std::uint8_t { nothing, slots, run_key, passed_deadline };
 
-/// QL_ZERO is zero.
+/// Converts milliseconds. QL_ZERO stands for zero, because 0 selects an option's default.
 Nanos ms(std::int64_t count) noexcept;
 /// Turns NULL into an empty name or token, which is refused with a message.
 inline const char* text(const char* given) noexcept { return given == nullptr ? "" : given; }

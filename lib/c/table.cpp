@@ -79,7 +79,8 @@ void free_table(ql_table* table, F end_lock) noexcept try {
 } catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the locks release themselves.
 }
 
-/// The downgrade is a courtesy to other readers. Only a loss matters to the caller.
+/// The downgrade only lets other readers in, so its failure matters to the caller only if the lock
+/// is lost.
 Result<void> only_loss(Result<void> downgraded) {
     const bool lost = !downgraded && downgraded.error().code() == Errc::lost;
     return lost ? downgraded : Result<void>();
@@ -97,7 +98,8 @@ ql_table* ql_table_new(ql_service* service) try {
 
 void ql_table_free(ql_table* table) {
     free_table(table, [](c::Desk&, const LockTable::LockPtr& lock) {
-        if (lock->held()) (void)lock->release();  // A handle may keep it in memory.
+        // Release explicitly, because a handle may keep the lock from being destroyed.
+        if (lock->held()) (void)lock->release();
     });
 }
 
@@ -107,7 +109,7 @@ ql_ticket* ql_table_acquire(ql_table* table, const char* name, size_t length, ui
                             const ql_acquire_options* options) {
     const auto start = [&](ql_ticket& ticket, LockTable::Holder holder) {
         const std::stop_token stop = ticket.begin_acquire();
-        const auto its = table_options(*table, options, owner, false);
+        const auto its = table_options(*table, options, owner, /*is_reentrant=*/false);
         if (!its) return Operation<Lock>::ready(its.error());
         const bool is_try = its->wait == Nanos{0} && !table->locks->service().check_acquire(*its);
         if (is_try && table->locks->refuses_try(holder, its->ttl))
@@ -142,7 +144,7 @@ ql_ticket* ql_table_enter(ql_table* table, const char* name, size_t length, uint
     using Locks = std::vector<Lock>;  // None, if the owner has the lock already.
     const auto start = [&](ql_ticket& ticket, LockTable::Holder holder) {
         const std::stop_token stop = ticket.begin_acquire();
-        const auto its = table_options(*table, options, owner, true);
+        const auto its = table_options(*table, options, owner, /*is_reentrant=*/true);
         if (!its) return Operation<Locks>::ready(its.error());
         const Result<bool> has_it = table->locks->can_enter(holder, its->shared);
         if (!has_it.has_value()) return Operation<Locks>::ready(has_it.error());

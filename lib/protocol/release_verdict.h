@@ -1,5 +1,6 @@
 // Judges the release of a lock that was valid until the call. One verdict collects the replies to
-// all rounds of that call, and to the undos that the nodes send after a reconnect. Pure. Rule R12.
+// all rounds of that call, and to the undos that the nodes send after a reconnect. No I/O.
+// Rule R12.
 #pragma once
 
 #include <quorumlock/time.h>

@@ -1,6 +1,7 @@
-// Decides when a key that a holder has put back is a vote again. It may fill the gap of a lock
-// that was broken, or that another client has held meanwhile. So the other nodes must vouch for the
-// lock first, in a round that began when the key was there. Pure. Rule H4.
+// Decides when a key that a holder has put back counts as a vote again. The key may have been
+// missing because the lock was broken, or because another client has held it meanwhile. So the
+// other nodes must confirm the lock first, in a round that began after the key was back. No I/O.
+// Rule H4.
 #pragma once
 
 #include <utility>

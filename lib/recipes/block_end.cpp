@@ -16,7 +16,8 @@ Result<void> BlockEnd::verdict(const Result<void>& released) const {
     if (given_up_) return {};
     if (released) return held_ ? Result<void>() : lost_in_block_error();
     const Error& why = released.error();
-    // Rule R7: servers that don't reply now take nothing from the time for which it was valid.
+    // The lock was valid until the work ended. Servers that don't answer the release cannot change
+    // that (rule R7).
     if (held_ && why.code() != Errc::not_held) return {};
     return why.code() == Errc::closed && !lost_ ? why : lost_in_block_error(why.nodes());
 }
@@ -40,7 +41,8 @@ Operation<void> end_block(Lock& lock, const std::stop_token& stop) {
                           [end](const Result<void>& released) { return end.verdict(released); });
 }
 
-/// For with_lock(), `closed` means that the function was not called.
+/// Every failure becomes `lost`, because with_lock() reserves `closed` for a function that was not
+/// called.
 Result<void> end_with_lock(Lock& lock, const std::stop_token& stop) {
     const BlockEnd end(lock);
     if (end.given_up() || end.verdict(ServiceRef::release_for_block(lock, stop).get())) return {};

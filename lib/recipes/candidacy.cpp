@@ -17,7 +17,7 @@ constexpr Nanos kLongestPauseAfterFailure = std::chrono::seconds(16);
 /// A failure this long after a term began is a new one, so the pauses start again.
 constexpr Nanos kHealthyTerm = std::chrono::minutes(1);
 
-bool may_pass(const Error& error) {
+bool is_transient(const Error& error) {
     const Errc why = error.code();
     return why != Errc::closed && why != Errc::invalid_argument && why != Errc::unsupported;
 }
@@ -49,12 +49,13 @@ void Candidacy::stand() {
         .then([self = shared_from_this()](Result<Lock> lock) { self->on_result(std::move(lock)); });
 }
 
-/// Rule Y1
+/// The pause keeps a leader that always fails from winning again at once, ahead of healthy
+/// candidates (rule Y1).
 bool Candidacy::recover() {
     const ServiceRef service = service_.lock();
     std::unique_lock guard(mutex_);
     if (!service || withdrawn_.stop_requested()) return false;
-    if (phase_ == Phase::ended && !(error_ && may_pass(*error_))) return false;
+    if (phase_ == Phase::ended && !(error_ && is_transient(*error_))) return false;
     if (phase_ == Phase::ended) phase_ = Phase::resting;
     error_.reset();
     const Instant elected_at = std::exchange(elected_at_, Instant::max());
@@ -117,7 +118,8 @@ void Candidacy::on_loss() {
     phase_ = Phase::lost;
     std::stop_source ended = term_stop_;
     guard.unlock();
-    ended.request_stop();  // Rule Y1
+    // Stop the leader's work now: the program may be too busy to take the event (rule Y1).
+    ended.request_stop();
     on_event_();
 }
 
@@ -150,7 +152,8 @@ bool Candidacy::forked() const noexcept {
     return service && service.forked();
 }
 
-/// Without the warning, a server that forks its workers would have no leader, in silence.
+/// Warns once. Otherwise a server that forks its workers would have no leader, and nobody would
+/// notice.
 bool Candidacy::is_in_child() const noexcept try {
     if (!forked()) return false;
     if (warned_of_fork_.exchange(true)) return true;

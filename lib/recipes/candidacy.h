@@ -1,5 +1,5 @@
-// One process's part in an election, as a stream of events: it stands, leads, loses its term, and
-// stands again. Election and the C interface only pass these events on.
+// One process's part in an election, as a stream of events: it campaigns, leads, loses its term,
+// and campaigns again. Election and the C interface only pass these events on.
 #pragma once
 
 #include <atomic>
@@ -31,8 +31,8 @@ class Candidacy : public std::enable_shared_from_this<Candidacy> {
     Candidacy(const ServiceRef& service, std::string name, Nanos ttl,
               std::function<void()> on_event);
 
-    /// Call it first, and again once you have handled `lost` and the leader's work has stopped.
-    /// The former term keeps its lock until then. At other times it does nothing.
+    /// Starts a campaign. Call it first, and again once you have handled `lost` and the leader's
+    /// work has stopped. The former term keeps its lock until then. At other times it does nothing.
     void stand();
     /// The leader's work has failed, or the event `ended` has come. A term is `lost`, and the next
     /// stand() begins with a pause, which grows with each failure. Returns false if standing again

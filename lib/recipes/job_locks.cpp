@@ -14,12 +14,12 @@ namespace {
 
 constexpr Nanos kLongestNumbering = std::chrono::seconds(1);
 
-/// The lock of the run key comes first, so that a standby keeps no other caller from the job's
-/// lock, and so that the fencing tokens of one key grow (rule O7).
 AcquireManner job_manner(const Invocation& call) {
     return {.purpose = Purpose::job, .has_deadline = call.options.wait != Nanos{0}};
 }
 
+/// The lock of the run key comes first, so that a standby keeps no other caller from the job's
+/// lock, and so that the fencing tokens of one key grow (rule O7).
 Unawaited acquire_for_parallel_run(const Invocation& call, Nanos wait, std::stop_token stop,
                                    OpenOperation<JobLocks> answer) {
     const ServiceRef& service = call.service;

@@ -88,6 +88,7 @@ bool LockTable::refuses_try(Holder holder, Nanos ttl) {
 }
 
 Result<void> LockTable::admit(std::uint64_t owner, const LockPtr& lock) {
+    // These two are declared before the guard, so their locks are destroyed outside the mutex.
     std::vector<LockPtr> swept;
     LockPtr replaced;
     std::unique_lock guard(mutex_);
@@ -215,7 +216,7 @@ bool LockTable::has_room(std::string_view name, bool shared) {
     for (auto each = entries_.lower_bound(ByKey::View(name, 0));
          each != entries_.end() && each->first.first == name; ++each) {
         const HoldCount& holds = each->second.holds;
-        if ((shared ? holds.of(false) : holds.total()) > 0) return false;
+        if ((shared ? holds.of(/*shared=*/false) : holds.total()) > 0) return false;
     }
     return true;
 }

@@ -27,11 +27,12 @@ class LockTable {
         std::uint64_t owner = 0;
     };
     /// In find() and take(), this selects the oldest lock of the name, so that a late release
-    /// leaves the next holder's lock alone. But that release may also be the next holder's, after
-    /// one that never came. So if the next lock expires too, a third one takes precedence over it.
+    /// leaves the next holder's lock alone. But the first holder may never have released, and that
+    /// release was really the second holder's. So once the second lock has expired too, it is
+    /// skipped in favour of a third.
     static constexpr std::uint64_t kAnyOwner = std::numeric_limits<std::uint64_t>::max();
 
-    /// `remembered`: how many locks it keeps at least that have expired without a release.
+    /// `remembered`: the table keeps at least this many locks that have expired without a release.
     explicit LockTable(ServiceRef service, std::size_t remembered = 0)
         : service_(std::move(service)), remembered_(remembered) {}
 
@@ -56,12 +57,12 @@ class LockTable {
 
     // ---- re-entrant locks ----
 
-    /// Returns false if the holder has to acquire the lock first. Errors: HoldCount::refusal().
-    /// A lease that has expired is taken first.
+    /// Returns false if the holder has to acquire the lock first. Errors: HoldCount::refusal(). An
+    /// expired lock with `is_lease` (see enter()) is removed first.
     Result<bool> can_enter(Holder holder, bool shared);
     /// Adds a hold, and returns its lock: the one that the holder has, or else `acquired`. Errors:
-    /// `contended` if the holder has a lock of admit(), and those of can_enter(). A lease is not
-    /// renewed, so its holder may let it expire instead of leaving.
+    /// `contended` if the holder has a lock of admit(), and those of can_enter(). `is_lease`: the
+    /// lock is not renewed, so its holder may let it expire instead of calling leave().
     Result<LockPtr> enter(Holder holder, bool shared, const LockPtr& acquired,
                           bool is_lease = false);
     struct Left {

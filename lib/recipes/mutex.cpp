@@ -21,7 +21,7 @@ namespace {
 
 std::optional<pthread_key_t> thread_key;
 
-/// The host's threads outlive a plug-in.
+/// The host's threads outlive a plug-in, and must not call its on_thread_exit() after dlclose().
 [[gnu::destructor(102)]] void delete_thread_key() {
     if (thread_key && detail::ServiceRef::is_unloading()) ::pthread_key_delete(*thread_key);
 }
@@ -41,7 +41,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
 
     ~State() {
         static std::atomic<bool> warned{false};
-        if (admits(false) || warned.exchange(true)) return;
+        if (admits(/*shared=*/false) || warned.exchange(true)) return;
         detail::ServiceRef::warn(
             "the Mutex " + printable(name_) +
             " was destroyed while it was locked, which releases the lock; keep "
@@ -75,8 +75,8 @@ class Mutex::State : public std::enable_shared_from_this<State> {
                                      .wait = wait,
                                      .renew = {Nanos{0}, options_.max_hold},
                                      .shared = shared};
-        Operation<Lock> acquiring =
-            detail::ServiceRef(locks_).acquire(name_, options, {}, {.has_deadline = has_deadline});
+        Operation<Lock> acquiring = detail::ServiceRef(locks_).acquire(
+            name_, options, /*stop=*/{}, {.has_deadline = has_deadline});
         if (recursive_ && wait == limits::kMaxWait) warn_if_stuck(acquiring, shared);
         Result<Lock> lock = detail::get_outside_callback(acquiring);
         if (!lock) {
@@ -86,8 +86,8 @@ class Mutex::State : public std::enable_shared_from_this<State> {
             throw LockException(std::move(lock).error());
         }
         const Nanos left = wait - (BootClock::now() - start);
-        // A thread that has lost its lock may still be inside. This wait comes after that for the
-        // distributed lock, so the servers decide whose turn it is.
+        // A local thread that has lost its lock may still be in its critical section, so wait for
+        // it. This comes after the distributed lock, so that the servers decide whose turn it is.
         std::unique_lock guard(mutex_);
         const auto may_enter = [&] { return admits(shared); };
         if (!hold_ended_.wait_for(guard, left, may_enter) || !lock->held()) return false;
@@ -102,7 +102,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         const LockPtr lock = own_lock();
         if (lock == nullptr)
             throw LockException(Error(Errc::not_held, "this thread has not locked " + name_));
-        if (holds_.count(caller(), false) > 1) {
+        if (holds_.count(caller(), /*shared=*/false) > 1) {
             throw LockException(Error(Errc::invalid_argument,
                                       "only the outermost lock of " + name_ + " can downgrade it"));
         }
@@ -110,8 +110,8 @@ class Mutex::State : public std::enable_shared_from_this<State> {
             throw LockException(std::move(done).error());
         if (reads()) return;
         const std::lock_guard guard(mutex_);
-        enter(true, nullptr);
-        holds_.leave(caller(), false);
+        enter(/*shared=*/true, /*acquired=*/nullptr);
+        holds_.leave(caller(), /*shared=*/false);
         hold_ended_.notify_all();
     }
 
@@ -140,7 +140,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
     };
     static constexpr int kMaxSpins = 16;
     static constexpr Nanos kSuspiciousWait = std::chrono::seconds(10);
-    static constexpr Nanos kLookForError = std::chrono::milliseconds(100);
+    static constexpr Nanos kPollForResult = std::chrono::milliseconds(100);
 
     /// Not thread_local: a guard that is static or thread_local would unlock after its destructor.
     static Thread& this_thread() {
@@ -172,7 +172,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
     }
 
     /// unlock() does not say which kind of hold ends, so all count as the outermost one's kind.
-    bool reads() { return holds_.count(caller(), true) > 0; }
+    bool reads() { return holds_.count(caller(), /*shared=*/true) > 0; }
 
     void enter(bool shared, const LockPtr& acquired) {
         if (auto entered = holds_.enter(caller(), shared, acquired); !entered)
@@ -188,7 +188,8 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         return left;
     }
 
-    /// Returns a mutex of this name with which this thread keeps itself out.
+    /// Returns a mutex with the same name that this thread has locked, and that would block this
+    /// request. Null if there is none.
     Locked* blocking_twin(bool shared) const {
         for (Locked& each : this_thread().locked) {
             const std::shared_ptr<State> twin = each.state.lock();
@@ -229,9 +230,9 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         const auto has_left = [&, before = ended_holds_] {
             return admits(shared) || ended_holds_ != before;
         };
-        for (Nanos waited{0}; waited < kSuspiciousWait; waited += kLookForError) {
+        for (Nanos waited{0}; waited < kSuspiciousWait; waited += kPollForResult) {
             if (has_left() || acquiring.done()) return;
-            if (hold_ended_.wait_for(guard, kLookForError, has_left)) return;
+            if (hold_ended_.wait_for(guard, kPollForResult, has_left)) return;
         }
         if (warned_.exchange(true)) return;
         detail::ServiceRef::warn("still waiting for the RecursiveMutex " + printable(name_) +
@@ -250,7 +251,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
             if (allowed.error().code() == Errc::would_deadlock && wait == Nanos{0}) return false;
             throw LockException(allowed.error());
         }
-        enter(reads(), nullptr);
+        enter(reads(), /*acquired=*/nullptr);
         return true;
     }
 
@@ -266,15 +267,15 @@ class Mutex::State : public std::enable_shared_from_this<State> {
 };
 
 Mutex::Mutex(LockService& locks, std::string name, MutexOptions options)
-    : Mutex(locks, std::move(name), options, false) {}
+    : Mutex(locks, std::move(name), options, /*recursive=*/false) {}
 
 Mutex::Mutex(LockService& locks, std::string name, MutexOptions options, bool recursive)
     : state_(std::make_shared<State>(locks, std::move(name), options, recursive)) {}
 
 Mutex::~Mutex() = default;
 
-void Mutex::lock() { state_->lock_without_limit(false); }
-void Mutex::lock_shared() { state_->lock_without_limit(true); }
+void Mutex::lock() { state_->lock_without_limit(/*shared=*/false); }
+void Mutex::lock_shared() { state_->lock_without_limit(/*shared=*/true); }
 
 bool Mutex::try_for(bool shared, Seconds wait) {
     const Seconds bounded =

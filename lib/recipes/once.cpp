@@ -201,7 +201,7 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
 
 Operation<JobTurn> begin_job(LockService& locks, std::string_view job, Nanos period,
                              const OnceOptions& options, const std::stop_token& stop) {
-    return begin_job(locks, job, period, options, stop, {});
+    return begin_job(locks, job, period, options, stop, /*host_stops=*/{});
 }
 
 Operation<JobTurn> begin_job(LockService& locks, std::string_view job, Nanos period,

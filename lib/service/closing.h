@@ -18,25 +18,26 @@ enum class Use : std::uint8_t {
 
 struct Closing {
     enum class Kind : std::uint8_t {
-        by_user,        ///< Releases bare handles. The service lingers for the other locks.
-        by_host,        ///< Bare handles count as work, because the user has closed nothing.
-        shutdown,       ///< The same, and the call waits until the service has ended. Rule R10.
-        now,            ///< No work runs any more, so its locks are released too.
-        at_exit,        ///< Work may run until the process is gone: its locks get kExitGrace.
-        before_exit,    ///< The same, but the grace is renewed while the work and the process last.
-        under_work,     ///< The service cannot linger, so the locks of work expire with their TTL.
-        out_of_memory,  ///< Nobody has asked for it, so that goes for all locks.
+        by_user,   ///< Releases the locks with Use::handle. The service keeps renewing the others.
+        by_host,   ///< A framework closes it, and cannot know which locks have work. All stay.
+        shutdown,  ///< All locks stay, and the call waits until they have ended (rule R10).
+        now,       ///< No work runs any more, so its locks are released too.
+        at_exit,   ///< Work may run until the process is gone: its locks get kExitGrace.
+        before_exit,  ///< The same, but the grace is renewed while the work and the process last.
+        under_work,   ///< The service cannot linger, so the locks of work expire with their TTL.
+        /// The program has not asked for the close, so all held locks expire with their TTL.
+        out_of_memory,
     };
     bool may_linger() const noexcept { return kind <= Kind::shutdown; }
     bool spares_handles() const noexcept { return kind == Kind::by_host || kind == Kind::shutdown; }
     bool exits() const noexcept { return kind == Kind::at_exit || kind == Kind::before_exit; }
 
     Kind kind = Kind::by_user;
-    std::uint32_t exiting =
-        0;  ///< at_exit: the work of the thread with this env::thread_tag() has ended.
+    /// For at_exit: the env::thread_tag() of the thread that exits, whose work has ended.
+    std::uint32_t exiting = 0;
 };
 
-/// By then a process that has begun to exit is gone.
+/// How long the locks of running work outlast an exit, so that the process is gone first.
 inline constexpr Nanos kExitGrace = std::chrono::milliseconds(500);
 
 }  // namespace quorumlock::detail

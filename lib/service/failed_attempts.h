@@ -21,9 +21,9 @@ struct FailedAttempts {
         Token token;
     };
 
-    std::optional<Error> error;  ///< Of the last one. The caller gets it if the outage lasts.
+    std::optional<Error> error;  ///< From the last attempt. The caller gets it if the outage lasts.
     Instant next_at{};           ///< No attempt begins earlier.
-    Instant until{};             ///< Nor later.
+    Instant until{};             ///< No attempt begins later.
     /// A try whose connections have died waits for new ones until then, but only once.
     std::optional<Instant> reconnected_by;
     std::vector<Key> keys;  ///< An acquire may have left these on the servers.

@@ -17,7 +17,7 @@ struct HandedLock {
     std::string name;
     Token token;  ///< The sender's.
     std::int64_t fence = 0;
-    Lock claim{};                 ///< Rule P3. The adopted Lock takes it.
+    Lock claim{};  ///< Keeps other receivers away (rule P3). The adopted Lock takes it over.
     std::span<HandedLock> all{};  ///< The locks of its text. They are adopted together.
 
     // ---- written by the loop ----

@@ -1,5 +1,5 @@
-// Reading and writing several marks on all nodes in one round trip. The caller decides what the
-// replies mean: see lib/recipes/record_set.h.
+// Reads and writes several marks (the records of a job's runs) on all nodes in one round trip. The
+// caller decides what the replies mean: see lib/recipes/record_set.h.
 #pragma once
 
 #include <string>

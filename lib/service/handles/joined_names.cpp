@@ -13,8 +13,8 @@ namespace quorumlock::detail {
 
 namespace {
 
-constexpr std::string_view kNameJoint = ", ";
-/// The first name may contain the joint itself.
+constexpr std::string_view kNameSeparator = ", ";
+/// The first name may itself contain the separator, so this many prefixes are tried.
 constexpr int kMaxFirstNames = 4;
 
 Unawaited find_first_name(std::shared_ptr<const ServiceRef> service, std::string name, Token token,
@@ -22,7 +22,7 @@ Unawaited find_first_name(std::shared_ptr<const ServiceRef> service, std::string
     Result<void> result = co_await call;
     if (result || (result.error().code() != Errc::lost && result.error().code() != Errc::not_held))
         co_return answer.complete(std::move(result));
-    std::size_t end = name.find(kNameJoint, 1);
+    std::size_t end = name.find(kNameSeparator, 1);
     for (int i = 0; i < kMaxFirstNames && end != std::string::npos; ++i) {
         auto asking = service->inspect(std::string_view(name).substr(0, end));
         const Result<Inspection> first = co_await asking;
@@ -34,7 +34,7 @@ Unawaited find_first_name(std::shared_ptr<const ServiceRef> service, std::string
                                            "tokens, or hand the lock over and adopt it"));
             break;
         }
-        end = name.find(kNameJoint, end + 1);
+        end = name.find(kNameSeparator, end + 1);
     }
     answer.complete(std::move(result));
 }
@@ -43,7 +43,7 @@ Unawaited find_first_name(std::shared_ptr<const ServiceRef> service, std::string
 
 Operation<void> explain_joined_names(const LockService& locks, std::string_view name,
                                      std::string_view token, Operation<void> call) {
-    if (name.find(kNameJoint) == std::string_view::npos) return call;
+    if (name.find(kNameSeparator) == std::string_view::npos) return call;
     const auto service = std::make_shared<const ServiceRef>(locks);
     const auto parsed = Token::parse(token);
     if (!*service || !parsed || service->forked()) return call;

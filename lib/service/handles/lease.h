@@ -126,7 +126,7 @@ class Lease : public ListHook<Lease> {
         completing.clear();
         is_term = false;
         delays_host = false;
-        is_looked_after = false;
+        is_tracked = false;
         has_note = false;
         note_at = Instant::max();
         worker.store(0, std::memory_order_relaxed);
@@ -221,7 +221,7 @@ class Lease : public ListHook<Lease> {
     // Only the loop uses these, so they can share a byte.
     bool is_new : 1 = false;  ///< It may still complete its votes without a proof (rule H3).
     bool release_queued : 1 = false;         ///< Its release waits in the BurstQueue.
-    bool is_looked_after : 1 = false;        ///< It was granted, and the loop has not seen its end.
+    bool is_tracked : 1 = false;             ///< It was granted, and the loop has not seen its end.
     bool delays_host : 1 = false;            ///< A stopping host waits for its release.
     std::atomic<std::uint32_t> worker{0};    ///< The tag of the thread that began the work.
     Instant awaited_until = Instant::max();  ///< Its grant. max(): its call had no wait.

@@ -1,4 +1,4 @@
-// The services that the exit of this process waits for: closed ones that still look after the locks
+// The services that the exit of this process waits for: closed ones that still renew the locks
 // of running work (rule R6), and those with a block's release in the background (rule R13).
 #pragma once
 

@@ -86,7 +86,7 @@ class ServiceRef {
     /// See ql_await_releases().
     Operation<void> await_releases(Nanos timeout) const;
     Operation<void> close(const Closing& how) const;
-    /// The same for each service of this process that is closed, but whose work runs. It blocks.
+    /// See lingering.h. It blocks.
     static void end_lingering(const Closing& how) noexcept;
     /// Calls `function` on the callback thread when the service is closed and its work has ended.
     void when_closed(std::function<void()> function) const;

@@ -10,8 +10,8 @@ namespace {
 
 /// After this time an operation is dispatched, although the nodes may refuse it.
 constexpr Nanos kLongestQueued = std::chrono::seconds(30);
-/// Nobody is notified of the answers to undos, so the queue also looks by itself.
-constexpr Nanos kLookForRoom = std::chrono::milliseconds(1);
+/// No event reports the answers to undos, so the queue also polls for room.
+constexpr Nanos kPollForRoom = std::chrono::milliseconds(1);
 
 }  // namespace
 
@@ -38,7 +38,7 @@ void BurstQueue::admit(OperationState& operation) {
         ++operation.lease->users;  // Its handle may be dropped meanwhile.
         if (operation.verb == Verb::release_lock) operation.lease->release_queued = true;
     }
-    if (!timer_.armed()) context_.env().arm(timer_, context_.env().event_now() + kLookForRoom);
+    if (!timer_.armed()) context_.env().arm(timer_, context_.env().event_now() + kPollForRoom);
 }
 
 void BurstQueue::remove(OperationState& operation) {
@@ -52,7 +52,7 @@ void BurstQueue::remove(OperationState& operation) {
     if (empty()) context_.env().disarm(timer_);
 }
 
-void BurstQueue::look_soon() {
+void BurstQueue::drain_soon() {
     if (!empty()) context_.env().arm(timer_, context_.env().event_now());
 }
 
@@ -71,7 +71,7 @@ void BurstQueue::drain() {
             leases_.recycle_if_unused(*lease);
         }
     }
-    if (!empty()) context_.env().arm(timer_, now + kLookForRoom);
+    if (!empty()) context_.env().arm(timer_, now + kPollForRoom);
 }
 
 }  // namespace quorumlock::detail

@@ -29,7 +29,7 @@ class BurstQueue {
     /// Takes the operation out, if it is queued.
     void remove(OperationState& operation);
     /// A node has answered, so there may be room.
-    void look_soon();
+    void drain_soon();
 
   private:
     bool nodes_are_behind() const;

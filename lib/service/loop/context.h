@@ -28,7 +28,7 @@ class Front {
   public:
     /// New calls get `closed`. It is called before any lock is affected.
     virtual void on_closed() = 0;
-    /// Says whether the closed service still looks after the locks of running work.
+    /// Says whether the closed service still renews the locks of running work.
     virtual void on_lingering(bool lingers) = 0;
     /// A block has ended before its release, which an exit of the process must now wait for.
     virtual void on_background_release() = 0;

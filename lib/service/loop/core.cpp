@@ -319,7 +319,7 @@ Lock Core::hold(const OperationState& operation, Lease& lease) {
 
 void Core::on_granted(OperationState& operation, Lease& lease) {
     operations_.complete(operation, Result<Lock>(hold(operation, lease)));
-    burst_.look_soon();
+    burst_.drain_soon();
 }
 
 // ---- closing ----

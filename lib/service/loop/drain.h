@@ -13,7 +13,7 @@ namespace quorumlock::detail {
 class Drain {
   public:
     Drain(Nanos timeout, Instant began)
-        : patience_(timeout == kDrainWhileServersReply ? std::chrono::seconds(1) : timeout),
+        : silence_timeout_(timeout == kDrainWhileServersReply ? std::chrono::seconds(1) : timeout),
           latest_(began + (timeout == kDrainWhileServersReply ? std::chrono::minutes(1) : timeout)),
           progress_(began) {}
 
@@ -27,11 +27,11 @@ class Drain {
     }
     /// When to give up, if servers that confirm nothing get at most `silence`.
     Instant end(Nanos silence) const {
-        return std::min(latest_, progress_ + std::min(silence, patience_));
+        return std::min(latest_, progress_ + std::min(silence, silence_timeout_));
     }
 
   private:
-    Nanos patience_;
+    Nanos silence_timeout_;
     Instant latest_;
     Instant progress_;
     std::array<std::size_t, limits::kMaxNodes> fewest_{};

@@ -36,15 +36,16 @@ class Operations {
     }
     /// Completes the operation with an error, whatever its type of result.
     void fail(OperationState& operation, Error error) {
-        // First, because memory may run out. Events have the name in a field of their own.
+        // Build the error before anything changes, because memory may run out. The observer gets it
+        // without the name, which events have in a field of their own.
         Error shown =
             with_name(name_of(operation), operation.advises_wait ? with_wait_advice(error) : error);
         remove(operation, &error);
         operation.fail(std::move(shown));
     }
 
-    /// Calls f(operation) for each one, oldest first. f may end the one that it gets.
     bool empty() const noexcept { return open_.empty(); }
+    /// Calls f(operation) for each operation, oldest first. f may end the one that it gets.
     template <class F>
     void each(F f) {
         for (OperationState* next = open_.first(); next != nullptr;) {

@@ -12,7 +12,7 @@ namespace quorumlock::detail {
 
 namespace {
 
-constexpr Nanos kLookForQuorum = std::chrono::milliseconds(5);
+constexpr Nanos kPollForQuorum = std::chrono::milliseconds(5);
 constexpr Nanos kMaxRetryPause = std::chrono::milliseconds(200);
 /// A new lock usually has all votes by then, so it no longer depends on a server that has failed.
 constexpr Nanos kWaitForMissingVote = std::chrono::seconds(1);
@@ -96,7 +96,7 @@ void RetryQueue::retry_or_fail(OperationState& operation, Error error, Instant u
     operation.lease = lease;
     if (lease != nullptr) ++lease->users;  // Its handle may be dropped meanwhile.
     calls_.push_back(operation.waiter);
-    if (!timer_.armed()) context_.env().arm(timer_, now + kLookForQuorum);
+    if (!timer_.armed()) context_.env().arm(timer_, now + kPollForQuorum);
 }
 
 void RetryQueue::remove(OperationState& operation) {
@@ -138,7 +138,7 @@ void RetryQueue::retry_due_calls() {
         --lease->users;  // The reference that retry_or_fail() took.
         leases_.recycle_if_unused(*lease);
     }
-    if (!calls_.empty()) context_.env().arm(timer_, now + kLookForQuorum);
+    if (!calls_.empty()) context_.env().arm(timer_, now + kPollForQuorum);
 }
 
 }  // namespace quorumlock::detail

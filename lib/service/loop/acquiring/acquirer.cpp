@@ -44,14 +44,16 @@ Acquirer::Acquirer(Context& context, Operations& operations, Leases& leases, Rou
 
 /// A call without a wait needs a queue only to find free slots.
 void Acquirer::start(OperationState& operation) {
+    // A probe is an optimistic attempt for several names at once. It must not overtake a waiter.
     if (operation.probes && (lines_.congested() || meets_waiters(operation)))
         return fail(operation, others_first_error());
-    if (operation.slots > 1) (void)attempts_.undo_earlier_keys(operation);  // before the survey
+    // Keys of this call's failed attempts would make the survey report their slots as taken.
+    if (operation.slots > 1) (void)attempts_.undo_earlier_keys(operation);
     if (operation.slots > 1 || (operation.wait > Nanos{0} && !operation.probes))
         return queues_.join(operation);
     if (operation.slots == 1)
         operation.resource.assign(settings_.options.prefix, slot_name(operation.semaphore, 0));
-    begin_attempt(operation, -1, false);
+    begin_attempt(operation, kAllAtOnce, /*by_handoff=*/false);
 }
 
 void Acquirer::leave(OperationState& operation) {
@@ -88,7 +90,7 @@ void Acquirer::on_progress(OperationState& operation, Attempts::Progress progres
             operation,
             Error(Errc::no_quorum, "no token could be made: the system's random generator failed"));
     }
-    // Rule U5: the attempt has won, but others may have waited longer.
+    // The attempt has won, but it gives the lock back if others have waited longer (rule U5).
     if (operation.probes && attempts_.meets_line(operation))
         return fail(operation, others_first_error());
     if (queues_.may_keep(operation)) return win(operation);
@@ -123,8 +125,8 @@ void Acquirer::win(OperationState& operation) {
     events_.on_granted(operation, last);
 }
 
-/// How long it takes until so many quarantines have ended that there is a quorum. nullopt if they
-/// are not the only obstacle.
+/// Returns the time until enough quarantines have ended for a quorum. nullopt if they are not the
+/// only obstacle.
 std::optional<Nanos> Acquirer::quorum_in() const {
     int missing = protocol::quorum(context_.node_count());
     std::vector<Nanos> left;
@@ -179,11 +181,12 @@ void Acquirer::on_not_acquired(Attempt& attempt) {
     if (!can_form_quorum(attempt.tally())) {
         if (!attempt.tally().votes.unknown.empty()) attempts_.remember_keys(operation);
     } else if (attempts_.undo_earlier_keys(operation) && operation.wait == Nanos{0}) {
+        // Our own earlier keys may have caused this refusal, so try again without them (rule A10).
         attempts_.abandon(operation);
-        return begin_attempt(operation, -1, false);
+        return begin_attempt(operation, kAllAtOnce, /*by_handoff=*/false);
     }
     if (operation.set) operation.resource.assign(attempt.lease().resource());
-    if (operation.probes) return cancel(operation, error_of(attempt, true));
+    if (operation.probes) return cancel(operation, error_of(attempt, /*waited=*/true));
     if (operation.wait == Nanos{0}) return on_try_failed(attempt);
     report_to_queue(attempt);
 }
@@ -204,14 +207,16 @@ void Acquirer::on_try_failed(Attempt& attempt) {
                        can_form_quorum(attempt.tally());
     if (!pause && taken && operation.slots > 1) return report_to_queue(attempt);
     if (!pause && operation.slots == 1)
-        return cancel(operation, only_slot_error(operation, error_of(attempt, false)));
-    if (!pause) return cancel(operation, error_of(attempt, false));
+        return cancel(operation, only_slot_error(operation, error_of(attempt, /*waited=*/false)));
+    if (!pause) return cancel(operation, error_of(attempt, /*waited=*/false));
     attempts_.abandon(operation);
     if (*pause > Nanos{0}) return env_.arm(operation.timer(), env_.event_now() + *pause);
-    begin_attempt(operation, -1, false);  // In the same write as the undo, so it keeps its votes.
+    // In the same write as the undo, so that no competitor takes the nodes that we had won.
+    begin_attempt(operation, kAllAtOnce, /*by_handoff=*/false);
 }
 
-/// Rules V2 to V4. Returns the pause before the next attempt, or nullopt if there is none.
+/// After split votes nobody holds the lock, so even a try asks again (rules V2 to V4). Returns the
+/// pause before the next attempt, or nullopt if there is none.
 std::optional<Nanos> Acquirer::settle(Attempt& attempt) {
     OperationState& operation = *attempt.lease().operation;
     const protocol::Tally tally = attempt.tally();
@@ -239,18 +244,18 @@ bool Acquirer::lost_connections(Attempt& attempt) const {
     const OperationState& operation = *attempt.lease().operation;
     if (operation.failed && operation.failed->reconnected_by) return false;
     const RoundReport report = attempt.report();
-    int hopeful = (report.votes.yes | report.votes.no | report.votes.open).size();
+    int reachable = (report.votes.yes | report.votes.no | report.votes.open).size();
     (report.votes.failed | report.votes.unknown).each([&](int i) {
         const NodeReply& reply = report.replies[static_cast<std::size_t>(i)];
         const bool forgotten = !reply.answered && operation.after_idle && !context_.node(i).ready();
-        if (forgotten || (reply.answered && reply.cause.kind == CauseClass::broken)) ++hopeful;
+        if (forgotten || (reply.answered && reply.cause.kind == CauseClass::broken)) ++reachable;
     });
-    return hopeful >= protocol::quorum(context_.node_count());
+    return reachable >= protocol::quorum(context_.node_count());
 }
 
 void Acquirer::on_timer(OperationState& operation) {
     if (operation.wait > Nanos{0}) return queues_.on_wait_ends(operation);
-    begin_attempt(operation, -1, false);
+    begin_attempt(operation, kAllAtOnce, /*by_handoff=*/false);
 }
 
 // ---- an acquire in a queue ----
@@ -294,10 +299,10 @@ void Acquirer::report_to_queue(Attempt& attempt) {
                                 .mute = tally.mute(),
                                 .remaining = holder_remaining(report)};
     attempts_.abandon(operation);  // A retry's ACQUIRE comes after the undo on each connection.
-    if (why.no_quorum && !cut) rounds_.outage().hurry();
+    if (why.no_quorum && !cut) rounds_.outage().expedite_reconnects();
     const std::optional<Error>& last = operation.waiter.queue->last_error;
-    // Split votes for one slot say nothing about the others.
-    // Nor does a full backlog say anything about the lock.
+    // A vague error does not replace an earlier, more informative one. For example, split votes for
+    // one slot say nothing about the others, and a full backlog says nothing about the lock.
     const bool vague = error.code() == Errc::timed_out || (why.no_quorum && lines_.congested()) ||
                        (unproven && last && last->code() == Errc::timed_out) ||
                        (unproven && cut && last && last->code() == Errc::contended) ||
@@ -313,7 +318,7 @@ void Acquirer::on_first_failed(Lease& lease, int node, const nodes::Answer& answ
                           .by_readers = is_readers_note(answer.note)};
     if (answer.reports_change()) why.subscribed.add(node);
     attempts_.abandon(operation);
-    queues_.on_refused(operation, why, std::nullopt, true);
+    queues_.on_refused(operation, why, std::nullopt, /*vague=*/true);
 }
 
 void Acquirer::cancel(OperationState& operation, Error error) {

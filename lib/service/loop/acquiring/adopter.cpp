@@ -11,10 +11,12 @@
 namespace quorumlock::detail {
 
 void Adopter::start(OperationState& operation) {
-    rounds_.swaps().retry();  // This may be another try for the same text.
+    // An earlier adoption of this text may not have been swapped back yet.
+    rounds_.swaps().retry();
     HandedLock& handed = *operation.handed;
     handed.operation = &operation;
-    if (!context_.settings().abilities.swap) {  // Rule P4
+    // These nodes cannot swap, so the receiver extends the sender's token instead (rule P4).
+    if (!context_.settings().abilities.swap) {
         leases_.take(operation, handed.token, operation.ttl);
         return replace(handed);
     }
@@ -24,9 +26,11 @@ void Adopter::start(OperationState& operation) {
             Error(Errc::no_quorum, "no token could be made: the system's random generator failed");
         return on_decided(handed);
     }
-    Lease& lease =
-        leases_.take(operation, successor_of(handed.token, *own), operation.ttl);  // Rule P5
-    // Rule P2 needs the sender's expiry, and the replies to the swap may get lost.
+    // The new token keeps the first half of the sender's, so a break still finds the lock
+    // (rule P5).
+    Lease& lease = leases_.take(operation, successor_of(handed.token, *own), operation.ttl);
+    // Read the sender's expiry first. A failed adoption restores it (rule P2), and the replies to
+    // the swap itself may get lost.
     rounds_.take(swaps_, lease, *this).check(handed.token);
 }
 
@@ -46,7 +50,8 @@ void Adopter::on_swap_decided(Swap& round) {
             handed.error = Error(Errc::no_quorum, "the nodes answered too late for this TTL");
     } else if (handed.stage == HandedLock::Stage::checking) {
         handed.expiry = round.former_expiry();
-        // Rule F8: a damaged text could name any number.
+        // A damaged text could name any fencing token. So we keep that number alive on the servers
+        // only if a counter has reached it (rule F8).
         if (handed.fence <= round.counter()) round.lease().counter_end = round.started();
         return replace(handed);
     }
@@ -100,7 +105,8 @@ void Adopter::fail(HandedLock& handed, const Error& error) {
     operations_.fail(operation, error);
 }
 
-/// Rule P2
+/// Restores the sender's token instead of deleting the key, so that the text can be adopted again
+/// (rule P2).
 void Adopter::give_back(const HandedLock& handed, Lease& lease) {
     if (lease.token() != handed.token) rounds_.swaps().revert(lease, handed.token, handed.expiry);
     rounds_.forget(lease);

@@ -10,9 +10,9 @@ namespace quorumlock::detail {
 
 namespace {
 
-/// The last of a larger burst could miss its time limit on a busy server.
+/// With more rounds at once, the last could miss its time limit on a busy server.
 constexpr std::size_t kMaxOpenRounds = 128;
-/// A wait may last for a year.
+/// A wait may last for a year, so the list of its failed attempts needs a bound.
 constexpr std::size_t kMaxRememberedKeys = 64;
 
 }  // namespace
@@ -25,9 +25,12 @@ Attempts::Progress Attempts::begin(OperationState& operation, int first, Nanos f
 }
 
 Attempts::Progress Attempts::ask(OperationState& operation, int first, Nanos time_limit) {
-    auto token = fresh_token(lines_.context.env());  // rule A2: a fresh one for every attempt
+    // Each attempt has a fresh token, so that a late undo cannot remove the next attempt's key
+    // (rule A2).
+    auto token = fresh_token(lines_.context.env());
     if (!token) return Progress::no_token;
-    if (operation.shared) token = token->for_reader();  // rule C1
+    // The token itself marks a reader, so every later step and undo knows its kind (rule C1).
+    if (operation.shared) token = token->for_reader();
     Lease& lease = leases_.take(operation, *token, operation.ttl);
     if (operation.set) operation.set->leases.push_back(std::exchange(operation.lease, nullptr));
     // The first try costs one command per node. Later tries also ask for the remaining time of the
@@ -56,11 +59,12 @@ Attempts::Progress Attempts::ask_for_more(OperationState& operation) {
         const std::size_t open = set.leases.size() - set.granted;
         if (open >= kMaxOpenRounds || (open > 0 && lines_.congested())) break;
         operation.resource.assign(prefix, set.names[set.leases.size()]);
-        if (operation.probes) {  // Rule U5
+        // Look for waiters in the same write, so that a grant can be given back to them (rule U5).
+        if (operation.probes) {
             make_line_key(line_, prefix, operation.resource.view());
             lines_.peek(line_);
         }
-        if (ask(operation, -1, rounds_.time_limit(operation.ttl)) == Progress::no_token)
+        if (ask(operation, kAllAtOnce, rounds_.time_limit(operation.ttl)) == Progress::no_token)
             return Progress::no_token;
     }
     return Progress::open;
@@ -92,7 +96,8 @@ void Attempts::remember_keys(OperationState& operation) {
         keys.push_back({std::string(lease->resource()), lease->token()});
 }
 
-/// Rule A10. A proxy may have passed the ACQUIRE on after its undo.
+/// The keys were undone before, but a proxy may have passed an ACQUIRE on after its undo
+/// (rule A10).
 bool Attempts::undo_earlier_keys(OperationState& operation) {
     if (!operation.failed || operation.failed->keys.empty()) return false;
     for (const FailedAttempts::Key& key : std::exchange(operation.failed->keys, {})) {
@@ -102,7 +107,7 @@ bool Attempts::undo_earlier_keys(OperationState& operation) {
     return true;
 }
 
-/// Rule A6
+/// Keys that a failed attempt left behind would block other clients until their TTL (rule A6).
 void Attempts::abandon(OperationState& operation) {
     if (operation.lease != nullptr) abandon(*operation.lease, operation);
     if (!operation.set) return;

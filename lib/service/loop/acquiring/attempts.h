@@ -10,6 +10,9 @@
 
 namespace quorumlock::detail {
 
+/// In place of the node that an attempt asks first: it asks all nodes at the same time.
+inline constexpr int kAllAtOnce = -1;
+
 class Attempts {
   public:
     enum class Progress : std::uint8_t { open, won, no_token };
@@ -17,7 +20,8 @@ class Attempts {
     Attempts(Lines& lines, Leases& leases, Rounds& rounds, Attempt::Events& events)
         : lines_(lines), leases_(leases), rounds_(rounds), events_(events) {}
 
-    /// `first`: see Attempt::Plan, which then has this time limit.
+    /// `first`: the node to ask before the others, or kAllAtOnce. `first_limit` is then the time
+    /// limit of the first request.
     Progress begin(OperationState& operation, int first, Nanos first_limit);
     /// The round of this lease has won. If that was the last, the operation has its leases.
     Progress on_granted(Lease& lease);
@@ -39,7 +43,7 @@ class Attempts {
     Leases& leases_;
     Rounds& rounds_;
     Attempt::Events& events_;
-    std::string line_;  ///< Only for its memory.
+    std::string line_;  ///< A buffer for the key of a line, reused to avoid allocations.
 };
 
 }  // namespace quorumlock::detail

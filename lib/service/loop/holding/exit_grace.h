@@ -1,5 +1,6 @@
-// Keeps others from the locks of work while the process exits. The process may be gone at any
-// moment, so the keys never last longer than kExitGrace. On the loop. Rule R6.
+// Keeps other clients from the locks of running work while the process exits. The process may be
+// gone at any moment, so the keys get the short TTL kExitGrace, which is renewed. On the loop.
+// Rule R6.
 #pragma once
 
 #include <algorithm>
@@ -44,7 +45,8 @@ class ExitGrace final : private nodes::AnswerEvents {
             const nodes::Ask ask{nodes::Step::extend, each.lease->resource(), &each.token,
                                  kExitGrace};
             each.nodes.each([&](int i) {
-                if (!context_.node(i).has_long_backlog()) (void)context_.node(i).ask(ask, *this, 0);
+                if (!context_.node(i).has_long_backlog())
+                    (void)context_.node(i).ask(ask, *this, /*tag=*/0);
             });
         }
         arm();

@@ -14,9 +14,10 @@ namespace quorumlock::detail {
 namespace {
 
 constexpr Nanos kCompleteVotesAfter = std::chrono::milliseconds(50);
-/// A round trip that was measured across a pause is far too long.
+/// A cap, because a round trip that was measured while a process was paused is far too long.
 constexpr Nanos kCompleteVotesBy = std::chrono::milliseconds(500);
-/// A node that drops every key must not keep its holders busy.
+/// The least time between two rounds that confirm restored keys. A node that drops every key must
+/// not keep its holders busy.
 constexpr Nanos kBetweenProofs = std::chrono::milliseconds(50);
 /// Confirmations are timed like default renewals.
 constexpr protocol::RenewalPlan kConfirmations{};
@@ -27,15 +28,18 @@ Error not_held_error(Hold hold) {
     return {Errc::not_held, "the lock was already released"};
 }
 
+/// A confirmation is an extension that leaves the expiry alone. A lock needs one if it outlasts
+/// max_ttl, which is all that a quarantine covers (rule E8), or to make a restored key a vote
+/// (rule H4).
 bool needs_confirmation(const Lease& lease) {
-    return lease.is_long() || lease.returned.await_round();  // Rules E8 and H4
+    return lease.is_long() || lease.returned.await_round();
 }
 bool is_downgrading(const Lease& lease) { return Round::is_open(lease, nodes::Step::swap); }
 /// A downgrade sets the expiry too.
 bool is_extending(const Lease& lease) {
     return Round::is_open(lease, nodes::Step::extend) || is_downgrading(lease);
 }
-bool is_in_use(const Lease& lease) { return lease.is_looked_after && lease.use() != Use::closed; }
+bool is_in_use(const Lease& lease) { return lease.is_tracked && lease.use() != Use::closed; }
 bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step::release); }
 /// Returns true if a handle's lock was valid until this release was called.
 bool was_valid(const OperationState& release, const Lease& lease) {
@@ -63,7 +67,7 @@ HeldLocks::HeldLocks(Context& context, GaugeWatch& gauges, Operations& operation
 }
 
 void HeldLocks::begin(Lease& lease, const Renewal& renew) {
-    lease.is_looked_after = true;
+    lease.is_tracked = true;
     ++rounds_.outage().held_locks;
     restarts_.on_lock_used(lease);
     if (observations_ != nullptr) observations_->on_hold(lease);
@@ -84,7 +88,8 @@ void HeldLocks::plan_renewal(Lease& lease, NextRenewal next) {
         (lease.renewal.*next)(env_.event_now(), lease.validity_end(), context_.random());
 }
 
-/// Rule E6. The pauses decide how long an outage the lock survives.
+/// A failed renewal is retried until the lock expires (rule E6). The pauses are short, because they
+/// decide how long an outage the lock survives.
 void HeldLocks::retry_renewal(Lease& lease) {
     if (!lease.renewal.on() && !needs_confirmation(lease)) return;
     const Instant now = env_.event_now();
@@ -95,10 +100,10 @@ void HeldLocks::retry_renewal(Lease& lease) {
     };
     if (lease.renewal.on()) lease.renew_at = retry_at(lease.renewal);
     if (needs_confirmation(lease)) lease.confirm_at = retry_at(kConfirmations);
-    rounds_.outage().hurry();
+    rounds_.outage().expedite_reconnects();
 }
 
-/// Rule H4: until that round, the lock has a vote less than it could have.
+/// Confirms the lock soon, because a restored key is not a vote until then (rule H4).
 void HeldLocks::plan_proof(Lease& lease) {
     if (!lease.returned.await_round()) return;
     lease.confirm_at = std::min(lease.confirm_at, std::max(env_.event_now(), lease.prove_from));
@@ -125,9 +130,12 @@ void HeldLocks::watch(Lease& lease) {
 void HeldLocks::on_lease_timer(Lease& lease) {
     if (lease.hold() != Hold::held) return;
     const Instant now = env_.event_now();
-    if (now >= lease.validity_end()) return lose(lease);  // rule L1: whatever the nodes do
+    // The local clock decides, so the holder is notified even if all nodes hang (rule L1).
+    if (now >= lease.validity_end()) return lose(lease);
     if (is_downgrading(lease)) return env_.arm(WatchedLease::of(lease), lease.validity_end());
-    if (std::exchange(lease.lacks_votes, false)) {  // rule H3
+    // Put the key on the remaining nodes too. Otherwise one restart could end a lock that won a
+    // bare majority (rule H3).
+    if (std::exchange(lease.lacks_votes, false)) {
         restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()));
     }
     if (now >= lease.note_at) rounds_.notes().write(lease);
@@ -139,14 +147,15 @@ void HeldLocks::on_lease_timer(Lease& lease) {
         const Nanos ttl =
             lease.renew_at == protocol::RenewalPlan::kNever ? Nanos{0} : lease.renew_ttl;
         lease.renew_at = lease.confirm_at = protocol::RenewalPlan::kNever;
-        if (!is_extending(lease)) extend(lease, ttl, true);
+        if (!is_extending(lease)) extend(lease, ttl, /*renewal=*/true);
     }
     watch(lease);
 }
 
 void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
     if (lease.hold() == Hold::held && env_.event_now() >= lease.validity_end()) lose(lease);
-    if (lease.hold() != Hold::held) {  // rule E4: never revived
+    // A lost lock is never revived: another client may have held it since (rule E4).
+    if (lease.hold() != Hold::held) {
         operation.lease = nullptr;
         operations_.fail(operation, not_held_error(lease.hold()));
         return;
@@ -161,7 +170,7 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
     attach_lease(lease, operation);
     operation.lacked_votes = lease.is_new && lease.holders() != context_.all_nodes();
     if (operation.verb == Verb::downgrade) return downgrade(lease);
-    extend(lease, operation.ttl, false);
+    extend(lease, operation.ttl, /*renewal=*/false);
 }
 
 void HeldLocks::extend(Lease& lease, Nanos ttl, bool renewal) {
@@ -206,7 +215,8 @@ void HeldLocks::downgrade(Lease& lease) {
         .start(rounds_.time_limit(lease.ttl), retries_end(*lease.operation, lease));
 }
 
-/// Rule C6
+/// After a partial swap, neither token is sure to have a majority. The lock is then lost, and both
+/// are undone (rule C6).
 void HeldLocks::on_downgrade_decided(Downgrade& round, Downgrade::Outcome outcome) {
     Lease& lease = round.lease();
     const bool broken = outcome == Downgrade::Outcome::broken;
@@ -216,7 +226,7 @@ void HeldLocks::on_downgrade_decided(Downgrade& round, Downgrade::Outcome outcom
         round.commit();
         // A server may have restarted since it swapped, so this asks all of them.
         restarts_.restorer().restore(lease, context_.all_nodes());
-        acquirer_.on_free(lease, {}, false);
+        acquirer_.on_free(lease, /*refused=*/{}, /*released=*/false);
     } else {
         result = downgrade_error(broken, round.report());
     }
@@ -297,7 +307,7 @@ void HeldLocks::start_release(OperationState& operation, Lease& lease) {
     const NodeSet refused = context_.all_nodes().minus(lease.may_hold);
     release_round(operation, lease).start(rounds_.time_limit(lease.ttl));
     leases_.publish_stats();
-    acquirer_.on_free(lease, refused, true);
+    acquirer_.on_free(lease, refused, /*released=*/true);
 }
 
 Release& HeldLocks::release_round(const OperationState& operation, Lease& lease) {
@@ -324,7 +334,8 @@ void HeldLocks::keep_for(Lease& lease, Nanos delay) {
     on_keeping(delay);
 }
 
-/// Rule R8
+/// Swaps in a fresh token whose TTL is the delay. That can also shorten the lock, and no late
+/// extension or undo of the old token affects it (rule R8).
 void HeldLocks::start_delayed_release(OperationState& operation, Lease& lease) {
     if (const std::optional<Token> kept = operation.failed ? operation.token : fresh_token(env_)) {
         operation.token = *kept;
@@ -340,7 +351,7 @@ void HeldLocks::start_delayed_release(OperationState& operation, Lease& lease) {
             Error(Errc::no_quorum, "no token could be made: the system's random generator failed"));
     }
     leases_.publish_stats();
-    acquirer_.on_free(lease, {}, false);
+    acquirer_.on_free(lease, /*refused=*/{}, /*released=*/false);
 }
 
 void HeldLocks::on_released(Release& release) {
@@ -377,10 +388,12 @@ void HeldLocks::start_bare(OperationState& operation) {
     Lease& lease = leases_.take(operation, operation.token, ttl);
     lease.may_hold = extends ? NodeSet{} : context_.all_nodes();
     if (operation.failed) lease.may_hold = operation.failed->had_key;
-    lease.with_successors =  // Rule P5
+    // A break or an extension must find the lock even after a hand-over. A plain release must leave
+    // the receiver alone (rule P5).
+    lease.with_successors =
         (extends || operation.broken_by != nullptr) && operation.token != kReaders;
     if (extends) {
-        rounds_.extension(lease, *this).start(ttl, rounds_.time_limit(ttl), false);
+        rounds_.extension(lease, *this).start(ttl, rounds_.time_limit(ttl), /*renewal=*/false);
     } else {
         release_round(operation, lease).start(rounds_.time_limit(ttl));
     }
@@ -402,13 +415,15 @@ void HeldLocks::let_go(Lease& lease) {
     } else if (!is_releasing(lease) && !lease.release_queued) {
         fail_extensions(lease);
         if (detached) {
-            restarts_.on_lock_used(lease);  // Rule G4: no confirmation renews the record now.
+            // Update the restart record now, because nothing renews it for a detached lock
+            // (rule G4).
+            restarts_.on_lock_used(lease);
             rounds_.forget(lease);
-            acquirer_.on_free(lease, {}, false);
+            acquirer_.on_free(lease, /*refused=*/{}, /*released=*/false);
         } else {
             const NodeSet refused = context_.all_nodes().minus(lease.may_hold);
-            rounds_.undo(lease);  // rule R3: what is expired or lost is cleaned up too
-            acquirer_.on_free(lease, refused, true);
+            rounds_.undo(lease);  // Even a lost lock may have left keys (rule R3).
+            acquirer_.on_free(lease, refused, /*released=*/true);
         }
     }
 }
@@ -421,12 +436,12 @@ void HeldLocks::on_taken_over(Lease& lease) {
     lose(lease);
 }
 
-/// held() is false for ever, and the token of lost() is stopped (rules E4, L1, L2).
+/// From now on held() is false, and the token of lost() is stopped (rules E4, L1, L2).
 void HeldLocks::lose(Lease& lease, Hold end) {
     if (!lease.end_hold(end)) return;
     env_.disarm(WatchedLease::of(lease));
     observe_hold_end(lease, HoldEnd::lost);
-    acquirer_.on_free(lease, context_.all_nodes().minus(lease.may_hold), false);
+    acquirer_.on_free(lease, context_.all_nodes().minus(lease.may_hold), /*released=*/false);
     const bool watched = context_.front().on_lost(lease);
     if (end != Hold::lost || watched) return;
     warn_once(lease, lease.renewal.on() || lease.is_long()
@@ -444,7 +459,7 @@ void HeldLocks::warn_of_held() {
     }
 }
 
-/// For programs that have no other way to find out.
+/// Warns on stderr, but only if the program has neither an observer nor on_warning.
 void HeldLocks::warn_once(const Lease& lease, std::string_view what) {
     if (observations_ != nullptr || settings_.options.on_warning || std::exchange(warned_, true))
         return;
@@ -454,8 +469,8 @@ void HeldLocks::warn_once(const Lease& lease, std::string_view what) {
 
 void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
     const bool lingered = lingers() && is_in_use(lease);
-    if (lease.is_looked_after) --rounds_.outage().held_locks;
-    lease.is_looked_after = false;
+    if (lease.is_tracked) --rounds_.outage().held_locks;
+    lease.is_tracked = false;
     if (lingered && lease.is_term) --lingering_terms_;
     if (lingered && --lingering_ == 0) env_.arm(*lingered_, env_.event_now());
     if (observations_ == nullptr) return;
@@ -467,18 +482,20 @@ bool HeldLocks::linger(const Closing& how, env::Timer& ended) {
     lingering_ = lingering_terms_ = 0;
     lingered_ = &ended;
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        const bool is_spared = how.spares_handles() && lease->is_looked_after;
+        const bool is_spared = how.spares_handles() && lease->is_tracked;
         lease->settle_use(is_spared ? Use::work : Use::closed);
         if (!how.may_linger() || !is_in_use(*lease)) continue;
         ++lingering_;
         if (!lease->is_term) continue;
         ++lingering_terms_;
-        context_.front().on_lost(*lease);  // A leader works until it is stopped.
+        // Tell the leader to stop, or it would work forever. Its lock stays until it has.
+        context_.front().on_lost(*lease);
     }
     return lingers();
 }
 
-/// Rule R6
+/// Releasing a lock under running work would let a second holder in. So such keys stay until their
+/// TTL, or for a short grace at an exit (rule R6).
 void HeldLocks::close(const Closing& how) {
     using Kind = Closing::Kind;
     std::vector<Lease*> leases;
@@ -500,7 +517,9 @@ void HeldLocks::close(const Closing& how) {
         const bool needs_grace = works && was == Hold::held && how.exits() &&
                                  (how.exiting == 0 || lease->worker != how.exiting);
         lose(*lease, Hold::closed);
-        if (!works) lease->settle(Hold::closed);  // If it was lost before. Work must hear of that.
+        // A lock that was lost before now reports `closed`, unless work must still learn of the
+        // loss.
+        if (!works) lease->settle(Hold::closed);
         if (is_kept && !stays) lease->kept_until = until;
         if (stays || lease->hold() == Hold::detached) {
             rounds_.forget(*lease);

@@ -1,5 +1,5 @@
-// Looks after a lock from its grant to its end: renewal, extension, downgrade, loss and release. On
-// the loop. Rules C6, E1..E6, E8, H3, H4, R1..R4, R6, R8, L1 and L2.
+// Manages a lock from its grant to its end: renewal, extension, downgrade, loss and release. On the
+// loop. Rules C6, E1..E6, E8, H3, H4, R1..R4, R6, R8, L1 and L2.
 #pragma once
 
 #include <cstdint>
@@ -30,11 +30,12 @@ class HeldLocks final : private LeaseEvents,
 
     /// The lock has just been granted.
     void begin(Lease& lease, const Renewal& renew);
-    /// Starts an extension or a downgrade. Those of one lock take turns.
+    /// Starts an extension or a downgrade. Those of one lock run one after another.
     void start_extend(OperationState& operation, Lease& lease);
     /// An operation with a `ttl` lets the nodes keep the lock for that long.
     void start_release(OperationState& operation, Lease& lease);
-    /// If the delayed release that follows gets no round, the nodes keep the lock all the same.
+    /// Records the delay of a release that is about to start. The nodes then keep the lock for that
+    /// long even if the service closes first.
     void keep_for(Lease& lease, Nanos delay);
     /// The release goes on, but its caller stops waiting for servers that have stalled.
     static void cancel_block_end(const OperationState& operation);
@@ -46,7 +47,8 @@ class HeldLocks final : private LeaseEvents,
     bool linger(const Closing& how, env::Timer& ended);
     bool lingers() const noexcept { return lingering_ > 0; }
     bool lingers_for_term() const noexcept { return lingers() && lingering_terms_ > 0; }
-    /// Call it next. All other locks are lost, and `how` decides what happens to their keys.
+    /// Call it after linger(). The locks that it does not linger for are lost, and `how` decides
+    /// what happens to their keys.
     void close(const Closing& how);
     bool is_in_exit_grace() const noexcept { return exit_grace_.lasts(); }
     /// Lists the locks that the service lingers for, for a message. Empty if there are none.
@@ -75,7 +77,8 @@ class HeldLocks final : private LeaseEvents,
     Release& release_round(const OperationState& operation, Lease& lease);
     void start_delayed_release(OperationState& operation, Lease& lease);
     void on_released(Release& release) override;
-    void on_keeping(Nanos delay) override { restarts_.on_lock_kept(delay); }  // Rule G4
+    /// A quarantine must cover the delay too, so it goes into the restart record (rule G4).
+    void on_keeping(Nanos delay) override { restarts_.on_lock_kept(delay); }
     void on_taken_over(Lease& lease) override;
     void lose_handle_of(const Lease& bare);
     void lose(Lease& lease, Hold end = Hold::lost);
@@ -96,7 +99,7 @@ class HeldLocks final : private LeaseEvents,
     Pool<Downgrade> downgrades_;
     ExitGrace exit_grace_{context_, rounds_};
     bool warned_ = false;
-    std::size_t lingering_ = 0;  ///< The locks that a closed service still looks after.
+    std::size_t lingering_ = 0;  ///< How many locks a closed service still renews.
     std::size_t lingering_terms_ = 0;
     env::Timer* lingered_ = nullptr;
 };

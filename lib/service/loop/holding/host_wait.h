@@ -19,7 +19,7 @@ inline void poll_host_wait(OperationState& operation, Operations& operations, Le
     const auto is_any_held = [&](bool begins_round) {
         bool found = false;
         for (Lease* lease = leases.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-            if (!lease->is_looked_after || lease->is_term) continue;
+            if (!lease->is_tracked || lease->is_term) continue;
             if (begins_round) lease->delays_host = true;
             found = found || lease->delays_host;
         }

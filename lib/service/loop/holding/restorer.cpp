@@ -46,7 +46,8 @@ void Restorer::restore_missed(int node) {
     }
 }
 
-bool Restorer::is_held(const Job& job) const {  // Rule H2
+/// Keys are put back only while the lock is held, so that a repair never revives a lock (rule H2).
+bool Restorer::is_held(const Job& job) const {
     const Lease& lease = *job.lease;
     return lease.token() == job.token && lease.hold() == Hold::held &&
            env_.event_now() < lease.validity_end();
@@ -67,7 +68,8 @@ void Restorer::send_due() {
                 send(job);
             } else if (job.lease->token() == job.token &&
                        Round::is_open(*job.lease, nodes::Step::acquire)) {
-                try_later(job);  // It may still win with a vote that the server has lost.
+                // The open attempt may still win with a vote that the server has lost.
+                try_later(job);
             }
         }
     }
@@ -163,9 +165,10 @@ void Restorer::restore_counter(Job job) {
     send(job);
 }
 
-/// Rule G7. No other server can vouch for the lock, so its counter must: a restart loses both keys,
-/// while a break or another holder leaves a counter. That needs a counter which this holder alone
-/// keeps alive. After the head start, a client that does not count may have come and gone.
+/// Can the holder prove, on the only server, that nobody has had the lock since the restart? A
+/// restart loses both the key and the counter, while a break or another holder leaves a counter
+/// (rule G7). So the proof needs a counter that this holder alone keeps alive. It must also come
+/// early: later, a client without fencing tokens may have come and gone.
 bool Restorer::can_prove_alone(const Lease& lease) const {
     const bool keeps_counter = lease.fence() != 0 && !lease.token().shared() &&
                                lease.counter_end != Instant::max() &&

@@ -50,10 +50,11 @@ class Restorer final : private nodes::AnswerEvents {
         int node = 0;
         bool completes = false;  ///< Its REPAIR is like a late ACQUIRE, and needs no proof.
         nodes::Step step = nodes::Step::extend;
-        Nanos pause{0};             ///< Before its last try.
-        bool was_obstacle = false;  ///< Before its REPAIR was sent.
+        Nanos pause{0};  ///< The pause before its last try.
+        /// The node was in Lease::obstacles before the REPAIR was sent.
+        bool was_obstacle = false;
     };
-    /// Each node has its own, so that a frozen one does not hold up the others.
+    /// Each node has its own queue of jobs, so that a frozen node does not hold up the others.
     struct Lane {
         std::multimap<Instant, Job> waiting;
         std::size_t open = 0;

@@ -42,7 +42,8 @@ NodeSet Downgrade::choose_nodes() {
             leave_out(i, {CauseClass::unsupported, "cannot replace a lock's token"});
         } else if (voters_.count() > 1 && !node.ready()) {  // A cluster may serve this key anyway.
             leave_out(i, node.status().cause);
-        } else if (!lease_->may_hold.has(i) || lease_->returned.unproven(i)) {  // Rule H4
+        } else if (!lease_->may_hold.has(i) || lease_->returned.unproven(i)) {
+            // The node lacks the key, or has a restored one that is not confirmed yet (rule H4).
             leave_out(i, {CauseClass::busy, "has no vote for this lock yet"});
         }
     });
@@ -86,12 +87,14 @@ void Downgrade::apply() {
         const bool grew = lease_->fence() == 0 || machine_.fence() > lease_->fence();
         return decide(grew ? Outcome::swapped : Outcome::broken);
     }
-    const bool gone = machine_.votes().no.size() >= protocol::quorum(voters_.count());  // Rule L2
+    // If a majority lacks the writer's token, the lock is lost already (rule L2).
+    const bool gone = machine_.votes().no.size() >= protocol::quorum(voters_.count());
     if (gone || !may_have_swapped_.minus(open_).empty()) return decide(Outcome::broken);
     if (open_.empty()) decide(Outcome::unchanged);
 }
 
-/// Rule F2
+/// If the nodes' counters differ, raises them to the largest: a fencing token counts only when a
+/// majority has reached it (rule F2).
 void Downgrade::raise() {
     const nodes::Ask question{.step = nodes::Step::raise,
                               .resource = lease_->resource(),
@@ -114,7 +117,8 @@ void Downgrade::commit() {
     Lease& lease = *lease_;
     const Token writer = lease.token();
     lease.become_reader(std::max(lease.fence(), machine_.fence()));
-    // Rule C6. Also where it was swapped, because a REPAIR may still be on its way.
+    // The writer's token is undone even where it was swapped, because a REPAIR may still be on its
+    // way (rule C6).
     undo(writer, std::exchange(lease.may_hold, std::exchange(may_have_swapped_, {})));
     lease.extend(lease.validity_end(), machine_.votes().yes);
     lease.counter_end = started_ + voters_.settings.options.fence_retention;
@@ -129,7 +133,8 @@ void Downgrade::undo(const Token& token, NodeSet nodes) {
 }
 
 void Downgrade::end() {
-    undo(reader_, may_have_swapped_);  // Rule C6
+    // Without commit(), nobody holds the reader's keys, and they would block writers (rule C6).
+    undo(reader_, may_have_swapped_);
     leave_lease();
     pool_.give_back(*this);
 }

@@ -1,6 +1,6 @@
 // A round that turns a writer's lease into a reader's. It is decided like an acquire, because the
 // reader needs a fencing token of its own. Until then the lease has the writer's token, and this
-// round answers for the reader's. Rule C6.
+// round is responsible for undoing the reader's. Rule C6.
 #pragma once
 
 #include <cstdint>

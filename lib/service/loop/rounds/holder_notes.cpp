@@ -35,7 +35,8 @@ std::string_view HolderNotes::in_key(const Lease& lease) {
     return text(lease, kind_of(lease));
 }
 
-/// No client has the token of this key, so none needs the token alone there.
+/// After a delayed release, no client extends or releases the key. So its value can always have a
+/// note.
 std::string_view HolderNotes::in_kept_key(const Lease& lease) {
     return text(lease, HolderKind::kept);
 }
@@ -67,10 +68,11 @@ void HolderNotes::write(Lease& lease) {
     for (const auto& node : context_.nodes()) {
         if (!node->abilities().notes || node->has_long_backlog()) continue;
         if (node->ready()) ++asked;
-        (void)node->ask(question, nodes::nobody(), 0);
+        (void)node->ask(question, nodes::nobody(), /*tag=*/0);
     }
     lease.has_note = true;
-    // Renewals take precedence. Any majority shows the note if a majority has it.
+    // Busy nodes were skipped, because renewals take precedence. Try again soon unless a majority
+    // got the note, which is enough for any inspection to see it.
     lease.note_at = asked > context_.node_count() / 2 ? end : now + kNamedAfter;
 }
 
@@ -80,7 +82,7 @@ void HolderNotes::remove(Lease& lease) const {
         .step = nodes::Step::write_note, .resource = lease.resource(), .token = &lease.token()};
     for (const auto& node : context_.nodes()) {
         if (node->abilities().notes && !node->has_long_backlog())
-            (void)node->ask(question, nodes::nobody(), 0);
+            (void)node->ask(question, nodes::nobody(), /*tag=*/0);
     }
 }
 

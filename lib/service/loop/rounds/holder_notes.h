@@ -1,7 +1,8 @@
-// Says who holds a lock, for people. Rule C7. On the loop.
+// Writes the notes that show operators who holds a lock. Rule C7. On the loop.
 //
-// With a label, the note is in the lock's key. Without one, the key has only the token, which is
-// all that some clients can extend and release. A lock that lasts then gets a note beside its key.
+// With a label, the note follows the token in the lock's value. Without one, the value is only the
+// token, because some clients compare the whole value to extend and release. A lock that is held
+// for long then gets its note in a separate key.
 #pragma once
 
 #include <chrono>
@@ -31,7 +32,7 @@ class HolderNotes {
     void on_extended(Lease& lease) const;
     void on_key_returned(Lease& lease) const;
 
-    /// Nobody waits for these two.
+    /// These two don't wait for the nodes' replies.
     void write(Lease& lease);
     void remove(Lease& lease) const;
 

@@ -24,7 +24,7 @@ class LeaseEvents {
 
 /// A lease with the timer and the task for its two events. All leases are of this type.
 struct WatchedLease final : Lease, env::Timer, env::Task {
-    explicit WatchedLease(LeaseEvents& listener) : Timer(true), events(listener) {}
+    explicit WatchedLease(LeaseEvents& listener) : Timer(/*frequent=*/true), events(listener) {}
     static WatchedLease& of(Lease& lease) noexcept { return static_cast<WatchedLease&>(lease); }
     void fire() override { events.on_lease_timer(*this); }
     void run() override { events.on_handle_dropped(*this); }
@@ -43,7 +43,8 @@ class Leases {
     void publish_stats() noexcept;
 
     Lease* first() const noexcept { return live_.first(); }
-    /// Returns true if this service holds the lock. Only for messages, so it does not search long.
+    /// Returns true if this service holds the lock. It searches only the first 1,000 leases, so
+    /// false is not a proof.
     bool holds(std::string_view resource) const;
 
   private:

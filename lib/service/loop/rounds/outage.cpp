@@ -33,7 +33,7 @@ void Outage::on_node_changed() {
 }
 
 void Outage::on_failure() {
-    hurry();
+    expedite_reconnects();
     if (!began_ && (had_quorum_ || covers_start())) {
         began_ = had_quorum_ ? context_.env().event_now() : opened_at_;
         is_stall_ = std::ranges::any_of(context_.nodes(), [](const auto& node) {
@@ -42,14 +42,14 @@ void Outage::on_failure() {
     }
 }
 
-void Outage::hurry() {
+void Outage::expedite_reconnects() {
     if (!needs_nodes()) began_.reset();
     calm_at_ = context_.env().event_now() + kCalmAfter;
     plan_reconnect();
 }
 
 /// Servers that have never replied usually mean a wrong address, which should fail at once. But a
-/// server that is loading has replied, and a user can ask for more patience (rule A12).
+/// server that is loading has replied, and a user can ask for a longer grace (rule A12).
 bool Outage::covers_start() const {
     if (context_.settings().options.outage_grace > ServiceOptions().outage_grace) return true;
     const auto will_vote = [](const auto& node) {
@@ -72,7 +72,8 @@ bool Outage::needs_nodes() const noexcept {
 
 bool Outage::has_begun() const noexcept { return began_ && needs_nodes(); }
 
-/// Rule T6 gives a silent server up early, which must not cut short the time that a user allows it.
+/// In a stall, a longer node_timeout takes the place of the grace. A round may give a silent server
+/// up early (rule T6), but the call still gets the time that the user allows.
 Instant Outage::grace_end() const noexcept {
     const ServiceOptions& options = context_.settings().options;
     if (!began_) return Instant::min();

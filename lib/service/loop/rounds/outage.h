@@ -1,4 +1,4 @@
-// Knows since when the service has lacked the quorum that it had, and hurries the nodes back
+// Tracks since when the service has lacked a quorum, and makes the nodes reconnect sooner
 // meanwhile. On the loop. Rules A10 and N23.
 #pragma once
 
@@ -22,8 +22,8 @@ class Outage {
     }
     /// A round has lacked the votes of a quorum, whether or not the nodes seem ready.
     void on_failure();
-    /// A lock may depend on the nodes that are away.
-    void hurry();
+    /// Makes the nodes reconnect sooner for a while, because a lock or a call may depend on them.
+    void expedite_reconnects();
     void close();
 
     bool has_begun() const noexcept;
@@ -34,7 +34,9 @@ class Outage {
     Instant recheck_end() const noexcept;
     bool has_quorum() const noexcept { return has_quorum_; }
 
-    std::size_t held_locks = 0;  ///< Their holders need a head start (rule G5).
+    /// With held locks the nodes reconnect faster, to put the keys back on a restarted server
+    /// before others ask (rule G5).
+    std::size_t held_locks = 0;
 
   private:
     bool needs_nodes() const noexcept;

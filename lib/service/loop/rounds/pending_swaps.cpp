@@ -60,7 +60,8 @@ void PendingSwaps::retry() {
     const Instant now = context_.env().event_now();
     for (auto each = jobs_.begin(); each != jobs_.end();) {
         Job& job = each->second;
-        // An undo follows an open swap on its connection, but a revert has only itself.
+        // A delayed release can end while its swap is open, because the undos follow on the same
+        // connection. Nothing follows a revert, so it waits for its reply.
         const bool over = now >= job.give_up_at && (job.releases || !job.open);
         if (!over && !job.open && !context_.node(job.node).has_long_backlog())
             send(each->first, job);

@@ -1,6 +1,6 @@
-// Swaps that must be done in the end, like undos: the revert of a failed adoption (rule P2), and a
-// delayed release that too few nodes have confirmed (rule R8). Each is repeated in the background
-// until its node has executed it. On the loop.
+// Swaps that must eventually be executed, like undos: the revert of a failed adoption (rule P2),
+// and a delayed release that too few nodes have confirmed (rule R8). Each is repeated in the
+// background until its node has executed it. On the loop.
 #pragma once
 
 #include <array>

@@ -94,7 +94,7 @@ void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
     kept_until_ = env_.event_now() + delay;
     delayed_on_ = std::exchange(lease.may_hold, {});
     unchecked_ = call_.is_repeated ? delayed_on_ : NodeSet{};
-    voters_.swaps.on_round(delayed_on_, true);
+    voters_.swaps.on_round(delayed_on_, /*is_open=*/true);
     lease.ttl = std::max(lease.ttl, delay);
     delayed_on_.each([&](int node) {
         if (voters_.node(node).abilities().swap) return;
@@ -117,7 +117,7 @@ void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
 void Release::tidy_up(ReleaseDecision decision) {
     const NodeSet asked = std::exchange(delayed_on_, {});
     if (asked.empty()) return;
-    voters_.swaps.on_round(asked, false);
+    voters_.swaps.on_round(asked, /*is_open=*/false);
     if (decision == ReleaseDecision::unknown)
         return voters_.swaps.keep(*lease_, asked, kept_, voters_.notes.in_kept_key(*lease_),
                                   kept_until_);
@@ -198,7 +198,7 @@ void Release::apply() {
     Lease& lease = *lease_;
     decided_ = true;
     // Nobody waits for the other answers. The nodes still carry out the release (rule N5).
-    give_up(false);
+    give_up(/*unresponsive=*/false);
     tidy_up(decision);
     events_->on_released(*this);
     end_if_over(lease);

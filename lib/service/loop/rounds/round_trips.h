@@ -30,7 +30,7 @@ class RoundTrips {
         latest_[static_cast<std::size_t>(node)] = took;
     }
     Nanos of(int node) const noexcept { return trips_[static_cast<std::size_t>(node)]; }
-    /// That of the slowest node, because any node may be needed for a quorum.
+    /// The round trip of the slowest node, because any node may be needed for a quorum.
     Nanos longest() const noexcept { return *std::max_element(trips_.begin(), trips_.end()); }
     /// A slow minority does not change it.
     Nanos median() const noexcept {
@@ -46,9 +46,12 @@ class RoundTrips {
         const Nanos own =
             protocol::node_timeout(settings_.trusted(ttl), configured, left, longest());
         if (configured > Nanos{0}) return own;
-        return std::max(own, std::min(settings_.abilities.patience, left));  // Rule D6
+        // Some kinds of node need longer: a Dapr sidecar takes seconds to report an error
+        // (rule D6).
+        return std::max(own, std::min(settings_.abilities.patience, left));
     }
-    /// Rule T6: the same for a held lock, which keeps time for a round on a new connection.
+    /// The time limit of an extension. It leaves enough validity to retry on a new connection,
+    /// however long node_timeout is (rule T6).
     Nanos extension_limit(Nanos ttl, Nanos left) const {
         if (!settings_.abilities.repeats) return time_limit(ttl, left);
         const Nanos usual = protocol::node_timeout(settings_.trusted(ttl), {}, left, longest());

@@ -30,7 +30,8 @@ void Swap::replace(const Token& former) {
 }
 
 void Swap::start(const nodes::Ask& question) {
-    const Instant now = env_.event_now();  // Rule T3
+    // The validity counts from before the request is sent, however late the replies come (rule T3).
+    const Instant now = env_.event_now();
     former_expiry_ = now;
     counter_ = 0;
     machine_.begin(voters_.count(), now, voters_.settings.terms(lease_->ttl), Instant::max());
@@ -41,7 +42,8 @@ void Swap::start(const nodes::Ask& question) {
         reply(node).answered = true;
         reply(node).vote = NodeVote::failed;
         reply(node).cause = {CauseClass::unsupported, "cannot replace a lock's token"};
-        (void)machine_.on_vote(node, NodeVote::failed, now);  // These are a minority.
+        // This cannot decide the round, because such nodes are a minority.
+        (void)machine_.on_vote(node, NodeVote::failed, now);
     });
     if (writes_) lease_->may_hold = able;
     ask(question, able, voters_.trips.time_limit(lease_->ttl));
