@@ -7,7 +7,7 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from sdk import HERE, ROOT, Failed, dotnet
+from sdk import HERE, ROOT, Failed, dotnet, run
 
 BUILT = ROOT / "build/release/bindings/libquorumlock.so"
 SUFFIXES = {"win": ".dll", "osx": ".dylib"}
@@ -31,8 +31,9 @@ def pack(libraries: dict[str, Path], licenses: Path, out: Path) -> list[Path]:
             native.mkdir(parents=True)
             shutil.copy(library, native / f"libquorumlock{SUFFIXES.get(runtime.split('-')[0], '.so')}")
         shutil.copytree(licenses, work / "natives/licenses")
+        (work / "README.md").write_text(run(ROOT / "bindings/package/readme.py", HERE / "README.md"))
         dotnet("pack", HERE / "QuorumLock.sln", "-c", "Release", "-m:1", f"-p:PackageOutputPath={work}/out",
-               f"-p:Natives={work}/natives", f"-p:Work={work}")
+               f"-p:Natives={work}/natives", f"-p:Readme={work}/README.md", f"-p:Work={work}")
         out.mkdir(parents=True, exist_ok=True)
         for old in out.glob("QuorumLock.*.nupkg"):
             old.unlink()

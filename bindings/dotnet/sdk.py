@@ -19,7 +19,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parents[1] / "tools"))
 from cache import CACHE, ROOT, Failed, cached, place_of, run  # noqa: E402
 
-__all__ = ["HERE", "ROOT", "Failed", "dotnet", "environment", "find", "install", "newest_runtime", "program"]
+__all__ = ["HERE", "ROOT", "Failed", "dotnet", "environment", "find", "install", "newest_runtime", "program", "run"]
 
 # The oldest long-term release that has System.Diagnostics.Metrics.
 RECIPE = ("dotnet=6.0.428",)

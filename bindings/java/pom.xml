@@ -1,14 +1,22 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The scripts `build` and `test` beside this file run Maven with the version and the native libraries. -->
+<!-- The scripts `release` and `test` beside this file run Maven with the version and the native libraries. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>quorumlock</groupId>
   <artifactId>quorumlock-parent</artifactId>
   <version>${revision}</version>
   <packaging>pom</packaging>
+  <name>quorumlock-parent</name>
+  <description>The shared build settings of quorumlock's artifacts</description>
+  <developers>
+    <developer>
+      <name>The quorumlock authors</name>
+    </developer>
+  </developers>
   <licenses>
     <license>
       <name>Apache-2.0</name>
+      <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
     </license>
   </licenses>
 
@@ -98,6 +106,7 @@
             <version>1.7.3</version>
             <configuration>
               <flattenMode>oss</flattenMode>
+              <updatePomFile>true</updatePomFile>
               <outputDirectory>${project.build.directory}</outputDirectory>
             </configuration>
             <executions>
@@ -132,6 +141,38 @@
                 <goals><goal>jar</goal></goals>
               </execution>
             </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <!-- Signs with MAVEN_GPG_KEY and MAVEN_GPG_PASSPHRASE. The goal central-publishing:publish then uploads to Maven Central. -->
+    <profile>
+      <id>central</id>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-gpg-plugin</artifactId>
+            <version>3.2.8</version>
+            <configuration>
+              <signer>bc</signer>
+              <useAgent>false</useAgent>
+            </configuration>
+            <executions>
+              <execution>
+                <goals><goal>sign</goal></goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.sonatype.central</groupId>
+            <artifactId>central-publishing-maven-plugin</artifactId>
+            <version>0.12.0</version>
+            <extensions>true</extensions>
+            <configuration>
+              <publishingServerId>central-portal</publishingServerId>
+              <autoPublish>true</autoPublish>
+              <ignorePublishedComponents>true</ignorePublishedComponents>
+            </configuration>
           </plugin>
         </plugins>
       </build>

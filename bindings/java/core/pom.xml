@@ -7,6 +7,7 @@
     <version>${revision}</version>
   </parent>
   <artifactId>quorumlock</artifactId>
+  <name>quorumlock</name>
   <description>Redlock with fencing tokens: a distributed lock on several Redis or Valkey servers</description>
   <properties>
     <module>quorumlock</module>

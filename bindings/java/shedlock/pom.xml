@@ -7,6 +7,7 @@
     <version>${revision}</version>
   </parent>
   <artifactId>quorumlock-shedlock</artifactId>
+  <name>quorumlock-shedlock</name>
   <description>A LockProvider for ShedLock</description>
   <properties>
     <module>quorumlock.shedlock</module>

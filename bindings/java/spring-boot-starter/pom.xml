@@ -7,6 +7,7 @@
     <version>${revision}</version>
   </parent>
   <artifactId>quorumlock-spring-boot-starter</artifactId>
+  <name>quorumlock-spring-boot-starter</name>
   <description>Configures quorumlock in a Spring Boot application</description>
   <properties>
     <module>quorumlock.spring.boot</module>

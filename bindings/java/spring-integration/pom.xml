@@ -7,6 +7,7 @@
     <version>${revision}</version>
   </parent>
   <artifactId>quorumlock-spring-integration</artifactId>
+  <name>quorumlock-spring-integration</name>
   <description>A LockRegistry for Spring Integration</description>
   <properties>
     <module>quorumlock.spring.integration</module>
