@@ -62,7 +62,7 @@ jobs:
           docker run --rm --init --volume "$PWD:/src" --workdir /src quorumlock-dev sh -ec '
             apt-get update
             apt-get install -y --no-install-recommends cmake ninja-build make perl pkg-config dpkg-dev xz-utils python3-pip \
-              nlohmann-json3-dev libcli11-dev g++-mingw-w64-x86-64-posix lld-19 llvm-19 nodejs npm libnode-dev
+              nlohmann-json3-dev libcli11-dev g++-mingw-w64-x86-64-posix lld-19 llvm-19 nodejs npm libnode-dev devscripts
             bindings/dotnet/sdk.py --install
             tools/cross/build build/libraries x86_64-windows aarch64-macos
             x86_64-w64-mingw32-gcc-posix tests/install/cross/remote.c -o build/libraries/remote.exe'

@@ -11,6 +11,7 @@ import re
 import shutil
 import sys
 import tempfile
+from collections.abc import Callable
 from pathlib import Path
 
 from cache import CACHE, Failed, cached, run
@@ -85,15 +86,34 @@ def configuration(architecture: str, directory: Path, release: str) -> Path:
     return file
 
 
-def unpack_source(name: str, pin: Pin, to: Path) -> None:
+def from_mirror(name: str, pin: Pin, to: Path) -> None:
+    apt(SOURCE, "apt-get", "source", "--download-only", f"{name}={pin.version}", cwd=to, release=pin.release)
+
+
+def from_snapshots(name: str, pin: Pin, to: Path) -> None:
+    """Debian's snapshot archive keeps each source under its name and version, also after the mirrors have dropped it."""
+    if not shutil.which("debsnap"):
+        raise Failed("to download from Debian's snapshot archive, install the package devscripts")
+    run("debsnap", "--force", "--destdir", to, name, pin.version)
+
+
+def from_anywhere(name: str, pin: Pin, to: Path) -> None:
+    causes = []
+    for download in (from_mirror, from_snapshots):
+        try:
+            return download(name, pin, to)
+        except Failed as why:
+            causes.append(str(why))
+    raise Failed("\n".join([*causes, f"Could not download {name} {pin.version} from your mirror or from Debian's snapshot archive"]))
+
+
+def unpack_source(name: str, pin: Pin, to: Path, download: Callable[[str, Pin, Path], None] = from_anywhere) -> None:
     with tempfile.TemporaryDirectory() as temporary:
         work = Path(temporary)
-        try:
-            apt(SOURCE, "apt-get", "source", "--download-only", f"{name}={pin.version}", cwd=work, release=pin.release)
-        except Failed as why:
-            raise Failed(f"{why}\nCould not download {name} {pin.version}. If Debian {pin.release} has replaced it, "
-                         f"put the new version into PINS in {__file__}") from None
-        description = next(work.glob("*.dsc"))
+        download(name, pin, work)
+        description = next(work.glob("*.dsc"), None)
+        if not description:
+            raise Failed(f"Could not download {name} {pin.version}: its .dsc file is missing")
         checksum = hashlib.sha256(description.read_bytes()).hexdigest()
         if checksum != pin.sha256:
             raise Failed(f"{description.name} has the SHA-256 {checksum}, but {pin.sha256} is pinned")

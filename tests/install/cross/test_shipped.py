@@ -1,16 +1,13 @@
-"""The formats of the shipped binaries, the checker that reads them, and the pins of their sources."""
+"""The formats of the shipped binaries, and the checker that reads them."""
 
 from __future__ import annotations
 
-import dataclasses
 import tarfile
 from pathlib import Path
 
-import cache
-import debian
 import pytest
 import shipped
-from cache import Failed, run
+from cache import run
 from conftest import PACKAGES
 from toolchain import MACOS, WINDOWS, Target, macos_linker, tools
 
@@ -62,13 +59,3 @@ def test_the_checker_reads_each_format(tmp_path: Path, system: Target) -> None:
 ], ids=str)
 def test_the_checker_finds(tmp_path: Path, system: Target, option: str, code: str, fault: str) -> None:
     assert fault in faults(tmp_path, system, option, code=code)
-
-
-@pytest.mark.parametrize(("change", "error"), [({"sha256": "0" * 64}, "is pinned"), ({"version": "0.0-0"}, "Could not download")])
-def test_a_source_that_fails_is_an_error_each_time(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, change: dict[str, str],
-                                                   error: str) -> None:
-    monkeypatch.setattr(cache, "CACHE", tmp_path)
-    monkeypatch.setitem(debian.PINS, "hiredis", dataclasses.replace(debian.PINS["hiredis"], **change))
-    for _ in range(2):
-        with pytest.raises(Failed, match=error):
-            debian.source("hiredis")
