@@ -107,6 +107,7 @@ nav:
       - internals/safety.md
       - internals/threat-model.md
       - internals/testing.md
+      - internals/releasing.md
       - internals/new-language.md
       - internals/performance.md
       - internals/contention.md

@@ -10,8 +10,8 @@ from project import ROOT, output_of
 pytestmark = pytest.mark.ci
 
 
-def test_the_workflow_is_valid():
-    assert output_of(from_conda("actionlint", "1.7"), ROOT / ".github/workflows/ci.yml") == ""
+def test_the_workflows_are_valid():
+    assert output_of(from_conda("actionlint", "1.7"), *ROOT.glob(".github/workflows/*.yml")) == ""
 
 
 def test_the_dev_preset_has_a_command_for_every_file(tmp_path):

@@ -90,7 +90,8 @@ def leaders(candidates):
 def test_the_containerfile_passes_a_linter_and_installs_the_documented_packages():
     package = "dockerfile-utils@0.16.3"
     linter = cached("dockerfile-utils", package, lambda to: run("npm", "install", "--ignore-scripts", "--prefix", to, package))
-    assert output_of(linter / "node_modules/.bin/dockerfile-utils", "lint", DEPLOY / "Containerfile") == ""
+    for directory in (DEPLOY, ROOT / "tools/cross"):
+        assert output_of(linter / "node_modules/.bin/dockerfile-utils", "lint", directory / "Containerfile") == ""
     assert "`apt-get install " + " ".join(packages_in(stage("build"))) + "`" in (ROOT / "docs/start/install.md").read_text()
 
 

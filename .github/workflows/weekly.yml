@@ -1,0 +1,46 @@
+# These checks take hours, or can fail without a change to the project, so pull requests don't wait for them.
+name: Weekly
+
+on:
+  schedule:
+    - cron: "23 2 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: seeds
+            command: tools/seeds 200000
+          - name: mutants # tools/test installs what they need.
+            command: tools/test && tools/mutants
+          - name: fuzzing
+            command: tools/fuzz --seconds 600 --jobs 2
+          - name: sources
+            command: apt-get update && apt-get install -y --no-install-recommends devscripts && tools/cross/check_snapshots.py
+    runs-on: ubuntu-24.04
+    timeout-minutes: 350
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: docker build --tag quorumlock-dev .devcontainer
+      # The sanitizers turn off address randomization, which Docker's default profile forbids.
+      - run: docker run --rm --init --security-opt seccomp=unconfined --volume "$PWD:/src" --workdir /src quorumlock-dev sh -c "$COMMAND"
+        env:
+          COMMAND: ${{ matrix.command }}
+      - if: failure()
+        uses: actions/upload-artifact@v6
+        with:
+          name: findings-${{ matrix.name }}
+          if-no-files-found: ignore
+          path: |
+            build/seeds/runs/*/*.log
+            build/fuzz/findings
+            build/fuzz/*.log
