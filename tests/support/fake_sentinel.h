@@ -54,7 +54,8 @@ class FakeSentinel {
         for (std::string_view rest = bytes; !rest.empty() && !silent;) {
             const std::string_view command = rest.substr(0, command_size(rest));
             rest.remove_prefix(command.size());
-            replies += reply_to(command);
+            const bool is_probe = connection.received() == resp::command({"PING"});
+            replies += is_probe ? "+PONG\r\n" : reply_to(command);
             if (allows_subscribe && has(command, "SUBSCRIBE")) {
                 subscribers_.push_back(*std::ranges::find_if(
                     env.connections, [&](const auto& each) { return each.get() == &connection; }));

@@ -49,6 +49,10 @@ struct ErrorMeaning {
 /// `text`: the error reply without its leading '-'.
 const ErrorMeaning& classify(std::string_view text) noexcept;
 
+/// The server is loading or running a script, or its proxy cannot reach it. That passes by itself,
+/// and the connection stays usable.
+bool is_unavailable(std::string_view text) noexcept;
+
 /// What an ACL has refused.
 enum class Denied : std::uint8_t { nothing, command, key, channel, other };
 /// `nothing` for any reply that is not ServerError::noperm.

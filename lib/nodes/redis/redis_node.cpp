@@ -23,11 +23,6 @@ constexpr Nanos kLeastReplyLimit = milliseconds(500);
 /// A connection that lasted this long is replaced at once if it ends while idle. No server closes a
 /// connection that was idle for less.
 constexpr Nanos kSteady = seconds(1);
-/// An unresponsive connection is given up after this time.
-constexpr Nanos kLongestSilence = seconds(30);
-/// Shorter if the Sentinels, or the name, may lead to a new primary by then.
-constexpr Nanos kLongestSilenceOfPrimary = seconds(1);
-constexpr Nanos kLongestSilenceOfName = seconds(5);
 constexpr const char* kUnguarded =
     " in INFO, so strict would miss a restart or failover. Allow INFO or use another server, or "
     "accept the risk: set restart_guard (--restart-guard) to auto";
@@ -164,10 +159,7 @@ void RedisNode::on_ready(Former former) {
     if (std::exchange(reopening_, false) && idle_for_ >= kSteady)
         silence_.note_idle_limit(idle_for_);
     sender_.on_ready();
-    silence_.start(connector_.uri().locates_primary() ? kLongestSilenceOfPrimary
-                   : session().by_name()              ? kLongestSilenceOfName
-                                                      : kLongestSilence,
-                   connector_.round_trip());
+    silence_.start(connector_.uri().locates_primary(), connector_.round_trip());
     undos_.on_ready(now, former);
     send_undos();  // Rule N6: before any new acquire
     if (watched_) wakeups_.start(connector_.server().run_id);
@@ -244,9 +236,16 @@ void RedisNode::on_alarm() {
             return notify();
         case SilenceWatch::Action::replace:
             return replace_connection(kWasFrozen);
+        case SilenceWatch::Action::check_primary:
+            if (connector_.confirm_silent_primary() || !silence_.needs_confirmation()) return;
+            break;
         case SilenceWatch::Action::give_up:
             break;
     }
+    drop_silent_connection();
+}
+
+void RedisNode::drop_silent_connection() {
     Cause why;
     describe(Unasked::unresponsive, why);
     lose(std::move(why));
@@ -581,7 +580,7 @@ void RedisNode::undo(std::string_view resource, const Token& token, Nanos ttl) {
 }
 
 void RedisNode::pass_undos_to(Node& heir) {
-    if (silence_.unresponsive()) on_alarm();  // This gives the connection up.
+    if (silence_.unresponsive()) drop_silent_connection();
     if (takes_commands()) return;
     undos_.take_due(Instant::max(),
                     [&](auto& it) { heir.undo(it.resource.view(), it.token, it.ttl); });

@@ -67,12 +67,11 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void end_quarantine() override;
     void set_quarantine(std::string_view run_id, Instant until) override;
     void update_record(std::span<const RecordEntry> entries) override;
-    void reconnect() override {
-        if (!connector_.ready()) return connector_.hurry();
-        if (silence_.hurry(pipeline_.empty(), patience(), connector_.round_trip())) notify();
+    void reconnect() override { reconnect_with({silence_timeout()}); }
+    void reconnect_before_expiry() override {
+        reconnect_with({.silence_timeout = silence_timeout(), .lock_expires = true});
     }
-    /// For RedisSession::hurry().
-    Nanos patience() const noexcept { return connector_.patience(); }
+    Nanos silence_timeout() const noexcept { return connector_.silence_timeout(); }
     void set_password(std::string_view password) override;
     std::optional<Cause> login_result() const override { return login_result_; }
     void trust_clock(bool trust) override { clock_.trust(trust); }
@@ -86,6 +85,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     }
     /// For a cluster member. See RedisConnector.
     void expect_cluster(const ClusterIds& ids) noexcept { connector_.expect_cluster(ids); }
+    void mark_server_known() noexcept { session().mark_server_known(); }
     void set_named(bool named) { connector_.set_named(named); }
     /// The member has no slots any more. If it is silent or down, `heir` gets its undos.
     void pass_undos_to(Node& heir);
@@ -138,6 +138,11 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void lose(Cause cause);
     void drop_housekeeping();
     void on_alarm();
+    void drop_silent_connection();
+    void reconnect_with(Urgency urgency) {
+        if (!connector_.ready()) return connector_.skip_back_off(urgency);
+        if (silence_.check_early(pipeline_.empty(), urgency, connector_.round_trip())) notify();
+    }
     void notify();
     RedisSession& session() noexcept { return connector_.session(); }
     const RedisSession& session() const noexcept { return connector_.session(); }

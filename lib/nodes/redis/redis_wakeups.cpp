@@ -34,7 +34,10 @@ RedisWakeups::RedisWakeups(const NodeUri& uri, const std::string& client_name, N
       env_(env),
       events_(events),
       session_(uri, limit, env, *this),
-      backoff_(std::chrono::milliseconds(50), std::chrono::seconds(5)) {}
+      backoff_(std::chrono::milliseconds(50), std::chrono::seconds(5)) {
+    session_.keep_slow_connections();
+    session_.mark_server_known();
+}
 
 void RedisWakeups::start(std::string_view run_id) {
     stop();
@@ -111,7 +114,6 @@ void RedisWakeups::on_connected() {
     if (!run_id_.empty()) say(Part::info, {"INFO", "server"});
     say(Part::subscribe, {"SUBSCRIBE", kChannel});
     session_.write(out);
-    env_.arm(alarm_, env_.event_now() + limit_);
 }
 
 void RedisWakeups::on_heard() {
@@ -134,6 +136,7 @@ void RedisWakeups::on_handshake(const resp::Value& reply) {
     if (part != Part::subscribe) return;
     if (reply.type != resp::Type::array || client_id_ <= 0) return lose();
     phase_ = Phase::subscribed;
+    session_.end_wait();
     budget_ = kSpare;
     env_.arm(alarm_, env_.event_now() + kIdle);
     ++subscriptions_;

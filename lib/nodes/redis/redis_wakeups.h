@@ -32,8 +32,7 @@ class WakeupEvents {
 
 class RedisWakeups final : private SessionEvents {
   public:
-    /// The references must outlive this object. `limit` bounds each step of connecting, and each
-    /// ping.
+    /// The references must outlive this object. `limit` bounds each look-up, connect and ping.
     RedisWakeups(const NodeUri& uri, const std::string& client_name, Nanos limit, env::Env& env,
                  WakeupEvents& events);
 
@@ -72,6 +71,7 @@ class RedisWakeups final : private SessionEvents {
     void on_connected() override;
     void on_heard() override;
     void on_disconnected(const Cause&) override { lose(); }
+    void on_overdue(const Cause& /*cause*/) override { session_.probe(); }
     void on_alarm();
     void on_reply(const resp::Value& reply) override;
     void on_handshake(const resp::Value& reply);

@@ -68,6 +68,14 @@ bool HiccupServers::is_healthy(int server) const {
            (mishap_ == Mishap::demotion && route_ != Route::cluster);
 }
 
+Time HiccupServers::noticed_by(Time begin, Time end) const {
+    // Rule N23: the next probe comes after 4 s, or after as long as the outage has lasted.
+    if (swallows_connections()) return end + std::max(4 * kSecond, end - begin);
+    // Only a failed request shows these, and then the service must find another connection.
+    const bool is_silent = mishap_ == Mishap::silence || mishap_ >= Mishap::demotion;
+    return std::max(end, begin + (is_silent ? 3 * kSecond : 0));
+}
+
 void HiccupServers::strike() {
     drill_.announce("mishap " + std::to_string(static_cast<int>(mishap_)) + " begins");
     if (mishap_ >= Mishap::demotion) replicate();

@@ -31,6 +31,13 @@ class HiccupServers {
     Mishap mishap() const noexcept { return mishap_; }
     /// The server accepts connections and replies during the outage.
     bool is_healthy(int server) const;
+    /// When a service must have a connection under way that can work, after an outage from `begin`
+    /// to `end`.
+    Time noticed_by(Time begin, Time end) const;
+    /// A frozen server's address moves. To a client, that looks like a stall that goes on.
+    bool swallows_connections() const {
+        return mishap_ == Mishap::freeze && route_ == Route::address;
+    }
     void strike();
     void restore();
 

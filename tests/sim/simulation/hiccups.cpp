@@ -41,7 +41,7 @@ class Hiccup {
         drill_.pass(kSecond, kSecond + ttl / 3);
         begin_ = drill_.now() + 500 * kMilli;
         end_ = begin_ + length;
-        back_ = std::max(end_, begin_ + (is_silent ? 3 * kSecond : 0)) + 750 * kMilli;
+        back_ = servers_.noticed_by(begin_, end_) + 750 * kMilli;
         plan_calls();
         run_until(begin_);
         const std::size_t links = drill_.stage.network.links().size();

@@ -95,7 +95,8 @@ TEST_P(RedisNodeRefused, is_named_and_tried_again_after_a_pause) {
     EXPECT_EQ(cause_kind(), GetParam().kind);
     EXPECT_THAT(cause(), HasSubstr(GetParam().text));
     EXPECT_THAT(cause(), Not(HasSubstr("\n")));
-    EXPECT_TRUE(env.last().dropped_by_client());
+    const bool is_loading = cause().starts_with("LOADING");  // It keeps its connection.
+    EXPECT_EQ(env.last().dropped_by_client(), !is_loading);
     acquire('a', 1);
     env.run();
     EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, GetParam().kind}));
@@ -103,7 +104,7 @@ TEST_P(RedisNodeRefused, is_named_and_tried_again_after_a_pause) {
     env.advance(GetParam().slow ? ms(749) : ms(37));
     EXPECT_EQ(env.connections.size(), 1u);
     env.advance(GetParam().slow ? ms(502) : ms(26));
-    EXPECT_EQ(env.connections.size(), 2u);
+    EXPECT_EQ(env.connections.size(), is_loading ? 1U : 2U);
     EXPECT_TRUE(node->ready());
 }
 
@@ -183,16 +184,17 @@ TEST_F(RedisNodeHandshake, a_refused_name_or_id_or_info_is_not_a_hindrance) {
     EXPECT_THAT(take_heard(), ElementsAre(Heard{1, NodeVote::granted, 0}));
 }
 
-TEST_F(RedisNodeHandshake, an_unresponsive_handshake_ends_at_its_own_limit) {
+TEST_F(RedisNodeHandshake, an_unresponsive_handshake_is_reported_at_its_own_limit) {
     redis.answers = false;
     open();
     env.advance(ms(999));
     EXPECT_FALSE(node->settled());
     env.advance(ms(1));
     EXPECT_TRUE(node->settled());
-    EXPECT_TRUE(env.last().dropped_by_client());
     EXPECT_EQ(cause_kind(), CauseClass::unreachable);
     EXPECT_THAT(cause(), HasSubstr("handshake was not answered in time"));
+    env.advance(s(29));
+    EXPECT_TRUE(env.connections[0]->dropped_by_client());
 }
 
 TEST_F(RedisNodeHandshake, a_connection_closed_without_a_word_hints_at_tls) {

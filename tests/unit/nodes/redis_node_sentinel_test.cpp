@@ -199,7 +199,7 @@ TEST_F(RedisNodeSentinel, locks_go_on_while_all_sentinels_are_silent) {
     // Their subscriptions are made again, so a failover is noticed.
     sentinels[0].switch_to(kNew, 1);
     sentinels[0].silent = false;
-    env.advance(s(10));
+    env.advance(s(17));  // This Sentinel has swallowed its connections, so it takes a probe.
     EXPECT_EQ(voter(), kNew);
 }
 

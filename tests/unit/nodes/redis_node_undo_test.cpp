@@ -173,7 +173,7 @@ TEST_F(RedisNodeUndo, a_break_while_killing_does_not_forget_which_connection_to_
     EXPECT_THAT(redis.take(), ElementsAre("2: CLIENT KILL ID 7"));
     reconnect();
     EXPECT_THAT(redis.take(), ElementsAre("3: CLIENT KILL ID 7"));
-    env.advance(s(3));  // CLIENT KILL has a time limit too
+    env.advance(s(31));  // CLIENT KILL has a time limit too
     EXPECT_THAT(redis.take(), ::testing::Contains("4: CLIENT KILL ID 7"));
     EXPECT_FALSE(node->ready());
     EXPECT_EQ(node->pending_undos(), 1u);

@@ -93,6 +93,7 @@ ClusterNode::ClusterNode(NodeUri uri, const NodeOptions& options, env::Env& env)
       options_(options),
       env_(env),
       map_question_(uri_, slots_question(), options.connect_timeout, env, *this) {
+    map_question_.keep_connections();
     owners_.fill(-1);
     cause_ = {CauseClass::unreachable, kNoMemberYet};
 }
@@ -193,6 +194,7 @@ int ClusterNode::member_at(const std::string& host, std::uint16_t port) {
     RedisNode& node = *members_.back().node;
     NodeEvents& events = *this;
     node.expect_cluster(ids_);
+    if (mapped_) node.mark_server_known();  // After a failover, the whole fleet connects to it.
     node.open(member, events);
     node.trust_clock(clock_trusted_);
     if (watched_) node.prepare_wake();
@@ -427,10 +429,19 @@ void ClusterNode::update_record(std::span<const RecordEntry> entries) {
 }
 void ClusterNode::reconnect() {
     if (awaits_password_ && !closed_) env_.arm(alarm_, env_.event_now());
-    map_question_.hurry(members_.empty() ? patience_in_outage({}) : at(0).node->patience());
+    map_question_.probe_if_silent({silence_timeout()});
     for (const Member& member : members_) {
         if (member.owns) member.node->reconnect();
     }
+}
+void ClusterNode::reconnect_before_expiry() {
+    map_question_.probe_if_silent({.silence_timeout = silence_timeout(), .lock_expires = true});
+    for (const Member& member : members_) {
+        if (member.owns) member.node->reconnect_before_expiry();
+    }
+}
+Nanos ClusterNode::silence_timeout() const {
+    return members_.empty() ? silence_timeout_for({}) : members_[0].node->silence_timeout();
 }
 void ClusterNode::set_password(std::string_view password) {
     uri_.set_password(password);
@@ -438,6 +449,7 @@ void ClusterNode::set_password(std::string_view password) {
     if (mapped_) return;
     awaits_password_ = false;
     if (!settled_) cause_.text = kNoMemberYet;
+    map_question_.stop();  // Its connections have the former password.
     map_question_.ask();
 }
 std::optional<Cause> ClusterNode::login_result() const {

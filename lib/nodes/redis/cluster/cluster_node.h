@@ -53,6 +53,7 @@ class ClusterNode final : public Node,
     void set_quarantine(std::string_view run_id, Instant until) override;
     void update_record(std::span<const RecordEntry> entries) override;
     void reconnect() override;
+    void reconnect_before_expiry() override;
     void set_password(std::string_view password) override;
     std::optional<Cause> login_result() const override;
     void trust_clock(bool trust) override;
@@ -120,6 +121,7 @@ class ClusterNode final : public Node,
     int member_at(const std::string& host, std::uint16_t port);
     Member& at(int member) { return members_[static_cast<std::size_t>(member)]; }
     std::int16_t& owner_of(const Question& its) { return owners_[cluster_slot(its.resource)]; }
+    Nanos silence_timeout() const;
     void look_again(Nanos in);
     template <class F>
     bool all_owners(F&& f) const;

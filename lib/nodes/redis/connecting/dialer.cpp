@@ -49,8 +49,25 @@ void Dialer::dial(std::shared_ptr<env::TlsServer> tls, const std::string& only) 
         return start({});
     }
     endpoint_ = {{}, uri_.port, {}, std::move(tls)};
-    if (only.empty()) return look_up(!uri_.last_address.empty());
-    on_addresses({&only, 1}, {});
+    if (!only.empty()) return on_addresses({&only, 1}, {});
+    look_up(!uri_.last_address.empty() && std::ranges::count(left_out_, uri_.last_address) == 0);
+}
+
+void Dialer::dial_except(std::shared_ptr<env::TlsServer> tls, std::vector<std::string> left_out) {
+    left_out_ = std::move(left_out);
+    dial(std::move(tls), {});
+}
+
+void Dialer::pass_to(DialerEvents& events) {
+    events_ = &events;
+    for (const std::string& address : addresses_) {
+        if (std::ranges::count(left_out_, address) > 0) untried_.push_back(address);
+    }
+    left_out_.clear();
+}
+
+bool Dialer::accepted() const noexcept {
+    return std::ranges::any_of(attempts_, &Attempt::accepted);
 }
 
 bool Dialer::try_next() {
@@ -93,13 +110,16 @@ void Dialer::on_addresses(std::span<const std::string> addresses, std::string_vi
         if (may_guess_) return on_moment();
         if (!attempts_.empty()) return;
         env_.disarm(limit_timer_);
-        return events_.on_closed(why.empty() ? "the name has no address" : why);
+        return events_->on_closed(why.empty() ? "the name has no address" : why);
     }
     may_guess_ = false;
     attempts_.clear();  // The guess may no longer be among them.
     addresses_.assign(addresses.begin(), addresses.end());
     untried_ = dialing_order(addresses_, uri_.last_address);
-    start_next();
+    for (const std::string& address : left_out_) untried_.remove(address);
+    if (!untried_.empty()) return start_next();
+    env_.disarm(limit_timer_);
+    events_->on_closed("the name has no other address");
 }
 
 // ---- its addresses ----
@@ -107,13 +127,14 @@ void Dialer::on_addresses(std::span<const std::string> addresses, std::string_vi
 void Dialer::start_next() {
     env_.arm(limit_timer_, env_.event_now() + limit_);
     start(take_front(untried_));
-    if (addresses_.size() > 1) env_.arm(moment_, env_.event_now() + head_start());  // Rule N18
+    // A silent address must not hide one that works (N18).
+    if (addresses_.size() > 1) env_.arm(moment_, env_.event_now() + head_start());
 }
 
 void Dialer::start(std::string address) {
     endpoint_.address = std::move(address);
     attempts_.emplace_back(*this, endpoint_);
-    events_.on_dialing();
+    events_->on_dialing();
 }
 
 /// All addresses are tried within half of the limit.
@@ -123,7 +144,8 @@ Nanos Dialer::head_start() const {
 }
 
 void Dialer::on_moment() {
-    if (std::exchange(may_guess_, false)) return start(uri_.last_address);  // Rule N17
+    // The name service is slow or down, but the server probably still has its address (N17).
+    if (std::exchange(may_guess_, false)) return start(uri_.last_address);
     if (!untried_.empty()) return start_next();
     // A server that starts meanwhile need not wait for the time limit of a silent address.
     if (!refused_.empty()) attempts_.emplace_back(*this, at(take_front(refused_)));
@@ -159,18 +181,24 @@ DialerEvents& Dialer::choose(const Attempt& winner) {
     attempts_.remove_if([&winner](const Attempt& each) { return &each != &winner; });
     endpoint_.address = winner.address;
     stream_ = winner.stream.get();
-    return events_;
+    return *events_;
 }
 
-void Dialer::on_limit() {
+std::string Dialer::timeout_text() const {
     std::string why = looking_up_ ? "no answer from the name service"
                       : uri_.tls  ? "no answer to the connect or the TLS handshake"
                                   : "no answer to the connect";
     why += " within " + std::to_string(limit_ / std::chrono::milliseconds(1)) + " ms";
-    if (!refusal_.empty()) why = refusal_ + "; " + why;
+    return refusal_.empty() ? why : refusal_ + "; " + why;
+}
+
+void Dialer::on_limit() {
+    // The server may be computing our handshake, and would do the next one only afterwards (N23).
+    if (keeps_accepted_ && accepted()) return env_.arm(limit_timer_, env_.event_now() + limit_);
+    const std::string why = timeout_text();
     if (looking_up_) endpoint_.address.clear();
     drop();
-    events_.on_closed(why);
+    events_->on_closed(why);
 }
 
 }  // namespace quorumlock::nodes

@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "lib/env/env.h"
@@ -19,6 +20,8 @@ class DialerEvents : public env::StreamEvents {
   public:
     /// A connect to Dialer::endpoint() has begun.
     virtual void on_dialing() = 0;
+    /// TCP is connected to `address`. It precedes on_open(), and must not destroy the dialer.
+    virtual void on_accepted_by(const std::string& address) = 0;
 
   protected:
     ~DialerEvents() = default;
@@ -28,10 +31,17 @@ class Dialer final : private env::LookupEvents {
   public:
     /// `limit` bounds the look-up and each address. The references must outlive the dialer.
     Dialer(const NodeUri& uri, Nanos limit, env::Env& env, DialerEvents& events)
-        : uri_(uri), limit_(limit), env_(env), events_(events) {}
+        : uri_(uri), limit_(limit), env_(env), events_(&events) {}
+
+    /// From now on, the limit does not end a TLS handshake. The owner decides when to give up.
+    void keep_accepted() noexcept { keeps_accepted_ = true; }
+    /// Changes the owner, for whom try_next() also tries the addresses that were left out.
+    void pass_to(DialerEvents& events);
 
     /// Tries the host's addresses, or `only` this one. `tls` may be null.
     void dial(std::shared_ptr<env::TlsServer> tls, const std::string& only);
+    /// Tries the host's addresses other than `left_out`.
+    void dial_except(std::shared_ptr<env::TlsServer> tls, std::vector<std::string> left_out);
     /// Goes on with the addresses that have not had their chance. Returns false if there is none.
     bool try_next();
     /// Closes at once. No event follows.
@@ -39,6 +49,10 @@ class Dialer final : private env::LookupEvents {
 
     /// Set from on_open() until the next call of one of the above.
     env::Stream* stream() const noexcept { return stream_; }
+    /// TCP is connected to one of the addresses.
+    bool accepted() const noexcept;
+    /// Says which step has not ended within the limit.
+    std::string timeout_text() const;
     /// Of the winner, or else of the latest connect.
     const env::Endpoint& endpoint() const noexcept { return endpoint_; }
     /// What the look-up has returned.
@@ -51,9 +65,15 @@ class Dialer final : private env::LookupEvents {
     struct Attempt final : env::StreamEvents {
         Attempt(Dialer& owner, const env::Endpoint& to)
             : dialer(owner), address(to.address), stream(owner.env_.connect(to, *this)) {}
-        void on_open() override { dialer.choose(*this).on_open(); }
+        void on_accepted() override {
+            if (!std::exchange(accepted, true)) dialer.events_->on_accepted_by(address);
+        }
+        void on_open() override {
+            on_accepted();
+            dialer.choose(*this).on_open();
+        }
         void on_data(const char* bytes, std::size_t size) override {
-            dialer.events_.on_data(bytes, size);
+            dialer.events_->on_data(bytes, size);
         }
         void on_closed(std::string_view why) override { dialer.on_closed(*this, std::string(why)); }
         void on_rejected(std::string_view why) override { dialer.choose(*this).on_rejected(why); }
@@ -61,6 +81,7 @@ class Dialer final : private env::LookupEvents {
         Dialer& dialer;
         const std::string address;
         const std::unique_ptr<env::Stream> stream;
+        bool accepted = false;
     };
 
     void look_up(bool may_guess);
@@ -77,13 +98,16 @@ class Dialer final : private env::LookupEvents {
     const NodeUri& uri_;
     const Nanos limit_;
     env::Env& env_;
-    DialerEvents& events_;
+    DialerEvents* events_;
     env::TimerOf<&Dialer::on_limit> limit_timer_{*this};
-    env::TimerOf<&Dialer::on_moment> moment_{*this};
+    env::TimerOf<&Dialer::on_moment> moment_{
+        *this};  ///< Starts the next connect beside the others.
     std::unique_ptr<env::Lookup> lookup_;
     bool looking_up_ = false;
     bool may_guess_ = false;
+    bool keeps_accepted_ = false;
     std::vector<std::string> addresses_;
+    std::vector<std::string> left_out_;
     std::list<std::string> untried_;
     std::list<std::string> refused_;  ///< These have failed while another address was silent.
     std::string refusal_;             ///< The last such failure.

@@ -19,7 +19,8 @@ void NameWatch::start(const RedisSession& session, std::string_view run_id) {
     checked_ = session.addresses();
     run_id_ = run_id;
     misses_ = 0;
-    if (session.guessed()) return look_up();  // Rule N17
+    // No look-up has confirmed this address, so the name may have moved already (N17).
+    if (session.guessed()) return look_up();
     wait();
 }
 
@@ -38,6 +39,7 @@ void NameWatch::look_up() { lookup_ = env_.look_up(uri_.host, *this); }
 void NameWatch::on_addresses(std::span<const std::string> addresses, std::string_view /*why*/) {
     if (addresses.empty()) return wait();  // Locks outlast an outage of the name service.
     misses_ = std::ranges::count(addresses, address_) == 0 ? misses_ + 1 : 0;
+    // Without a run_id, only the address can tell one server from another.
     if (run_id_.empty()) return misses_ < kMaxNameMisses ? wait() : env_.post(moved_);
     if (misses_ == 0 && std::ranges::is_permutation(addresses, checked_)) return wait();
     std::string password;

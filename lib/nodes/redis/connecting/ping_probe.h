@@ -16,26 +16,33 @@ class PingProbe final : private SessionEvents {
   public:
     /// After a reply, `verdict` is armed to fire soon. The references must outlive the probe.
     PingProbe(const NodeUri& uri, Nanos limit, env::Env& env, env::Timer& verdict)
-        : limit_(limit),
-          env_(env),
+        : env_(env),
           verdict_(verdict),
           session_(uri, limit, env, *this),
-          backoff_(std::chrono::milliseconds(100), std::chrono::seconds(2)) {}
+          backoff_(std::chrono::milliseconds(100), std::chrono::seconds(2)) {
+        session_.keep_slow_connections();
+        session_.mark_server_known();
+    }
 
     /// Tries from `at` on, until the server replies.
     void start(Instant at) {
         backoff_.reset();
+        has_dialed_ = has_reply_ = false;
         env_.arm(alarm_, at);
     }
-    /// Rule N23
-    void hurry(Nanos patience) {
-        if (pauses_) env_.arm(alarm_, env_.event_now());
-        session_.hurry(patience);
+    /// The service needs this server, so the back-off after a failed try ends now (N23).
+    void reconnect(Urgency urgency) {
+        if (pauses_ || (urgency.lock_expires && alarm_.armed())) env_.arm(alarm_, env_.event_now());
+        session_.probe_if_silent(urgency);
     }
+    /// It has tried to connect since start().
+    bool has_dialed() const noexcept { return has_dialed_; }
+    /// The server has replied since start().
+    bool has_reply() const noexcept { return has_reply_; }
     void stop() {
         env_.disarm(alarm_);
         session_.drop();
-        connected_ = pauses_ = false;
+        pauses_ = false;
     }
 
   private:
@@ -43,34 +50,34 @@ class PingProbe final : private SessionEvents {
     static constexpr Nanos kGrace = std::chrono::milliseconds(20);
 
     void on_alarm() {
-        if (connected_) return on_disconnected({});
+        has_dialed_ = true;
         pauses_ = false;
         session_.connect();
     }
     /// No password is needed, because an error is a reply too.
-    void on_connected() override {
-        connected_ = true;
-        session_.write(resp::command({"PING"}));
-        env_.arm(alarm_, env_.event_now() + limit_);
-    }
-    void on_reply(const resp::Value&) override {
+    void on_connected() override { session_.write(resp::command({"PING"})); }
+    void on_overdue(const Cause& /*cause*/) override { session_.probe(); }
+    void on_reply(const resp::Value& /*reply*/) override {
+        has_reply_ = true;
+        session_.end_wait();
         stop();
         env_.arm(verdict_, env_.event_now() + kGrace);
     }
-    void on_disconnected(const Cause&) override {
+    void on_disconnected(const Cause& cause) override {
         stop();
         if (session_.try_next()) return;
+        session_.pause_after(cause);
         pauses_ = true;
         env_.arm(alarm_, env_.event_now() + backoff_.take(env_.random_u64()));
     }
 
-    const Nanos limit_;
     env::Env& env_;
     env::Timer& verdict_;
     RedisSession session_;
     Backoff backoff_;
     env::TimerOf<&PingProbe::on_alarm> alarm_{*this};
-    bool connected_ = false;
+    bool has_dialed_ = false;
+    bool has_reply_ = false;
     bool pauses_ = false;  ///< After a failed try.
 };
 

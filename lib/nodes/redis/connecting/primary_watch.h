@@ -8,6 +8,7 @@
 #include <quorumlock/time.h>
 
 #include "lib/base/text.h"
+#include "lib/nodes/redis/connecting/reconnect_pace.h"
 
 namespace quorumlock::nodes {
 
@@ -33,8 +34,13 @@ class PrimaryWatch {
 
     /// Asks all servers. The answer comes later.
     virtual void locate() = 0;
-    /// See RedisSession::hurry().
-    virtual void hurry(Nanos patience) = 0;
+    /// The service lacks its quorum. See RedisSession::probe_if_silent().
+    virtual void probe_if_silent(Urgency urgency) = 0;
+    /// The primary is silent: checks that a failover would be reported. Returns false if the last
+    /// check has failed. While it returns true, a new connection would lead to the same server.
+    virtual bool confirm_silent_primary() = 0;
+    /// Returns true if a server that has missed the time limit of locate() may still reply.
+    virtual bool has_slow_server() const = 0;
     /// No event follows.
     virtual void stop() = 0;
     /// Returns true if a failover may have begun unannounced since locate(), given that the primary

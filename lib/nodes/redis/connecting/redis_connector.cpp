@@ -42,6 +42,7 @@ RedisConnector::RedisConnector(NodeUri uri, const NodeOptions& options, env::Env
       session_(uri_, options.connect_timeout, env, *this),
       unreachable_backoff_(milliseconds(50), seconds(5)),
       rejected_backoff_(seconds(1), seconds(10)) {
+    session_.keep_slow_connections();
     if (!uri_.in_cluster) promotion_key_ = promotion_key(options);
     if (!uri_.in_cluster) record_key_ = options.record_key;
     PrimaryWatch::Events& self = *this;
@@ -86,13 +87,18 @@ void RedisConnector::reconnect(Cause why, Instant last_alive, bool at_once) {
     wait_for_next_attempt(at_once);
 }
 
-/// Rule N23. A replica may be promoted, or its address may move, at any time.
-void RedisConnector::hurry() {
-    if (phase_ == Phase::locating || phase_ == Phase::confirming) return watch_->hurry(patience());
-    if (phase_ != Phase::waiting) return session_.hurry(patience());
+void RedisConnector::skip_back_off(Urgency urgency) {
+    if (phase_ == Phase::locating || phase_ == Phase::confirming)
+        return watch_->probe_if_silent(urgency);
+    if (phase_ == Phase::loading && alarm_.armed()) env_.arm(alarm_, env_.event_now());
+    if (phase_ != Phase::waiting) {
+        if (watch_ && urgency.lock_expires) watch_->probe_if_silent(urgency);
+        return session_.probe_if_silent(urgency);
+    }
+    // A replica is not a wrong address: it may be promoted at any time (N23).
     const bool is_rejected = needs_a_person(cause_.kind) && cause_.kind != CauseClass::not_primary;
     if (!awaits_password_ && is_rejected && !has_new_password()) return;
-    const Instant soon = std::max(env_.event_now(), hurry_from_);
+    const Instant soon = std::max(env_.event_now(), retry_from_);
     if (!alarm_.armed() || soon < alarm_.when()) env_.arm(alarm_, soon);
 }
 
@@ -130,13 +136,13 @@ void RedisConnector::close() {
 
 void RedisConnector::start_attempt() {
     env_.disarm(alarm_);
-    if (!named_) {  // Rule N15
+    if (!named_) {  // A stranger may get the address of a former member (N15).
         cause_ = {CauseClass::unreachable, "is no longer a primary of the cluster"};
         return events_.on_attempt_failed(cause_);
     }
     if (cluster_met_ != nullptr && cluster_met_->armed()) return on_cluster();
     const std::optional<Cause> refusal = events_.on_connecting();
-    if (!refusal) return await_password();  // Rule N22
+    if (!refusal) return await_password();  // The provider has not returned yet (N22).
     if (std::exchange(awaits_password_, false) && cause_.text == kAwaitsPassword)
         expect_first_answer();
     attempt_cause_ = *refusal;
@@ -169,21 +175,35 @@ void RedisConnector::on_primary(const HostAndPort& place) {
     if (place != HostAndPort{uri_.host, uri_.port}) return on_primary_deposed();
     if (phase_ != Phase::confirming) return;
     phase_ = Phase::handshaking;
+    unconfirmed_ = false;
+    confirmed_replicas_ = server_.replicas;
+    if (is_handshake_stale()) return greet();
     ask_other_addresses();
 }
 
 void RedisConnector::on_connected() {
+    env_.disarm(alarm_);
+    others_.reset();
+    // A probe has replaced the connection, so the watch's open answer is ignored.
+    if (phase_ == Phase::confirming) unconfirmed_ = true;
+    confirmed_replicas_.reset();
+    greet();
+}
+
+void RedisConnector::greet() {
     phase_ = Phase::handshaking;
     greeted_at_ = env_.event_now();
-    env_.arm(alarm_, greeted_at_ + options_.connect_timeout);
+    fresh_until_ = greeted_at_ + options_.connect_timeout;
     session_.greet(handshake_.begin(uri_, session_.password(), options_.client_name, record_key_));
 }
 
 void RedisConnector::on_handshake_reply(const resp::Value& reply) {
-    if (handshake_.unanswered()) note_round_trip(env_.event_now() - greeted_at_);
+    if (handshake_.unanswered() && !is_handshake_stale())
+        note_round_trip(env_.event_now() - greeted_at_);
     const auto progress = handshake_.on_reply(reply);
     if (progress == RedisHandshake::Progress::more) return;
-    if (session_.guessed() && !admitted(handshake_.server().run_id)) {  // Rule N17
+    // Without a look-up, only its run_id shows that this is still our server (N17).
+    if (session_.guessed() && !admitted(handshake_.server().run_id)) {
         uri_.last_address.clear();
         return address_failed({CauseClass::unreachable, "another server has its last address"});
     }
@@ -191,11 +211,13 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
     if (progress == RedisHandshake::Progress::failed) {
         if (server_.in_cluster && uri_.automatic) return on_cluster();
         if (server_.role == "replica") former_.note_replica(server_);
-        if (handshake_.cause().kind == CauseClass::not_primary)
-            hurry_from_ = greeted_at_ + kBetweenLogins;
         if (handshake_.cause().kind == CauseClass::busy) loading_at_ = env_.event_now();
+        if (reply.type == Type::error && is_unavailable(reply.text))
+            return await_loading(handshake_.cause());
         return address_failed(handshake_.cause());
     }
+    // The server's clock and age are only as exact as its reply was prompt.
+    if (is_handshake_stale()) return greet();
     if (!server_.before_6_2) return try_select();
     phase_ = Phase::timing;  // within the handshake's time limit
     session_.write(resp::command({"TIME"}));
@@ -228,19 +250,22 @@ void RedisConnector::on_select(const resp::Value& reply) {
 }
 
 void RedisConnector::confirm_primary() {
-    if (!unconfirmed_ && (!watch_ || !watch_->may_be_outdated(server_.replicas)))
+    // Asking slow Sentinels after each repeated handshake would make that one stale too.
+    const bool is_confirmed = !watch_ || confirmed_replicas_ == server_.replicas;
+    if (!unconfirmed_ && (is_confirmed || !watch_->may_be_outdated(server_.replicas)))
         return ask_other_addresses();
     phase_ = Phase::confirming;  // within the handshake's time limit
     watch_->locate();
 }
 
-/// Rule G2. The limit includes some round trips, for distant servers.
+/// Two primaries behind one name would grant the same lock (G2). The limit includes some round
+/// trips, for distant servers.
 void RedisConnector::ask_other_addresses() {
     std::vector<std::string> others = session_.addresses();
     if (!others.empty()) std::erase(others, session_.address());
     if (others.empty() || server_.run_id.empty()) return on_others_known();
     const Nanos limit = kOthersMayTake + 4 * round_trip_;
-    env_.arm(alarm_, env_.event_now() + limit + options_.connect_timeout);  // the handshake goes on
+    fresh_until_ = env_.event_now() + limit + options_.connect_timeout;  // the handshake goes on
     others_ = std::make_unique<OtherAddresses>(others, server_.run_id, limit, uri_,
                                                session_.password(), env_, others_known_);
 }
@@ -310,6 +335,7 @@ void RedisConnector::on_promotion_reply(const resp::Value& reply) {
 
 /// Rules G1, G2: the service decides whether the server may vote, because it knows the other nodes.
 void RedisConnector::admit() {
+    if (is_handshake_stale()) return greet();
     Candidate candidate{
         former_.compare(server_, promoted_at_, options_.dates_promotions, env_.event_now()),
         former_.comparable(server_), promoted_at_};
@@ -367,7 +393,7 @@ void RedisConnector::become_ready(Former former) {
     phase_ = Phase::ready;
     identified_at_ = env_.event_now();
     doubted_ = false;
-    env_.disarm(alarm_);
+    session_.end_wait();
     to_kill_ = 0;
     unkillable_ = false;
     unreachable_backoff_.reset();
@@ -379,15 +405,58 @@ void RedisConnector::become_ready(Former former) {
     events_.on_ready(former);
 }
 
+// ---- a server that is slow or loading ----
+
+/// Callers get their error now. But a new connection would queue up behind this one, and double the
+/// server's work, so the attempt goes on (N23).
+void RedisConnector::on_overdue(const Cause& cause) {
+    if (others_) return;                        // They have a limit of their own.
+    loading_at_ = env_.event_now();             // A server that loads its data seldom replies.
+    if (!named_) return address_failed(cause);  // It gets no probes (N15).
+    if (phase_ != Phase::confirming) {
+        if (!confirm_silent_primary() && uri_.by_sentinel()) unconfirmed_ = true;
+        session_.probe();
+    }
+    note_failure(cause);
+    report_failure();
+}
+
+/// The server's one thread also loads its data, so it is spared further handshakes (N23).
+void RedisConnector::await_loading(const Cause& cause) {
+    phase_ = Phase::loading;
+    skipped_replies_ = handshake_.replies_due();
+    if (skipped_replies_ == 0) plan_loading_ping();
+    note_failure(cause);
+    report_failure();
+}
+
+void RedisConnector::on_loading_reply(const resp::Value& reply) {
+    if (alarm_.armed()) return address_failed(bad_reply());  // Nothing was asked.
+    loading_at_ = env_.event_now();
+    if (skipped_replies_ > 0) {
+        if (--skipped_replies_ == 0) plan_loading_ping();
+    } else if (reply.type == Type::error && is_unavailable(reply.text)) {
+        plan_loading_ping();
+    } else {
+        greet();
+    }
+}
+
+void RedisConnector::plan_loading_ping() { env_.arm(alarm_, back_off()); }
+
 // ---- how it fails ----
 
 void RedisConnector::on_no_primary(const Cause& cause) {
     if (phase_ != Phase::locating && phase_ != Phase::confirming) return;
-    session_.drop();
     attempt_cause_ = cause;
     if (uri_.by_sentinel())
         attempt_cause_.text.insert(0,
                                    "no Sentinel says where the primary " + uri_.primary + " is: ");
+    if (phase_ == Phase::confirming && watch_->has_slow_server()) {
+        watch_->locate();  // The primary need not pay another handshake for slow Sentinels.
+        return report_failure();
+    }
+    session_.drop();
     end_attempt();
 }
 
@@ -411,7 +480,7 @@ void RedisConnector::on_failover_pending() {
     const Nanos waited = now - *failover_since_;
     cause_ = attempt_cause_ = {CauseClass::busy, being_replaced(uri_)};
     phase_ = Phase::waiting;
-    hurry_from_ = now + kBetweenLogins;
+    retry_from_ = now + kBetweenLogins;
     env_.arm(alarm_, now + std::clamp<Nanos>(waited / 10, milliseconds(50), seconds(1)));
     const bool is_first = greeted_at_ == Instant{};
     if (!is_first || waited >= options_.connect_timeout) events_.on_attempt_failed(attempt_cause_);
@@ -426,7 +495,7 @@ void RedisConnector::on_primary_deposed() {
     wait_for_next_attempt(false);
 }
 
-/// Rule N16
+/// New clients reach the other server, so this one must follow them (N16).
 void RedisConnector::on_name_moved() {
     uri_.last_address.clear();  // Rule N17: the former server would be recognized there.
     events_.on_deposed({CauseClass::broken, uri_.host + " leads to another server now"});
@@ -442,8 +511,22 @@ void RedisConnector::on_disconnected(const Cause& cause) {
 
 void RedisConnector::address_failed(Cause cause) {
     others_.reset();
-    excuse_failover(cause);
     if (session_.name_lacks(uri_.last_address)) uri_.last_address.clear();
+    const Nanos pause = session_.pause_after_failure();
+    if (cause.kind == CauseClass::not_primary) {
+        // A replica is healthy, and callers are waiting for its promotion.
+        retry_from_ = greeted_at_ + std::clamp(pause, kBetweenLogins, 2 * kBetweenLogins);
+    } else if (!needs_a_person(cause.kind)) {
+        retry_from_ = std::max(retry_from_, env_.event_now() + pause);
+    }
+    note_failure(std::move(cause));
+    env_.disarm(alarm_);
+    phase_ = Phase::connecting;
+    if (!session_.try_next()) end_attempt();
+}
+
+void RedisConnector::note_failure(Cause cause) {
+    excuse_failover(cause);
     // A stranger's refusal says nothing about our configuration.
     if (session_.guessed()) cause.kind = CauseClass::unreachable;
     if (needs_a_person(cause.kind)) cause_ = cause;  // The next address may be silent for long.
@@ -452,27 +535,32 @@ void RedisConnector::address_failed(Cause cause) {
         attempt_cause_.kind == CauseClass::unreachable) {
         attempt_cause_ = std::move(cause);
     }
-    env_.disarm(alarm_);
-    phase_ = Phase::connecting;
-    if (!session_.try_next()) end_attempt();
+}
+
+void RedisConnector::report_failure() {
+    cause_ = attempt_cause_;
+    events_.on_attempt_failed(attempt_cause_);
 }
 
 void RedisConnector::end_attempt() {
-    cause_ = attempt_cause_;
-    events_.on_attempt_failed(attempt_cause_);
+    report_failure();
     if (!closed()) wait_for_next_attempt(false);
 }
 
 void RedisConnector::wait_for_next_attempt(bool at_once) {
     phase_ = Phase::waiting;
+    if (at_once) pause_end_ = env_.event_now();
+    env_.arm(alarm_, at_once ? pause_end_ : back_off());
+}
+
+/// Returns the time of the next attempt. Those that skip_back_off() has caused don't lengthen the
+/// pause, or a short outage would leave the longest one behind (N23).
+Instant RedisConnector::back_off() {
     Backoff& backoff = needs_a_person(cause_.kind) ? rejected_backoff_ : unreachable_backoff_;
     const Instant now = env_.event_now();
-    if (at_once) {
-        pause_end_ = now;
-    } else if (now >= pause_end_ || cause_.kind == CauseClass::rejected) {  // Rule N23
+    if (now >= pause_end_ || cause_.kind == CauseClass::rejected)
         pause_end_ = now + backoff.take(env_.random_u64());
-    }
-    env_.arm(alarm_, pause_end_);
+    return std::max(pause_end_, retry_from_);
 }
 
 // ---- which step an event belongs to ----
@@ -484,6 +572,7 @@ void RedisConnector::on_heard() {
 void RedisConnector::on_reply(const resp::Value& reply) {
     if (phase_ == Phase::ready) return events_.on_reply(reply);
     if (phase_ == Phase::settling) return on_kill_reply(reply);
+    if (phase_ == Phase::loading) return on_loading_reply(reply);
     if (phase_ == Phase::timing) return on_time(reply);
     if (phase_ == Phase::selecting) return on_select(reply);
     if (phase_ == Phase::examining) return on_statistics(reply);
@@ -492,19 +581,13 @@ void RedisConnector::on_reply(const resp::Value& reply) {
 }
 
 void RedisConnector::on_alarm() {
-    if (phase_ == Phase::waiting) {
-        start_attempt();
-    } else if (phase_ >= Phase::handshaking && phase_ <= Phase::settling) {
-        loading_at_ = env_.event_now();  // A server that loads its data seldom replies.
-        address_failed(
-            {CauseClass::unreachable,
-             "connected, but the handshake was not answered in time" + session_.place()});
-    }
+    if (phase_ == Phase::waiting) return start_attempt();
+    if (phase_ == Phase::loading) session_.write(resp::command({"PING"}));
 }
 
 // ---- about the ready connection ----
 
-/// Rule G9
+/// A proxy can keep our connection open while the server behind it restarts (G9).
 bool RedisConnector::same_process(std::string_view info) {
     if (const std::string_view id = run_id_in(info);
         id == server_.run_id || one_line(id) == server_.run_id) {
@@ -530,7 +613,7 @@ bool RedisConnector::stayed_primary(std::string_view info) {
     return true;
 }
 
-/// Rule N12
+/// A replica disconnects when it is promoted, which may be before anybody announces that (N12).
 bool RedisConnector::lost_a_replica(std::string_view info) {
     if (!watch_) return false;
     const std::int64_t replicas = info_number(info, "connected_slaves", 0);

@@ -8,6 +8,8 @@
 //  4. Find out whether and when the server was promoted.
 //  5. Ask the owner whether the server may vote.
 //  6. Kill the former connection.
+//
+// A slow or loading server keeps its connection: the attempt is reported as failed, but goes on.
 #pragma once
 
 #include <algorithm>
@@ -56,7 +58,7 @@ class ConnectorEvents {
     virtual Verdict on_candidate(const Candidate& candidate) = 0;
     /// The connection takes commands until reconnect() or close() is called.
     virtual void on_ready(Former former) = 0;
-    /// No address has worked. The next attempt follows after a pause.
+    /// No address has worked within the time limit. The connector keeps trying.
     virtual void on_attempt_failed(const Cause& cause) = 0;
 
     // The traffic of a ready connection. See SessionEvents.
@@ -82,9 +84,10 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void reconnect(Cause why, Instant last_alive, bool at_once);
     /// See Node::reconnect(). A server that has rejected the client keeps its pause, unless the
     /// password has changed.
-    void hurry();
-    /// For RedisSession::hurry().
-    Nanos patience() const noexcept { return patience_in_outage(usual_trip_); }
+    void skip_back_off(Urgency urgency);
+    Nanos silence_timeout() const noexcept { return silence_timeout_for(usual_trip_); }
+    /// See PrimaryWatch.
+    bool confirm_silent_primary() { return !watch_ || watch_->confirm_silent_primary(); }
     /// The password has changed: begins a new attempt, unless the connection is ready.
     void start_over();
     /// No event follows.
@@ -167,6 +170,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
         locating,     ///< step 1: the Sentinels or the endpoints
         connecting,   ///< step 1: the name, and the connect
         handshaking,  ///< steps 2 and 3
+        loading,      ///< step 2: the server is unavailable, and is pinged until that ends
         confirming,   ///< step 2: those again
         timing,       ///< step 2: the clock of Redis 6.0
         selecting,    ///< step 2: the database behind a proxy
@@ -182,6 +186,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void await_password();
     void on_primary(const HostAndPort& place) override;
     void on_connected() override;
+    void greet();
     void on_handshake_reply(const resp::Value& reply);
     void on_time(const resp::Value& reply);
     void try_select();
@@ -198,6 +203,13 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void on_kill_reply(const resp::Value& reply);
     void become_ready(Former former);
 
+    // A server that is slow or loading.
+    void on_overdue(const Cause& cause) override;
+    bool is_handshake_stale() const { return env_.event_now() > fresh_until_; }
+    void await_loading(const Cause& cause);
+    void on_loading_reply(const resp::Value& reply);
+    void plan_loading_ping();
+
     // How it fails.
     void on_no_primary(const Cause& cause) override;
     void on_failover_pending() override;
@@ -206,10 +218,13 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void on_name_moved();
     void on_disconnected(const Cause& cause) override;
     void address_failed(Cause cause);
+    void note_failure(Cause cause);
+    void report_failure();
     void end_attempt();
     void expect_first_answer();
     bool has_new_password() const;
     void wait_for_next_attempt(bool at_once);
+    Instant back_off();
 
     void on_heard() override;
     void on_reply(const resp::Value& reply) override;
@@ -231,6 +246,10 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     ServerInfo server_;
     Instant loading_at_ = Instant::min();  ///< When the server was last too busy for a handshake.
     Instant greeted_at_{};
+    Instant fresh_until_{};            ///< The end of that handshake's time limit.
+    std::size_t skipped_replies_ = 0;  ///< Still due for a handshake that has failed.
+    /// The primary had this many replicas when the watch was last asked during this connection.
+    std::optional<std::int64_t> confirmed_replicas_;
     Nanos round_trip_{0};
     Nanos usual_trip_{0};  ///< It rises slowly, so a reply after a stall changes little.
     env::TaskOf<&RedisConnector::on_others_known> others_known_{*this};
@@ -256,8 +275,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
 
     Backoff unreachable_backoff_;
     Backoff rejected_backoff_;
-    Instant pause_end_{};  ///< An attempt that fails before this does not advance the back-off.
-    Instant hurry_from_{};
+    Instant pause_end_{};   ///< An attempt that fails before this does not advance the back-off.
+    Instant retry_from_{};  ///< Even a service without a quorum waits until then.
     env::TimerOf<&RedisConnector::on_alarm> alarm_{*this};
 };
 

@@ -113,6 +113,7 @@ class RedisHandshake {
     const Cause& cause() const noexcept { return cause_; }
     /// No reply has arrived yet.
     bool unanswered() const noexcept { return next_ == 0; }
+    std::size_t replies_due() const noexcept { return parts_.size() - next_; }
 
   private:
     enum class Part : std::uint8_t {

@@ -1,6 +1,7 @@
 #include "lib/nodes/redis/connecting/redis_session.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "lib/env/tls.h"
@@ -43,29 +44,15 @@ class RedisSession::PlainProbe final : private env::StreamEvents {
     std::unique_ptr<env::Stream> stream_;
 };
 
-/// Packets that an outage has dropped are sent again after seconds, or never. A new connection
-/// shows at once that the outage is over.
-class RedisSession::Scout final : private SessionEvents {
-  public:
-    explicit Scout(RedisSession& main)
-        : main_(main), own_(main.uri_, main.limit_, main.env_, *this) {}
-    void start() { own_.connect(); }
-    void stop() { own_.drop(); }
-
-  private:
-    void on_connected() override { own_.write(kPlainPing); }
-    void on_reply(const resp::Value& /*reply*/) override {
-        main_.connect();
-        main_.silent_since_ = Instant::max();  // Only once, so a slow handshake gets its time.
-    }
-    void on_disconnected(const Cause& /*cause*/) override { (void)own_.try_next(); }
-
-    RedisSession& main_;
-    RedisSession own_;
-};
-
 RedisSession::RedisSession(const NodeUri& uri, Nanos limit, env::Env& env, SessionEvents& events)
-    : uri_(uri), limit_(limit), env_(env), events_(events), dialer_(uri, limit, env, *this) {}
+    : uri_(uri),
+      limit_(limit),
+      env_(env),
+      events_(events),
+      reconnect_probes_(uri, limit, env, *this) {
+    DialerEvents& self = *this;
+    dialer_ = std::make_unique<Dialer>(uri, limit, env, self);
+}
 
 RedisSession::~RedisSession() = default;
 
@@ -85,33 +72,28 @@ bool RedisSession::take_other_form() {
 
 void RedisSession::connect(const std::string& only) {
     drop();
+    const Instant now = env_.event_now();
+    repeats_failure_ = now < paused_until_;
+    if (repeats_failure_) return env_.arm(failure_timer_, now);
+    if (std::exchange(has_worked_, false)) failing_since_ = now;
+    had_handshake_ = false;
     // With Sentinels or a cluster, the host may change from one attempt to the next.
     if (uri_.tls && (!tls_ || tls_->options().name != tls_options_for(uri_).name)) {
         tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_));
     }
-    silent_since_ = env_.event_now();
-    dialer_.dial(tls_, only);
+    reconnect_probes_.reset();
+    // A port that is forwarded to a server that is still starting may swallow a first connection.
+    probes_early_ = !known_ && !was_slow();
+    restart_wait();
+    dialer_->dial(tls_, only);
     if (!only.empty()) env_.disarm(probe_timer_);  // Nobody asks why such an attempt fails.
 }
 
 bool RedisSession::try_next() {
-    const Instant silent_since = silent_since_;
     drop();
-    if (!dialer_.try_next()) return false;
-    silent_since_ = silent_since;
+    if (repeats_failure_ || !dialer_->try_next()) return false;
+    restart_wait();
     return true;
-}
-
-void RedisSession::hurry(Nanos patience) {
-    if (silent_since_ > env_.event_now() - patience) return;
-    silent_since_ = env_.event_now();
-    if (!scout_) scout_ = std::make_unique<Scout>(*this);
-    scout_->start();
-}
-
-void RedisSession::stop_scouting() {
-    silent_since_ = Instant::max();
-    if (scout_) scout_->stop();
 }
 
 bool RedisSession::name_lacks(const std::string& wanted) const {
@@ -127,8 +109,10 @@ void RedisSession::settle() {
 void RedisSession::drop() {
     ++number_;
     settle();
-    stop_scouting();
-    dialer_.drop();
+    env_.disarm(wait_timer_);
+    env_.disarm(failure_timer_);
+    reconnect_probes_.stop();
+    dialer_->drop();
     greeting_ = false;
 }
 
@@ -143,7 +127,12 @@ std::string RedisSession::place() const {
 
 void RedisSession::on_dialing() {
     // Early enough to find the reason before the time limit.
-    if (tls_ && !guessed()) env_.arm(probe_timer_, env_.event_now() + limit_ / 2);
+    if (tls_ && !guessed() && !known_) env_.arm(probe_timer_, env_.event_now() + limit_ / 2);
+    if (keeps_slow_) env_.arm(wait_timer_, env_.event_now() + limit_);
+}
+
+void RedisSession::on_accepted_by(const std::string& address) {
+    if (keeps_slow_) reconnect_probes_.note_accepted(address);
 }
 
 void RedisSession::on_open() {
@@ -152,6 +141,10 @@ void RedisSession::on_open() {
     heard_before_ = heard_;
     replied_ = false;
     reader_ = std::make_unique<resp::Reader>();
+    if (tls_) known_ = had_handshake_ = true;
+    if (tls_ && keeps_slow_) reconnect_probes_.note_progress();
+    probes_early_ = probes_early_ && !known_;
+    restart_wait();
     events_.on_connected();
 }
 
@@ -159,7 +152,12 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
     const std::uint64_t number = number_;
     const bool first = heard_++ == heard_before_;
     if (first) heard_from_ = uri_.place();
-    if (first) stop_scouting();
+    if (wait_timer_.armed()) {
+        silent_since_ = env_.event_now();
+        known_ = had_handshake_ = true;
+        probes_early_ = false;
+        if (first) reconnect_probes_.note_progress();
+    }
     if (first && !tls_ && size > 0 && bytes[0] == 0x15 && (size == 1 || bytes[1] == 0x03)) {
         return end("answered by a TLS alert: the server seems to want TLS; use rediss://",
                    CauseClass::rejected);
@@ -189,7 +187,7 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
 
 /// Redis takes a ClientHello for an unfinished line, and waits for the rest forever.
 void RedisSession::on_silence() {
-    probe_ = std::make_unique<PlainProbe>(*this, dialer_.endpoint(),
+    probe_ = std::make_unique<PlainProbe>(*this, dialer_->endpoint(),
                                           Cause{CauseClass::rejected, env::kAnsweredInPlainText});
 }
 
@@ -206,7 +204,8 @@ void RedisSession::explain_close(std::string_view why) {
                       "replies to PING, but closes the connection at CLIENT, INFO or SCRIPT. A "
                       "proxy such as twemproxy does that: name the Redis servers behind it"};
     drop();
-    probe_ = std::make_unique<PlainProbe>(*this, dialer_.endpoint(), proxy, tls);
+    probe_ = std::make_unique<PlainProbe>(*this, dialer_->endpoint(), proxy, tls);
+    restart_wait();
 }
 
 void RedisSession::on_closed(std::string_view why) {
@@ -218,10 +217,100 @@ void RedisSession::on_rejected(std::string_view why) { end(one_line(why), CauseC
 
 void RedisSession::end(const std::string& why, CauseClass kind) {
     settle();
+    env_.disarm(wait_timer_);
+    reconnect_probes_.stop();
+    events_.on_disconnected(cause_for(why, kind));
+}
+
+Cause RedisSession::cause_for(const std::string& why, CauseClass kind) const {
     Cause cause{kind, why + place()};
     if (kind == CauseClass::unreachable && heard_from_ != uri_.place())
         add_remark(cause.text, address_advice(uri_));
-    events_.on_disconnected(cause);
+    return cause;
 }
+
+// ---- waiting for a slow server: rule N23 ----
+
+void RedisSession::keep_slow_connections() noexcept {
+    keeps_slow_ = true;
+    dialer_->keep_accepted();
+}
+
+void RedisSession::begin_wait() {
+    reconnect_probes_.reset();
+    reconnect_probes_.note_accepted(address());
+    // A NAT may have forgotten the idle connection. But overload is more likely if it has just
+    // happened, and a probe for each slow reply would prolong it.
+    probes_early_ = !was_slow();
+    restart_wait();
+}
+
+void RedisSession::restart_wait() {
+    if (!keeps_slow_) return;
+    silent_since_ = env_.event_now();
+    env_.arm(wait_timer_, silent_since_ + limit_);
+}
+
+void RedisSession::end_wait() {
+    env_.disarm(wait_timer_);
+    reconnect_probes_.stop();
+    has_worked_ = true;
+}
+
+void RedisSession::on_wait_timer() {
+    const Instant now = env_.event_now();
+    // This process was paused. Its connection may be dead by now, and the outage long over (A13).
+    if (now - wait_timer_.when() >= std::chrono::seconds(1)) reconnect_probes_.allow_any_address();
+    env_.arm(wait_timer_, now + std::max(limit_, silence_timeout_for({})));
+    if (!dialer_->accepted() && !explains_close()) return;  // The dialer's limit ends that.
+    const std::string why = stream() != nullptr || explains_close()
+                                ? "connected, but the handshake was not answered in time"
+                                : dialer_->timeout_text();
+    slow_until_ = now + kLongestSilence;
+    if (explains_close() || now - silent_since_ >= kLongestSilence) {
+        drop();
+        return end(why);
+    }
+    events_.on_overdue(cause_for(why, CauseClass::unreachable));
+}
+
+void RedisSession::probe() {
+    if (!wait_timer_.armed() || explains_close()) return;
+    probed_at_ = env_.event_now();
+    if (dialer_->accepted() && std::exchange(probes_early_, false)) {
+        slow_until_ = probed_at_ + kLongestSilence;
+        reconnect_probes_.allow_any_address();
+    }
+    reconnect_probes_.start(tls_);
+}
+
+void RedisSession::probe_if_silent(Urgency urgency) {
+    const Nanos quiet = env_.event_now() - std::max(silent_since_, probed_at_);
+    if (urgency.lock_expires) reconnect_probes_.allow_any_address();
+    if (urgency.lock_expires || quiet >= urgency.silence_timeout) probe();
+}
+
+void RedisSession::on_overtaken(std::unique_ptr<Dialer> probe) {
+    drop();
+    dialer_ = std::move(probe);
+    dialer_->pass_to(*this);
+    if (stream() != nullptr) return on_open();
+    on_dialing();
+}
+
+/// A refused connection costs nothing, and neither does one that a proxy without a server closes.
+/// Holders must retry those at once, to be the first on a restarted server (rule G5).
+Nanos RedisSession::pause_after_failure() const {
+    return had_handshake_ ? pause_after_handshake(env_.event_now() - failing_since_) : Nanos{0};
+}
+
+void RedisSession::pause_after(const Cause& cause) {
+    // A new password must be tried at once. A connection that had worked is not a failed attempt.
+    if (repeats_failure_ || needs_a_person(cause.kind) || has_worked_) return;
+    failure_ = cause;
+    paused_until_ = env_.event_now() + pause_after_failure();
+}
+
+void RedisSession::repeat_failure() { events_.on_disconnected(Cause(failure_)); }
 
 }  // namespace quorumlock::nodes

@@ -1,7 +1,6 @@
 // A connection to one Redis server. It delivers the replies, and explains why a connection fails.
 #pragma once
 
-#include <chrono>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -12,21 +11,15 @@
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/connecting/dialer.h"
+#include "lib/nodes/redis/connecting/reconnect_pace.h"
+#include "lib/nodes/redis/connecting/reconnect_probes.h"
 #include "lib/resp/reader.h"
 
 namespace quorumlock::nodes {
 
-/// However urgent it is, a server that replies gets no new connection sooner than this after the
-/// last. Rule N23.
-inline constexpr Nanos kBetweenLogins = std::chrono::milliseconds(250);
-
-/// How long a server that the quorum needs may be silent before another connection is tried.
-constexpr Nanos patience_in_outage(Nanos round_trip) {
-    return std::chrono::milliseconds(250) + 4 * round_trip;
-}
-
 class SessionEvents {
   public:
+    /// It is called again if a probe replaces the connection. Open commands then get no reply.
     virtual void on_connected() = 0;
     /// Bytes have arrived. The replies in them follow.
     virtual void on_heard() {}
@@ -34,12 +27,15 @@ class SessionEvents {
     /// The attempt has failed, or the connection is broken. accepted() and sent() keep their values
     /// until the next call of connect(), try_next() or drop().
     virtual void on_disconnected(const Cause& cause) = 0;
+    /// Only after keep_slow_connections(): the time limit has passed, but the connection stays, and
+    /// its replies may still come. It is repeated as long as the wait lasts.
+    virtual void on_overdue(const Cause& /*cause*/) {}
 
   protected:
     ~SessionEvents() = default;
 };
 
-class RedisSession final : private DialerEvents {
+class RedisSession final : private DialerEvents, private ReconnectProbes::Events {
   public:
     /// `limit` bounds the look-up and each address. `uri`, `env` and `events` must outlive this.
     RedisSession(const NodeUri& uri, Nanos limit, env::Env& env, SessionEvents& events);
@@ -54,11 +50,30 @@ class RedisSession final : private DialerEvents {
     void connect(const std::string& only = {});
     /// Connects to the next address. Returns false if there is none.
     bool try_next();
-    /// Each time the server has sent nothing for `patience`, pings it on another connection. After
-    /// a reply there, connect() starts over, so on_connected() may be called again. Rule N23.
-    void hurry(Nanos patience);
     /// Closes at once. No event follows.
     void drop();
+
+    // For owners that connect again and again, and could overload the server that way. Rule N23.
+
+    /// From now on, the session times each wait for the server. A wait lasts from connect() or
+    /// begin_wait() to end_wait(), and fails only after a silence of kLongestSilence.
+    void keep_slow_connections() noexcept;
+    /// The server has replied on another connection, so its silence is no sign of a wrong address.
+    void mark_server_known() noexcept { known_ = true; }
+    /// The owner has asked a question on an idle connection.
+    void begin_wait();
+    /// The owner has all the replies that it needs.
+    void end_wait();
+    /// During a wait, looks for a connection that works. See ReconnectProbes.
+    void probe();
+    /// Likewise, but only after a silence, and at most once in `urgency.silence_timeout`.
+    void probe_if_silent(Urgency urgency);
+    /// A wait was overdue within the last kLongestSilence.
+    bool was_slow() const noexcept { return env_.event_now() < slow_until_; }
+    /// The attempt has failed. Returns how long to leave the server alone.
+    Nanos pause_after_failure() const;
+    /// For that long, connect() fails with `cause` again, and opens no connection.
+    void pause_after(const Cause& cause);
 
     /// Allowed only between on_connected() and on_disconnected() or drop().
     void write(std::string_view bytes) { stream()->write(bytes); }
@@ -82,10 +97,10 @@ class RedisSession final : private DialerEvents {
     /// Null without TLS, and before connect().
     const std::shared_ptr<env::TlsServer>& tls() const noexcept { return tls_; }
     /// All addresses of the name. address() is the one in use.
-    const std::vector<std::string>& addresses() const noexcept { return dialer_.addresses(); }
-    const std::string& address() const noexcept { return dialer_.endpoint().address; }
+    const std::vector<std::string>& addresses() const noexcept { return dialer_->addresses(); }
+    const std::string& address() const noexcept { return dialer_->endpoint().address; }
     /// See Dialer::guessed(). The caller must find out whether the server is still the same.
-    bool guessed() const noexcept { return dialer_.guessed(); }
+    bool guessed() const noexcept { return dialer_->guessed(); }
     /// The last look-up has returned other addresses than this one.
     bool name_lacks(const std::string& wanted) const;
     /// The host is a name, so it may lead to another server next time.
@@ -98,18 +113,24 @@ class RedisSession final : private DialerEvents {
 
   private:
     class PlainProbe;
-    class Scout;
 
-    env::Stream* stream() const noexcept { return dialer_.stream(); }
+    env::Stream* stream() const noexcept { return dialer_->stream(); }
     void on_dialing() override;
+    void on_accepted_by(const std::string& address) override;
     void on_open() override;
     void on_data(const char* bytes, std::size_t size) override;
     void on_closed(std::string_view why) override;
     void on_rejected(std::string_view why) override;
     void on_silence();
     void explain_close(std::string_view why);
+    bool explains_close() const noexcept { return probe_ && !tls_; }
     void settle();
-    void stop_scouting();
+    const Dialer& silent_dialer() const override { return *dialer_; }
+    void on_overtaken(std::unique_ptr<Dialer> probe) override;
+    void restart_wait();
+    void on_wait_timer();
+    void repeat_failure();
+    Cause cause_for(const std::string& why, CauseClass kind) const;
     void end(const std::string& why, CauseClass kind = CauseClass::unreachable);
 
     const NodeUri& uri_;
@@ -119,9 +140,7 @@ class RedisSession final : private DialerEvents {
     std::shared_ptr<env::TlsServer> tls_;
     env::TimerOf<&RedisSession::on_silence> probe_timer_{*this};
     std::unique_ptr<PlainProbe> probe_;
-    std::unique_ptr<Scout> scout_;
-    Instant silent_since_ = Instant::max();  ///< max(): it needs no scout.
-    Dialer dialer_;
+    std::unique_ptr<Dialer> dialer_;
     std::unique_ptr<resp::Reader> reader_;
     bool greeting_ = false;
     bool has_other_form_ = false;
@@ -131,6 +150,25 @@ class RedisSession final : private DialerEvents {
     std::uint64_t number_ = 0;
     std::uint32_t heard_ = 0;
     std::uint32_t heard_before_ = 0;  ///< heard_ when this connection was opened.
+    bool known_ = false;              ///< A server has replied, or has completed a TLS handshake.
+
+    // The wait for the server.
+    bool keeps_slow_ = false;
+    env::TimerOf<&RedisSession::on_wait_timer> wait_timer_{*this};  ///< Armed during a wait.
+    ReconnectProbes reconnect_probes_;
+    Instant silent_since_{};
+    Instant probed_at_{};
+    Instant slow_until_ = Instant::min();
+    bool probes_early_ = false;  ///< The first probe of this wait may go to the same address.
+
+    // The pause after a failure.
+    bool had_handshake_ = false;  ///< This attempt has cost the server work.
+    Instant failing_since_{};
+    bool has_worked_ = true;  ///< The last attempt has succeeded, or there was none.
+    Instant paused_until_ = Instant::min();
+    bool repeats_failure_ = false;
+    Cause failure_;
+    env::TimerOf<&RedisSession::repeat_failure> failure_timer_{*this};
 };
 
 }  // namespace quorumlock::nodes

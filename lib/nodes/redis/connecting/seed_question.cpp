@@ -28,8 +28,12 @@ void SeedQuestion::also_ask(const std::vector<HostAndPort>& places) {
 }
 
 void SeedQuestion::ask() {
-    stop();
+    end_question();
+    calls_.remove_if([this](const Call& call) {
+        return &call != reporting_ && std::ranges::count(places_, call.place()) == 0;
+    });
     asking_ = true;
+    asked_at_ = env_.event_now();
     constexpr Nanos kListLasts = std::chrono::seconds(2);
     doubts_list_ = places_.size() > named_ && env_.event_now() - listed_at_ > kListLasts;
     first_ = doubts_list_ ? 0 : ++turn_;
@@ -44,71 +48,138 @@ void SeedQuestion::stop() {
     for (Call& call : calls_) call.stop();
 }
 
+void SeedQuestion::end_question() {
+    if (!keeps_connections_) return stop();
+    asking_ = false;
+    env_.disarm(moment_);
+    for (Call& call : calls_) call.awaited = false;
+}
+
+/// A silent server needs no probe as long as another one answers the questions.
+void SeedQuestion::probe_if_silent(Urgency urgency) {
+    if (!asking_ || env_.event_now() - asked_at_ < urgency.silence_timeout) return;
+    for (Call& call : calls_) call.session.probe_if_silent(urgency);
+}
+
 void SeedQuestion::ask_next() {
     if (asked_ >= places_.size()) return;
-    if (asked_ == calls_.size()) calls_.emplace_back(*this);
-    const std::size_t number = asked_++;
+    const HostAndPort& place = places_[(first_ + asked_++) % places_.size()];
     env_.arm(moment_, env_.event_now() + kSeedMoment);
-    calls_[number].start(places_[(first_ + number) % places_.size()]);
+    // A URI may name a server twice.
+    const auto call = std::ranges::find_if(
+        calls_, [&place](const Call& each) { return each.place() == place && !each.awaited; });
+    (call != calls_.end() ? *call : calls_.emplace_back(*this, place)).start();
 }
 
 void SeedQuestion::on_failed(const Cause& cause) {
     keep_best_cause(cause_, cause);
     if (++failed_ < places_.size()) return ask_next();
-    stop();
+    end_question();
     events_.on_no_seed(cause_);
 }
 
 // ---- the question to one server ----
 
-SeedQuestion::Call::Call(SeedQuestion& owner)
-    : all(owner), seed(seed_access(owner.uri_)), session(seed, owner.limit_, owner.env_, *this) {}
-
-void SeedQuestion::Call::start(const HostAndPort& place) {
+SeedQuestion::Call::Call(SeedQuestion& owner, const HostAndPort& place)
+    : all(owner), seed(seed_access(owner.uri_)), session(seed, owner.limit_, owner.env_, *this) {
     seed.host = place.host;
     seed.port = place.port;
+    if (owner.keeps_connections_) session.keep_slow_connections();
+    if (owner.has_answer_) session.mark_server_known();
+}
+
+void SeedQuestion::Call::start() {
+    awaited = true;
+    if (phase == Phase::off) return connect();
+    if (std::exchange(phase, Phase::asking) == Phase::asking) return;  // Its reply will do.
+    all.env_.disarm(alarm);
+    session.begin_wait();
+    session.write(all.command_);
+}
+
+void SeedQuestion::Call::connect() {
+    phase = Phase::asking;
+    reused_until.reset();
     Cause why;
     // A missing password is reported only if no server replies without one.
     if (!session.read_password(why)) all.cause_ = why;
     session.connect();
 }
 
+void SeedQuestion::Call::become_idle() {
+    phase = Phase::idle;
+    session.end_wait();
+    // A name of the URI may lead to another cluster by now, which only a new connection shows.
+    const bool may_move =
+        std::ranges::count(all.uri_.seeds, place()) > 0 && session.by_name() && !session.was_slow();
+    if (!reused_until)
+        reused_until =
+            all.env_.event_now() + (may_move ? std::chrono::seconds(5) : kLongestSilence);
+    all.env_.arm(alarm, *reused_until);
+}
+
 void SeedQuestion::Call::stop() {
+    phase = Phase::off;
+    awaited = false;
     all.env_.disarm(alarm);
     session.drop();
 }
 
 void SeedQuestion::Call::on_connected() {
-    all.env_.arm(alarm, all.env_.event_now() + all.limit_);
+    if (!all.keeps_connections_) all.env_.arm(alarm, all.env_.event_now() + all.limit_);
     std::string out;
     logging_in = append_auth(out, seed, session.password());
     session.write(out + all.command_);
 }
 
 void SeedQuestion::Call::on_reply(const resp::Value& reply) {
+    if (phase == Phase::idle) return stop();  // Nothing was asked.
     const bool is_sentinel = all.uri_.by_sentinel();
     if (reply.type == resp::Type::error) {
         if (classify(reply.text).what == ServerError::noauth && share_password(all.uri_, seed))
-            return start({seed.host, seed.port});
-        return fail(seed_error(reply.text, session.where(), is_sentinel));
+            return connect();
+        const Cause cause = seed_error(reply.text, session.where(), is_sentinel);
+        if (logging_in || !is_unavailable(reply.text)) return fail(cause);
+        become_idle();
+        return report(cause);
     }
     if (std::exchange(logging_in, false)) return;
-    if (all.events_.on_seed_reply(reply, seed)) return all.stop();
-    fail(seed_knows_nothing(session.where(), is_sentinel));
+    become_idle();
+    if (!awaited) return;
+    all.reporting_ = this;
+    if (!all.events_.on_seed_reply(reply, seed))
+        return fail(seed_knows_nothing(session.where(), is_sentinel));
+    // A healthy cluster is asked only once.
+    if (!std::exchange(all.has_answer_, true)) return all.stop();
+    all.end_question();
 }
 
 void SeedQuestion::Call::on_disconnected(const Cause& cause) {
     all.env_.disarm(alarm);
-    if (!session.try_next()) fail(cause);
+    if (!awaited || !session.try_next()) fail(cause);
+}
+
+void SeedQuestion::Call::on_overdue(const Cause& /*cause*/) {
+    if (awaited) session.probe();
+    report({CauseClass::unresponsive, "no answer from " + session.where()});
 }
 
 void SeedQuestion::Call::on_alarm() {
+    if (phase == Phase::idle) return stop();
     fail({CauseClass::unresponsive, "no answer from " + session.where()});
 }
 
 void SeedQuestion::Call::fail(const Cause& cause) {
+    const bool was_awaited = awaited;
+    if (all.keeps_connections_) session.pause_after(cause);
     stop();
-    all.on_failed(cause);
+    awaited = was_awaited;
+    report(cause);
+}
+
+void SeedQuestion::Call::report(const Cause& cause) {
+    all.reporting_ = this;
+    if (std::exchange(awaited, false)) all.on_failed(cause);
 }
 
 // ---- shared with SentinelLink ----

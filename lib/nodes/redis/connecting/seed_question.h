@@ -4,7 +4,9 @@
 
 #include <chrono>
 #include <cstddef>
-#include <deque>
+#include <cstdint>
+#include <list>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,10 +41,11 @@ class SeedQuestion final {
     /// Starts with a different server each time, because the last one may have been wrong. The
     /// reply comes later. If the list of also_ask() is old, those of the URI come first: rule N15.
     void ask();
-    /// See RedisSession::hurry().
-    void hurry(Nanos patience) {
-        for (Call& call : calls_) call.session.hurry(patience);
-    }
+    /// For an owner that asks several times a second while a server is away. A slow server keeps
+    /// its connection, and later questions reuse the connections of earlier ones. Rule N23.
+    void keep_connections() noexcept { keeps_connections_ = true; }
+    /// See RedisSession::probe_if_silent().
+    void probe_if_silent(Urgency urgency);
     /// No event follows.
     void stop();
     bool asking() const noexcept { return asking_; }
@@ -54,23 +57,32 @@ class SeedQuestion final {
   private:
     /// The question to one server.
     struct Call final : SessionEvents {
-        explicit Call(SeedQuestion& owner);
-        void start(const HostAndPort& place);
+        Call(SeedQuestion& owner, const HostAndPort& place);
+        HostAndPort place() const { return {seed.host, seed.port}; }
+        void start();
+        void connect();
+        void become_idle();
         void stop();
         void on_connected() override;
         void on_reply(const resp::Value& reply) override;
         void on_disconnected(const Cause& cause) override;
+        void on_overdue(const Cause& cause) override;
         void on_alarm();
         void fail(const Cause& cause);
+        void report(const Cause& cause);
 
         SeedQuestion& all;
         NodeUri seed;
         RedisSession session;
         env::TimerOf<&Call::on_alarm> alarm{*this};
+        enum class Phase : std::uint8_t { off, asking, idle } phase = Phase::off;
         bool logging_in = false;
+        bool awaited = false;                 ///< The open question waits for this server.
+        std::optional<Instant> reused_until;  ///< Set by the connection's first reply.
     };
 
     void ask_next();
+    void end_question();
     void on_failed(const Cause& cause);
 
     const NodeUri uri_;
@@ -80,13 +92,18 @@ class SeedQuestion final {
     const Nanos limit_;
     env::Env& env_;
     Events& events_;
-    std::deque<Call> calls_;  ///< Reused: a call cannot be destroyed from within its events.
+    std::list<Call>
+        calls_;  ///< One for each server. It cannot be destroyed from within its events.
     env::TimerOf<&SeedQuestion::ask_next> moment_{*this};
     std::size_t first_ = 0, asked_ = 0, failed_ = 0;
     std::size_t turn_ = 0;
     Instant listed_at_{};
     bool doubts_list_ = false;
     bool asking_ = false;
+    bool keeps_connections_ = false;
+    bool has_answer_ = false;          ///< An earlier question has been answered.
+    const Call* reporting_ = nullptr;  ///< The last call that has had an event.
+    Instant asked_at_{};
     Cause cause_;
 };
 

@@ -16,7 +16,14 @@ namespace quorumlock::nodes {
 
 class SilenceWatch {
   public:
-    enum class Action : std::uint8_t { none, ping, report_unresponsive, give_up, replace };
+    enum class Action : std::uint8_t {
+        none,
+        ping,
+        report_unresponsive,
+        check_primary,
+        give_up,
+        replace
+    };
 
     /// The server is unresponsive if a reply is due and no bytes arrive for `limit`. When `alarm`
     /// fires, its owner calls on_alarm().
@@ -27,11 +34,11 @@ class SilenceWatch {
     /// When bytes last arrived, or when waiting for a reply began.
     Instant quiet_since() const noexcept { return quiet_since_; }
 
-    /// A connection is ready. It is given up if it stays unresponsive for `patience`, or while the
-    /// server answers another connection.
-    void start(Nanos patience, Nanos round_trip) {
+    /// A connection is ready. It is given up if it stays unresponsive for kLongestSilence, or while
+    /// the server answers another connection. `may_fail_over`: a PrimaryWatch can name a successor.
+    void start(bool may_fail_over, Nanos round_trip) {
         probe_after_ = kProbeAfter + 4 * round_trip;
-        patience_ = patience;
+        may_fail_over_ = may_fail_over;
         quiet_since_ = env_.event_now();
         env_.arm(alarm_, quiet_since_ + std::min(limit_, ping_after_));
     }
@@ -51,25 +58,31 @@ class SilenceWatch {
     }
     /// Any byte proves that the server responds. Returns true if it was unresponsive.
     bool on_heard() {
-        quiet_since_ = env_.event_now();
+        const Instant silent_since = std::exchange(quiet_since_, env_.event_now());
         if (!std::exchange(unresponsive_, false)) return false;
+        if (probe_.has_dialed()) note_needless_probe(silent_since);
         probe_.stop();
         env_.arm(alarm_, quiet_since_ + limit_);
         return true;
     }
     void become_unresponsive() {
         unresponsive_ = true;
-        env_.arm(alarm_, env_.event_now() + patience_);
-        probe_.start(std::max(env_.event_now(), quiet_since_ + probe_after_));
+        unresponsive_since_ = env_.event_now();
+        env_.arm(alarm_, unresponsive_since_ + (may_fail_over_ ? kCheckPrimary : kLongestSilence));
+        probe_.start(std::max({unresponsive_since_, quiet_since_ + probe_after_, probes_from_}));
     }
-    /// The quorum depends on this server, so a long `limit` must not hide a dead connection.
-    /// Returns true if the server has become unresponsive. Rule N23.
-    bool hurry(bool idle, Nanos patience, Nanos round_trip) {
-        probe_.hurry(patience);
-        const Instant due = quiet_since_ + 2 * patience_in_outage(round_trip);
+    /// The quorum depends on this server, so a long `limit` must not hide a dead connection (N23).
+    /// Returns true if the server has become unresponsive.
+    bool check_early(bool idle, Urgency urgency, Nanos round_trip) {
+        probe_.reconnect(urgency);
+        const Instant due = quiet_since_ + 2 * silence_timeout_for(round_trip);
         if (unresponsive_ || idle || env_.event_now() < due) return false;
         become_unresponsive();
         return true;
+    }
+    /// Checks have had the time to confirm a silent primary.
+    bool needs_confirmation() const {
+        return env_.event_now() - unresponsive_since_ >= 2 * kCheckPrimary;
     }
     /// Of an idle connection: its ping is overdue, so this process was frozen. A NAT may have
     /// forgotten the connection meanwhile.
@@ -77,7 +90,7 @@ class SilenceWatch {
 
     /// `idle`: no command waits for its reply.
     Action on_alarm(bool idle) {
-        if (unresponsive_) return Action::give_up;
+        if (unresponsive_) return while_unresponsive();
         if (idle && missed_ping()) return Action::replace;
         const Instant now = env_.event_now();
         const Instant due = quiet_since_ + (idle ? ping_after_ : limit_);
@@ -97,12 +110,32 @@ class SilenceWatch {
     static constexpr Nanos kIdle = std::chrono::seconds(15);
     static constexpr Nanos kLate = std::chrono::seconds(1);
     static constexpr Nanos kProbeAfter = std::chrono::milliseconds(100);
+    static constexpr Nanos kCheckPrimary = std::chrono::milliseconds(500);
+
+    Action while_unresponsive() {
+        const Instant now = env_.event_now();
+        if (probe_.has_reply() || now - unresponsive_since_ >= kLongestSilence)
+            return Action::give_up;
+        env_.arm(alarm_, now + kCheckPrimary);
+        return Action::check_primary;
+    }
+    /// The server was only slow. The probes of a fleet would delay its next replies, and so cause
+    /// more probes. A pause that doubles each time breaks that cycle (N23).
+    void note_needless_probe(Instant silent_since) {
+        const bool is_repeated = silent_since - 2 * probe_pause_ < probes_from_;
+        const Nanos least = is_repeated ? 2 * probe_pause_ : Nanos{0};
+        probe_pause_ = std::min(std::max(quiet_since_ - silent_since, least), kLongestSilence / 2);
+        probes_from_ = quiet_since_ + probe_pause_;
+    }
 
     const Nanos limit_;
     env::Env& env_;
     env::Timer& alarm_;
     PingProbe probe_;
-    Nanos patience_{0};
+    Nanos probe_pause_{0};
+    Instant probes_from_ = Instant::min();
+    Instant unresponsive_since_{};
+    bool may_fail_over_ = false;
     Nanos probe_after_{0};
     Nanos ping_after_ = kIdle;
     Instant quiet_since_{};

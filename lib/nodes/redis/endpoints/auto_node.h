@@ -50,6 +50,7 @@ class AutoNode final : public Node {
     }
     void update_record(std::span<const RecordEntry> all) override { node_->update_record(all); }
     void reconnect() override { node_->reconnect(); }
+    void reconnect_before_expiry() override { node_->reconnect_before_expiry(); }
     void set_password(std::string_view password) override { node_->set_password(password); }
     std::optional<Cause> login_result() const override { return node_->login_result(); }
     Ticket ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) override {

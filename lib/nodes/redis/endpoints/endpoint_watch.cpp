@@ -57,20 +57,37 @@ void EndpointWatch::locate() {
     env_.disarm(moment_);
     for (Link& link : links_) {
         link.awaited = true;
-        if (!had_primary && link.phase == Link::Phase::idle) {
+        // A handshake that is under way is not thrown away, nor is a slow server's connection.
+        const bool is_kept = link.late || link.is_new || link.session.was_slow();
+        if (link.phase == Link::Phase::idle && (!had_primary || is_kept)) {
             link.ask_again();
-        } else if (!link.late || link.phase == Link::Phase::off) {
+        } else if (!is_kept || link.phase == Link::Phase::off) {
             link.connect();
         }
     }
 }
 
 /// While one endpoint is silent, another may be promoted.
-void EndpointWatch::hurry(Nanos patience) {
+void EndpointWatch::probe_if_silent(Urgency urgency) {
     for (Link& link : links_) {
-        if (!link.awaited && fresh_claimant() == nullptr) link.ask_again();
-        link.session.hurry(patience);
+        if (locating_ && !link.awaited && fresh_claimant() == nullptr) link.ask_again();
+        link.session.probe_if_silent(urgency);
     }
+}
+
+/// An endpoint that replies would report its promotion.
+bool EndpointWatch::confirm_silent_primary() {
+    bool all_reply = !trusted_.empty();
+    for (Link& link : links_) {
+        if (&link == last_primary_) continue;
+        if (link.is_asking() && !link.is_new && !link.session.was_slow()) all_reply = false;
+        if (link.phase == Link::Phase::idle) link.poll();
+    }
+    return all_reply;
+}
+
+bool EndpointWatch::has_slow_server() const {
+    return fresh_claimant() == nullptr && std::ranges::any_of(links_, &Link::is_asking);
 }
 
 void EndpointWatch::on_answer(Link& link) {
@@ -151,26 +168,35 @@ void EndpointWatch::decide() {
 // ---- one endpoint ----
 
 EndpointWatch::Link::Link(EndpointWatch& owner, NodeUri with)
-    : all(owner), access(std::move(with)), session(access, owner.limit_, owner.env_, *this) {}
+    : all(owner), access(std::move(with)), session(access, owner.limit_, owner.env_, *this) {
+    session.keep_slow_connections();
+}
 
 void EndpointWatch::Link::connect() {
     all.env_.disarm(alarm);
     phase = Phase::login;
+    is_new = true;
     connected_at = all.env_.event_now();
     Cause unread;  // The owner has read the password too, and reports that.
     (void)session.read_password(unread);
     session.connect();
 }
 
-/// Rule N23. An endpoint may lead to another server by now, which only a new connection shows. That
-/// is most likely for the one that had the primary.
+/// An endpoint may lead to another server by now, which only a new connection shows. That is most
+/// likely for the one that had the primary (N23).
 void EndpointWatch::Link::ask_again() {
-    if (phase != Phase::off && phase != Phase::idle) return;
+    if (is_asking()) return;
     const bool may_move = all.last_primary_ == this || all.last_primary_ == nullptr;
+    const Nanos lasts = may_move ? kBetweenLogins : kReplicaLinkLasts;
     const Nanos age = all.env_.event_now() - connected_at;
-    if (phase == Phase::off || age >= (may_move ? kBetweenLogins : kReplicaLinkLasts))
-        return connect();
+    // A server that was slow to connect is left alone for longer.
+    if (phase == Phase::off || age >= std::max(lasts, 4 * connecting_took)) return connect();
+    poll();
+}
+
+void EndpointWatch::Link::poll() {
     phase = Phase::info;
+    session.begin_wait();
     ask({});
 }
 
@@ -192,7 +218,7 @@ void EndpointWatch::Link::ask(std::string bytes) {
     infos_due = 2;
     resp::append_command(bytes, {"INFO", "server"});
     resp::append_command(bytes, {"INFO", "replication"});
-    all.env_.arm(alarm, all.env_.event_now() + all.limit_);
+    all.env_.disarm(alarm);
     session.greet(bytes);
 }
 
@@ -224,6 +250,8 @@ void EndpointWatch::Link::judge(bool has_slots) {
     was_replica =
         !replica_now(info).empty() || (was_replica && is_same && all.last_primary_ != this);
     phase = Phase::idle;
+    session.end_wait();
+    if (std::exchange(is_new, false)) connecting_took = all.env_.event_now() - connected_at;
     late = false;
     cause = {CauseClass::not_primary, wrong_mode(info, access.label)};
     if (cause.text.empty() && !replica_now(info).empty()) cause = {CauseClass::busy, kReplica};
@@ -242,18 +270,24 @@ void EndpointWatch::Link::on_disconnected(const Cause& why) {
     if (!session.try_next()) fail(why);
 }
 
+/// It counts as a failure, but the connection stays, and may still bring the answer (N23).
+void EndpointWatch::Link::on_overdue(const Cause& /*why*/) {
+    session.probe();
+    cause = {CauseClass::unresponsive, "no answer"};
+    claim.clear();
+    all.on_answer(*this);
+}
+
 /// While no primary is trusted, the owner's calls of locate() take the place of polls.
 void EndpointWatch::Link::on_alarm() {
-    if (phase != Phase::off && phase != Phase::idle)
-        return fail({CauseClass::unresponsive, "no answer"});
-    if (all.trusted_.empty() && !all.locating_) return;
+    if (is_asking() || (all.trusted_.empty() && !all.locating_)) return;
     if (phase == Phase::off) return connect();
-    phase = Phase::info;
-    ask({});
+    poll();
 }
 
 void EndpointWatch::Link::fail(Cause why) {
     cause = std::move(why);
+    session.pause_after(cause);
     if (session.guessed() && phase != Phase::idle) access.last_address.clear();
     stop();
     all.on_answer(*this);

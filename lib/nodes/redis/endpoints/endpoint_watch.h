@@ -20,7 +20,9 @@ class EndpointWatch final : public PrimaryWatch {
     EndpointWatch(const NodeUri& uri, Nanos limit, env::Env& env, Events& events);
 
     void locate() override;
-    void hurry(Nanos patience) override;
+    void probe_if_silent(Urgency urgency) override;
+    bool confirm_silent_primary() override;
+    bool has_slow_server() const override;
     void stop() override;
     bool may_be_outdated(std::int64_t replicas) const override {
         return trusted_.empty() || replicas < replicas_;
@@ -32,12 +34,15 @@ class EndpointWatch final : public PrimaryWatch {
         Link(EndpointWatch& owner, NodeUri with);
         void connect();
         void ask_again();
+        void poll();
+        bool is_asking() const { return phase != Phase::off && phase != Phase::idle; }
         void ask(std::string bytes);
         void stop();
         void on_connected() override;
         void on_reply(const resp::Value& reply) override;
         void judge(bool has_slots);
         void on_disconnected(const Cause& why) override;
+        void on_overdue(const Cause& why) override;
         void on_alarm();
         void fail(Cause why);
 
@@ -52,9 +57,11 @@ class EndpointWatch final : public PrimaryWatch {
         std::string info;  ///< The replies to INFO.
         int infos_due = 0;
         Instant connected_at{};
+        Nanos connecting_took{0};  ///< From then until the first answer.
         std::string last_run_id;   ///< Of the server at NodeUri::last_address.
         bool awaited = false;      ///< It has not answered locate() yet.
         bool late = false;         ///< It has kept locate() waiting, and has not replied since.
+        bool is_new = false;       ///< The connection has not answered a question yet.
         bool was_replica = false;  ///< Its process was seen as one, and has not had the vote since.
     };
 

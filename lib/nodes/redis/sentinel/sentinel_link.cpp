@@ -76,7 +76,9 @@ SentinelLink::SentinelLink(const NodeUri& uri, Nanos limit, env::Env& env, Event
       events_(events),
       access_(seed_access(uri)),
       session_(access_, limit, env, *this),
-      backoff_(std::chrono::milliseconds(250), std::chrono::seconds(5)) {}
+      backoff_(std::chrono::milliseconds(250), std::chrono::seconds(5)) {
+    session_.keep_slow_connections();
+}
 
 void SentinelLink::point_to(const HostAndPort& place) {
     stop();
@@ -109,8 +111,17 @@ void SentinelLink::ask() {
     asked_at_ = env_.event_now();
     parts_.clear();
     cause_ = {};
-    if (reuses) return write_question({});
-    connect();
+    if (!reuses) return connect();
+    env_.disarm(alarm_);
+    session_.begin_wait();
+    write_question({});
+}
+
+bool SentinelLink::check() {
+    if (phase_ != Phase::listening) return polls();
+    if (pinged_) return false;
+    ping();
+    return true;
 }
 
 void SentinelLink::connect() {
@@ -142,7 +153,6 @@ void SentinelLink::write_question(std::string bytes) {
         parts_.push_back(Part::id);
     }
     session_.write(bytes);
-    env_.arm(alarm_, env_.event_now() + limit_);
 }
 
 void SentinelLink::on_reply(const resp::Value& reply) {
@@ -196,6 +206,7 @@ void SentinelLink::deliver() {
         return fail({CauseClass::unreachable,
                      session_.where() + ": another Sentinel has this address now"});
     }
+    session_.end_wait();
     phase_ = subscribed_ ? Phase::listening : Phase::polling;
     env_.arm(alarm_, env_.event_now() + (subscribed_ ? kSentinelPing : kSentinelPoll));
     const bool differs = named_before_ && *named_before_ != draft_.primary;
@@ -229,11 +240,25 @@ void SentinelLink::on_message(const resp::Value& reply) {
 
 void SentinelLink::on_alarm() {
     if (phase_ == Phase::off || phase_ == Phase::polling) return ask();
-    if (phase_ == Phase::asking || std::exchange(pinged_, true)) {
-        return fail({CauseClass::unresponsive, "no answer from " + session_.where()});
-    }
+    if (pinged_) return fail({CauseClass::unresponsive, "no answer from " + session_.where()});
+    ping();
+}
+
+void SentinelLink::ping() {
+    pinged_ = true;
     session_.write(resp::command({"PING"}));
     env_.arm(alarm_, env_.event_now() + limit_);
+}
+
+/// The owner goes on without this Sentinel. Its reply is still welcome, because asking again would
+/// cost it another handshake (N23).
+void SentinelLink::on_overdue(const Cause& /*cause*/) {
+    session_.probe();
+    report_.reset();
+    awaited = false;
+    if (cause_.kind == CauseClass::none)
+        cause_ = {CauseClass::unresponsive, "no answer from " + session_.where()};
+    events_.on_sentinel_reply(*this, false);
 }
 
 void SentinelLink::on_disconnected(const Cause& cause) {
@@ -250,7 +275,9 @@ void SentinelLink::fail(Cause cause) {
     }
     stop();
     awaited = false;
-    if (cause_.kind == CauseClass::none) cause_ = std::move(cause);
+    session_.pause_after(cause);
+    if (cause_.kind == CauseClass::none || cause_.kind == CauseClass::unresponsive)
+        cause_ = std::move(cause);
     if (!expected_id_) env_.arm(alarm_, env_.event_now() + backoff_.take(env_.random_u64()));
     events_.on_sentinel_reply(*this, false);
 }

@@ -65,7 +65,10 @@ class SentinelLink final : private SessionEvents {
     /// Gets a new report, unless one is on its way. After a failure, a link to a Sentinel of the
     /// URI tries again by itself.
     void ask();
-    void hurry(Nanos patience) { session_.hurry(patience); }
+    void probe_if_silent(Urgency urgency) { session_.probe_if_silent(urgency); }
+    /// Returns true if the Sentinel has replied to everything so far. Then it is pinged for the
+    /// next call.
+    bool check();
     /// No event follows.
     void stop();
 
@@ -96,6 +99,8 @@ class SentinelLink final : private SessionEvents {
     void deliver();
     void on_message(const resp::Value& reply);
     void on_alarm();
+    void ping();
+    void on_overdue(const Cause& cause) override;
     void on_disconnected(const Cause& cause) override;
     void fail(Cause cause);
 

@@ -40,13 +40,17 @@ void SentinelWatch::locate() {
     roster_.ask_all();
 }
 
-void SentinelWatch::hurry(Nanos patience) {
-    for (SentinelLink& link : links_) link.hurry(patience);
+void SentinelWatch::probe_if_silent(Urgency urgency) {
+    for (SentinelLink& link : links_) link.probe_if_silent(urgency);
 }
 
-/// Rule N23. Sentinels that listen announce a failover meanwhile.
+bool SentinelWatch::has_slow_server() const {
+    return std::ranges::any_of(links_, &SentinelLink::asking);
+}
+
+/// Sentinels that listen announce a failover meanwhile, so they are spared new connections (N23).
 bool SentinelWatch::has_just_located() const {
-    return trusted_ && env_.event_now() - asked_at_ < 2 * kBetweenLogins &&
+    return trusted_ && env_.event_now() < answer_serves_until_ &&
            std::ranges::none_of(links_, &SentinelLink::polls);
 }
 
@@ -82,6 +86,9 @@ void SentinelWatch::decide() {
     if (report->failing_over || unsure) return events_.on_failover_pending();
     located_ = *report;
     trusted_ = true;
+    // Sentinels that a fleet has made slow are asked less often.
+    answer_serves_until_ =
+        asked_at_ + std::max(2 * kBetweenLogins, 4 * (env_.event_now() - asked_at_));
     suspect_until_ = {};
     events_.on_primary(located_.primary);
 }
@@ -113,6 +120,22 @@ void SentinelWatch::on_failover(const std::optional<HostAndPort>& to) {
     // The reports that have arrived are older than this message.
     if (locating_) return locate();
     depose();
+}
+
+/// What has cut the primary off may have killed the subscriptions too. A ping shows that without
+/// a new connection. One of any majority of the Sentinels hears of a failover.
+bool SentinelWatch::confirm_silent_primary() {
+    std::size_t known = 0, agreeing = 0;
+    for (SentinelLink& link : links_) {
+        if (link.place().port != 0) ++known;
+        const std::optional<SentinelReport>& report = link.report();
+        if (link.check() && report && report->primary == located_.primary) ++agreeing;
+    }
+    const bool is_confirmed = trusted_ && 2 * agreeing > known;
+    // SENTINEL MONITOR names another primary without announcing a failover.
+    constexpr std::size_t kChecksPerQuestion = 8;
+    if (!is_confirmed || ++checks_ % kChecksPerQuestion == 0) roster_.ask_all();
+    return is_confirmed;
 }
 
 void SentinelWatch::depose() {

@@ -27,7 +27,9 @@ class SentinelWatch final : public PrimaryWatch, private SentinelLink::Events {
     SentinelWatch(const NodeUri& uri, Nanos limit, env::Env& env, Events& events);
 
     void locate() override;
-    void hurry(Nanos patience) override;
+    void probe_if_silent(Urgency urgency) override;
+    bool confirm_silent_primary() override;
+    bool has_slow_server() const override;
     bool has_just_located() const override;
     void stop() override;
     void suspect_failover() override;
@@ -52,10 +54,12 @@ class SentinelWatch final : public PrimaryWatch, private SentinelLink::Events {
     env::TimerOf<&SentinelWatch::decide> moment_{*this};
     bool locating_ = false;
     Instant asked_at_{};
-    Cause cause_;             ///< Why Sentinels have not reported.
-    std::size_t turn_ = 0;    ///< Rotates among Sentinels that disagree.
-    SentinelReport located_;  ///< Port 0: none yet.
-    bool trusted_ = false;    ///< located_ is not deposed.
+    Instant answer_serves_until_{};  ///< See has_just_located().
+    std::size_t checks_ = 0;         ///< Calls of confirm_silent_primary().
+    Cause cause_;                    ///< Why Sentinels have not reported.
+    std::size_t turn_ = 0;           ///< Rotates among Sentinels that disagree.
+    SentinelReport located_;         ///< Port 0: none yet.
+    bool trusted_ = false;           ///< located_ is not deposed.
     Instant suspect_until_{};
 };
 

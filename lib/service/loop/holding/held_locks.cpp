@@ -91,6 +91,7 @@ void HeldLocks::plan_renewal(Lease& lease, NextRenewal next) {
 /// A failed renewal is retried until the lock expires (rule E6). The pauses are short, because they
 /// decide how long an outage the lock survives.
 void HeldLocks::retry_renewal(Lease& lease) {
+    rounds_.outage().on_lock_at_risk(lease.validity_end(), settings_.trusted(lease.renew_ttl));
     if (!lease.renewal.on() && !needs_confirmation(lease)) return;
     const Instant now = env_.event_now();
     const std::uint64_t random = context_.random();

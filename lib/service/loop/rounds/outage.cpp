@@ -95,6 +95,29 @@ void Outage::reconnect() {
     for (const auto& node : context_.nodes()) node->reconnect();
 }
 
-void Outage::close() { context_.env().disarm(timer_); }
+/// Nodes probe a silent server only every few seconds, which may be too late for a lock. So they
+/// also do it when 30 %, 15 % and 7.5 % of its TTL are left. The first two follow the longest
+/// outages that a job and a lock must survive (N23, E6).
+void Outage::on_lock_at_risk(Instant expiry, Nanos ttl) {
+    for (const Nanos left : {ttl * 3 / 10, ttl * 3 / 20, ttl * 3 / 40}) {
+        if (expiry - left <= context_.env().event_now()) continue;
+        // Many locks share their probes.
+        const Instant at = std::max(expiry - left, last_expiry_probe_ + ttl / 25);
+        if (!expiry_timer_.armed() || at < expiry_timer_.when())
+            context_.env().arm(expiry_timer_, at);
+        return;
+    }
+}
+
+void Outage::reconnect_before_expiry() {
+    if (!needs_nodes()) return;
+    last_expiry_probe_ = context_.env().event_now();
+    for (const auto& node : context_.nodes()) node->reconnect_before_expiry();
+}
+
+void Outage::close() {
+    context_.env().disarm(timer_);
+    context_.env().disarm(expiry_timer_);
+}
 
 }  // namespace quorumlock::detail

@@ -24,6 +24,8 @@ class Outage {
     void on_failure();
     /// Makes the nodes reconnect sooner for a while, because a lock or a call may depend on them.
     void expedite_reconnects();
+    /// An extension has failed, and the lock's validity of `ttl` ends at `expiry`.
+    void on_lock_at_risk(Instant expiry, Nanos ttl);
     void close();
 
     bool has_begun() const noexcept;
@@ -43,6 +45,7 @@ class Outage {
     bool covers_start() const;
     void plan_reconnect();
     void reconnect();
+    void reconnect_before_expiry();
 
     const Context& context_;
     const Instant opened_at_;
@@ -53,6 +56,8 @@ class Outage {
     Instant calm_at_ = Instant::min();  ///< With a ready quorum, the outage is over by then.
     Instant recheck_end_ = Instant::min();
     env::TimerOf<&Outage::reconnect> timer_{*this};
+    Instant last_expiry_probe_ = Instant::min();
+    env::TimerOf<&Outage::reconnect_before_expiry> expiry_timer_{*this};
 };
 
 }  // namespace quorumlock::detail

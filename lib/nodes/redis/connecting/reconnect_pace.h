@@ -1,0 +1,36 @@
+// How often a client may connect to a server that is in trouble. Each connection costs the server a
+// handshake, even if the client has given up by then. A fleet that reconnects faster than the
+// server completes handshakes keeps it down forever. Rule N23.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+
+#include <quorumlock/time.h>
+
+namespace quorumlock::nodes {
+
+/// A connection that the server has accepted is kept until it has been silent for this long.
+inline constexpr Nanos kLongestSilence = std::chrono::seconds(30);
+
+/// The least time between two connections that only find out whether a failover has ended.
+inline constexpr Nanos kBetweenLogins = std::chrono::milliseconds(250);
+
+/// A healthy server replies sooner than this.
+constexpr Nanos silence_timeout_for(Nanos round_trip) {
+    return std::chrono::milliseconds(250) + 4 * round_trip;
+}
+
+/// Passed down to the connections while the service lacks its quorum.
+struct Urgency {
+    Nanos silence_timeout{0};
+    bool lock_expires = false;  ///< See Node::reconnect_before_expiry().
+};
+
+/// The pause after a failed attempt that has cost the server a handshake. It delays the recovery by
+/// at most a tenth of the outage.
+constexpr Nanos pause_after_handshake(Nanos outage) {
+    return std::min<Nanos>(outage / 10, std::chrono::seconds(1));
+}
+
+}  // namespace quorumlock::nodes

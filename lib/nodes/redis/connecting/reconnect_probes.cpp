@@ -1,0 +1,125 @@
+#include "lib/nodes/redis/connecting/reconnect_probes.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "lib/nodes/redis/redis_errors.h"
+#include "lib/resp/writer.h"
+
+namespace quorumlock::nodes {
+
+namespace {
+
+/// Longer than a hiccup of 3 s, and shorter than the default `outage_grace`.
+constexpr Nanos kMinProbePause = std::chrono::seconds(4);
+constexpr Nanos kMaxProbePause = std::chrono::seconds(16);
+constexpr std::size_t kMaxPingReply = 4096;
+
+}  // namespace
+
+class ReconnectProbes::ReconnectProbe final : private DialerEvents {
+  public:
+    ReconnectProbe(ReconnectProbes& all, const std::shared_ptr<env::TlsServer>& tls) : all_(all) {
+        DialerEvents& self = *this;
+        dialer_ = std::make_unique<Dialer>(all.uri_, all.limit_, all.env_, self);
+        dialer_->keep_accepted();
+        dialer_->dial_except(tls, all.busy_addresses_);
+    }
+    bool is_unanswered() const { return !dialer_->accepted(); }
+
+  private:
+    void on_dialing() override {}
+    void on_accepted_by(const std::string& address) override {
+        all_.note_accepted(address);
+        if (!all_.events_.silent_dialer().accepted()) overtake();
+    }
+    /// No password is needed, because an error is a reply too.
+    void on_open() override {
+        if (all_.events_.silent_dialer().stream() == nullptr) return overtake();
+        had_handshake_ = all_.uri_.tls.has_value();
+        dialer_->stream()->write(resp::command({"PING"}));
+    }
+    void on_data(const char* bytes, std::size_t size) override {
+        had_handshake_ = true;
+        reply_.append(bytes, size);
+        const std::size_t end = reply_.find('\n');
+        if (end == std::string::npos && reply_.size() < kMaxPingReply) return;
+        // Further bytes would be taken for replies to later commands. A full server hangs up next.
+        const bool is_usable = end + 1 == reply_.size() && (reply_[0] == '+' || reply_[0] == '-') &&
+                               classify(reply_.substr(1)).what != ServerError::max_clients;
+        if (is_usable) return overtake();
+        all_.remove(*this);
+    }
+    void on_closed(std::string_view /*why*/) override {
+        // A proxy without a server hangs up like this. Holders must notice its return at once (G5).
+        if (dialer_->accepted() && !had_handshake_)
+            std::erase(all_.busy_addresses_, dialer_->endpoint().address);
+        if (had_handshake_ || !dialer_->try_next()) all_.remove(*this);
+    }
+    void on_rejected(std::string_view /*why*/) override { all_.remove(*this); }
+
+    void overtake() {
+        ReconnectProbes& all = all_;
+        std::unique_ptr<Dialer> dialer = std::move(dialer_);
+        all.stop();  // destroys this
+        all.events_.on_overtaken(std::move(dialer));
+    }
+
+    ReconnectProbes& all_;
+    std::unique_ptr<Dialer> dialer_;
+    std::string reply_;
+    bool had_handshake_ = false;
+};
+
+ReconnectProbes::ReconnectProbes(const NodeUri& uri, Nanos limit, env::Env& env, Events& events)
+    : uri_(uri), limit_(limit), env_(env), events_(events) {}
+
+ReconnectProbes::~ReconnectProbes() = default;
+
+void ReconnectProbes::reset() {
+    stop();
+    busy_addresses_.clear();
+    began_ = env_.event_now();
+}
+
+void ReconnectProbes::stop() { probes_.clear(); }
+
+void ReconnectProbes::remove(const ReconnectProbe& probe) {
+    probes_.remove_if([&probe](const ReconnectProbe& each) { return &each == &probe; });
+}
+
+void ReconnectProbes::note_accepted(const std::string& address) {
+    // The kernel would send their connects again, and the server would pay for each of them.
+    probes_.remove_if([](const ReconnectProbe& each) { return each.is_unanswered(); });
+    busy_addresses_.push_back(address);
+    spare_busy_addresses();
+}
+
+void ReconnectProbes::note_progress() {
+    stop();
+    spare_busy_addresses();
+}
+
+/// The pause doubles the wait so far. The jitter keeps a fleet from probing in step.
+void ReconnectProbes::spare_busy_addresses() {
+    const Instant now = env_.event_now();
+    const Nanos pause = std::clamp(now - began_, kMinProbePause, kMaxProbePause);
+    const std::uint64_t jitter = env_.random_u64() % static_cast<std::uint64_t>(pause.count() / 4);
+    spared_until_ = now + pause - Nanos(static_cast<std::int64_t>(jitter));
+}
+
+void ReconnectProbes::start(const std::shared_ptr<env::TlsServer>& tls) {
+    if (env_.event_now() >= spared_until_) busy_addresses_.clear();
+    // A numeric host has no other address, and neither has a unix socket.
+    const auto is_only = [this](const std::string& it) { return it.empty() || it == uri_.host; };
+    if (std::ranges::any_of(busy_addresses_, is_only)) return;
+    // The oldest unanswered probe keeps its time limit, because the name service may just be slow.
+    if (std::ranges::count_if(probes_, &ReconnectProbe::is_unanswered) > 1) probes_.pop_back();
+    probes_.emplace_back(*this, tls);
+}
+
+}  // namespace quorumlock::nodes
