@@ -39,7 +39,8 @@ int main(int argc, char** argv) {
     std::uint64_t count = 1000, first = 1, seed_to_replay = 0;
     double minutes = 0;
     std::string file;
-    bool fresh = false, twice = false, crowds = false, partitions = false, hiccups = false;
+    bool fresh = false, twice = false;
+    bool crowds = false, partitions = false, hiccups = false, fleets = false;
     app.add_option("--seeds", count, "how many")->capture_default_str();
     auto* const from = app.add_option("--first", first, "the first one")->capture_default_str();
     auto* const again =
@@ -56,6 +57,8 @@ int main(int argc, char** argv) {
         ->excludes(only);
     app.add_flag("--hiccups", hiccups, "run only the short outages of these seeds")
         ->excludes(only, "--partitions");
+    app.add_flag("--fleets", fleets, "run only the fleets of these seeds")
+        ->excludes(only, "--partitions", "--hiccups");
     CLI11_PARSE(app, argc, argv);
     print_seed_on_crash();
     if (*again) return replay(seed_to_replay);
@@ -65,6 +68,7 @@ int main(int argc, char** argv) {
     }
     const Runs::Only others = partitions ? Runs::Only::partitions
                               : hiccups  ? Runs::Only::hiccups
+                              : fleets   ? Runs::Only::fleets
                                          : Runs::Only::all;
     Runs runs(twice, crowds ? Runs::Only::crowds : others);
     if (!file.empty()) {

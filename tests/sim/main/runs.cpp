@@ -11,6 +11,7 @@
 #include "tests/sim/simulation/deployments.h"
 #include "tests/sim/simulation/drill.h"
 #include "tests/sim/simulation/drill_returns.h"
+#include "tests/sim/simulation/fleet.h"
 #include "tests/sim/simulation/hiccups.h"
 #include "tests/sim/simulation/partition.h"
 #include "tests/sim/simulation/relay.h"
@@ -53,6 +54,7 @@ void Runs::run(std::uint64_t seed) {
     if (has_crowd(seed) && runs(Only::crowds)) run_beside(run_crowd, seed);
     if (has_partition(seed) && runs(Only::partitions)) run_beside(run_partition, seed);
     if (has_hiccup(seed) && runs(Only::hiccups)) run_beside(run_hiccup, seed);
+    if (has_fleet(seed) && runs(Only::fleets)) run_beside(run_fleet, seed);
     if (only_ != Only::all) return;
     const Outcome outcome = run_world(seed);
     if (outcome.violation) {
@@ -144,6 +146,10 @@ int replay(std::uint64_t seed) {
     if (has_hiccup(seed) && !outcome.violation) {
         std::printf("--- the hiccup\n");
         outcome.violation = print_lines(run_hiccup(seed, true)).violation;
+    }
+    if (has_fleet(seed) && !outcome.violation) {
+        std::printf("--- the fleet\n");
+        outcome.violation = print_lines(run_fleet(seed, true)).violation;
     }
     std::printf("trace: %016llx\n", static_cast<Printed>(outcome.hash));
     std::printf("1 seeds, %d violations, %d grants, %.3f simulated hours, %d faults\n",

@@ -9,7 +9,7 @@ namespace quorumlock::sim {
 
 class Runs {
   public:
-    enum class Only : std::uint8_t { all, crowds, partitions, hiccups };
+    enum class Only : std::uint8_t { all, crowds, partitions, hiccups, fleets };
 
     /// `twice`: runs each seed twice, and expects the same trace.
     Runs(bool twice, Only only) : twice_(twice), only_(only) {}

@@ -50,18 +50,27 @@ void Link::on_opening() {
         if (!passes(Way::down)) return stuck(opening_);
         network_.world().disarm(give_up_);
         retransmit_ = 0;
-        (peer_ == Peer::none ? refused_ : opened_) = true;
+        (peer_ == Peer::none            ? refused_
+         : uses_tls && awaits_handshake ? accepted_
+                                        : opened_) = true;
         return notify_client();
     }
     if (unresponsive_) return;
-    if (server_ != nullptr && (!passes(Way::up) || server_->host_is_down())) {
+    if (server_ != nullptr &&
+        (!passes(Way::up) || server_->host_is_down() || server_->backlog_is_full())) {
         return stuck(opening_);
     }
     syn_arrived_ = true;
     if (server_ != nullptr && server_->listens()) {
         peer_ = Peer::backlog;
-        server_->readable(*this);
+        server_->connected(*this);
     }
+    network_.world().arm(opening_, network_.world().now() + network_.delay(*this, Way::down));
+}
+
+void Link::end_handshake() {
+    awaits_handshake = false;
+    if (!uses_tls || opening_.armed()) return;
     network_.world().arm(opening_, network_.world().now() + network_.delay(*this, Way::down));
 }
 
@@ -159,6 +168,9 @@ void Link::notify_client() { process_.input(*this); }
 void Link::deliver() {
     if (std::exchange(refused_, false)) return close_client("connection refused");
     if (state_ == State::opening && gave_up_ != nullptr) return close_client(gave_up_);
+    if (std::exchange(accepted_, false)) stream_->accepted_by_kernel();
+    if (uses_tls && awaits_handshake && down_.arrived())
+        return close_client("closed during the TLS handshake");
     if (std::exchange(opened_, false)) {
         state_ = State::open;
         opened_at = process_.time();

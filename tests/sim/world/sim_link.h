@@ -68,6 +68,8 @@ class Link final : public Input {
         peer_ = Peer::talking;
         client_id = id;
     }
+    /// The server has done its part of the TLS handshake.
+    void end_handshake();
     Pipe& up() noexcept { return up_; }
     void reply(std::string_view bytes);
     /// The server has closed its end.
@@ -102,6 +104,8 @@ class Link final : public Input {
 
     ClientId client_id = 0;
     bool queued_at_server = false;
+    bool uses_tls = false;  ///< The stream opens only after end_handshake(). Nothing is encrypted.
+    bool awaits_handshake = false;
     Time opened_at = 0;           ///< When the client began its handshake.
     Time first_reply_took = 0;    ///< From then until the client read a whole line. 0: not yet.
     Time last_read = 0;           ///< When the server last read from it.
@@ -150,9 +154,10 @@ class Link final : public Input {
     bool unresponsive_;
     bool half_reset_ = false;
     bool dead_ = false;
-    bool opened_ = false;   ///< The client does not know yet.
-    bool refused_ = false;  ///< Likewise. The connection has then ended.
-    bool starved_ = false;  ///< The client waits for room.
+    bool opened_ = false;    ///< The client does not know yet.
+    bool refused_ = false;   ///< Likewise. The connection has then ended.
+    bool starved_ = false;   ///< The client waits for room.
+    bool accepted_ = false;  ///< Like opened_, but the TLS handshake is still to come.
     bool syn_arrived_ = false;
     const char* gave_up_ = nullptr;  ///< Why the client's kernel has closed it.
     Time retransmit_ = 0;

@@ -46,6 +46,7 @@ Link& Network::connect(SimProcess& process, const env::Endpoint& to, SimStream& 
     links_.push_back(std::make_unique<Link>(*this, process, server, number, stream,
                                             found != nullptr && found->unresponsive));
     Link& link = *links_.back();
+    link.uses_tls = to.tls != nullptr;
     link.service = process.service;
     world_.trace().note(process.time(), Mark::connect, number,
                         static_cast<std::uint64_t>(link.node() + 1), [&] {

@@ -100,15 +100,20 @@ void SimServer::on_key_gone(std::string_view key, std::string_view value, Gone w
 
 // ---- serving ----
 
+void SimServer::connected(Link& link) {
+    if (traits_.capacity.handshake == 0) return readable(link);
+    acceptor_.add(link);
+}
+
 void SimServer::readable(Link& link) {
-    if (std::exchange(link.queued_at_server, true)) return;
+    if (link.awaits_handshake || std::exchange(link.queued_at_server, true)) return;
     ready_.push_back(&link);
     schedule();
 }
 
 void SimServer::schedule() {
     const bool silent = frozen_ > 0 || (process_down_ && !redis_.state.upstream_down);
-    if (ready_.empty() || silent || serve_.armed()) return;
+    if (ready_.empty() || silent || acceptor_.delays_commands() || serve_.armed()) return;
     world_.arm(serve_, std::max(world_.now(), busy_until_) + service_);
 }
 
@@ -261,12 +266,14 @@ void SimServer::lost(Link& link) {
 
 void SimServer::freeze() {
     if (frozen_++ > 0) return;
+    acceptor_.set_frozen(true);
     world_.disarm(serve_);
     world_.disarm(expire_);
 }
 
 void SimServer::thaw() {
     if (--frozen_ > 0) return;
+    acceptor_.set_frozen(false);
     // After a long stop, a server may read its connections in any order.
     for (std::size_t i = ready_.size(); i > 1; --i) {
         const std::size_t other = luck_.below(i);
@@ -285,6 +292,7 @@ void SimServer::crash(bool host) {
         return schedule();
     }
     host_down_ = host;
+    for (Link* const link : acceptor_.crash()) ready_.push_back(link);
     for (Link* const link : ready_) {
         link->queued_at_server = false;
         if (link->peer() != Link::Peer::backlog) continue;

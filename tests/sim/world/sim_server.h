@@ -11,6 +11,7 @@
 
 #include "tests/sim/redis/sim_redis.h"
 #include "tests/sim/world/random.h"
+#include "tests/sim/world/sim_acceptor.h"
 #include "tests/sim/world/sim_link.h"
 #include "tests/sim/world/sim_world.h"
 
@@ -45,6 +46,7 @@ struct ServerTraits {
     Proxy proxy = Proxy::none;
     /// While the server is down, its proxy replies with errors. Otherwise it holds commands back.
     bool proxy_fails = false;
+    Capacity capacity{};
 };
 
 class SimServer final : private SimRedisEvents {
@@ -64,7 +66,10 @@ class SimServer final : private SimRedisEvents {
     bool host_is_down() const noexcept { return host_down_; }
     /// Our connection that has this id now, or null.
     Link* link_of(ClientId id) noexcept;
-    /// Bytes, an end or a new connection have arrived.
+    bool backlog_is_full() const noexcept { return acceptor_.is_full(); }
+    /// The kernel has accepted a new connection.
+    void connected(Link& link);
+    /// Bytes or an end have arrived.
     void readable(Link& link);
     /// The connection is gone, and the server's program was not notified.
     void lost(Link& link);
@@ -130,6 +135,7 @@ class SimServer final : private SimRedisEvents {
     LocalClock clock_;
     Random luck_;
     SimRedis redis_;
+    Acceptor acceptor_{world_, traits_.capacity, [this](Link& link) { readable(link); }};
     Time service_;
     Time busy_until_ = 0;
     int frozen_ = 0;

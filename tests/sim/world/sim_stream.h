@@ -27,6 +27,7 @@ class SimStream final : public env::Stream {
 
     // ---- in a turn of the process ----
     void flush();
+    void accepted_by_kernel() { events_.on_accepted(); }
     void opened();
     void received(std::string_view bytes);
     void closed(const char* why);

@@ -1,0 +1,23 @@
+// A fleet: 30 to 1,000 programs with default options share servers that need time for each new
+// connection. The programs hold locks, wait for locks and take free ones, while the servers of any
+// route stall, disconnect, restart or fail over for up to 3 s. Rule N23 demands:
+//
+// - A fleet that starts all at once gets its locks.
+// - After the fault, every program gets a lock again within 2 s plus three times what a server
+// needs
+//   to make each of its connections once.
+// - No renewed lock is lost.
+// - Afterwards the fleet is calm: no call fails, and few connections are made.
+#pragma once
+
+#include <cstdint>
+
+#include "tests/sim/simulation/simulation.h"
+
+namespace quorumlock::sim {
+
+inline bool has_fleet(std::uint64_t seed) { return seed % 128 == 5; }
+/// `telling`: record the run as text.
+Outcome run_fleet(std::uint64_t seed, bool telling);
+
+}  // namespace quorumlock::sim
