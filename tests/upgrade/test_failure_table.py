@@ -23,7 +23,16 @@ MARGIN = 1.3
 RIVAL = "a" * 32
 
 # The cells in which a release has another result, or takes longer.
+BARE_MAJORITY = {"extend": "fails at once", "release": "fails at once"}
+NO_GRACE = dict.fromkeys(("try", "extend", "release", "close after a block"), "fails in 1 s")
+BLOCKS = ("end of a block", "cancelled end of a block")
+OUTLASTS = dict.fromkeys((*BLOCKS, "deadline has passed"), "succeeds in 4 s")
+USES_UP_THE_GRACE = dict.fromkeys(BLOCKS, "succeeds in 6 s") | {"deadline has passed": "fails in 6 s"}
 DIFFERENCES = {
+    "0.8.0": {"minority down": BARE_MAJORITY | dict.fromkeys(("close while holding a lock", "close after a block"), "fails in 0.1 s"),
+              "3 s disconnect": NO_GRACE, "3 s stall": NO_GRACE},
+    "0.9.0": {"minority down": BARE_MAJORITY, "3 s disconnect": OUTLASTS, "3 s stall": OUTLASTS,
+              "long disconnect": USES_UP_THE_GRACE, "long stall": USES_UP_THE_GRACE},
 }
 
 
