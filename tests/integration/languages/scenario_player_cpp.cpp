@@ -248,7 +248,8 @@ class CppPlayer final : public ScenarioPlayer {
         steps["release"] = on_each([](Lock& lock, const Json&) { return lock.release(); });
         steps["release_after"] = on_each(
             [](Lock& lock, const Json& step) { return lock.release_after(time(step, "delay")); });
-        steps["end"] = on_each([](Lock& lock, const Json&) { return detail::end_with_lock(lock); });
+        steps["end"] =
+            on_each([](Lock& lock, const Json&) { return detail::end_with_lock(lock, {}); });
         steps["detach"] = on_each([](Lock& lock, const Json&) {
             lock.detach();
             return lock.held() ? Error(Errc::invalid_argument, "refused") : Result<void>();
