@@ -37,12 +37,11 @@ LONGER_TTLS = {
     "{ ttl: 3600_000 }), 'error')\n  assert.match(error.message, /maxTtl/)":
         "{ ttl: 90_000_000 }), 'error')\n  assert.match(error.message, /24 h/)",
 }
-# On a busy machine one server may lag. A service then starts without it, or warns of it.
+# On a busy machine one server may lag. A service then starts without it, in the released versions too.
+# This adds a wait, and leaves the assertion as it is.
 ONE_SERVER_LAGS = {
     "def test_nodes(locks, servers):": """def test_nodes(locks, servers):
     any(all(node.ready for node in locks.nodes()) or time.sleep(0.1) for _ in range(300))""",
-    'assert process.communicate(timeout=20) == ("", "")':
-        'assert all(line.endswith(("are free", "no reply in time")) for line in "".join(process.communicate(timeout=20)).splitlines())',
 }
 # A process warns only once, and in the tests of 0.2.0 the garbage of an earlier test may use up that warning.
 ALONE = "a forgotten lock is neither released nor renewed, and there is a warning"

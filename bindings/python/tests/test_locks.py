@@ -397,6 +397,20 @@ def test_the_main_thread_never_blocks_a_signal(locks, name):
         assert len(set(watcher.stdout)) == 1
 
 
+@pytest.mark.parametrize("end", ["", "locks.close()"])
+def test_only_a_close_warns_of_one_server_that_confirms_no_release(new_servers, end):
+    process = start_python(
+        "locks = quorumlock.connect(sys.argv[1], restart_guard='off', node_timeout=5)\n"
+        "while not all(node.ready for node in locks.nodes()): pass\n"
+        "lock = locks.acquire('r').get(); print(flush=True); input(); lock.release()\n" + end,
+        new_servers.uris,
+    )
+    process.stdout.readline()
+    new_servers.freeze(2)
+    _, errors = process.communicate("\n", timeout=20)
+    assert "had not confirmed" in errors if end else errors == ""
+
+
 def test_ctrl_c_ends_a_wait(locks, name):
     with locks.acquire(name):
         waiting = start_python(
@@ -448,8 +462,7 @@ time.sleep(0.1)
         + end,
         name,
     )
-    printed = "".join(process.communicate(timeout=20)).splitlines()
-    assert [line for line in printed if not line.endswith(("are free", "no reply in time"))] == []  # One server may lag.
+    assert process.communicate(timeout=20) == ("", "")
     assert process.returncode == 0
     assert locks.inspect(name).holder is None
 

@@ -467,7 +467,13 @@ bool Core::await_releases() {
         return true;
     }
     unconfirmed_ = std::move(lines);
-    if (!is_minority(unconfirmed_) || destroyed_) return false;
+    // The locks are free, so a program that merely exits gets no warning.
+    bool user_waits = false;
+    operations_.each([&](OperationState& each) {
+        user_waits |= each.verb == Verb::close && (each.closing.kind == Closing::Kind::by_user ||
+                                                   each.closing.kind == Closing::Kind::shutdown);
+    });
+    if (!is_minority(unconfirmed_) || destroyed_ || !user_waits) return false;
     for (const NodeReport& line : unconfirmed_) {
         context_.notice(line.node +
                         " had not confirmed all releases when the service closed. The "
