@@ -269,8 +269,9 @@ class LockService {
     /// The same for a semaphore, in one request for each node: sets `slots_in_use` and `waiting`,
     /// but no holder. `unsupported` with Dapr.
     Operation<Inspection> inspect_slots(std::string_view name, int slots);
-    /// Returns the state of every node. If some have not been connected yet, waits for them for at
-    /// most ServiceOptions::connect_timeout.
+    /// Returns the state of every node. A new service first waits for its connections, for at
+    /// most ServiceOptions::connect_timeout. A node that connects over 100 ms after a majority may
+    /// be reported as not ready.
     Operation<std::vector<NodeInfo>> nodes();
     /// Replaces the password of all nodes, or of the one that nodes() calls `node`. Use it for
     /// tokens that expire. Open connections log in again, and locks stay held. Waits for the

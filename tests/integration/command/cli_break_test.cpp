@@ -36,6 +36,7 @@ class CliBreak : public FiveRedis {
 
 TEST_F(CliBreak, takes_it_away_and_counts_on) {
     const auto lock = acquired("a");
+    complete_votes("a");
     const CliEnd end = with_nodes({"break", "a", "--yes", "--json"});
     ASSERT_EQ(end.how, "exit code 0") << end.err;
     EXPECT_EQ(end.err, "");
@@ -56,6 +57,7 @@ TEST_F(CliBreak, takes_it_away_and_counts_on) {
 
 TEST_F(CliBreak, one_line_for_people_that_names_the_holder) {
     const std::string token = acquired("a")["token"];
+    complete_votes("a");
     const CliEnd end = with_nodes({"break", "a", "--yes"});
     EXPECT_EQ(end.how, "exit code 0");
     EXPECT_THAT(end.out,
@@ -128,6 +130,7 @@ TEST_F(CliBreak, a_holder_that_came_meanwhile_is_not_touched) {
     ASSERT_EQ(with_nodes({"release", "a", token}).how, "exit code 0");
     ASSERT_TRUE(clean("a"));
     const std::string next = acquired("a")["token"];
+    complete_votes("a");
     terminal.type("y\n");
     EXPECT_TRUE(terminal.shows("the holder has changed"));
     EXPECT_TRUE(terminal.shows(next.substr(0, 8)));

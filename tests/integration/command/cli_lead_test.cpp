@@ -67,12 +67,12 @@ TEST_F(CliLead, a_leader_that_loses_the_lead_ends_its_command_and_leads_again_la
 }
 
 TEST_F(CliLead, says_what_the_servers_reply_when_they_refuse_to_write) {
-    for (int i = 0; i < 3; ++i) server(i).command({"CONFIG", "SET", "maxmemory", "1"});
+    for (int i = 2; i < kNodes; ++i) server(i).command({"CONFIG", "SET", "maxmemory", "1"});
     auto one = machine(kLeads);
     ASSERT_TRUE(eventually([&] { return one->err().find("lead: waiting") != std::string::npos; }));
     EXPECT_THAT(one->err(), HasSubstr("lead: waiting for the servers: 2 of 5 are ready. "));
     EXPECT_THAT(one->err(), HasSubstr(": OOM command not allowed"));
-    for (int i = 0; i < 3; ++i) server(i).command({"CONFIG", "SET", "maxmemory", "0"});
+    for (int i = 2; i < kNodes; ++i) server(i).command({"CONFIG", "SET", "maxmemory", "0"});
     EXPECT_TRUE(one->wait_for_out("leads "));
 }
 

@@ -120,6 +120,7 @@ TEST_F(CliList, what_a_minority_has_is_left_over) {
 
 TEST_F(CliList, a_dead_and_a_frozen_server_cost_their_votes_and_a_line) {
     acquire("a");
+    complete_votes("a");
     server(0).kill9();
     server(1).freeze();
     const CliEnd end = list();
@@ -170,6 +171,7 @@ TEST_F(CliList, needs_the_documented_permissions) {
 
 TEST_F(CliList, watch_goes_on_while_a_server_is_down) {
     acquire("a");
+    complete_votes("a");
     Process watch(cli_argv(with_nodes({"list", "--watch", "100ms"})), cli_options());
     const auto shows = [&](const std::string& text) {
         const std::size_t from = watch.out().size();

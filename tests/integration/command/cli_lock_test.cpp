@@ -116,6 +116,7 @@ TEST_F(CliLock, inspect_reports_the_holder_node_by_node) {
     const CliEnd taken = with_nodes({"acquire", "a"});
     ASSERT_EQ(taken.how, "exit code 0") << taken.err;
     const std::string token = taken.json()["token"];
+    complete_votes("a");
     const auto object = with_nodes({"inspect", "a", "--json"}).json();
     EXPECT_EQ(object["held"], true);
     EXPECT_EQ(object["holder"], token);

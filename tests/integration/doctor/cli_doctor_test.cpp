@@ -113,12 +113,12 @@ TEST_F(CliDoctor, sockets_that_are_gone) {
 
 TEST_F(CliDoctor, a_frozen_node_is_waited_for_within_its_limit) {
     server(2).freeze();
-    const CliEnd end = doctor(uris(), {"--connect-timeout", "300ms"});
+    const CliEnd end = doctor(uris(), {"--connect-timeout", "800ms"});
     server(2).resume();
     EXPECT_EQ(end.how, "exit code 2");
     EXPECT_THAT(complaints(end), ElementsAre("reach " + server(2).label()));
     EXPECT_THAT(said(end, "reach", "error", server(2).label()),
-                HasSubstr("no answer within 300 ms"));
+                HasSubstr("no answer within 800 ms"));
 }
 
 TEST_F(CliDoctor, no_quorum_is_exit_code_69) {

@@ -31,7 +31,7 @@ class ContentionTest : public FiveRedis {
         if (number % 5 == 2) {
             restart_all();
         } else {
-            leave_three(server(number % kNodes), server((number + 2) % kNodes));
+            leave_three(server(number % kNodes), second_victim(number % kNodes));
         }
         for (const auto& each : servers_) {
             ASSERT_TRUE(eventually([&] { return info_of(watcher, each->label()).ready; }, 30s));

@@ -61,7 +61,7 @@ class SharedTest : public FiveRedis {
         int turn = 0;
         do {
             RedisServer& killed = server(turn % kNodes);
-            RedisServer& frozen = server((turn + 2) % kNodes);
+            RedisServer& frozen = second_victim(turn % kNodes);
             killed.kill9();
             go_on();
             frozen.freeze();

@@ -99,6 +99,7 @@ class Acl : public CliDoctor {
 TEST_F(Acl, the_whole_client_needs_no_more_than_is_documented) {
     auto service = open();
     ASSERT_TRUE(service) << text_of(service);
+    wait_until_ready(*service);
     const auto infos = service->nodes().get();
     ASSERT_TRUE(infos) << text_of(infos);
     for (const NodeInfo& node : *infos) EXPECT_EQ(node.cause, "");

@@ -38,7 +38,8 @@ TEST_F(TlsTest, five_servers_hold_a_lock) {
     EXPECT_TRUE(is_ok(lock->release().get()));
     EXPECT_TRUE(is_ok(other.try_acquire("r").get()));
     EXPECT_TRUE(empty());
-    for (const auto& server : servers_) EXPECT_TRUE(info_of(service, server->label()).ready);
+    for (const auto& server : servers_)
+        EXPECT_TRUE(eventually([&] { return info_of(service, server->label()).ready; }));
 }
 
 TEST_F(TlsTest, a_cluster_is_reached_over_tls) {

@@ -57,6 +57,22 @@ class FiveRedis : public ::testing::Test {
                              .command({"EVAL", "return #redis.call('KEYS', ARGV[1])", "0", pattern})
                              .c_str());
     }
+    /// Copies a lock's key to the servers that lack it. `quorumlock acquire` may exit before it has
+    /// reached a slow server, so a test that counts on all five votes calls this afterwards.
+    void complete_votes(const std::string& key) {
+        int source = 0;
+        while (source < kNodes && !has(source, key)) ++source;
+        ASSERT_LT(source, kNodes) << "no server has " << key;
+        const std::string value = server(source).command({"GET", key});
+        const std::string ttl = server(source).command({"PTTL", key});
+        for (const auto& each : servers_) each->command({"SET", key, value, "NX", "PX", ttl});
+    }
+    /// The server to freeze while server `killed` is dead. A late server is preferred, because it
+    /// would otherwise be a third faulty server, and too slow for a short TTL.
+    RedisServer& second_victim(int killed) {
+        constexpr int kLast = kNodes - 1;
+        return server(is_late(kLast, kNodes) && killed != kLast ? kLast : (killed + 2) % kNodes);
+    }
     /// Waits until no running server has the key. The time is far below kLongTtl.
     ::testing::AssertionResult clean(std::string_view key) {
         int count = -1;

@@ -1,6 +1,7 @@
 // The contract: resource names, tokens, bounds of options, and looking at what is there.
 #pragma once
 
+#include <algorithm>
 #include <string>
 
 #include <quorumlock/testing/conformance/provider.h>
@@ -157,6 +158,11 @@ TEST_P(ProviderTest, inspect_reports_who_holds_a_resource) {
 }
 
 TEST_P(ProviderTest, nodes_lists_every_node_with_what_is_wrong) {
+    // A service starts without its slowest nodes.
+    (void)eventually([&] {
+        const auto all = service().nodes().get();
+        return all && std::ranges::count(*all, true, &NodeInfo::ready) == provider().live();
+    });
     auto nodes = service().nodes().get();
     ASSERT_TRUE(is_ok(nodes));
     ASSERT_EQ(static_cast<int>(nodes->size()), provider().nodes);

@@ -149,6 +149,9 @@ class ProviderTest : public ::testing::TestWithParam<Provider> {
     void take_away(const Lock& lock) {
         // A new lock still puts its key on the nodes that were late.
         if (!cannot().repair) (void)eventually([&] { return lock.votes() == provider().live(); });
+        // The holder may check a late node once more, and would restore a key that is gone by then.
+        // An inspection waits for that node, so the check comes before the release.
+        if (!cannot().inspect) (void)service().inspect(lock.resource()).get();
         ASSERT_TRUE(is_ok(service().release(lock.resource(), lock.token()).get()));
         ASSERT_TRUE(nothing_left(service(), lock.resource()));
     }
