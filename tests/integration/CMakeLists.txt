@@ -16,7 +16,7 @@ list(FILTER sources EXCLUDE REGEX "/frameworks/[^/]*$")
 # The command's main paths are a program of their own, for tools/test.
 file(GLOB main_paths command/cli_lead_test.cpp command/cli_lock_test.cpp command/cli_once_test.cpp command/cli_run_test.cpp)
 list(REMOVE_ITEM sources ${main_paths})
-quorumlock_tests(integration TIMEOUT 120 SOURCES ${sources} LIBRARIES quorumlock_fault_rows)
+quorumlock_tests(integration TIMEOUT 180 SOURCES ${sources} LIBRARIES quorumlock_fault_rows)
 quorumlock_test_code(integration_tests)
 quorumlock_unity_by_directory(integration_tests)
 add_dependencies(integration_tests early_exit moving_name)

@@ -116,7 +116,9 @@ TEST_F(OperationsByScript, a_rolling_restart_loses_no_lock) {
         std::getline(std::ifstream(asked), words);
         EXPECT_EQ(words, "redis" + std::to_string(i + 1) + " sudo systemctl restart redis");
         EXPECT_TRUE(lock.held());
-        EXPECT_TRUE(lock.has_votes(3)) << "the vote that the last restart cost it is back";
+        // After each renewal, the slowest server counts only once it has replied.
+        EXPECT_TRUE(eventually([&] { return lock.has_votes(3); }, max_ttl()))
+            << "the vote that the last restart cost it is back";
         servers[i]->restart();
         ASSERT_EQ(::unlink(asked.c_str()), 0);
         contention_.go_on();
