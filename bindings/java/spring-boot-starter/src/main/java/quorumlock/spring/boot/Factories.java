@@ -37,6 +37,7 @@ final class Factories {
             }
         });
         if (all.isEmpty() || databases.contains(wanted.database())) {
+            warnIfPrimaryDiffers(wanted, context);
             return wanted.database();
         }
         if (databases.size() == 1) {
@@ -50,7 +51,18 @@ final class Factories {
         return wanted.database();
     }
 
-    /** Null: the factory is of another library. */
+    /** Other libraries lock through the primary factory. Moving our locks there would give two holders during a deployment. */
+    private static void warnIfPrimaryDiffers(Location ours, ApplicationContext context) {
+        Location primary = locationOf(context.getBeanProvider(RedisConnectionFactory.class).getIfUnique());
+        if (primary != null
+                && (primary.database() != ours.database() || !primary.overlaps(ours) && !primary.servers().equals(UNDISCLOSED))) {
+            LOG.log(Level.WARNING, "the locks use " + ours + ", but the @Primary connection factory uses " + primary
+                    + ", so a library that locks through that factory does not see them. If that is intended, set"
+                    + " quorumlock.spring-data-database=" + ours.database());
+        }
+    }
+
+    /** Null: there is no factory, or it is of another library. */
     private static Location locationOf(RedisConnectionFactory factory) {
         if (factory instanceof LettuceConnectionFactory its) {
             return locationOf(its.getSentinelConfiguration(), its.getClusterConfiguration(), its.getHostName() + ":" + its.getPort(),

@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.DisposableBean;
@@ -29,8 +31,11 @@ final class HostShutdown implements MergedBeanDefinitionPostProcessor, Destructi
 
     /** For the name of each bean that this closes. */
     private final Map<String, Boolean> isSingleton = new ConcurrentHashMap<>();
+    private final Set<LockService> singletons = ConcurrentHashMap.newKeySet();
     private final Set<LockService> due = ConcurrentHashMap.newKeySet();
     private volatile Duration timeout = Duration.ZERO;
+    /** How much of the timeout is used up. The time that Spring takes to destroy other beans does not count. */
+    private Duration waited = Duration.ZERO;
 
     void setTimeout(Duration timeout) {
         if (timeout.isNegative()) {
@@ -57,6 +62,26 @@ final class HostShutdown implements MergedBeanDefinitionPostProcessor, Destructi
     }
 
     @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        if (bean instanceof LockService locks && isSingleton.getOrDefault(name, false)) {
+            singletons.add(locks);
+        }
+        return bean;
+    }
+
+    void endStandbys() {
+        singletons.forEach(LockService::endStandbys);
+    }
+
+    /** Lets work under a lock finish while the beans that it uses still exist. */
+    void awaitReleases() {
+        if (!timeout.isZero()) {
+            // Only destroy() warns, because a bean may still release its lock when it is destroyed.
+            withinTimeout(singletons, LockService::awaitReleases, LOG::debug);
+        }
+    }
+
+    @Override
     public boolean requiresDestruction(Object bean) {
         return bean instanceof LockService;
     }
@@ -78,14 +103,19 @@ final class HostShutdown implements MergedBeanDefinitionPostProcessor, Destructi
             due.forEach(LockService::closeForHost);
             return;
         }
-        long start = System.nanoTime();
-        for (LockService locks : due) {
-            Duration left = timeout.minusNanos(System.nanoTime() - start);
+        withinTimeout(due, LockService::shutdown, LOG::warn);
+    }
+
+    private void withinTimeout(Set<LockService> services, BiConsumer<LockService, Duration> wait, Consumer<String> log) {
+        for (LockService locks : services) {
+            long start = System.nanoTime();
+            Duration left = timeout.minus(waited);
             try {
-                locks.shutdown(left.isNegative() ? Duration.ZERO : left);
+                wait.accept(locks, left.isNegative() ? Duration.ZERO : left);
             } catch (LockException late) {
-                LOG.warn(late.getMessage());
+                log.accept(late.getMessage());
             }
+            waited = waited.plusNanos(System.nanoTime() - start);
         }
     }
 }

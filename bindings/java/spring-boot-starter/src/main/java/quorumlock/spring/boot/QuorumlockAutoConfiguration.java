@@ -41,6 +41,16 @@ public class QuorumlockAutoConfiguration {
         return new HostShutdown();
     }
 
+    @Bean
+    ClosingStep quorumlockEndStandbys(HostShutdown shutdown, ApplicationContext context) {
+        return new ClosingStep(context, ClosingStep.BEFORE_EXECUTORS, shutdown::endStandbys);
+    }
+
+    @Bean
+    ClosingStep quorumlockAwaitReleases(HostShutdown shutdown, ApplicationContext context) {
+        return new ClosingStep(context, ClosingStep.BEFORE_CONNECTIONS, shutdown::awaitReleases);
+    }
+
     /** The post-processor exists before the properties can be bound. */
     @Bean
     SmartInitializingSingleton quorumlockShutdownTimeout(HostShutdown shutdown, QuorumlockProperties properties) {

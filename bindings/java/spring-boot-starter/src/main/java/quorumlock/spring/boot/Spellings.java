@@ -32,6 +32,8 @@ final class Spellings extends AbstractBindHandler {
     /** In camelCase. */
     private static final List<String> PROPERTIES = Stream.of(BeanUtils.getPropertyDescriptors(QuorumlockProperties.class))
             .filter(property -> property.getWriteMethod() != null).map(property -> property.getName()).toList();
+    /** The loader of the native library reads these system properties itself. */
+    private static final List<String> JVM_OPTIONS = List.of("quorumlock.tmpdir", "quorumlock.library");
 
     private final Environment environment;
 
@@ -89,6 +91,12 @@ final class Spellings extends AbstractBindHandler {
 
     /** The command and the library have environment variables of their own, so a variable must at least resemble a property. */
     private static void warnIfUnknown(ConfigurationPropertyName name, boolean isVariable) {
+        if (!isVariable && JVM_OPTIONS.contains(name.toString())) {
+            if (System.getProperty(name.toString()) == null) {
+                LOG.log(Level.WARNING, name + " works only as an option of the JVM; pass -D" + name + "=... to java");
+            }
+            return;
+        }
         String words = IntStream.range(1, name.getNumberOfElements()).filter(i -> !name.isNumericIndex(i))
                 .mapToObj(i -> name.getElement(i, Form.ORIGINAL)).collect(Collectors.joining("-"));
         String camelCase = Pattern.compile("[-_](.)").matcher(words)

@@ -150,6 +150,32 @@ class StarterTest {
                 .run(context -> assertThatThrownBy(new SpringDataRedis(context, "3.5.0")::uri).hasMessageContaining("[own]"));
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {0, 3})
+    void aPrimaryFactoryOnAnotherDatabaseGetsAWarningAndMovesNoLock(int database) {
+        LettuceConnectionFactory primary = new LettuceConnectionFactory("a.invalid", 1);
+        primary.getStandaloneConfiguration().setDatabase(database);
+        springData("host=a.invalid port=1").withBean("main", LettuceConnectionFactory.class, () -> primary, bean -> bean.setPrimary(true))
+                .withBean("cache", LettuceConnectionFactory.class, () -> new LettuceConnectionFactory("a.invalid", 1))
+                .run(context -> assertThat(new SpringDataRedis(context, "3.5.0").uri()).isEqualTo("redis+auto://a.invalid:1"));
+        assertThat(warnings).hasSize(database == 0 ? 0 : 1).allMatch(text -> text.matches(".*database 0 .*@Primary.*database 3 .*"));
+    }
+
+    @Test
+    void anOptionOfTheJvmGetsAWarningOnlyWhereItHasNoEffect() {
+        runner.withSystemProperties("quorumlock.tmpdir=" + System.getProperty("java.io.tmpdir"))
+                .withPropertyValues("quorumlock.library=a.so").run(context -> assertThat(context).hasNotFailed());
+        assertThat(warnings).containsExactly(
+                "quorumlock.library works only as an option of the JVM; pass -Dquorumlock.library=... to java");
+    }
+
+    /** The compiler refuses the client itself. */
+    @Test
+    void theTextOfARedisClientGetsAnErrorThatShowsAUri() {
+        assertThatThrownBy(() -> LockService.open(new LettuceConnectionFactory("a.invalid", 1).toString()))
+                .isInstanceOf(IllegalArgumentException.class).hasMessageContaining("redis://");
+    }
+
     /** Lettuce connects only at its first command. */
     @ParameterizedTest
     @ValueSource(strings = {"database=1", "host=::1 port=1", "url=redis://[::1]:1/2", "cluster.nodes=[::1]:1 database=1",
