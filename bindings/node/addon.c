@@ -619,6 +619,15 @@ static napi_value interrupt(napi_env env, napi_callback_info info) {
     return NULL;
 }
 
+// resignNow(election) blocks, because the process is about to be killed.
+static napi_value resign_now(napi_env env, napi_callback_info info) {
+    ql_election *election = arguments_of(env, info).first;
+    ql_ticket *ticket = election != NULL ? ql_resign(election) : NULL;
+    if (ticket != NULL) ql_wait(ticket, 1000);
+    ql_ticket_free(ticket);
+    return NULL;
+}
+
 // elect(service, name, ttl) returns undefined if the service has ended.
 static napi_value elect(napi_env env, napi_callback_info info) {
     Arguments in = arguments_of(env, info);
@@ -805,6 +814,7 @@ NAPI_MODULE_INIT() {
     PROPERTIES(OFFER_PROPERTY)
     offer(env, exports, "open", open_service, 0);
     offer(env, exports, "end", end_service, 0);
+    offer(env, exports, "resignNow", resign_now, 0);
     offer(env, exports, "cancel", cancel, 0);
     offer(env, exports, "interrupt", interrupt, 0);
     offer(env, exports, "elect", elect, 0);

@@ -194,8 +194,9 @@ export interface Locks extends AsyncDisposable, Emitter<Record<LockEvent['kind']
   /** The EventEmitter's once(). */
   once(kind: LockEvent['kind'], listener: (event: LockEvent) => void): this
   /**
-   * Stops the service gracefully. New and waiting calls fail with `closed`, and elections end. Every held
-   * lock stays held until you release it, and this waits for that, so don't await it under a lock.
+   * Stops the service. Call it last, after your work has finished: new and waiting acquires fail with `closed`,
+   * also those of running work. Elections end, and a leader that only polls `leads` loses its lock at once.
+   * Any other held lock stays held, and this waits until you release it, so don't await it under a lock.
    * After `timeout` (25000), the error `timed_out` names the locks that are left. They stay held.
    */
   shutdown(options?: { timeout?: number }): Promise<void>

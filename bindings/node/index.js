@@ -151,7 +151,14 @@ function serviceOptions(options) {
     events: eventModes.indexOf(flag(debug, 'debug') ? 'debug' : 'queue') }
 }
 
-const uriText = (uri, what) => text(uri instanceof URL ? uri.href : uri, what)
+function uriText(uri, what) {
+  if (uri instanceof URL) return text(uri.href, what)
+  if (typeof uri === 'object' && uri !== null) {
+    refuse(`${what} must be a string, not ${shown(uri)}. quorumlock opens its own connections, so instead of a ` +
+      "Redis client or its options, pass the address: connect('redis://:password@host:6379/0')")
+  }
+  return text(uri, what)
+}
 
 // The library's messages name the options as C++ does: max_ttl is maxTtl here.
 const optionNames = new Map([...forConnect, ...forRenew].map((name) =>
@@ -170,19 +177,32 @@ const services = new Set()
 // Not every way to end a process runs the addon's own clean-up.
 process.on('exit', () => services.forEach(({ handle }) => native.end(handle)))
 
+/** For each closed service or resigned election whose work still runs, the function that releases its locks. */
+const lastReleases = new Map()
+
+function onSigterm() {
+  if (process.listenerCount('SIGTERM') > 0) return
+  for (const release of lastReleases.values()) release()
+  process.kill(process.pid, 'SIGTERM')
+}
+
 /**
  * After its shutdown hooks, NestJS removes its listener and raises SIGTERM again. That ends the work which
- * close() has left running, so its locks are released first. The signal then has its usual effect.
+ * close() or resign() has left running, so its locks are released first. The signal then has its usual effect.
  */
-function releaseBeforeSigterm(service) {
-  // The signal does not kill the first process of a container.
-  if (process.pid === 1 || service.onSigterm !== undefined || !services.has(service)) return
-  process.prependOnceListener('SIGTERM', service.onSigterm = () => {
-    if (process.listenerCount('SIGTERM') > 0) return
-    for (const each of services) if (each.closed !== undefined) native.end(each.handle)
-    process.kill(process.pid, 'SIGTERM')
-  })
-  service.closed.then(() => process.off('SIGTERM', service.onSigterm))
+function releaseBeforeSigterm(owner, release, workEnded) {
+  if (process.pid === 1) return // The signal does not kill the first process of a container.
+  if (!process.listeners('SIGTERM').includes(onSigterm)) process.prependOnceListener('SIGTERM', onSigterm)
+  lastReleases.set(owner, release)
+  // Removing the last listener would drop a signal that has arrived in this turn of the loop.
+  workEnded.then(() => setImmediate(() => {
+    lastReleases.delete(owner)
+    if (lastReleases.size === 0) process.off('SIGTERM', onSigterm)
+  }))
+}
+
+function endClosedServices() {
+  for (const { closed, handle } of services) if (closed !== undefined) native.end(handle)
 }
 
 /** Waits for the operation in this slot. */
@@ -602,7 +622,8 @@ class Election extends EventEmitter {
     const left = Promise.all([this.#leave(), this.#ended])
     // Most listeners stop at once. One that awaits this call cannot.
     if (this.#work?.runs) await Promise.race([this.#work.finished(), new Promise((resolve) => setTimeout(resolve, 100))])
-    if (!this.#work?.runs) await left
+    if (this.#work?.runs) releaseBeforeSigterm(this, () => native.resignNow(this.#handle), left)
+    else await left
   }
 
   async [asyncDispose]() {
@@ -832,7 +853,7 @@ class Locks extends EventEmitter {
     const slot = call(service.handle, timeout)
     if (typeof slot !== 'number') return
     const result = await done(service, slot)
-    releaseBeforeSigterm(service)
+    if (services.has(service)) releaseBeforeSigterm(service, endClosedServices, service.closed)
     if (result?.error) throw new LockError({ ...result, message: result.message.replace('within drain_timeout', 'within drainTimeout') })
   }
 

@@ -756,6 +756,29 @@ test('close() leaves the lock of `await using`, and a shutdown names it at its l
   await gone('max_ttl')
 })
 
+test('a resigned leader that SIGTERM kills releases its term, and no other lock', { skip: process.platform === 'win32' }, async () => {
+  const ended = await run(`
+    const locks = connect()
+    globalThis.lease = await locks.acquire('lease-of-killed', { ttl: 60_000 })
+    const elections = ['killed-1', 'killed-2'].map((name) => locks.elect(name, { ttl: 60_000 }))
+    await Promise.all(elections.map((election) => new Promise((leads) => election.on('elected', () => {
+      leads()
+      return new Promise((resolve) => globalThis.setTimeout(resolve, 60_000))
+    }))))
+    for (const election of elections) await election.resign()
+    process.kill(process.pid, 'SIGTERM')`).catch((error) => error)
+  assert.equal(ended.signal, 'SIGTERM', ended.stderr)
+  for (const name of ['killed-1', 'killed-2']) await gone(name)
+  assert.equal(await locks.tryAcquire('lease-of-killed'), null)
+})
+
+test('a Redis client instead of a URI gets an error that shows the form, but not its password', () => {
+  class Redis { options = { password: 'hunter2' } }
+  for (const client of [new Redis(), [new Redis()], { host: 'a.invalid', password: 'hunter2' }]) {
+    assert.throws(() => connect(client), { name: 'TypeError', message: /^(?!.*hunter2).*connect\('redis:\/\// })
+  }
+})
+
 test('a follower sees who leads', async () => {
   const other = connect(servers.uris, { label: 'web-1' })
   const controller = new AbortController()
