@@ -50,10 +50,20 @@ static void stop(int number) { stopping = number; }
 
 static ql_code ship_all(ql_service *locks, int orders) {
     signal(SIGTERM, stop);
+    ql_acquire_options options = {.size = sizeof options, .wait = 3600000, .renew = 1};
     ql_code code = QL_OK;
-    while (orders-- > 0 && code == QL_OK && !stopping) code = ship(locks);
+    while (orders-- > 0 && code == QL_OK && !stopping) {
+        ql_ticket *ticket = ql_acquire(locks, "orders", &options);
+        while (!ql_wait(ticket, 100)) {
+            if (stopping) ql_cancel(ticket);
+        }
+        ql_lock *lock = ql_take_lock(ticket);
+        code = finish(ticket);
+        if (lock != NULL) code = ship(locks);
+        ql_lock_free(lock);
+    }
     const ql_code stopped = finish(ql_shutdown(locks, 25000));
-    return code != QL_OK ? code : stopped;
+    return code == QL_OK || code == QL_CANCELLED ? stopped : code;
 }
 
 int main(void) {

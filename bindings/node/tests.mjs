@@ -772,6 +772,13 @@ test('a resigned leader that SIGTERM kills releases its term, and no other lock'
   assert.equal(await locks.tryAcquire('lease-of-killed'), null)
 })
 
+test('a release by token ends the wait of a shutdown', async () => {
+  const own = connect().on('lost', () => {})
+  const lock = await own.acquire('by-token', { ttl: 60_000 })
+  await Promise.all([own.shutdown({ timeout: 10_000 }), sleep(100).then(() => own.release(lock.name, lock.token))])
+  await gone(lock.name)
+})
+
 test('a Redis client instead of a URI gets an error that shows the form, but not its password', () => {
   class Redis { options = { password: 'hunter2' } }
   for (const client of [new Redis(), [new Redis()], { host: 'a.invalid', password: 'hunter2' }]) {
@@ -965,7 +972,7 @@ test('the examples in README.md fit the types and run, also with work that throw
   const examples = [...readFileSync('README.md', 'utf8').matchAll(/```js\n(.*?)```/gs)]
   assert(examples.length >= 4)
   const names = examples.map(([, text], i) => {
-    writeFileSync(`example${i}.mts`, text)
+    writeFileSync(`example${i}.mts`, text.replace("'redis://localhost'", ''))
     return `example${i}`
   })
   const execute = promisify(execFile)

@@ -27,10 +27,15 @@ const pages = {
   async leader() {
     // --8<-- [start:leader]
     const election = locks.elect('scheduler', { rejoin: true }).on('error', console.error)
-    election.on('elected', async (term, signal) => {
+    /** @type {(term: number, signal: AbortSignal) => Promise<void>} */
+    const lead = async (term, signal) => {
       while (!signal.aborted) await scheduleNextJob(term)
-    })
+    }
+    let leading
+    election.on('elected', (term, signal) => (leading = lead(term, signal)))
     await waitForShutdown()
+    await election.resign()
+    await Promise.allSettled([leading]) // The last step may still need other locks.
     await locks.shutdown()
     // --8<-- [end:leader]
   },

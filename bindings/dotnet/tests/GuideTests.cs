@@ -36,6 +36,15 @@ internal static class GuideTests
         True(database.Saves == 2 && report.IsDone);
     }
 
+    public static async Task The_first_example_saves()
+    {
+        var database = new Database();
+        await using var service = new LockService("memory:");
+        await using var held = await service.AcquireAsync("orders:42", wait: TimeSpan.FromSeconds(5));
+        await database.SaveAsync(held.FencingToken, held.LostToken);
+        Equal(1, database.Saves);
+    }
+
     private static async Task Try(LockService service, Database database)
     {
         await using var held = await service.TryAcquireAsync("orders:42");

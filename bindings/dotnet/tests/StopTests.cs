@@ -39,7 +39,34 @@ internal static class StopTests
 
     public static Task The_recipe_for_a_host_keeps_each_kind_of_lock_until_its_work_ends() => Task.WhenAll(SignalsToOneServer.Select(each => Stop("host", each)));
 
-    public static Task The_recipe_without_a_host_does_so_too() => Task.WhenAll(SignalsToOneServer.Select(each => Stop("console", each)));
+    public static Task A_shutdown_under_running_work_does_so_too() => Task.WhenAll(SignalsToOneServer.Select(each => Stop("console", each)));
+
+    public static async Task The_recipes_finish_an_order_with_a_nested_lock_and_cancel_a_wait()
+    {
+        await using var servers = await Servers.Start(1);
+        await using var locks = Open(servers.Uris);
+        await Ready(locks);
+        foreach (var (recipe, orders) in new[] { ("worker", 1), ("hosted-worker", 2) })
+        {
+            using var working = new Instance(recipe, servers);
+            await Until(() => working.Steps("began").Count() == orders);
+            using var waiting = new Instance(recipe == "worker" ? recipe : "hosted-waiter", servers);
+            await Until(async () => (await locks.InspectAsync("orders")).Waiting > 0);
+            await Until(() => recipe == "worker" || waiting.Steps("started").Any());
+            var watch = Stopwatch.StartNew();
+            await waiting.Terminate();
+            Equal(0, await waiting.ExitCode());
+            Console.WriteLine($"{recipe}: the waiter exited {watch.Elapsed.TotalSeconds:0.00} s after the signal");
+            True(watch.Elapsed < Ways.LessThanATtl && !waiting.Steps("began").Any());
+
+            await working.Terminate();
+            await Task.Delay(500);
+            await working.Process.StandardInput.WriteLineAsync();
+            Equal(0, await working.ExitCode());
+            Equal(working.Steps("began").Count(), working.Steps("ended").Count());
+            True(await IsFree(locks, "orders"));
+        }
+    }
 
     public static async Task A_claim_outlasts_the_exit_and_a_failed_leader_exits_with_1()
     {
@@ -114,17 +141,26 @@ internal static class Instances
     public static readonly string[] Kinds = { "block", "handle", "term", "endless" };
     public static readonly TimeSpan Ttl = TimeSpan.FromSeconds(4);
     private static volatile bool mayEnd;
+    private static Func<Task> orderWork = () => Task.Delay(500);
 
     public static async Task<int> Run(string kind, string servers)
     {
-        await (kind switch { "web" => Web(servers), "console" => ConsoleProgram(servers), "host" => HostProgram(servers), _ => Failing(servers) });
+        await (kind switch
+        {
+            "web" => Web(servers),
+            "console" => ConsoleProgram(servers),
+            "host" => HostProgram(servers),
+            "worker" => Worker(servers),
+            "hosted-worker" or "hosted-waiter" => HostedWorker(servers, sendsRequest: kind == "hosted-worker"),
+            _ => Failing(servers),
+        });
         return Environment.ExitCode;
     }
 
     public static async Task ProcessOrderAsync()
     {
         Print("began");
-        await Task.Delay(500);
+        await orderWork();
         Print("ended");
     }
 
@@ -166,6 +202,57 @@ internal static class Instances
         Console.ReadLine();
         mayEnd = true;
         Console.ReadLine();
+    }
+
+    /// <summary>Makes each order wait for a line, and then take a second lock.</summary>
+    private static void Prepare(LockService service)
+    {
+        var line = Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning);
+        orderWork = async () =>
+        {
+            await line;
+            await service.RunAsync("stock", _ => Task.CompletedTask);
+        };
+    }
+
+    private static async Task Worker(string servers)
+    {
+        await using var service = new LockService(servers);
+        Prepare(service);
+
+        using var stopping = new CancellationTokenSource();
+        using var sigterm = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
+        {
+            signal.Cancel = true; // The program exits by itself.
+            stopping.Cancel();
+        });
+        try
+        {
+            while (true) await service.RunAsync("orders", _ => ProcessOrderAsync(), cancellationToken: stopping.Token);
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested) { }
+        try { await service.ShutdownAsync(TimeSpan.FromSeconds(25)); }
+        catch (LockException error) { Console.Error.WriteLine(error.Message); }
+    }
+
+    private static async Task HostedWorker(string servers, bool sendsRequest)
+    {
+        var builder = Builder(servers);
+        builder.Services.AddHostedService<Orders>().Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(15));
+        var app = builder.Build();
+        var service = app.Services.GetRequiredService<LockService>();
+        Prepare(service);
+        app.MapGet("/", () => service.RunAsync("request", _ => ProcessOrderAsync()));
+        using var client = new HttpClient(new HttpClientHandler { UseProxy = false });
+        Task reply = Task.CompletedTask;
+        app.Lifetime.ApplicationStarted.Register(() =>
+        {
+            if (sendsRequest) reply = client.GetStringAsync(app.Urls.First());
+            Print("started");
+        });
+        await app.RunAsync();
+        await service.ShutdownAsync(TimeSpan.FromSeconds(10));
+        await reply;
     }
 
     private static async Task ConsoleProgram(string servers)

@@ -16,7 +16,7 @@ def test_examples(servers, capsys):
     examples = re.findall(r"```python\n(.*?)```", README.read_text("utf-8"), re.DOTALL)
     names = {}
     for example in examples:
-        exec(example, names)
+        exec(example.replace('"redis://localhost"', ""), names)
     names["locks"].close()
     printed = capsys.readouterr().out
     for text in ("I have the lock", "seconds left", "writing the report", "done by", "working",
@@ -44,9 +44,11 @@ def test_work_that_raises_leaves_no_lock(new_servers, monkeypatch, code):
 
     def fail(*arguments, **keywords):
         assert held()
-        raise ArithmeticError
+        failures.append(ArithmeticError())  # A leader's function raises on another thread.
+        raise failures[-1]
 
     monkeypatch.setenv("QUORUMLOCK_NODES", new_servers.uris)
+    code = code.replace('"redis://localhost"', "")
     for work in WORK:
         code = code.replace(work + "(", "fail(")
     failures = []  # Their tracebacks keep the snippet's variables, as an error reporter would.
@@ -55,9 +57,9 @@ def test_work_that_raises_leaves_no_lock(new_servers, monkeypatch, code):
         for statement in ast.parse(code).body:
             try:
                 exec(ast.unparse(statement), names)
-            except ArithmeticError as failure:
-                failures.append(failure)
+            except ArithmeticError:
                 eventually(lambda: not held(), 8)  # Less than any TTL here.
             except NameError:  # It needs the result of a statement that has failed.
                 assert failures
+        eventually(lambda: not held(), 8)
     assert failures

@@ -228,6 +228,7 @@ def test_node_passes_the_scenarios_and_its_own_tests(node):
 
 def test_the_examples_of_the_readme_run_in_node(node, servers):
     examples = re.findall(r"```js\n(.*?)```", (ROOT / "bindings/node/README.md").read_text(), re.DOTALL)
+    examples = [each.replace("'redis://localhost'", "") for each in examples]
     printed = "".join(node.run(node.file(each), nodes=servers.nodes) for each in examples if "await using" not in each)
     assert all(text in printed for text in ("I have the lock", "writing the report", "leading in term", "importing"))
 

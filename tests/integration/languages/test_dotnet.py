@@ -54,6 +54,7 @@ def test_the_successor_of_a_stopped_host_starts_within_a_second(sdk, runtime):
     printed = output_of(HERE / "test", *runtime, "StopTests")
     gaps = [float(gap) for gap in re.findall(r"began (\S+) s after", printed)]
     assert gaps and max(gaps) < 1, printed
+    assert max(map(float, re.findall(r"exited (\S+) s after", printed))) < 1, printed
 
 
 def new_web_project(sdk, directory, *sources):
@@ -145,7 +146,7 @@ def test_a_new_web_project_competes_while_a_server_is_killed(sdk, directory):
 @pytest.mark.parametrize("page", ["docs/guides/dotnet.md", "bindings/dotnet/README.md"])
 def test_the_tests_run_the_code_of_the_guide(page):
     code = " ".join("".join(file.read_text() for file in HERE.glob("tests/*.cs")).split())
-    snippets = re.findall(r"```csharp\n(.*?)```", (ROOT / page).read_text(), re.DOTALL)
+    snippets = re.findall(r"```csharp\n(.*?)```", (ROOT / page).read_text().replace("redis://localhost", "memory:"), re.DOTALL)
     assert snippets and [each for each in snippets if " ".join(each.split()) not in code] == []
 
 

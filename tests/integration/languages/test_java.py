@@ -46,8 +46,8 @@ def test_package(tmp_path):
 
 @pytest.mark.full
 def test_the_successor_of_a_stopped_program_starts_within_a_second(tmp_path):
-    printed = output_of(ROOT / "bindings/java/test", f"-Dnatives={NATIVES}", f"-Doutput={tmp_path}", "-pl", "core", "-Dtest=ManualTest#theRecipe*")
-    gaps = [int(gap) for gap in re.findall(r"began (\d+) ms after", printed)]
+    printed = output_of(ROOT / "bindings/java/test", f"-Dnatives={NATIVES}", f"-Doutput={tmp_path}", "-pl", "core", "-Dtest=ManualTest#*Sigterm*")
+    gaps = [int(gap) for gap in re.findall(r"(?:began|exited) (\d+) ms after", printed)]
     assert gaps and max(gaps) < 1000, printed
 
 

@@ -62,6 +62,23 @@ void write_next_order(LockService& locks) {
     }
 }
 
+/// Takes its second lock after the signal.
+void process_order(LockService& locks) {
+    std::puts("charged");
+    while (::access("signalled", F_OK) != 0) std::this_thread::sleep_for(20ms);
+    locks.with_lock("stock", kPatient, [](Lock&) { std::puts("shipped"); }).value();
+}
+
+void run_recipe(LockService& locks) {
+    [[maybe_unused]] const auto process_next_order = [&](auto&) { process_order(locks); };
+    // RECIPE
+}
+
+void run_recipe_with_mutex(LockService& locks) {
+    [[maybe_unused]] const auto process_next_order = [&](auto&) { process_order(locks); };
+    // MUTEX
+}
+
 #ifdef QUORUMLOCK_STANDALONE_ASIO
 asio::awaitable<void> work_in_asio(const Lock& /*lock*/) {
     asio::steady_timer timer(co_await asio::this_coro::executor);
@@ -80,8 +97,24 @@ asio::awaitable<void> hold_in_asio(AsioLocks locks) {
 int run_asio(LockService& service) {
     asio::io_context io;
     const AsioLocks locks(io.get_executor(), service);
+    if (way == "orders") {
+        [[maybe_unused]] const auto process_next_order = [&](Lock&) -> asio::awaitable<void> {
+            std::puts("charged");
+            asio::steady_timer timer(io);
+            while (::access("signalled", F_OK) != 0) {
+                timer.expires_after(20ms);
+                co_await timer.async_wait(asio::use_awaitable);
+            }
+            const auto stock = co_await locks.async_acquire("stock", kPatient, asio::use_awaitable);
+            if (stock) std::puts("shipped");
+        };
+        // ASIO
+        return 0;
+    }
     asio::co_spawn(io, hold_in_asio(locks), asio::detached);
-    // ASIO
+    asio::signal_set signals(io, SIGTERM);
+    signals.async_wait([&](auto, int) { locks.async_get(service.shutdown(), [](auto) {}); });
+    io.run();
     return 0;
 }
 #endif
@@ -105,12 +138,13 @@ int main(int /*argc*/, char** argv) {
     if (how == "asio") return run_asio(locks);
 #endif
     if (how == "recipe") {
-        // RECIPE
+        way == "mutex" ? run_recipe_with_mutex(locks) : run_recipe(locks);
         std::_Exit(0);  // Nothing is left for the destructors.
     }
     (void)std::signal(SIGTERM, [](int) { terminated = true; });
     std::thread worker([&] { write_next_order(locks); });
     while (!terminated) std::this_thread::sleep_for(5ms);
+    if (how == "shutdown") std::_Exit(locks.shutdown().get() ? 0 : 1);
     if (how == "exits") {
         worker.detach();
         return 0;

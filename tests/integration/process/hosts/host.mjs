@@ -35,18 +35,30 @@ globalThis.hold = (locks) => {
   }[way]()
 }
 
+/** Takes its second lock after the signal. */
+globalThis.processOrder = async (locks) => {
+  console.log('charged')
+  while (!existsSync('signalled')) await sleep(20)
+  await locks.using('stock', { wait }, () => console.log('shipped'))
+}
+
 if (stop === 'recipe') {
-  await import('./recipe.mjs')
+  await import(`./${way}.mjs`)
+} else if (stop === 'shutdown') {
+  const locks = connect()
+  process.once('SIGTERM', () => locks.shutdown())
+  await globalThis.hold(locks)
 } else if (stop.startsWith('nest')) {
   const [{ Module }, { NestFactory }] = [await import('@nestjs/common'), await import('@nestjs/core')]
   const locks = connect()
   class Recipe { /* NEST */ }
   class Closes { onApplicationShutdown() { return locks.close() } }
+  class Resigns { onModuleDestroy() { return held.resign() } }
   class App {}
-  Module({ providers: [stop === 'nest' ? Recipe : Closes] })(App)
+  Module({ providers: [stop === 'nest' ? Recipe : way === 'leader' ? Resigns : Closes] })(App)
   const app = await NestFactory.createApplicationContext(App, { logger: false })
   app.enableShutdownHooks()
-  await globalThis.hold(locks)
+  const held = globalThis.hold(locks)
 } else {
   const locks = connect()
   process.once('SIGTERM', async () => {

@@ -68,24 +68,45 @@ def hold():
     }[WAY]()
 
 
+def process_order():
+    """Takes its second lock after the signal."""
+    os.write(1, b"charged\n")
+    while not os.path.exists("signalled"):
+        time.sleep(0.02)
+    with locks.acquire("stock", wait=60):
+        os.write(1, b"shipped\n")
+
+
+def handle_request(order: int):
+    with locks.acquire(f"orders:{order}", wait=60):
+        process_order()
+
+
 def recipe():
     """RECIPE"""
 
 
 @contextlib.asynccontextmanager
 async def lifespan(app):
-    app.state.work = asyncio.create_task(asyncio.to_thread(hold))
+    if WAY != "orders":
+        app.state.work = asyncio.create_task(asyncio.to_thread(hold))
     yield
     """FASTAPI"""
 
 
 if STOP == "recipe":
     recipe()
+elif STOP == "shutdown":
+    signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=locks.shutdown).start())
+    with contextlib.suppress(quorumlock.Closed):
+        hold()
 elif STOP == "fastapi":
     import fastapi
     import uvicorn
 
-    uvicorn.run(fastapi.FastAPI(lifespan=lifespan), host="127.0.0.1", port=0, log_level="warning")
+    app = fastapi.FastAPI(lifespan=lifespan)
+    app.get("/{order}")(handle_request)
+    uvicorn.run(app, host="127.0.0.1", port=int(os.environ.get("HTTP_PORT", "0")), log_level="warning")
 elif STOP == "sys.exit":
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     hold()

@@ -36,6 +36,15 @@ class ShutdownTest extends WithServers {
     }
 
     @Test
+    void aReleaseByTokenEndsItsWait() throws Exception {
+        LockHandle lock = locks.acquire("a", LONG, new LockOptions().ttl(Duration.ofMinutes(1)));
+        assertFails(ErrorCode.TIMED_OUT, () -> locks.shutdown(Duration.ZERO));
+        locks.release(lock.name(), lock.token());
+        locks.shutdown(Duration.ofSeconds(10));
+        assertThat(lock.isHeld()).isFalse();
+    }
+
+    @Test
     void aWrongLimitStopsNothing() throws Exception {
         assertThatIllegalArgumentException().isThrownBy(() -> locks.shutdown(Duration.ofSeconds(-1))).withMessageContaining("timeout");
         assertThatIllegalArgumentException().isThrownBy(() -> locks.shutdown(null)).withMessageContaining("timeout");

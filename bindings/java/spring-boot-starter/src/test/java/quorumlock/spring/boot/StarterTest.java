@@ -3,6 +3,8 @@ package quorumlock.spring.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -193,6 +195,20 @@ class StarterTest {
                 .hasMessageContaining("spring.data.redis.url").hasMessageNotContaining("hunter2"));
         sharing.withPropertyValues("spring.data.redis.url=unusable").withBean("container", RedisConnectionDetails.class,
                 () -> new RedisConnectionDetails() {}).run(context -> assertThat(context).getFailure().hasMessageContaining("container"));
+    }
+
+    @Test
+    void theTimeoutOfSpringDataDoesNotShortenAConfiguredGrace() throws Exception {
+        try (Socket refusing = new Socket()) {
+            refusing.bind(new InetSocketAddress("127.0.0.1", 0));
+            runner.withPropertyValues("quorumlock.nodes=", "quorumlock.use-spring-data-redis=true", "quorumlock.outage-grace=6s",
+                    "spring.data.redis.url=redis://127.0.0.1:" + refusing.getLocalPort(), "spring.data.redis.timeout=100ms")
+                    .run(context -> {
+                        assertThatThrownBy(() -> context.getBean(LockService.class).tryAcquire("a"))
+                                .hasFieldOrPropertyWithValue("code", ErrorCode.NO_QUORUM);
+                        assertThat(System.currentTimeMillis() - context.getStartupDate()).isGreaterThan(5000);
+                    });
+        }
     }
 
     @Test
