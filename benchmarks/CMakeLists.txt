@@ -4,6 +4,7 @@ quorumlock_program(quorumlock_floor SOURCES floor.cpp floor_client.cpp floor_soc
 quorumlock_program(quorumlock_delay SOURCES delay.cpp floor_socket.cpp)
 quorumlock_program(quorumlock_contender SOURCES contention/contender.cpp)
 quorumlock_program(quorumlock_caller SOURCES outages/caller.cpp)
+quorumlock_program(quorumlock_fleet SOURCES fleet/clients.cpp)
 quorumlock_program(quorumlock_steps SOURCES steps.cpp)
 quorumlock_program(quorumlock_sets SOURCES contention/sets.cpp)
 quorumlock_program(quorumlock_alloc_count SOURCES alloc_count.cpp alloc_count_malloc.cpp LIBRARIES ${wire_libraries})

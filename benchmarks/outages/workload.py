@@ -26,7 +26,7 @@ import tables
 from contention.fleet import install, with_redisson
 from measuring import ROOT, RunFailed
 
-from .routes import ROUTES, Route, disconnect, stall, wait_until
+from .routes import ROUTES, Launcher, Route, disconnect, stall, wait_until
 
 HERE = pathlib.Path(__file__).parent
 CLIENTS = 4
@@ -136,7 +136,7 @@ def workload(name: str, options: argparse.Namespace) -> bool:
     results: dict[str, dict[str, list[Outcome]]] = {title: {} for title in titles}
     with contextlib.ExitStack() as cleanup:
         with ThreadPoolExecutor(len(titles)) as pool:
-            routes = dict(zip(titles, pool.map(lambda title: ROUTES[title](cleanup), titles)))
+            routes = dict(zip(titles, pool.map(lambda title: ROUTES[title](Launcher(cleanup)), titles)))
         for group in libraries(options):
             for title, library, row in measure(group, routes, options.seconds or CALM):
                 results[title][library] = row

@@ -132,7 +132,8 @@ class Server:
         self.uri = f"{'rediss' if tls else 'redis'}://{host}:{self.port}"
         secure = ("--tls-port", str(self.port), "--tls-cert-file", tls[0], "--tls-key-file", tls[1],
                   "--tls-auth-clients", "no") if tls else ()
-        self._command = [*launcher, program, *secure, *options, "--port", str(0 if tls else self.port), "--bind", host,
+        files = 1 if "--sentinel" in options else 0  # A Sentinel's file must come first.
+        self._command = [*launcher, program, *options[:files], *secure, *options[files:], "--port", str(0 if tls else self.port), "--bind", host,
                          "--unixsocket", self.socket, "--dir", self.directory]
         try:
             self.start()

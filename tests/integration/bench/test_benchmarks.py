@@ -19,6 +19,7 @@ import tables
 import wire
 from contention.history import History
 from measuring import MeasuredServers
+from fleet.workload import recovered_at
 from outages.workload import Call, Outcome, outcome
 from servers import DelayedRedis
 
@@ -70,6 +71,18 @@ def test_recovery_lasts_until_the_last_client_has_stopped_failing():
     assert outcome([patient], 0, 3, 9) == Outcome([], 0.5)
     assert outcome([patient, flapping], 0, 3, 9) == Outcome(["down", "again"], 2)
     assert outcome([[Call(1)]], 0, 3, 9) == Outcome(["it has not returned"], None)
+
+
+@pytest.mark.full
+def test_a_fleet_keeps_its_locks_on_a_tls_server(tmp_path):
+    outcomes = run("fleet", tmp_path, "--case", "one server, 100")
+    assert [(each["event"], each["lost"]) for each in outcomes] == [("stall", 0), ("restart", 0)]
+    assert max(each["connections"] for each in outcomes) < 400
+
+
+def test_a_fleet_has_recovered_when_its_last_client_has():
+    events = [(0, 1, "done"), (1, 3, "done"), (1, 4, "failed"), (0, 5, "done"), (1, 6, "done"), (0, 7, "done")]
+    assert (recovered_at(events, 2, back=2), recovered_at(events[:4], 2, back=2)) == (6, None)
 
 
 def test_a_starved_waiter_shows_in_the_figures():

@@ -1,0 +1,1 @@
+"""Hundreds of clients on TLS servers that stall or restart."""
