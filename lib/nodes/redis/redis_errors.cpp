@@ -174,13 +174,13 @@ const ErrorMeaning& classify(std::string_view text) noexcept {
     return kOther;
 }
 
-/// Since 7.2 the reply may quote the names of the user and the key, which can contain any word.
 bool is_unavailable(std::string_view text) noexcept {
     const ServerError what = classify(text).what;
     return what == ServerError::loading || what == ServerError::busy ||
            text.starts_with("upstream failure");
 }
 
+/// Since 7.2 the reply may quote the names of the user and the key, which can contain any word.
 Denied denied_by(std::string_view text) noexcept {
     if (classify(text).what != ServerError::noperm) return Denied::nothing;
     auto at = text.find("permissions to access ");

@@ -159,7 +159,8 @@ void RedisNode::on_ready(Former former) {
     if (std::exchange(reopening_, false) && idle_for_ >= kSteady)
         silence_.note_idle_limit(idle_for_);
     sender_.on_ready();
-    silence_.start(connector_.uri().locates_primary(), connector_.round_trip());
+    silence_.start(connector_.uri().locates_primary(), connector_.round_trip(),
+                   session().overloaded_until());
     undos_.on_ready(now, former);
     send_undos();  // Rule N6: before any new acquire
     if (watched_) wakeups_.start(connector_.server().run_id);

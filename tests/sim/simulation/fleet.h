@@ -8,6 +8,9 @@
 //   to make each of its connections once.
 // - No renewed lock is lost.
 // - Afterwards the fleet is calm: no call fails, and few connections are made.
+//
+// One fleet in four is harsh: its fault lasts for up to 20 s, and its servers are slower. That may
+// outlast a lock, so it must only recover, within 15 times the time to connect, and become calm.
 #pragma once
 
 #include <cstdint>

@@ -119,6 +119,18 @@ TEST_F(ReconnectPace, probes_get_rarer_and_no_connection_is_closed_for_30_s) {
     EXPECT_EQ(std::ranges::count_if(env.connections, &testing::FakeConnection::alive), 1);
 }
 
+TEST_F(ReconnectPace, a_server_whose_handshake_was_slow_gets_no_probe_for_a_while) {
+    open_at("redis://10.0.0.1");
+    disconnect_and_stall();
+    insist(s(2));
+    resume();
+    acquire('a', 1);
+    insist(ms(5'900));
+    EXPECT_EQ(connections(), 1);
+    insist(ms(200));
+    EXPECT_EQ(connections(), 2);
+}
+
 TEST_F(ReconnectPace, a_lock_that_expires_gets_a_probe_and_its_reply_needs_no_new_connection) {
     open_at("redis://10.0.0.1");
     disconnect_and_stall();

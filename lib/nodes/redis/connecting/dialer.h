@@ -100,8 +100,8 @@ class Dialer final : private env::LookupEvents {
     env::Env& env_;
     DialerEvents* events_;
     env::TimerOf<&Dialer::on_limit> limit_timer_{*this};
-    env::TimerOf<&Dialer::on_moment> moment_{
-        *this};  ///< Starts the next connect beside the others.
+    /// Starts the next connect beside the others.
+    env::TimerOf<&Dialer::on_moment> moment_{*this};
     std::unique_ptr<env::Lookup> lookup_;
     bool looking_up_ = false;
     bool may_guess_ = false;

@@ -27,6 +27,7 @@ class PingProbe final : private SessionEvents {
     /// Tries from `at` on, until the server replies.
     void start(Instant at) {
         backoff_.reset();
+        session_.end_wait();  // This is a new outage, even if the last ping got no reply.
         has_dialed_ = has_reply_ = false;
         env_.arm(alarm_, at);
     }
@@ -59,7 +60,6 @@ class PingProbe final : private SessionEvents {
     void on_overdue(const Cause& /*cause*/) override { session_.probe(); }
     void on_reply(const resp::Value& /*reply*/) override {
         has_reply_ = true;
-        session_.end_wait();
         stop();
         env_.arm(verdict_, env_.event_now() + kGrace);
     }

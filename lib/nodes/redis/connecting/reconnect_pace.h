@@ -12,6 +12,8 @@ namespace quorumlock::nodes {
 
 /// A connection that the server has accepted is kept until it has been silent for this long.
 inline constexpr Nanos kLongestSilence = std::chrono::seconds(30);
+/// That time grows up to this, because a server's queue of handshakes can be longer.
+inline constexpr Nanos kLongestOverload = std::chrono::minutes(2);
 
 /// The least time between two connections that only find out whether a failover has ended.
 inline constexpr Nanos kBetweenLogins = std::chrono::milliseconds(250);

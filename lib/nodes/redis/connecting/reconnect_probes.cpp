@@ -80,10 +80,10 @@ ReconnectProbes::ReconnectProbes(const NodeUri& uri, Nanos limit, env::Env& env,
 
 ReconnectProbes::~ReconnectProbes() = default;
 
-void ReconnectProbes::reset() {
+void ReconnectProbes::reset(Instant began) {
     stop();
     busy_addresses_.clear();
-    began_ = env_.event_now();
+    began_ = began;
 }
 
 void ReconnectProbes::stop() { probes_.clear(); }
@@ -104,7 +104,13 @@ void ReconnectProbes::note_progress() {
     spare_busy_addresses();
 }
 
-/// The pause doubles the wait so far. The jitter keeps a fleet from probing in step.
+/// The fleet has sent probes during that delay, so the next reply may take several times as long.
+void ReconnectProbes::note_late_reply(Nanos delay) {
+    overloaded_until_ =
+        std::max(overloaded_until_, env_.event_now() + std::min(3 * delay, kLongestOverload));
+}
+
+/// The pause is as long as the outage so far. The jitter keeps a fleet from probing in step.
 void ReconnectProbes::spare_busy_addresses() {
     const Instant now = env_.event_now();
     const Nanos pause = std::clamp(now - began_, kMinProbePause, kMaxProbePause);
@@ -113,7 +119,7 @@ void ReconnectProbes::spare_busy_addresses() {
 }
 
 void ReconnectProbes::start(const std::shared_ptr<env::TlsServer>& tls) {
-    if (env_.event_now() >= spared_until_) busy_addresses_.clear();
+    if (env_.event_now() >= std::max(spared_until_, overloaded_until_)) busy_addresses_.clear();
     // A numeric host has no other address, and neither has a unix socket.
     const auto is_only = [this](const std::string& it) { return it.empty() || it == uri_.host; };
     if (std::ranges::any_of(busy_addresses_, is_only)) return;

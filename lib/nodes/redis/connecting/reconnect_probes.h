@@ -34,12 +34,16 @@ class ReconnectProbes {
     ReconnectProbes(const NodeUri& uri, Nanos limit, env::Env& env, Events& events);
     ~ReconnectProbes();
 
-    /// A new wait for the server begins.
-    void reset();
+    /// A new wait for the server begins, in an outage that has lasted since `began`.
+    void reset(Instant began);
     /// The server at `address` has a connection of ours to work on.
     void note_accepted(const std::string& address);
     /// The server works on the silent connection, so the probes are not needed.
     void note_progress();
+    /// The server has answered, but only after `delay`.
+    void note_late_reply(Nanos delay);
+    /// Until then, silence is most likely overload, which another connection would make worse.
+    Instant overloaded_until() const noexcept { return overloaded_until_; }
     /// The next probe may go to any address.
     void allow_any_address() noexcept { busy_addresses_.clear(); }
     /// Starts a probe, if there can be an address for it. `tls` may be null.
@@ -60,6 +64,7 @@ class ReconnectProbes {
     std::list<ReconnectProbe> probes_;
     std::vector<std::string> busy_addresses_;  ///< They get no probe before `spared_until_`.
     Instant spared_until_{};
+    Instant overloaded_until_ = Instant::min();
     Instant began_{};
 };
 

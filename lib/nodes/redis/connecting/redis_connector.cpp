@@ -279,6 +279,7 @@ void RedisConnector::on_others_known() {
                  ": each of them would grant the same lock. Name each server by a "
                  "name or address of its own"});
     }
+    if (others_) session_.restart_wait();  // That time was not the server's.
     others_.reset();
     if (!former_.may_have_only_restarted(server_, env_.event_now())) return date_promotion();
     phase_ = Phase::examining;  // within the handshake's time limit
@@ -582,7 +583,7 @@ void RedisConnector::on_reply(const resp::Value& reply) {
 
 void RedisConnector::on_alarm() {
     if (phase_ == Phase::waiting) return start_attempt();
-    if (phase_ == Phase::loading) session_.write(resp::command({"PING"}));
+    if (phase_ == Phase::loading) session_.greet(resp::command({"PING"}));
 }
 
 // ---- about the ready connection ----

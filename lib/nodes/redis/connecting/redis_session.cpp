@@ -81,7 +81,7 @@ void RedisSession::connect(const std::string& only) {
     if (uri_.tls && (!tls_ || tls_->options().name != tls_options_for(uri_).name)) {
         tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_));
     }
-    reconnect_probes_.reset();
+    reconnect_probes_.reset(failing_since_);
     // A port that is forwarded to a server that is still starting may swallow a first connection.
     probes_early_ = !known_ && !was_slow();
     restart_wait();
@@ -132,6 +132,7 @@ void RedisSession::on_dialing() {
 }
 
 void RedisSession::on_accepted_by(const std::string& address) {
+    silent_since_ = env_.event_now();
     if (keeps_slow_) reconnect_probes_.note_accepted(address);
 }
 
@@ -142,7 +143,10 @@ void RedisSession::on_open() {
     replied_ = false;
     reader_ = std::make_unique<resp::Reader>();
     if (tls_) known_ = had_handshake_ = true;
-    if (tls_ && keeps_slow_) reconnect_probes_.note_progress();
+    if (tls_ && wait_timer_.armed()) {
+        end_silence();
+        reconnect_probes_.note_progress();
+    }
     probes_early_ = probes_early_ && !known_;
     restart_wait();
     events_.on_connected();
@@ -153,7 +157,7 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
     const bool first = heard_++ == heard_before_;
     if (first) heard_from_ = uri_.place();
     if (wait_timer_.armed()) {
-        silent_since_ = env_.event_now();
+        end_silence();
         known_ = had_handshake_ = true;
         probes_early_ = false;
         if (first) reconnect_probes_.note_progress();
@@ -237,7 +241,7 @@ void RedisSession::keep_slow_connections() noexcept {
 }
 
 void RedisSession::begin_wait() {
-    reconnect_probes_.reset();
+    reconnect_probes_.reset(env_.event_now());
     reconnect_probes_.note_accepted(address());
     // A NAT may have forgotten the idle connection. But overload is more likely if it has just
     // happened, and a probe for each slow reply would prolong it.
@@ -251,7 +255,18 @@ void RedisSession::restart_wait() {
     env_.arm(wait_timer_, silent_since_ + limit_);
 }
 
+/// The timer of this wait is overdue, so it is this process that has been slow.
+bool RedisSession::was_paused() const {
+    return env_.event_now() - wait_timer_.when() >= std::chrono::seconds(1);
+}
+
+void RedisSession::end_silence() {
+    const Nanos delay = env_.event_now() - std::exchange(silent_since_, env_.event_now());
+    if (delay >= std::chrono::seconds(1) && !was_paused()) reconnect_probes_.note_late_reply(delay);
+}
+
 void RedisSession::end_wait() {
+    silence_limit_ = kLongestSilence;
     env_.disarm(wait_timer_);
     reconnect_probes_.stop();
     has_worked_ = true;
@@ -259,15 +274,19 @@ void RedisSession::end_wait() {
 
 void RedisSession::on_wait_timer() {
     const Instant now = env_.event_now();
-    // This process was paused. Its connection may be dead by now, and the outage long over (A13).
-    if (now - wait_timer_.when() >= std::chrono::seconds(1)) reconnect_probes_.allow_any_address();
+    if (was_paused()) {  // The connection may be dead by now, and the outage long over (A13).
+        reconnect_probes_.allow_any_address();
+        silent_since_ = now;
+    }
     env_.arm(wait_timer_, now + std::max(limit_, silence_timeout_for({})));
     if (!dialer_->accepted() && !explains_close()) return;  // The dialer's limit ends that.
     const std::string why = stream() != nullptr || explains_close()
                                 ? "connected, but the handshake was not answered in time"
                                 : dialer_->timeout_text();
     slow_until_ = now + kLongestSilence;
-    if (explains_close() || now - silent_since_ >= kLongestSilence) {
+    const bool gives_up = now >= std::max(silent_since_ + silence_limit_, overloaded_until());
+    if (gives_up) silence_limit_ = std::min(2 * silence_limit_, kLongestOverload);
+    if (gives_up || explains_close()) {
         drop();
         return end(why);
     }
@@ -295,6 +314,7 @@ void RedisSession::on_overtaken(std::unique_ptr<Dialer> probe) {
     dialer_ = std::move(probe);
     dialer_->pass_to(*this);
     if (stream() != nullptr) return on_open();
+    restart_wait();
     on_dialing();
 }
 

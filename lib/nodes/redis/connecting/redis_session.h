@@ -56,12 +56,14 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     // For owners that connect again and again, and could overload the server that way. Rule N23.
 
     /// From now on, the session times each wait for the server. A wait lasts from connect() or
-    /// begin_wait() to end_wait(), and fails only after a silence of kLongestSilence.
+    /// begin_wait() to end_wait(), and fails only after a silence of at least kLongestSilence.
     void keep_slow_connections() noexcept;
     /// The server has replied on another connection, so its silence is no sign of a wrong address.
     void mark_server_known() noexcept { known_ = true; }
     /// The owner has asked a question on an idle connection.
     void begin_wait();
+    /// The time limit of the wait counts from now.
+    void restart_wait();
     /// The owner has all the replies that it needs.
     void end_wait();
     /// During a wait, looks for a connection that works. See ReconnectProbes.
@@ -70,6 +72,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     void probe_if_silent(Urgency urgency);
     /// A wait was overdue within the last kLongestSilence.
     bool was_slow() const noexcept { return env_.event_now() < slow_until_; }
+    /// See ReconnectProbes.
+    Instant overloaded_until() const noexcept { return reconnect_probes_.overloaded_until(); }
     /// The attempt has failed. Returns how long to leave the server alone.
     Nanos pause_after_failure() const;
     /// For that long, connect() fails with `cause` again, and opens no connection.
@@ -81,6 +85,7 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     /// session finds out why before it calls on_disconnected(). The caller limits that time.
     void greet(std::string_view bytes) {
         greeting_ = true;
+        silent_since_ = env_.event_now();
         write(bytes);
     }
     std::uint64_t accepted() const noexcept { return stream() ? stream()->accepted() : 0; }
@@ -127,7 +132,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     void settle();
     const Dialer& silent_dialer() const override { return *dialer_; }
     void on_overtaken(std::unique_ptr<Dialer> probe) override;
-    void restart_wait();
+    bool was_paused() const;
+    void end_silence();
     void on_wait_timer();
     void repeat_failure();
     Cause cause_for(const std::string& why, CauseClass kind) const;
@@ -157,6 +163,7 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     env::TimerOf<&RedisSession::on_wait_timer> wait_timer_{*this};  ///< Armed during a wait.
     ReconnectProbes reconnect_probes_;
     Instant silent_since_{};
+    Nanos silence_limit_ = kLongestSilence;
     Instant probed_at_{};
     Instant slow_until_ = Instant::min();
     bool probes_early_ = false;  ///< The first probe of this wait may go to the same address.

@@ -92,8 +92,8 @@ class SeedQuestion final {
     const Nanos limit_;
     env::Env& env_;
     Events& events_;
-    std::list<Call>
-        calls_;  ///< One for each server. It cannot be destroyed from within its events.
+    /// One for each server. A call cannot be destroyed from within its events.
+    std::list<Call> calls_;
     env::TimerOf<&SeedQuestion::ask_next> moment_{*this};
     std::size_t first_ = 0, asked_ = 0, failed_ = 0;
     std::size_t turn_ = 0;

@@ -36,7 +36,9 @@ class SilenceWatch {
 
     /// A connection is ready. It is given up if it stays unresponsive for kLongestSilence, or while
     /// the server answers another connection. `may_fail_over`: a PrimaryWatch can name a successor.
-    void start(bool may_fail_over, Nanos round_trip) {
+    /// Before `overloaded_until`, only a lock that expires causes a probe.
+    void start(bool may_fail_over, Nanos round_trip, Instant overloaded_until) {
+        probes_from_ = std::max(probes_from_, overloaded_until);
         probe_after_ = kProbeAfter + 4 * round_trip;
         may_fail_over_ = may_fail_over;
         quiet_since_ = env_.event_now();
@@ -124,8 +126,8 @@ class SilenceWatch {
     void note_needless_probe(Instant silent_since) {
         const bool is_repeated = silent_since - 2 * probe_pause_ < probes_from_;
         const Nanos least = is_repeated ? 2 * probe_pause_ : Nanos{0};
-        probe_pause_ = std::min(std::max(quiet_since_ - silent_since, least), kLongestSilence / 2);
-        probes_from_ = quiet_since_ + probe_pause_;
+        probe_pause_ = std::min(std::max(quiet_since_ - silent_since, least), kLongestSilence);
+        probes_from_ = std::max(probes_from_, quiet_since_ + probe_pause_);
     }
 
     const Nanos limit_;
