@@ -36,8 +36,8 @@ class PrimaryWatch {
     virtual void locate() = 0;
     /// The service lacks its quorum. See RedisSession::probe_if_silent().
     virtual void probe_if_silent(Urgency urgency) = 0;
-    /// The primary is silent: checks that a failover would be reported. Returns false if the last
-    /// check has failed. While it returns true, a new connection would lead to the same server.
+    /// Called once or twice a second while the primary is silent. Returns true if its connection
+    /// should stay, in which case on_primary_deposed() reports a failover.
     virtual bool confirm_silent_primary() = 0;
     /// Returns true if a server that has missed the time limit of locate() may still reply.
     virtual bool has_slow_server() const = 0;

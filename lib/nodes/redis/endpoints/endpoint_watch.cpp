@@ -75,15 +75,11 @@ void EndpointWatch::probe_if_silent(Urgency urgency) {
     }
 }
 
-/// An endpoint that replies would report its promotion.
+/// Endpoints announce nothing, so locate() finds a successor sooner than the polls do. But a
+/// primary that has just replied late is overloaded, not frozen, and must not get new connections
+/// (N23).
 bool EndpointWatch::confirm_silent_primary() {
-    bool all_reply = !trusted_.empty();
-    for (Link& link : links_) {
-        if (&link == last_primary_) continue;
-        if (link.is_asking() && !link.is_new && !link.session.was_slow()) all_reply = false;
-        if (link.phase == Link::Phase::idle) link.poll();
-    }
-    return all_reply;
+    return !trusted_.empty() && env_.event_now() < last_primary_->session.overloaded_until();
 }
 
 bool EndpointWatch::has_slow_server() const {
