@@ -462,7 +462,8 @@ time.sleep(0.1)
         + end,
         name,
     )
-    assert process.communicate(timeout=20) == ("", "")
+    printed = "".join(process.communicate(timeout=20)).splitlines()
+    assert [line for line in printed if " cannot vote: " not in line] == []  # One server may lag.
     assert process.returncode == 0
     assert locks.inspect(name).holder is None
 

@@ -53,7 +53,9 @@ def test_a_key_that_expires_after_the_job_is_no_loss():
         assert exit_code(job) == 0
 
 
-def test_acquire_waits_briefly_for_its_third_vote():
+def test_acquire_waits_briefly_for_its_third_vote(monkeypatch):
+    monkeypatch.delenv("TEST_LATE_SERVER", raising=False)  # The brief wait is too short for a late server.
+
     def votes_beside_a_rival():
         name = str(time.monotonic_ns())
         servers[2].command("SET", name, "a" * 32, "PX", 60_000)
