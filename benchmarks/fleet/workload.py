@@ -27,7 +27,7 @@ from measuring import ROOT, RunFailed
 from outages.routes import ROUTES, Launcher, stall, wait_until
 from redis_servers import Server
 
-from .servers import KEEPS_DATA, Bystander, client_ids, empty_restart, handshake_seconds, make_certificate, on_cores, restart
+from .tls_servers import KEEPS_DATA, Bystander, client_ids, empty_restart, handshake_seconds, make_certificate, on_cores, restart
 
 OUTAGE = 3
 CALM = 11  # Seconds without a failure that end a run. Each lock is renewed within them.

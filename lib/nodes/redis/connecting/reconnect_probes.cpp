@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/nodes/redis/connecting/reconnect_pace.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
 
