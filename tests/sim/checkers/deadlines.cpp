@@ -9,6 +9,8 @@ namespace {
 /// Times are rounded to nanoseconds when they are converted between clocks, and steps of the same
 /// instant happen one after the other.
 constexpr Time kRounding = 10 * kMicro;
+/// 2 s, by a clock that may be slow.
+constexpr Time kRecheck = 2'700 * kMilli;
 
 }  // namespace
 
@@ -23,6 +25,7 @@ void Deadlines::cut(Watch& watch, Nanos bound) {
     if (!watch.open) return;
     const std::int64_t due = watch.process->reading() + bound.count() + kRounding;
     if (due >= watch.due) return;
+    watch.may_recheck_from.reset();
     watch.due = due;
     watch.stolen = watch.process->stolen();
 }
@@ -37,7 +40,9 @@ void Deadlines::end(Watch& watch) {
     if (!watch.open) return;
     watch.open = false;
     // The process's clock may be the faster one, by less than a quarter: see most_ppm().
-    const Time stolen = watch.process->stolen() - watch.stolen;
+    Time stolen = watch.process->stolen() - watch.stolen;
+    if (const Time resumed = watch.process->asleep_until(); watch.may_recheck_from && resumed > 0)
+        stolen += std::max<Time>(resumed + kRecheck - *watch.may_recheck_from, 0);
     const std::int64_t allowed = stolen + stolen / 4;
     const std::int64_t late = watch.process->reading() - watch.due - allowed;
     if (late > 0) verdict_.report("deadlines", late_by(watch, late));

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <deque>
+#include <optional>
 #include <string>
 
 #include "tests/sim/checkers/verdict.h"
@@ -18,6 +19,9 @@ struct Watch {
     Time stolen = 0;       ///< Time for which the process could not run, when `due` was set.
     bool open = false;
     Nanos lingers{0};  ///< Rule R6: for how long its work may outlast a close.
+    /// For a call without a deadline: when it began. It may wait for new connections for 2 s after
+    /// a pause of its process (rule A13).
+    std::optional<Time> may_recheck_from{};
 };
 
 class Deadlines {

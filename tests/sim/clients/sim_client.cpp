@@ -183,6 +183,7 @@ void SimClient::acquire() {
     }
     const Nanos bound = options.wait > Nanos(0) ? options.wait : service_.try_limit(ttl_);
     watch_ = watch("acquire", bound + (taking_ == Taking::poll ? by_any_clock(kLook) : Nanos(0)));
+    if (options.wait == Nanos(0)) allow_recheck();
     const Time longest =
         options.wait > Nanos(0) ? std::min(options.wait.count(), plan_.busy / 2) : round.count();
     deadline_ = options.wait > Nanos(0) ? process_.reading() + options.wait.count() : 0;
@@ -371,6 +372,7 @@ void SimClient::release_by_token() {
     call("release by token", resource_);
     watch_ = watch("release by token",
                    service_.first_connections() + service_.call_limit(service_.options().max_ttl));
+    allow_recheck();
     const std::string& name = plan_.resources[static_cast<std::size_t>(resource_)];
     lock_->detach();
     service_.locks().release(name, token).then(guarded([this](const Result<void>& result) {

@@ -102,6 +102,8 @@ class SimClient {
     void forget_lock();
     void finish(const char* what, const Error* error);
     Watch* watch(const char* what, Nanos bound);
+    /// Sets Watch::may_recheck_from of the current call.
+    void allow_recheck() { watch_->may_recheck_from = process_.world().now(); }
     void call(const char* what, int resource);
 
     SimService& service_;

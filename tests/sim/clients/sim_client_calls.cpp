@@ -30,6 +30,7 @@ void SimClient::look_around() {
     call("inspect", resource_);
     watch_ = watch("inspect",
                    service_.first_connections() + service_.call_limit(service_.options().max_ttl));
+    allow_recheck();
     auto inspecting = resource_ % 2 == 0 ? service_.locks().inspect(name())
                                          : service_.locks().inspect_slots(name(), 3);
     inspecting.then(guarded([this](const Result<Inspection>& result) {
@@ -41,6 +42,7 @@ void SimClient::look_around() {
 detail::Unawaited SimClient::look_at_nodes() {
     call("nodes", -1);
     watch_ = watch("nodes", service_.first_connections());
+    allow_recheck();
     const auto result = co_await service_.locks().nodes();
     if (dead_) co_return;
     finish("nodes", result ? nullptr : &result.error());
@@ -93,6 +95,7 @@ void SimClient::use_a_token() {
     watch_ = watch("use of a token",
                    service_.first_connections() +
                        service_.call_limit(way < 4 ? ttl : service_.options().max_ttl));
+    allow_recheck();
     use_token(attempt, way, ttl).then(guarded([this](const Result<void>& result) {
         finish("use of a token", result ? nullptr : &result.error());
         later(luck_.scaled(kMilli, kLongestPause), Will::think);
@@ -114,6 +117,7 @@ void SimClient::acquire_by_name() {
         call("execute by name", resource_);
         watch_ = watch("execute by name",
                        round + service_.call_limit(ttl_) + Nanos(2 * service_.longest_lag()));
+        allow_recheck();
         watch_->lingers = service_.call_limit(ttl_) + Nanos(service_.longest_lag());
         named_
             ->execute_async(
@@ -127,6 +131,7 @@ void SimClient::acquire_by_name() {
     }
     call("try_acquire by name", resource_);
     watch_ = watch("try_acquire by name", round);
+    allow_recheck();
     named_->try_acquire(name(), ttl_).then(guarded([this](const Result<bool>& got) {
         finish("try_acquire by name", got.has_value() ? nullptr : &got.error());
         if (!got.has_value() || !*got) return end_by_name();
