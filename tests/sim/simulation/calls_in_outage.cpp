@@ -73,7 +73,7 @@ class CallsInOutage {
                (route_ == Route::proxy && mishap == Mishap::restart);
     }
     /// A network that swallows new connections may delay the reconnect beyond the grace.
-    bool reconnects_in_time() const { return servers_.mishap() != Mishap::silence; }
+    bool reconnects_in_time() const { return !servers_.swallows_connections(); }
 
     template <class T, class Check>
     void expect(const std::string& what, Time limit, Operation<T> call, Check check) {

@@ -151,11 +151,26 @@ class Deployments final : private FaultEvents {
         demand(!is_calm() || now() <= std::max({its.waits_since, ended_at_, kept_until_}) + kSecond,
                "progress", "the successor starts late");
         its.works = true;
+        await_as_host(its);
         const Kind kind = luck_.pick(std::array{Kind::by_user, Kind::by_host, Kind::shutdown,
                                                 Kind::at_exit, Kind::before_exit});
         // These two also keep a lock whose work they don't know of.
         if (kind != Kind::by_host && kind != Kind::shutdown) (void)detail::begin_block(its.block);
         later(its, luck_.scaled(kMilli, kTtl), [this, &its, kind] { close(its, kind); });
+    }
+
+    /// A host waits for held locks before it closes, but not for a leader (rule R11).
+    void await_as_host(Instance& its) {
+        const auto judge = [this, &its,
+                            leads = its.candidacy != nullptr](const Result<void>& result) {
+            const bool timed_out = !result && result.error().code() == Errc::timed_out;
+            demand(!result || !its.lock().held(), "answers",
+                   "a host does not wait for a held lock");
+            demand(!timed_out || !leads, "answers", "a host waits for a leader");
+        };
+        detail::ServiceRef(service(its.process).locks())
+            .await_releases(Nanos(kTtl / 4))
+            .then(judge);
     }
 
     void close(Instance& its, Kind kind) {
@@ -196,6 +211,11 @@ class Deployments final : private FaultEvents {
                    "a shutdown fails, or outlasts its limit");
         };
         service(its.process).locks().shutdown(Nanos(limit)).then(judge);
+        const auto judge_release = [this, &its](const Result<void>& result) {
+            demand(result || result.error().code() != Errc::closed || !its.lock().held(), "answers",
+                   "a shutdown refuses a release by token");
+        };
+        service(its.process).locks().release("other", std::string(32, 'a')).then(judge_release);
     }
 
     void end(Instance& its) {
