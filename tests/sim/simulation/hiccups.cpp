@@ -124,7 +124,17 @@ class Hiccup {
             std::string(what) + " of process " + std::to_string(process) + " at " + text_of(began);
         if (error != nullptr && began >= back_)
             report("reconnecting", call + ": " + error->to_string());
-        if (error != nullptr && process == kPatient && end_ - begin_ <= 3 * kSecond)
+        // Without its handle, a lock needs its key on a majority, and so does a delayed release. If
+        // it was just granted, that may depend on a minority, for which no call waits.
+        const bool needs_keys = call.starts_with("a delayed release") ||
+                                call.starts_with(kAdoption) ||
+                                call.find("by token") != std::string::npos;
+        const bool lacks_vote =
+            needs_keys && error != nullptr && error->code() == Errc::no_quorum &&
+            error->nodes().size() == 3 &&
+            std::ranges::count(error->nodes(), NodeVote::refused, &NodeReport::vote) == 1 &&
+            drill_.now() - began < 600 * kMilli;
+        if (error != nullptr && !lacks_vote && process == kPatient && end_ - begin_ <= 3 * kSecond)
             report("hiccups", call + ": " + error->to_string());
         // A survey and an attempt may reach their time limits, and a try waits for one new
         // connection.
