@@ -1,4 +1,5 @@
-// Tells a cluster from any other, by the ids of its members in CLUSTER SLOTS. Rule N15.
+// Recognises a cluster by the ids of its members in CLUSTER SLOTS. A learned address may pass to
+// another cluster, which would grant the same locks again. Rule N15.
 #pragma once
 
 #include <algorithm>

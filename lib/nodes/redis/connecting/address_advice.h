@@ -1,4 +1,4 @@
-// What may be wrong with an address from which nothing was ever heard.
+// Advice for the error about an address that has never replied.
 #pragma once
 
 #include <algorithm>

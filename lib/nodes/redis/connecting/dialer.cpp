@@ -22,7 +22,8 @@ std::string take_front(std::list<std::string>& list) {
     return first;
 }
 
-/// `preferred` comes first. IPv6 and IPv4 take turns, because a network drops one of them whole.
+/// `preferred` comes first. IPv6 and IPv4 alternate, because a network may drop all traffic of one
+/// family.
 std::list<std::string> dialing_order(const std::vector<std::string>& addresses,
                                      const std::string& preferred) {
     std::list<std::string> rest(addresses.begin(), addresses.end()), order;
@@ -73,7 +74,7 @@ bool Dialer::accepted() const noexcept {
 bool Dialer::try_next() {
     drop();
     if (guessed()) {
-        look_up(false);
+        look_up(/*may_guess=*/false);
         return true;
     }
     if (untried_.empty()) return false;
@@ -83,7 +84,7 @@ bool Dialer::try_next() {
 
 void Dialer::drop() {
     env_.disarm(limit_timer_);
-    env_.disarm(moment_);
+    env_.disarm(stagger_timer_);
     lookup_.reset();
     looking_up_ = false;
     stream_ = nullptr;
@@ -99,21 +100,22 @@ void Dialer::look_up(bool may_guess) {
     looking_up_ = true;
     may_guess_ = may_guess;
     env_.arm(limit_timer_, env_.event_now() + limit_);
-    if (may_guess) env_.arm(moment_, env_.event_now() + std::min(kLookupHeadStart, limit_ / 4));
+    if (may_guess)
+        env_.arm(stagger_timer_, env_.event_now() + std::min(kLookupHeadStart, limit_ / 4));
     lookup_ = env_.look_up(uri_.host, *this);
 }
 
 void Dialer::on_addresses(std::span<const std::string> addresses, std::string_view why) {
     looking_up_ = false;
-    env_.disarm(moment_);
+    env_.disarm(stagger_timer_);
     if (addresses.empty()) {
-        if (may_guess_) return on_moment();
+        if (may_guess_) return on_stagger_timer();
         if (!attempts_.empty()) return;
         env_.disarm(limit_timer_);
         return events_->on_closed(why.empty() ? "the name has no address" : why);
     }
     may_guess_ = false;
-    attempts_.clear();  // The guess may no longer be among them.
+    attempts_.clear();  // The last address, which may be connecting, may not be among the new ones.
     addresses_.assign(addresses.begin(), addresses.end());
     untried_ = dialing_order(addresses_, uri_.last_address);
     for (const std::string& address : left_out_) untried_.remove(address);
@@ -128,7 +130,7 @@ void Dialer::start_next() {
     env_.arm(limit_timer_, env_.event_now() + limit_);
     start(take_front(untried_));
     // A silent address must not hide one that works (N18).
-    if (addresses_.size() > 1) env_.arm(moment_, env_.event_now() + head_start());
+    if (addresses_.size() > 1) env_.arm(stagger_timer_, env_.event_now() + head_start());
 }
 
 void Dialer::start(std::string address) {
@@ -143,13 +145,13 @@ Nanos Dialer::head_start() const {
                              kMaxAddressHeadStart);
 }
 
-void Dialer::on_moment() {
+void Dialer::on_stagger_timer() {
     // The name service is slow or down, but the server probably still has its address (N17).
     if (std::exchange(may_guess_, false)) return start(uri_.last_address);
     if (!untried_.empty()) return start_next();
     // A server that starts meanwhile need not wait for the time limit of a silent address.
     if (!refused_.empty()) attempts_.emplace_back(*this, at(take_front(refused_)));
-    env_.arm(moment_, env_.event_now() + kMaxAddressHeadStart);
+    env_.arm(stagger_timer_, env_.event_now() + kMaxAddressHeadStart);
 }
 
 env::Endpoint Dialer::at(std::string address) const {
@@ -169,10 +171,11 @@ void Dialer::on_closed(const Attempt& attempt, const std::string& why) {
     if (!untried_.empty()) start_next();
 }
 
-/// The other attempts end. Their addresses get another chance if the winner's server is of no use.
+/// Closes the other attempts. Their addresses are tried again if the winner's server turns out to
+/// be unusable.
 DialerEvents& Dialer::choose(const Attempt& winner) {
     env_.disarm(limit_timer_);
-    env_.disarm(moment_);
+    env_.disarm(stagger_timer_);
     lookup_.reset();
     looking_up_ = false;
     for (const Attempt& each : attempts_) {

@@ -42,7 +42,7 @@ class Dialer final : private env::LookupEvents {
     void dial(std::shared_ptr<env::TlsServer> tls, const std::string& only);
     /// Tries the host's addresses other than `left_out`.
     void dial_except(std::shared_ptr<env::TlsServer> tls, std::vector<std::string> left_out);
-    /// Goes on with the addresses that have not had their chance. Returns false if there is none.
+    /// Continues with the addresses that have not been tried. Returns false if there is none.
     bool try_next();
     /// Closes at once. No event follows.
     void drop();
@@ -53,7 +53,7 @@ class Dialer final : private env::LookupEvents {
     bool accepted() const noexcept;
     /// Says which step has not ended within the limit.
     std::string timeout_text() const;
-    /// Of the winner, or else of the latest connect.
+    /// The endpoint that has won, or else that of the latest connect.
     const env::Endpoint& endpoint() const noexcept { return endpoint_; }
     /// What the look-up has returned.
     const std::vector<std::string>& addresses() const noexcept { return addresses_; }
@@ -89,7 +89,7 @@ class Dialer final : private env::LookupEvents {
     void start_next();
     void start(std::string address);
     Nanos head_start() const;
-    void on_moment();
+    void on_stagger_timer();
     env::Endpoint at(std::string address) const;
     void on_closed(const Attempt& attempt, const std::string& why);
     DialerEvents& choose(const Attempt& winner);
@@ -101,7 +101,7 @@ class Dialer final : private env::LookupEvents {
     DialerEvents* events_;
     env::TimerOf<&Dialer::on_limit> limit_timer_{*this};
     /// Starts the next connect beside the others.
-    env::TimerOf<&Dialer::on_moment> moment_{*this};
+    env::TimerOf<&Dialer::on_stagger_timer> stagger_timer_{*this};
     std::unique_ptr<env::Lookup> lookup_;
     bool looking_up_ = false;
     bool may_guess_ = false;

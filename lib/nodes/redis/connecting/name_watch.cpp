@@ -33,7 +33,7 @@ void NameWatch::stop() {
 
 void NameWatch::wait() { env_.arm(alarm_, env_.event_now() + kNameLasts); }
 
-/// Without a time limit, so that a resolver that hangs gets no further questions.
+/// There is no time limit, so that look-ups don't pile up in a resolver that hangs.
 void NameWatch::look_up() { lookup_ = env_.look_up(uri_.host, *this); }
 
 void NameWatch::on_addresses(std::span<const std::string> addresses, std::string_view /*why*/) {

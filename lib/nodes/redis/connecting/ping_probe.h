@@ -47,7 +47,8 @@ class PingProbe final : private SessionEvents {
     }
 
   private:
-    /// A server that resumes answers both connections, and the new one may be first.
+    /// A paused server that resumes answers both connections, and the new one may be first. The old
+    /// one gets this long to follow.
     static constexpr Nanos kGrace = std::chrono::milliseconds(20);
 
     void on_alarm() {
@@ -78,7 +79,7 @@ class PingProbe final : private SessionEvents {
     env::TimerOf<&PingProbe::on_alarm> alarm_{*this};
     bool has_dialed_ = false;
     bool has_reply_ = false;
-    bool pauses_ = false;  ///< After a failed try.
+    bool pauses_ = false;  ///< It is backing off after a failed try.
 };
 
 }  // namespace quorumlock::nodes

@@ -80,7 +80,8 @@ void RedisConnector::reconnect(Cause why, Instant last_alive, bool at_once) {
     }
     session_.drop();
     name_.stop();
-    // Rule G9: an open connection does not show that the process was there.
+    // Behind a proxy, an open connection does not show that the server's process was still alive.
+    // Only the last INFO does (rule G9).
     former_.note_end(behind_proxy() || doubted_ ? std::min(last_alive, identified_at_)
                                                 : last_alive);
     cause_ = std::move(why);
@@ -114,7 +115,7 @@ void RedisConnector::start_over() {
     session_.drop();
     if (watch_) watch_->stop();
     rejected_backoff_.reset();
-    wait_for_next_attempt(true);
+    wait_for_next_attempt(/*at_once=*/true);
 }
 
 void RedisConnector::set_named(bool named) {
@@ -230,7 +231,9 @@ void RedisConnector::on_time(const resp::Value& reply) {
     try_select();
 }
 
-/// Rule G9. The handshake may have read the record from another database.
+/// A proxy may share or forget SELECT, so test whether a script can select the database itself
+/// (rule G9). This also reads the restart record again, which the handshake may have read from
+/// another database.
 void RedisConnector::try_select() {
     if (!server_.may_be_pooled || uri_.in_cluster) return confirm_primary();
     phase_ = Phase::selecting;  // within the handshake's time limit
@@ -286,13 +289,16 @@ void RedisConnector::on_others_known() {
     session_.write(resp::command({"INFO", "stats", "commandstats"}));
 }
 
-/// Rule G8. Redis 6.2 replies with an error, and there a primary takes no history from its file.
+/// A restart from a file can look like a promotion, and the statistics tell the two apart
+/// (rule G8). Redis 6.2 replies with an error, but there a primary takes no history from its file.
 void RedisConnector::on_statistics(const resp::Value& reply) {
     server_.was_replica = !never_replicated(reply.text);
     date_promotion();
 }
 
-/// Rule F11. Among several nodes, the proposal of rule F7 makes up for a clock.
+/// A promoted server whose clock is behind could issue fencing tokens that are too small
+/// (rule F11). That matters only for a single node: with several, the proposal follows the latest
+/// clock (rule F7).
 bool RedisConnector::clock_is_behind() const {
     if (!options_.commands || !options_.commands->has_one_node() || server_.wall_us <= 0)
         return false;
@@ -340,18 +346,21 @@ void RedisConnector::admit() {
     Candidate candidate{
         former_.compare(server_, promoted_at_, options_.dates_promotions, env_.event_now()),
         former_.comparable(server_), promoted_at_};
-    // It has refused the attempt before, or was in its first second when this one began.
+    // The server has only just become reachable: it was too busy for the previous attempt, or was
+    // in its first second when this one began.
     candidate.identity.was_loading = loading_at_ >= greeted_at_ - kLoadedJustNow ||
                                      candidate.identity.started >= greeted_at_ - seconds(1);
     Verdict verdict = events_.on_candidate(candidate);
     if (closed()) return;
     if (verdict.refused.kind != CauseClass::none) return address_failed(std::move(verdict.refused));
     former_.admit(server_);
+    // The lowest bit is set, because 0 means unknown.
     if (former_.known()) identity_ = stable_hash(former_.run_id()) | 1;
     settle(verdict.kill_former);
 }
 
-/// Rule N6: nothing of a former connection may be executed after an undo.
+/// Kills the former connection. Otherwise an ACQUIRE that is still on its way could run after its
+/// undo (rule N6).
 void RedisConnector::settle(bool kill_former) {
     kill_note_.clear();
     const bool restarted =
@@ -493,12 +502,13 @@ void RedisConnector::on_primary_deposed() {
     if (phase_ < Phase::connecting || closed()) return;
     others_.reset();
     session_.drop();
-    wait_for_next_attempt(false);
+    wait_for_next_attempt(/*at_once=*/false);
 }
 
 /// New clients reach the other server, so this one must follow them (N16).
 void RedisConnector::on_name_moved() {
-    uri_.last_address.clear();  // Rule N17: the former server would be recognized there.
+    // Forget the address, or a slow look-up would lead back to the former server (rule N17).
+    uri_.last_address.clear();
     events_.on_deposed({CauseClass::broken, uri_.host + " leads to another server now"});
 }
 
@@ -528,7 +538,8 @@ void RedisConnector::address_failed(Cause cause) {
 
 void RedisConnector::note_failure(Cause cause) {
     excuse_failover(cause);
-    // A stranger's refusal says nothing about our configuration.
+    // At an unconfirmed address, a refusal may come from another server, and says nothing about our
+    // configuration.
     if (session_.guessed()) cause.kind = CauseClass::unreachable;
     if (needs_a_person(cause.kind)) cause_ = cause;  // The next address may be silent for long.
     // An error from a server says more than a failed connection.
@@ -545,7 +556,7 @@ void RedisConnector::report_failure() {
 
 void RedisConnector::end_attempt() {
     report_failure();
-    if (!closed()) wait_for_next_attempt(false);
+    if (!closed()) wait_for_next_attempt(/*at_once=*/false);
 }
 
 void RedisConnector::wait_for_next_attempt(bool at_once) {
@@ -600,7 +611,8 @@ bool RedisConnector::same_process(std::string_view info) {
     return false;
 }
 
-/// Rules G1 and G9. The id also changes with a restart, a first replica or a backup.
+/// A new master_replid may mean a promotion (rule G1) or a restart behind a proxy (rule G9). But it
+/// also changes with a first replica or a backup.
 bool RedisConnector::stayed_primary(std::string_view info) {
     const std::string_view id = info_field(info, "master_replid");
     if (id == former_.replication_id()) {

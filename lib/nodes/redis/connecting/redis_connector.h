@@ -41,7 +41,8 @@ inline constexpr const char* kAwaitsPassword = "waits for the password provider"
 struct Candidate {
     ServerIdentity identity{};
     bool comparable = false;  ///< The run_ids of this server and the former one are known.
-    std::optional<Instant> promoted_at{};  ///< At this instant or earlier. Null: not asked.
+    /// The promotion was at this instant or earlier. Empty: not asked.
+    std::optional<Instant> promoted_at{};
 };
 
 /// What the owner of the connector decides about a candidate.
@@ -107,7 +108,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     std::uint64_t identity() const noexcept { return identity_; }
     /// When the last handshake was sent.
     Instant greeted_at() const noexcept { return greeted_at_; }
-    /// Of the last handshake, or what note_round_trip() was given since.
+    /// The round trip of the last handshake, or a later one from note_round_trip().
     Nanos round_trip() const noexcept { return round_trip_; }
     void note_round_trip(Nanos time) noexcept {
         round_trip_ = time;
@@ -117,7 +118,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     std::string remarks() const;
 
     /// If the server turns out to be a member of a cluster, `alarm` is armed. No attempt is made
-    /// while it is.
+    /// while it stays armed.
     void report_cluster_by(env::Timer& alarm) noexcept { cluster_met_ = &alarm; }
     /// Arms that alarm. Returns false if there is none.
     bool report_cluster();
@@ -149,7 +150,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     /// Takes INFO replication of a primary. Returns false if it was a replica since the handshake,
     /// or may be another process that cannot be told from the first.
     bool stayed_primary(std::string_view info);
-    /// Takes the same. Returns true if one of its replicas may have been promoted.
+    /// Takes INFO replication too. Returns true if a replica has left, and so may have been
+    /// promoted.
     bool lost_a_replica(std::string_view info);
     /// The server is asked for a vote.
     void on_vote() {
@@ -171,12 +173,12 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
         connecting,   ///< step 1: the name, and the connect
         handshaking,  ///< steps 2 and 3
         loading,      ///< step 2: the server is unavailable, and is pinged until that ends
-        confirming,   ///< step 2: those again
+        confirming,   ///< step 2: the Sentinels or the endpoints again
         timing,       ///< step 2: the clock of Redis 6.0
         selecting,    ///< step 2: the database behind a proxy
-        examining,    ///< step 4: whether
-        dating,       ///< step 4: when
-        settling,     ///< step 6
+        examining,    ///< step 4: whether it was promoted
+        dating,       ///< step 4: when it was promoted
+        settling,     ///< step 6: CLIENT KILL
         ready,
         closed,
     };
@@ -271,7 +273,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     std::int64_t to_kill_ = 0;         ///< Id of the former connection, on former_run_id_. 0: none.
     std::string former_run_id_;
     bool unkillable_ = false;  ///< The former connection cannot be killed.
-    std::string kill_note_;    ///< What it means that CLIENT KILL is refused.
+    std::string kill_note_;    ///< The warning for a server that refuses CLIENT KILL.
 
     Backoff unreachable_backoff_;
     Backoff rejected_backoff_;

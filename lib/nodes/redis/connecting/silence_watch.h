@@ -86,8 +86,8 @@ class SilenceWatch {
     bool needs_confirmation() const {
         return env_.event_now() - unresponsive_since_ >= 2 * kCheckPrimary;
     }
-    /// Of an idle connection: its ping is overdue, so this process was frozen. A NAT may have
-    /// forgotten the connection meanwhile.
+    /// True if the ping of an idle connection is overdue, which means that this process was paused.
+    /// A NAT may have forgotten the connection meanwhile.
     bool missed_ping() const { return env_.event_now() - quiet_since_ > kIdle + kLate; }
 
     /// `idle`: no command waits for its reply.

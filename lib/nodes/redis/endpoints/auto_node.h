@@ -40,7 +40,7 @@ class AutoNode final : public Node {
     Abilities abilities() const noexcept override { return kRedisAbilities; }
     const std::string& label() const noexcept override { return uri_.label; }
 
-    // The rest is only passed on.
+    // The remaining methods only forward to the current node.
     bool ready() const noexcept override { return node_->ready(); }
     std::uint64_t identity() const noexcept override { return node_->identity(); }
     bool can_wake() const noexcept override { return node_->can_wake(); }
@@ -66,7 +66,8 @@ class AutoNode final : public Node {
 
   private:
     void become_cluster() {
-        // The two kinds of node must not have tickets at the same time.
+        // Wait for the open requests, because both nodes number theirs independently, and give_up()
+        // could mix them up.
         if (server_.has_questions())
             return env_.arm(cluster_met_, env_.event_now() + std::chrono::milliseconds(1));
         server_.close();

@@ -45,16 +45,17 @@ EndpointWatch::EndpointWatch(const NodeUri& uri, Nanos limit, env::Env& env, Eve
 void EndpointWatch::stop() {
     locating_ = false;
     trusted_.clear();
-    env_.disarm(moment_);
+    env_.disarm(decision_timer_);
     for (Link& link : links_) link.stop();
 }
 
-/// What has cut the primary off may have killed the other connections too.
+/// After the loss of a primary, connections are usually replaced: the same fault may have silently
+/// killed them.
 void EndpointWatch::locate() {
     const bool had_primary = !std::exchange(trusted_, {}).empty();
     locating_ = true;
     asked_at_ = env_.event_now();
-    env_.disarm(moment_);
+    env_.disarm(decision_timer_);
     for (Link& link : links_) {
         link.awaited = true;
         // A handshake that is under way is not thrown away, nor is a slow server's connection.
@@ -91,20 +92,23 @@ void EndpointWatch::on_answer(Link& link) {
     env_.arm(link.alarm, env_.event_now() + kEndpointPoll);
     if (!locating_) {
         if (trusted_.empty() || rival_of(trusted_) == nullptr) return;
-        trusted_.clear();  // Rule G2
+        // A second primary has appeared. Both could grant the same lock, so neither is trusted
+        // (rule G2).
+        trusted_.clear();
         return events_.on_primary_deposed();
     }
     const Link* const found = fresh_claimant();
     const auto awaited = [found](auto& each) { return each.awaited && !(found && each.late); };
     if (std::ranges::none_of(links_, awaited)) return decide();
-    if (found == nullptr || moment_.armed()) return;
+    if (found == nullptr || decision_timer_.armed()) return;
     // Rule N13. A silent endpoint may be a second primary, unless it can be one of the replicas.
     const bool explained =
         found->claim == kCluster ||
         info_number(found->info, "connected_slaves", 0) + 1 >= std::ssize(links_);
     const Instant soon = env_.event_now() + kSeedMoment;
-    const Nanos limit = found->was_replica ? std::min(limit_, kEndpointPoll) : limit_;  // Rule T6
-    env_.arm(moment_, explained ? soon : std::max(soon, asked_at_ + limit / 2));
+    // If we have seen its promotion, a long connect_timeout must not delay renewals (rule T6).
+    const Nanos limit = found->was_replica ? std::min(limit_, kEndpointPoll) : limit_;
+    env_.arm(decision_timer_, explained ? soon : std::max(soon, asked_at_ + limit / 2));
 }
 
 const EndpointWatch::Link* EndpointWatch::fresh_claimant() const {
@@ -122,7 +126,7 @@ const EndpointWatch::Link* EndpointWatch::rival_of(const std::string& claim) con
 
 void EndpointWatch::decide() {
     locating_ = false;
-    env_.disarm(moment_);
+    env_.disarm(decision_timer_);
     for (Link& link : links_) link.late = link.late || link.awaited;
     const Link* const found = fresh_claimant();
     if (found == nullptr) {
@@ -134,13 +138,15 @@ void EndpointWatch::decide() {
         }
         return events_.on_no_primary({all.kind, "no endpoint is a primary: " + all.text});
     }
-    // Rule T6: a long time limit does not keep a silent primary beside its promoted replica.
+    // Drop the claim of a silent primary whose replica was promoted. Waiting for a long time limit
+    // could cost the held locks (rule T6).
     for (Link& link : links_) {
         const bool is_silent =
             link.awaited && env_.event_now() - link.connected_at >= kEndpointPoll;
         if (is_silent && found->was_replica) link.claim.clear();
     }
-    if (const Link* const rival = rival_of(found->claim)) {  // Rule G2
+    // Two primaries could grant the same lock, so neither gets the vote (rule G2).
+    if (const Link* const rival = rival_of(found->claim)) {
         const bool hidden = found->info.empty() || rival->info.empty();
         return events_.on_no_primary(
             {CauseClass::busy,
@@ -221,7 +227,9 @@ void EndpointWatch::Link::ask(std::string bytes) {
 void EndpointWatch::Link::on_reply(const resp::Value& reply) {
     if (phase == Phase::slots) return judge(reply.type == resp::Type::array && reply.size > 0);
     if (phase == Phase::hello) {
-        info += lesser_role_in(reply);  // Rule G2
+        // INFO has shown no role. The endpoint counts as a primary unless HELLO says otherwise
+        // (rule G2).
+        info += lesser_role_in(reply);
         phase = Phase::slots;
         return;
     }
@@ -233,14 +241,17 @@ void EndpointWatch::Link::on_reply(const resp::Value& reply) {
     if (!refused) info.append(reply.text).append("\n");
     if (--infos_due > 0) return;
     // One endpoint without a role is used as it is, because it may be a proxy for a cluster.
-    if (!info_field(info, "role").empty() || all.links_.size() == 1) return judge(false);
+    if (!info_field(info, "role").empty() || all.links_.size() == 1)
+        return judge(/*has_slots=*/false);
     phase = Phase::hello;  // HELLO needs no permission.
     session.write(resp::command({"HELLO", "2"}) + resp::command({"CLUSTER", "SLOTS"}));
 }
 
 void EndpointWatch::Link::judge(bool has_slots) {
     const std::string run_id(run_id_in(info));
-    if (session.guessed() && run_id != last_run_id)  // Rule N17
+    // An address that DNS has not confirmed counts only if the same server answers there
+    // (rule N17).
+    if (session.guessed() && run_id != last_run_id)
         return fail({CauseClass::unreachable, "another server has its last address"});
     const bool is_same = std::exchange(last_run_id, run_id) == run_id;
     was_replica =

@@ -51,7 +51,8 @@ class EndpointWatch final : public PrimaryWatch {
         RedisSession session;
         env::TimerOf<&Link::on_alarm> alarm{*this};
         enum class Phase : std::uint8_t { off, login, info, hello, slots, idle } phase = Phase::off;
-        /// The primary that it says it is, or kCluster. Empty: neither, and `cause` says why.
+        /// Identifies the primary that the endpoint claims to be, or is kCluster. Empty: it claims
+        /// neither, and `cause` says why.
         std::string claim;
         Cause cause;
         std::string info;  ///< The replies to INFO.
@@ -74,7 +75,7 @@ class EndpointWatch final : public PrimaryWatch {
     env::Env& env_;
     Events& events_;
     std::deque<Link> links_;
-    env::TimerOf<&EndpointWatch::decide> moment_{*this};
+    env::TimerOf<&EndpointWatch::decide> decision_timer_{*this};
     bool locating_ = false;
     Instant asked_at_{};
     const Link* last_primary_ = nullptr;

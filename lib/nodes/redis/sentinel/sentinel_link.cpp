@@ -166,20 +166,21 @@ void SentinelLink::on_reply(const resp::Value& reply) {
 bool SentinelLink::take(Part part, const resp::Value& reply) {
     const bool refused = reply.type == resp::Type::error;
     if (refused && part <= Part::address) {
-        // Rule N19: a stranger at a learned or guessed address cannot ask for the password.
+        // Only a Sentinel of the URI may ask for the servers' password. A learned or unconfirmed
+        // address may belong to a stranger (rule N19).
         const bool configured = !expected_id_ && !session_.guessed();
         if (configured && classify(reply.text).what == ServerError::noauth &&
             share_password(uri_, access_)) {
             connect();
         } else {
-            fail(seed_error(reply.text, session_.where(), true));
+            fail(seed_error(reply.text, session_.where(), /*is_sentinel=*/true));
         }
         return false;
     }
     if (part == Part::address) {
         NodeUri found;
         if (!take_primary(reply, found)) {
-            fail(seed_knows_nothing(session_.where(), true));
+            fail(seed_knows_nothing(session_.where(), /*is_sentinel=*/true));
             return false;
         }
         draft_.primary = uri_.reachable({found.host, found.port});
@@ -191,10 +192,13 @@ bool SentinelLink::take(Part part, const resp::Value& reply) {
     return true;
 }
 
-/// Rule N14. A Sentinel that may not say its id must know a process that its source knows.
+/// Checks that this Sentinel belongs to our deployment (rule N14). If SENTINEL MYID is forbidden,
+/// it must know a process that its source knows.
 bool SentinelLink::is_expected(const SentinelReport& report) const {
+    // At an address that DNS has not confirmed, it must know a process that it knew before
+    // (rule N17).
     if (session_.guessed() && std::ranges::find_first_of(report.ids, last_ids_) == report.ids.end())
-        return false;  // Rule N17
+        return false;
     if (!expected_id_ || expected_id_->empty()) return true;
     if (!report.own_id.empty()) return report.own_id == *expected_id_;
     return std::ranges::find_first_of(report.ids, source_ids_) != report.ids.end();
@@ -258,7 +262,7 @@ void SentinelLink::on_overdue(const Cause& /*cause*/) {
     awaited = false;
     if (cause_.kind == CauseClass::none)
         cause_ = {CauseClass::unresponsive, "no answer from " + session_.where()};
-    events_.on_sentinel_reply(*this, false);
+    events_.on_sentinel_reply(*this, /*differs=*/false);
 }
 
 void SentinelLink::on_disconnected(const Cause& cause) {
@@ -279,7 +283,7 @@ void SentinelLink::fail(Cause cause) {
     if (cause_.kind == CauseClass::none || cause_.kind == CauseClass::unresponsive)
         cause_ = std::move(cause);
     if (!expected_id_) env_.arm(alarm_, env_.event_now() + backoff_.take(env_.random_u64()));
-    events_.on_sentinel_reply(*this, false);
+    events_.on_sentinel_reply(*this, /*differs=*/false);
 }
 
 }  // namespace quorumlock::nodes

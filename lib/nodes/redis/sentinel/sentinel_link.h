@@ -55,7 +55,8 @@ class SentinelLink final : private SessionEvents {
     /// Sets the Sentinel's address. Call it before ask().
     void point_to(const HostAndPort& place);
     HostAndPort place() const { return {access_.host, access_.port}; }
-    /// The address is from `source`. Any Sentinel there other than `peer` is a failure. Rule N14.
+    /// The address was learned from `source`, and may since have passed to another deployment. So
+    /// any Sentinel there other than `peer` counts as a failure (rule N14).
     void expect(const SentinelPeer& peer, const SentinelReport& source);
     bool expects(const SentinelPeer& peer) const {
         return peer.place == place() && peer.id == expected_id_;
@@ -76,12 +77,12 @@ class SentinelLink final : private SessionEvents {
     /// The Sentinel has replied, and does not announce failovers on this connection.
     bool polls() const noexcept { return phase_ == Phase::polling; }
     Instant asked_at() const noexcept { return asked_at_; }
-    /// The last one. Null after a failure.
+    /// The last report. Empty after a failure.
     const std::optional<SentinelReport>& report() const noexcept { return report_; }
     /// Why there is no report.
     const Cause& cause() const noexcept { return cause_; }
 
-    // For the owner. A reply clears both, and a failure the first.
+    // These belong to the owner. A reply clears `awaited` and `late`, and a failure only `awaited`.
     bool awaited = false;  ///< The owner needs a newer report.
     bool late = false;     ///< It has kept the owner waiting before.
     bool due = false;      ///< It is to be asked when its source names it again. ask() clears this.

@@ -99,7 +99,7 @@ void SentinelRoster::learn(const SentinelReport& source) {
     }
 }
 
-/// While no seed replies, their last lists stand.
+/// While no seed replies, the Sentinels that they named last are still used.
 void SentinelRoster::ask_without_seeds() {
     for (auto link = first_learned(); link != links_.end(); ++link) {
         if (link->met_stranger()) link->point_to({"", 0});
@@ -107,7 +107,8 @@ void SentinelRoster::ask_without_seeds() {
     }
 }
 
-/// Rule N13. A Sentinel whose connection still works has kept its address.
+/// The seeds are slow, and must not delay the others (rule N13). A learned Sentinel whose
+/// connection still works has kept its address, so it is asked without them.
 void SentinelRoster::ask_connected() {
     for (SentinelLink& link : links_) {
         if (link.due && has_report(link)) link.ask();

@@ -25,7 +25,7 @@ SentinelWatch::SentinelWatch(const NodeUri& uri, Nanos limit, env::Env& env, Eve
 
 void SentinelWatch::stop() {
     locating_ = trusted_ = false;
-    env_.disarm(moment_);
+    env_.disarm(decision_timer_);
     roster_.stop();
 }
 
@@ -35,7 +35,7 @@ void SentinelWatch::locate() {
     locating_ = true;
     trusted_ = false;
     asked_at_ = env_.event_now();
-    env_.disarm(moment_);
+    env_.disarm(decision_timer_);
     cause_ = {};
     roster_.ask_all();
 }
@@ -69,14 +69,14 @@ void SentinelWatch::on_sentinel_reply(SentinelLink& link, bool differs) {
     const auto awaited = [any](auto& each) { return each.awaited && !(any && each.late); };
     if (std::ranges::none_of(links_, awaited)) return decide();
     const Instant now = env_.event_now();
-    if (any && !moment_.armed()) {
-        env_.arm(moment_, now + kSeedMoment + std::min(2 * (now - asked_at_), limit_ / 4));
+    if (any && !decision_timer_.armed()) {
+        env_.arm(decision_timer_, now + kSeedMoment + std::min(2 * (now - asked_at_), limit_ / 4));
     }
 }
 
 void SentinelWatch::decide() {
     locating_ = false;
-    env_.disarm(moment_);
+    env_.disarm(decision_timer_);
     for (SentinelLink& link : links_) link.late = link.late || link.awaited;
     const SentinelReport* const report = newest_report();
     if (report == nullptr) return events_.on_no_primary(cause_);
@@ -93,7 +93,8 @@ void SentinelWatch::decide() {
     events_.on_primary(located_.primary);
 }
 
-/// The largest epoch decides. Within it, one Sentinel that runs a failover does, or else most do.
+/// Prefers the largest epoch, then a Sentinel that runs a failover, and then the primary that most
+/// Sentinels name.
 const SentinelReport* SentinelWatch::newest_report() {
     const auto weight = [this](const SentinelReport& report) {
         return std::tuple(report.epoch, report.failing_over,
@@ -112,7 +113,7 @@ const SentinelReport* SentinelWatch::newest_report() {
     return newest;
 }
 
-// ---- whether it still is ----
+// ---- noticing a failover ----
 
 void SentinelWatch::on_failover(const std::optional<HostAndPort>& to) {
     if (to == located_.primary && !locating_) return;

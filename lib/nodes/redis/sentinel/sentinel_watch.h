@@ -1,5 +1,5 @@
-// Finds the primary by asking all Sentinels, and reports when it can no longer be trusted. Rule
-// N12.
+// Finds the primary by asking all Sentinels, and reports when it can no longer be trusted.
+// Rule N12.
 //
 // After SENTINEL FAILOVER, the old primary accepts writes for about ten seconds that the new one
 // never gets. For the first second, only the Sentinel that runs the failover knows of it.
@@ -33,10 +33,10 @@ class SentinelWatch final : public PrimaryWatch, private SentinelLink::Events {
     bool has_just_located() const override;
     void stop() override;
     void suspect_failover() override;
-    /// Sentinels that announce nothing are polled faster then.
+    /// Polls the Sentinels that forbid SUBSCRIBE, if their last report is too old for a vote.
     void on_vote() override;
     bool may_be_outdated(std::int64_t replicas) const override;
-    /// What it means that the Sentinels forbid a command.
+    /// A warning if the Sentinels forbid SENTINEL MASTER, or else empty.
     std::string remark() const override;
 
   private:
@@ -51,7 +51,7 @@ class SentinelWatch final : public PrimaryWatch, private SentinelLink::Events {
     Events& events_;
     SentinelRoster roster_;
     std::deque<SentinelLink>& links_ = roster_.links();
-    env::TimerOf<&SentinelWatch::decide> moment_{*this};
+    env::TimerOf<&SentinelWatch::decide> decision_timer_{*this};
     bool locating_ = false;
     Instant asked_at_{};
     Instant answer_serves_until_{};  ///< See has_just_located().
