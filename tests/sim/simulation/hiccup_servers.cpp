@@ -116,6 +116,7 @@ void HiccupServers::restore() {
 
 void HiccupServers::restore(int server) {
     SimServer& its = drill_.server(server);
+    if (swallows_) block(server, 0);
     if (mishap_ == Mishap::stall) its.thaw();
     if (mishap_ == Mishap::silence) block(server, 0);
     if (mishap_ == Mishap::restart) its.start_again(true);

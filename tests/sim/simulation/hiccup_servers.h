@@ -34,9 +34,11 @@ class HiccupServers {
     /// When a service must have a connection under way that can work, after an outage from `begin`
     /// to `end`.
     Time noticed_by(Time begin, Time end) const;
-    /// A frozen server's address moves. To a client, that looks like a stall that goes on.
+    /// Turns a stall into a proxy that accepts connections, and never answers those of that time.
+    void swallow_in_stall() { swallows_ = mishap_ == Mishap::stall; }
+    /// That, or a frozen server's address moves. To a client, that looks like a stall that goes on.
     bool swallows_connections() const {
-        return mishap_ == Mishap::freeze && route_ == Route::address;
+        return swallows_ || (mishap_ == Mishap::freeze && route_ == Route::address);
     }
     void strike();
     void restore();
@@ -53,6 +55,7 @@ class HiccupServers {
     Drill& drill_;
     const Route route_;
     Mishap mishap_ = Mishap::stall;
+    bool swallows_ = false;
     std::vector<int> struck_{0};
     std::set<std::string> keys_;
 };

@@ -24,14 +24,17 @@ class Hiccup {
         : route_(static_cast<HiccupServers::Route>(seed / 8 % 7)),
           plan_(draw(seed, route_)),
           drill_(plan_, telling),
-          servers_(drill_, route_) {}
+          servers_(drill_, route_) {
+        if (seed / 56 % 2 == 1) servers_.swallow_in_stall();
+    }
 
     Outcome run() {
         const Time length = luck_.chance(1, 4) ? luck_.between(7 * kSecond, 12 * kSecond)
                                                : luck_.between(kMilli, 3 * kSecond);
         // Only a failed request shows these, and then the service must find another connection.
-        const bool is_silent =
-            servers_.mishap() == Mishap::silence || servers_.mishap() >= Mishap::demotion;
+        const bool is_silent = servers_.swallows_connections() ||
+                               servers_.mishap() == Mishap::silence ||
+                               servers_.mishap() >= Mishap::demotion;
         const Time noticing = servers_.mishap() == Mishap::freeze ? 2 * kSecond
                               : is_silent                         ? 300 * kMilli
                                                                   : 0;
@@ -134,7 +137,10 @@ class Hiccup {
             error->nodes().size() == 3 &&
             std::ranges::count(error->nodes(), NodeVote::refused, &NodeReport::vote) == 1 &&
             drill_.now() - began < 600 * kMilli;
-        if (error != nullptr && !lacks_vote && process == kPatient && end_ - begin_ <= 3 * kSecond)
+        const bool is_swallowed =
+            servers_.mishap() == Mishap::stall && servers_.swallows_connections();
+        if (error != nullptr && !lacks_vote && !is_swallowed && process == kPatient &&
+            end_ - begin_ <= 3 * kSecond)
             report("hiccups", call + ": " + error->to_string());
         // A survey and an attempt may reach their time limits, and a try waits for one new
         // connection.
@@ -209,7 +215,7 @@ class Hiccup {
     /// Rule C6: a connection that ends under a downgrade costs the lock. A node that can find a
     /// replica leaves a silent primary after a second.
     bool keeps_connections() const {
-        return servers_.mishap() == Mishap::stall &&
+        return servers_.mishap() == Mishap::stall && !servers_.swallows_connections() &&
                (route_ < HiccupServers::Route::list || end_ - begin_ < kSecond);
     }
 
