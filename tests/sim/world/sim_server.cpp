@@ -73,6 +73,7 @@ SimServer::SimServer(World& world, std::uint64_t seed, int index, const ServerTr
 void SimServer::on_command(ClientId by, const std::vector<std::string_view>& words) {
     if (words.size() > 3 && words[1].starts_with(nodes::kBeforeDatabase))
         return on_command(by, without_pin(words));
+    if (words.size() > 1 && words[1] == "KILL") may_have_closed_ = true;
     // Four SCRIPT commands end the handshake.
     if (serving_ != nullptr && !serving_->handshake_done && words[0] == "SCRIPT") {
         serving_->handshake_done = ++serving_->scripts == 4;
@@ -137,8 +138,10 @@ void SimServer::serve_link(Link& link) {
         return;
     }
     const bool talking = feed(link);
-    // A command of this client may have closed other connections.
-    for (std::size_t i = 0; i < links_.size();) {
+    // A command of this client may have closed other connections. In a fleet, they are too many to
+    // check after each command.
+    const bool checks = std::exchange(may_have_closed_, false);
+    for (std::size_t i = 0; checks && i < links_.size();) {
         Link& other = *links_[i];
         if (&other != &link && redis_.closing(other.client_id)) {
             close(other, Ending::reset);
@@ -312,6 +315,7 @@ void SimServer::crash(bool host) {
 
 void SimServer::start_again(bool keep_data, bool saved) {
     process_down_ = false;
+    may_have_closed_ = true;
     host_down_ = redis_.state.upstream_down = false;
     busy_until_ = world_.now();
     redis_.restart(keep_data && !saved, luck_.next(), wall());

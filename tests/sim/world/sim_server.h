@@ -141,6 +141,7 @@ class SimServer final : private SimRedisEvents {
     int frozen_ = 0;
     bool process_down_ = false;
     bool host_down_ = false;
+    bool may_have_closed_ = false;  ///< By CLIENT KILL or a restart.
     std::vector<Link*> ready_, serving_now_, links_;
     std::function<void()> before_vote_;
     Link* serving_ = nullptr;
