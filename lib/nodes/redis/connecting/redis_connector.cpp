@@ -420,8 +420,10 @@ void RedisConnector::become_ready(Former former) {
 /// Callers get their error now. But a new connection would queue up behind this one, and double the
 /// server's work, so the attempt goes on (N23).
 void RedisConnector::on_overdue(const Cause& cause) {
-    if (others_) return;                        // They have a limit of their own.
-    loading_at_ = env_.event_now();             // A server that loads its data seldom replies.
+    if (others_) return;  // They have a limit of their own.
+    // A server that loads its data seldom replies. It may finish at any time until the next report,
+    // and a holder that has waited for that moment keeps its lock (G7).
+    if (phase_ >= Phase::handshaking) loading_at_ = env_.event_now() + options_.connect_timeout;
     if (!named_) return address_failed(cause);  // It gets no probes (N15).
     if (phase_ != Phase::confirming) {
         if (!confirm_silent_primary() && uri_.by_sentinel()) unconfirmed_ = true;
