@@ -11,6 +11,7 @@
 #include <optional>
 #include <stop_token>
 
+#include <quorumlock/error.h>
 #include <quorumlock/token.h>
 
 #include "lib/base/list.h"

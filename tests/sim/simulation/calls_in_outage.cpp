@@ -95,8 +95,9 @@ class CallsInOutage {
         expect("an acquire", kSecond,
                service(process).locks().acquire(name, {.ttl = Nanos(ttl), .shared = shared}),
                [this, name](Result<Lock>& lock) {
-                   if (lock) locks_[name] = *std::move(lock);
-                   return lock.has_value();
+                   if (!lock) return false;
+                   locks_[name] = *std::move(lock);
+                   return true;
                });
     }
 
