@@ -17,7 +17,7 @@ pytestmark = pytest.mark.ci
 
 
 class OnServers:
-    @pytest.fixture(params=releases.each_of("0.2.0", "0.5.2", "0.6.0", *releases.RECENT))
+    @pytest.fixture(params=releases.each_of("0.2.0", "0.5.2", *releases.since("0.6.0")))
     def version(self, request):
         return request.param
 

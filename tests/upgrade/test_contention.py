@@ -19,7 +19,7 @@ rmdir inside
 """
 
 
-@pytest.mark.parametrize("version", releases.each_of("0.1.0", "0.2.0", "0.5.2", "0.6.0", *releases.RECENT))
+@pytest.mark.parametrize("version", releases.each_of("0.1.0", "0.2.0", "0.5.2", *releases.since("0.6.0")))
 def test_old_and_new_jobs_take_turns(version, servers, tmp_path):
     seconds = 3 if version in releases.RECENT else 20
     programs = {"old": releases.command(version), "new": COMMAND}

@@ -12,7 +12,7 @@ from project import BUILD, COMMAND, ROOT, output_of, until
 pytestmark = [pytest.mark.ci, pytest.mark.parametrize(("writer", "reader"), [("old", "new"), ("new", "old")])]
 
 
-@pytest.fixture(scope="module", params=releases.each_of("0.5.2", "0.6.0", *releases.RECENT))
+@pytest.fixture(scope="module", params=releases.each_of("0.5.2", *releases.since("0.6.0")))
 def version(request):
     return request.param
 
@@ -83,7 +83,7 @@ def test_a_lock_is_handed_over_to_one_receiver(programs, call, servers, writer, 
     assert output_of(programs / writer, text, input="") == "lost\n"
 
 
-@pytest.mark.parametrize("version", releases.each_of("0.6.0", *releases.RECENT), indirect=True)  # Earlier versions have no lines.
+@pytest.mark.parametrize("version", releases.each_of(*releases.since("0.6.0")), indirect=True)  # Earlier versions have no lines.
 @pytest.mark.parametrize("kind", [[], ["--slots", "1"]], ids=["lock", "slot"])
 def test_waiters_of_both_share_one_line(commands, call, tmp_path, writer, reader, kind):
     log = tmp_path / "log"
