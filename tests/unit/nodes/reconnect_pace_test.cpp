@@ -105,6 +105,7 @@ TEST_F(ReconnectPace, a_late_handshake_is_repeated_on_its_connection) {
 }
 
 TEST_F(ReconnectPace, a_silent_server_counts_as_loading_whenever_it_replies) {
+    redis.server_lines = "uptime_in_seconds:100\r\n";
     open_at("redis://10.0.0.1");
     for (const Nanos silence : {ms(1'100), ms(1'900), ms(2'600), ms(5'800)}) {
         disconnect_and_stall();
