@@ -178,7 +178,10 @@ void Line::decide(Instant now) noexcept {
         known_at_ = now;
     } else if ((called_ | rung).size() >= quorum(nodes_)) {
         waits_ = false;
-    } else if (!waits_ && nodes_ - (behind_ | failed_).minus(rung).size() < quorum(nodes_)) {
+    } else if (!waits_ && !behind_.minus(rung).empty() &&
+               nodes_ - (called_ | behind_ | failed_).minus(rung).size() < quorum(nodes_)) {
+        // The nodes that have replied are enough to grant an attempt, so it must not count while
+        // they disagree. One of them may have been away, and know no waiters.
         assume_behind();
         moved_at_ = now;  // Without notifications, the waiter must poll again soon.
     }

@@ -175,6 +175,15 @@ TEST_F(InLine, a_reply_that_a_bell_has_overtaken_still_refutes_the_attempt_behin
     EXPECT_FALSE(line.refuted());
 }
 
+TEST_F(InLine, a_waiter_that_one_node_puts_behind_needs_a_quorum_for_its_turn) {
+    enter();
+    line.on_reply(0, {.asked = now}, now);
+    line.on_reply(1, {.ahead = 1, .asked = now}, now);
+    EXPECT_TRUE(line.waits());
+    line.on_reply(2, {.asked = now}, now);
+    EXPECT_FALSE(line.waits());
+}
+
 TEST_F(InLine, a_roll_call_says_nothing_about_the_permits_ahead) {
     stand_behind(5);
     enter();
