@@ -70,7 +70,7 @@ TEST_F(CliDoctorTls, one_that_has_expired_is_an_error_even_where_nobody_looks) {
     start(3);
     add(tls(expired, "verify=none"));
     add(tls(expired, ca()));
-    const CliEnd end = doctor(uris());
+    const CliEnd end = doctor(uris(), {"--connect-timeout", "10s"});
     EXPECT_EQ(end.how, "exit code 2") << end.out;
     EXPECT_THAT(said(end, "certificate", "error", servers_[3]->label()), HasSubstr("expired on"));
     EXPECT_THAT(said(end, "login", "error", servers_[4]->label()),

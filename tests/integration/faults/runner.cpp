@@ -72,10 +72,15 @@ class Run {
     void look_for_keys(LongLeases& leases) {
         World::must(leases.grants() > 0, "no long lease was granted");
         if (const std::string said = leases.close(); !said.empty()) row_.broken.push_back(said);
-        const auto left = [this] { return static_cast<long>(world_.left_behind().size()); };
-        row_.left_at_once = left();
-        (void)eventually([&] { return left() == 0; }, bounds::kUndoTime);
-        const std::vector<std::string> keys = world_.left_behind();
+        std::vector<std::string> keys = world_.left_behind();
+        row_.left_at_once = std::ssize(keys);
+        // The last reading decides. After it, TCP may still deliver the request of a contender
+        // that has exited, whose key then expires.
+        const auto is_clean = [&] {
+            keys = world_.left_behind();
+            return keys.empty();
+        };
+        (void)eventually(is_clean, bounds::kUndoTime);
         row_.left = std::ssize(keys);
         if (!keys.empty()) row_.broken.push_back("one key that is left: " + keys.front());
     }

@@ -138,7 +138,8 @@ TEST_F(FrozenNodeTest, every_verb_ends_when_a_majority_is_frozen) {
 TEST_F(FrozenNodeTest, a_node_that_wakes_up_keeps_nothing_of_what_it_applied_late) {
     ServiceOptions options;
     LockService service = service_on(uris(), options);
-    ASSERT_TRUE(is_ok(service.nodes().get()));
+    ASSERT_TRUE(eventually(
+        [&] { return std::ranges::all_of(service.nodes().get().value(), &NodeInfo::ready); }));
     for (int i = 0; i < kNodes; ++i) server(i).freeze();
     auto lock = service.try_acquire("r", {.ttl = 30s}).get();
     ASSERT_TRUE(fails_with(Errc::no_quorum, lock));
