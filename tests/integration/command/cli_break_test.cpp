@@ -101,6 +101,7 @@ TEST_F(CliBreak, a_semaphore_is_broken_slot_by_slot) {
 
 TEST_F(CliBreak, what_a_terminal_shows_and_yes) {
     acquired("a");
+    complete_votes("a");
     OnTerminal terminal(cli_argv({"break", "a", "--nodes", joined(uris())}));
     ASSERT_TRUE(terminal.shows(" (quorumlock) on 5 of 5 nodes, for "));
     ASSERT_TRUE(terminal.shows("Break it? [y/N] "));

@@ -50,6 +50,7 @@ class CliList : public FiveRedis {
 TEST_F(CliList, shows_all_locks_and_their_holders_and_nothing_else) {
     EXPECT_EQ(list().out, "no locks found\n");
     for (const char* name : {"orders:2", "{crawler}:0", "{b}", "orders:1"}) acquire(name, "ann");
+    complete_votes("orders:1");
     acquire("gone");
     everywhere({"DEL", "gone"});
     // Keys of other programs, in places where locks might be.
@@ -112,6 +113,7 @@ TEST_F(CliList, a_lock_that_has_outlived_its_counter_is_found_among_all_keys) {
 
 TEST_F(CliList, what_a_minority_has_is_left_over) {
     acquire("a");
+    complete_votes("a");
     for (int i = 0; i < 3; ++i) (void)server(i).command({"DEL", "a"});
     EXPECT_THAT(names(), IsEmpty());
     EXPECT_THAT(list({"--all"}).out, HasSubstr("2 of 5, left over"));

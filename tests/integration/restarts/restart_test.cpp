@@ -114,7 +114,7 @@ TEST_F(Restarts, clients_with_a_small_max_ttl_wait_for_the_locks_of_others) {
         eventually([&] { return info_of(running, server(0).label()).quarantined > 59min; }));
     server(1).restart();
     LockService later = open(brief);
-    EXPECT_GT(info_of(later, server(1).label()).quarantined, 59min);
+    EXPECT_TRUE(eventually([&] { return info_of(later, server(1).label()).quarantined > 59min; }));
     EXPECT_TRUE(
         says(later.try_acquire("r").get().error(), {"larger max_ttl", "quorumlock:restarts"}));
 }
