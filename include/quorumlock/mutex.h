@@ -50,14 +50,14 @@ class Mutex {
     ///
     /// In an outage, try_lock() and a wait of zero retry for ServiceOptions::outage_grace before
     /// they throw. Any other time is a deadline. If it has passed, the servers are asked once.
-    [[nodiscard]] bool try_lock() { return try_for(false, Seconds(0)); }
+    [[nodiscard]] bool try_lock() { return try_for(/*shared=*/false, Seconds(0)); }
     template <class Rep, class Period>
     [[nodiscard]] bool try_lock_for(std::chrono::duration<Rep, Period> wait) {
-        return try_for(false, wait);
+        return try_for(/*shared=*/false, wait);
     }
     template <class Clock, class Duration>
     [[nodiscard]] bool try_lock_until(std::chrono::time_point<Clock, Duration> end) {
-        return try_for(false, until(end));
+        return try_for(/*shared=*/false, until(end));
     }
     /// Releases the lock and waits for the servers' replies. If the servers are disconnected, it
     /// returns at once, and the release continues in the background.
@@ -65,14 +65,14 @@ class Mutex {
 
     /// The same for a reader. See AcquireOptions::shared.
     void lock_shared();
-    [[nodiscard]] bool try_lock_shared() { return try_for(true, Seconds(0)); }
+    [[nodiscard]] bool try_lock_shared() { return try_for(/*shared=*/true, Seconds(0)); }
     template <class Rep, class Period>
     [[nodiscard]] bool try_lock_shared_for(std::chrono::duration<Rep, Period> wait) {
-        return try_for(true, wait);
+        return try_for(/*shared=*/true, wait);
     }
     template <class Clock, class Duration>
     [[nodiscard]] bool try_lock_shared_until(std::chrono::time_point<Clock, Duration> end) {
-        return try_for(true, until(end));
+        return try_for(/*shared=*/true, until(end));
     }
     void unlock_shared() noexcept { unlock(); }
     /// Makes the calling writer a reader; see Lock::downgrade(). Unlock as before, also after a
@@ -110,7 +110,7 @@ class Mutex {
 class RecursiveMutex final : public Mutex {
   public:
     RecursiveMutex(LockService& locks, std::string name, MutexOptions options = {})
-        : Mutex(locks, std::move(name), options, true) {}
+        : Mutex(locks, std::move(name), options, /*recursive=*/true) {}
 };
 
 }  // namespace quorumlock

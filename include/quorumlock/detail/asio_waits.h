@@ -123,7 +123,7 @@ class AsioHandler final : public AsioWaitFor<T> {
                           // the lock.
                           result = Operation<T>::ready(std::move(result)).get();
                       }
-                      expect_a_look(result, true);
+                      expect_a_look(result, /*also_at_success=*/true);
                       std::move(handler_)(std::move(result));
                   }));
     }

@@ -132,7 +132,7 @@ bool Sentry::open(int loop_fd, Nanos limit) noexcept {
 
 void Sentry::wait() const noexcept {
     epoll_event event{};
-    (void)epoll_wait(fd_, &event, 1, -1);
+    (void)epoll_wait(fd_, &event, 1, -1);  // One event, and no timeout.
 }
 
 void Sentry::set_muted(bool muted) noexcept {
