@@ -353,6 +353,28 @@ def test_the_end_of_a_multiprocessing_child_releases_its_locks(locks, name):
     assert locks.inspect(name).holder is None
 
 
+@pytest.mark.parametrize("method", multiprocessing.get_all_start_methods())
+def test_a_multiprocessing_child_releases_the_locks_of_a_service_from_an_import(locks, name, method, tmp_path):
+    (tmp_path / "jobs.py").write_text("""
+import quorumlock
+locks = quorumlock.connect()
+kept = []
+def work(name):
+    kept.append(locks.acquire(name).get())
+""")
+    process = start_python("""
+sys.path.append(sys.argv[1])
+import jobs, multiprocessing
+child = multiprocessing.get_context(sys.argv[2]).Process(target=jobs.work, args=sys.argv[3:])
+child.start()
+child.join()
+sys.exit(child.exitcode)
+""", str(tmp_path), method, name)
+    output = process.communicate()
+    assert process.returncode == 0, output
+    assert locks.inspect(name).holder is None
+
+
 @pytest.fixture
 def interrupt():
     """interrupt(seconds) raises an InterruptedError after that time."""

@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 import atexit
 import contextlib
+import os
 import sys
 import threading
 import weakref
 from asyncio import AbstractEventLoop, Future
 from multiprocessing import parent_process
-from multiprocessing.util import Finalize
+from multiprocessing.util import Finalize, register_after_fork
 from typing import Callable
 
 from . import _c, _exit, _green, _system
@@ -90,7 +91,14 @@ class Connection:
         self.successors: list[Connection] = []  # In a forked child, the first one replaces this.
         self.shut_down_by: int | None = None  # The thread that has called shutdown().
         _connections.add(self)
+        self._pid = os.getpid()
         if parent_process():
+            self._release_when_child_ends()
+        else:  # While a child of a fork server imports modules, it does not know its parent yet.
+            register_after_fork(self, Connection._release_when_child_ends)
+
+    def _release_when_child_ends(self) -> None:
+        if self._pid == os.getpid():  # A service that was inherited has no locks here.
             Finalize(None, _release_all_in_child, exitpriority=-100)  # After its own children.
 
     def wait(self, ticket: _c.Ticket, timeout: int = -1) -> None:
