@@ -463,7 +463,8 @@ class UriParser {
         const int secrets =
             !uri_.password.empty() + !uri_.password_file.empty() + !uri_.password_env.empty();
         need(secrets > 0 || uri_.user.empty() || has_provider_,
-             "a user without a password; write user:password@, ?password_file= or ?password_env=");
+             "a user without a password; write user:password@, :password@, ?password_file= or "
+             "?password_env=");
         need(secrets <= 1, uri_.is_dapr() ? "both token_file and token_env; give one of them"
                                           : "more than one of a password in the URI, password_file "
                                             "and password_env; give one of them");

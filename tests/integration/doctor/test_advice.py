@@ -201,6 +201,8 @@ def test_the_check_before_a_failover_finds_a_primary_that_cannot_replicate(serve
     assert [each.command("ROLE")[0] for each in (server, replica)] == ["slave", "slave"]
     assert "master_failover_state:failover-in-progress" in server.command("INFO")
     assert call(nodes, "acquire", "job").returncode == 69
+    assert " ".join(abort) in findings(nodes, "reach")[0]["advice"]
+    assert " ".join(abort) in findings(server.uri, "reach")[0]["advice"]
 
     server.command(*abort)
     assert grants(nodes)
@@ -211,6 +213,14 @@ def test_the_check_before_a_failover_finds_a_primary_that_cannot_replicate(serve
     until(lambda: "master_link_status:up" in server.command("INFO"))
     assert grants(nodes)
     assert call(nodes, "acquire", "held").returncode == 75
+
+
+def test_a_user_of_some_locks_is_not_first_advised_to_get_all_counters(server):
+    server.command("ACL", "SETUSER", "locks", "on", ">secret", "+@all", "&*", "~*orders:*", "~quorumlock:restarts*", "~quorumlock:promoted*")
+    nodes = f"redis://locks:secret@{HOST}:{server.port}"
+    [advice] = [each["advice"] for each in findings(nodes, "rights") if each["severity"] == "error"]
+    assert advice.index("--resource") < advice.index("ACL SETUSER")
+    assert not findings(nodes, "rights", "--resource", "orders:7")
 
 
 def test_a_full_server_keeps_its_locks_after_the_advice_on_eviction():

@@ -50,6 +50,12 @@ std::string advice_for(const Cause& cause) {
     }
 }
 
+/// A primary that cannot replicate never finishes its FAILOVER, and pauses all writes meanwhile.
+bool is_in_failover(const nodes::RedisFacts& facts) {
+    return facts.field("master_failover_state") == "failover-in-progress" ||
+           facts.failed.text.find("FAILOVER has not finished") != std::string::npos;
+}
+
 void judge_unreached(int index, const DoctorNode& node, const DoctorTerms& terms,
                      std::vector<Finding>& findings) {
     const Cause& cause = node.redis->failed;
@@ -58,6 +64,10 @@ void judge_unreached(int index, const DoctorNode& node, const DoctorTerms& terms
     std::string advice = advice_for(cause);
     if (node.redis->out_of_files) {
         advice = "this process may not open more files: raise its limit (ulimit -n)";
+    } else if (is_in_failover(*node.redis)) {
+        advice =
+            "if the FAILOVER does not finish, see the old primary's log; if ROLE shows that no "
+            "server is a primary, run FAILOVER ABORT on the old one";
     } else if (for_trials) {
         advice = "start it again: quorumlock cluster up (with your --dir, if you gave one)";
     }

@@ -118,16 +118,18 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
     if (!facts.counter_refused.empty()) {
         const std::string& resource = terms.questions.resource;
         std::string rule = key_rule(terms.service.prefix) + "quorumlock:fence:*";
-        std::string follows = kNoFence;
-        if (resource.empty()) {
-            follows +=
-                "; if this user may use only the counters of its own locks, check one of them with "
-                "--resource";
-        } else {
+        if (!resource.empty()) {
             rule =
                 key_rule(terms.service.prefix + nodes::counter_of(terms.service.prefix + resource));
         }
-        lacks(terms.fence ? Severity::error : Severity::note, rule, follows, facts.counter_refused);
+        lacks(terms.fence ? Severity::error : Severity::note, rule, kNoFence,
+              facts.counter_refused);
+        // The rule for all counters would also open those of other applications.
+        if (resource.empty()) {
+            findings.back().advice.insert(0,
+                                          "if this user may use only its own locks, check one of "
+                                          "them with --resource; otherwise ");
+        }
     }
     // A user who is confined to its own locks is advised to use --resource above.
     const bool confined = terms.questions.resource.empty() && !facts.counter_refused.empty();

@@ -66,8 +66,9 @@ class SetJudge {
         const std::string is = std::to_string(here) + " of " + std::to_string(nodes_.size()) +
                                " nodes answer, " + std::to_string(needed) + " are needed";
         if (here < needed) {
-            return say(-1, "quorum", Severity::error, is + ": no lock can be taken",
-                       "bring the others back");
+            return say(
+                -1, "quorum", Severity::error, is + ": no lock can be taken",
+                nodes_.size() == 1 ? "follow the advice for the node" : "bring the others back");
         }
         say(-1, "quorum", Severity::ok, is);
     }

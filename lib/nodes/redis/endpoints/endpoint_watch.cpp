@@ -18,6 +18,7 @@ constexpr Nanos kEndpointPoll = std::chrono::seconds(1);
 constexpr Nanos kReplicaLinkLasts = std::chrono::seconds(2);
 constexpr const char* kCluster = "a cluster";
 constexpr const char* kReplica = "is a replica";
+constexpr const char* kReplicaInFailover = "is a replica, and its FAILOVER has not finished";
 
 /// Returns the reply to HELLO as a line of INFO, if it shows that the server is not a primary.
 std::string_view lesser_role_in(const resp::Value& hello) {
@@ -162,7 +163,7 @@ void EndpointWatch::decide() {
     // Rule N12: a replica may have been promoted between its reply and that of the primary.
     replicas_ = std::max<std::int64_t>(info_number(found->info, "connected_slaves", 0),
                                        std::ranges::count_if(links_, [](const Link& link) {
-                                           return link.cause.text == kReplica;
+                                           return link.cause.text.starts_with(kReplica);
                                        }));
     events_.on_primary({found->access.host, found->access.port});
 }
@@ -261,7 +262,10 @@ void EndpointWatch::Link::judge(bool has_slots) {
     if (std::exchange(is_new, false)) connecting_took = all.env_.event_now() - connected_at;
     late = false;
     cause = {CauseClass::not_primary, wrong_mode(info, access.label)};
-    if (cause.text.empty() && !replica_now(info).empty()) cause = {CauseClass::busy, kReplica};
+    if (cause.text.empty() && !replica_now(info).empty()) {
+        const bool fails_over = info_field(info, "master_failover_state") == "failover-in-progress";
+        cause = {CauseClass::busy, fails_over ? kReplicaInFailover : kReplica};
+    }
     claim = has_slots || is_cluster_member(info) ? std::string(kCluster)
             : !cause.text.empty()                ? ""
             : run_id.empty()                     ? access.label
