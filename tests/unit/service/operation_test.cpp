@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <functional>
+#include <future>
 #include <memory>
 #include <new>
 #include <optional>
@@ -21,28 +22,30 @@
 namespace quorumlock::testing {
 namespace {
 
-// The thread that drives the loop may hold the mutex that the result's destructor needs.
+// The thread that drives the loop may hold the mutex that the result's destructor needs. The
+// service's two threads can swap roles, so a thread's id does not show which of them it is.
 TEST(Operation, result_that_nobody_takes_is_destroyed_on_the_callback_thread) {
+    std::promise<void> acquired;
+    std::promise<bool> loop_has_run;
     LockService service = open_service({"memory:"});
     NamedLocks named = NamedLocks::over(service);
     std::optional<Lock> busy(service.try_acquire("busy").get().value());
     std::atomic<bool> dropped{false};
-    std::thread::id ran_on;
-    std::thread::id destroyed_on;
     {
         auto running = named.execute_async("r", [&] {
             while (!dropped) std::this_thread::yield();
-            ran_on = std::this_thread::get_id();
             return std::shared_ptr<int>(new int(7), [&](const int* value) {
-                destroyed_on = std::this_thread::get_id();
                 delete value;
-                busy.reset();  // ends the wait below
+                busy.reset();  // ends the wait below, unless this thread blocks the loop
+                loop_has_run.set_value(acquired.get_future().wait_for(20s) ==
+                                       std::future_status::ready);
             });
         });
     }
     dropped = true;
     EXPECT_TRUE(is_ok(service.acquire("busy", {.wait = 10min}).get()));
-    EXPECT_EQ(destroyed_on, ran_on);
+    acquired.set_value();
+    EXPECT_TRUE(loop_has_run.get_future().get());
 }
 
 /// Runs f on the loop. Meanwhile the loop does nothing else.
