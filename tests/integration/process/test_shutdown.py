@@ -9,6 +9,7 @@ import http.client
 import os
 import re
 import signal
+import socket
 import subprocess
 import sys
 import tarfile
@@ -39,6 +40,10 @@ PROGRAMS = [
 HTTP = """import { createServer } from 'node:http'
 const handle = (request, response) => locks.using(request.url, { wait: 60_000 }, () => processOrder(locks)).then(() => response.end())
 """
+EXPRESS = """express().use(tracked(async (request, response, next) => {
+  await processOrder(locks)
+  next()
+})).use(tracked(handle))"""
 QUEUE = """import { Queue, Worker } from 'bullmq'
 const connection = { host: '127.0.0.1', port: Number(process.env.REDIS_PORT) }
 const ship = () => processOrder(locks)
@@ -48,7 +53,7 @@ await queue.close()
 """
 LOOPS = [("cpp", "recipe", "block"), ("cpp", "recipe", "mutex"), pytest.param("asio", "asio", "orders", marks=pytest.mark.full),
          ("c", "recipe", "orders"), ("python", "recipe", "orders"), ("node", "recipe", "loop")]
-HTTP_SERVERS = [("node", "recipe", "http"), ("fastapi", "fastapi", "orders")]
+HTTP_SERVERS = [("node", "recipe", "http"), ("express", "recipe", "express"), ("fastapi", "fastapi", "orders")]
 # A busy machine may miss the promised second.
 LIMITS = [5, pytest.param(1, marks=pytest.mark.full)]
 
@@ -160,6 +165,15 @@ def nest(node, place):
 
 
 @pytest.fixture(scope="module")
+def express(node, place):
+    packages = cached("express", "5", lambda to: output_of("npm", "install", "--no-audit", "--no-fund", "--prefix", to, "express@5"))
+    (place / "node_modules/express").symlink_to(packages / "node_modules/express")
+    server = replaced(r"createServer\(tracked\(handle\)\)", EXPRESS, (place / "http.mjs").read_text())
+    (place / "express.mjs").write_text("import express from 'express'\n" + server)
+    return node
+
+
+@pytest.fixture(scope="module")
 def bullmq(node, place):
     packages = cached("bullmq", "5", lambda to: output_of("npm", "install", "--no-audit", "--no-fund", "--prefix", to, "bullmq@5"))
     (place / "node_modules/bullmq").symlink_to(packages / "node_modules/bullmq")
@@ -190,6 +204,10 @@ class Shop:
         with contextlib.suppress(ConnectionRefusedError):
             connection.request("GET", f"/{order}")
             return connection
+
+    def is_listening(self):
+        with socket.socket() as probe:
+            return probe.connect_ex((HOST, self.port)) == 0
 
     def stop_within(self, limit):
         self.process.terminate()
@@ -244,7 +262,25 @@ def test_an_idle_http_server_exits_at_once(shop, directory, program, stop, way, 
     (directory / "signalled").touch()
     shop.start(program, stop, way)
     assert until(lambda: shop.send(0)).getresponse().status == 200
-    shop.stop_within(limit)
+    with socket.create_connection((HOST, shop.port)):  # Browsers connect in advance.
+        assert shop.send(1).getresponse().status == 200  # So the server has accepted that connection.
+        shop.stop_within(limit)
+
+
+@pytest.mark.parametrize(("program", "stop", "way"), HTTP_SERVERS)
+def test_back_to_back_requests_do_not_keep_an_http_server_running(shop, directory, program, stop, way):
+    shop.start(program, stop, way)
+    client = until(lambda: shop.send(0))
+    until(lambda: shop.count("charged"))
+    shop.process.terminate()
+    until(lambda: not shop.is_listening())
+    (directory / "signalled").touch()
+    with pytest.raises(ConnectionError):
+        for _ in range(3):
+            client.getresponse().read()
+            client.request("GET", "/0")
+    assert shop.process.wait(20) in shop.codes
+    assert shop.count("shipped") == shop.count("charged")
 
 
 def test_a_queue_worker_fails_no_job_and_leaves_the_rest_queued(shop):
