@@ -148,7 +148,7 @@ int long_jobs(Locks& locks) {
 }
 
 int database_row(Locks& locks) {
-    auto lock = locks->acquire("accounts:7", {.wait = 5s}).get();
+    auto lock = locks->acquire("accounts:7", {.wait = 5s, .renew = true}).get();
     if (!lock) {
         std::cerr << lock.error() << '\n';
         return 1;
