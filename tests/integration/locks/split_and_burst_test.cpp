@@ -2,6 +2,7 @@
 // V1 to V3, H3, B1 and E6.
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <thread>
@@ -25,6 +26,9 @@ class ThreeRedis : public FiveRedis {
     static LockService connect(std::vector<std::string> to) {
         LockService locks = LockService::open(std::move(to)).value();
         EXPECT_TRUE(locks.acquire("warm", {.wait = 10s}).get().has_value());
+        EXPECT_TRUE(eventually([&] {  // A service starts without its slowest server.
+            return std::ranges::all_of(locks.nodes().get().value(), &NodeInfo::ready);
+        }));
         return locks;
     }
 };
