@@ -362,7 +362,8 @@ void Core::close_locks(const Closing& how) {
     }
     env_.disarm(lingering_timer_);
     restarts_.close();
-    password_requests_.close();
+    // A release that waits for a reconnect may need a new password (rule R13).
+    if (!awaits_background_releases()) password_requests_.close();
 }
 
 bool Core::is_for_work(const OperationState& operation) const {
@@ -431,6 +432,8 @@ void Core::consider_closed() {
     context_.phase = Phase::closed;
     env_.disarm(phase_timer_);
     gauges_.stop();
+    passwords_.close();
+    password_requests_.close();
     rounds_.swaps().close();
     rounds_.outage().close();
     for (const auto& node : context_.nodes()) node->close();
@@ -484,7 +487,10 @@ bool Core::await_releases() {
 
 /// Rule R10: the last releases of a shutdown outlast a short outage. A close keeps its limit.
 Instant Core::await_outage_until() {
-    if (awaits_background_releases()) return Instant::max();
+    if (awaits_background_releases()) {
+        fail_overdue_shutdowns();
+        return Instant::max();
+    }
     std::optional<Instant> limit;
     operations_.each([&](OperationState& each) {
         if (each.verb != Verb::close) return;
@@ -497,6 +503,18 @@ Instant Core::await_outage_until() {
         return Instant::min();
     rounds_.outage().on_failure();
     return std::min(*limit, rounds_.outage().grace_end());
+}
+
+/// The caller's timeout holds. The releases continue, and the exit still waits for them.
+void Core::fail_overdue_shutdowns() {
+    operations_.each([&](OperationState& each) {
+        if (each.verb != Verb::close || each.closing.kind != Closing::Kind::shutdown) return;
+        if (env_.event_now() < each.deadline) return;
+        operations_.fail(
+            each,
+            Error(Errc::timed_out,
+                  "the shutdown timed out, and some releases are still waiting for the servers"));
+    });
 }
 
 /// A short script must not leave the lock of a block that ended during an outage (rule R13). The

@@ -134,6 +134,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     void end_for_close(OperationState& operation);
     bool await_releases();
     Instant await_outage_until();
+    void fail_overdue_shutdowns();
     bool awaits_background_releases();
     void flush(OperationState& operation);
     void consider_closed();

@@ -12,8 +12,11 @@ namespace quorumlock::detail {
 
 class Drain {
   public:
+    /// How long servers that confirm nothing are waited for, unless drain_timeout is set.
+    static constexpr Nanos kDefaultSilence = std::chrono::seconds(1);
+
     Drain(Nanos timeout, Instant began)
-        : silence_timeout_(timeout == kDrainWhileServersReply ? std::chrono::seconds(1) : timeout),
+        : silence_timeout_(timeout == kDrainWhileServersReply ? kDefaultSilence : timeout),
           latest_(began + (timeout == kDrainWhileServersReply ? std::chrono::minutes(1) : timeout)),
           progress_(began) {}
 

@@ -66,6 +66,23 @@ TEST_F(ProvidedPassword, each_connect_has_a_fresh_one) {
     EXPECT_EQ(server.command({"ACL", "LOG"}).find("auth"), std::string::npos);
 }
 
+TEST_F(ProvidedPassword, a_closing_service_gets_one_for_the_release_of_a_block) {
+    std::promise<void> has_closed;
+    LockService locks = open([&, later = has_closed.get_future().share()](std::string_view) {
+        if (++calls > 1) later.wait();
+        return token();
+    });
+    EXPECT_TRUE(locks.with_lock("r", kPatient, [this](Lock&) {
+        expire_token();
+        disconnect();
+    }));
+    auto closing = locks.close();
+    EXPECT_FALSE(locks.nodes().get());
+    has_closed.set_value();
+    EXPECT_TRUE(closing.get());
+    EXPECT_EQ(server.command({"EXISTS", "r"}), "0");
+}
+
 TEST_F(ProvidedPassword, the_first_try_waits_for_a_slow_provider) {
     LockService locks = open([this](std::string_view) {
         std::this_thread::sleep_for(std::chrono::milliseconds(2500));

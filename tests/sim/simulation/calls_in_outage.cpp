@@ -104,7 +104,7 @@ class CallsInOutage {
     void end_blocks() {
         expect("the end of a block", looks_like_stall() ? kGrace : kAtOnce,
                detail::end_block(locks_["block"]), [this](const Result<void>& verdict) {
-                   close_script();
+                   stop_script();
                    return verdict.has_value();
                });
         const Time until_cancel = drill_.luck.scaled(kMicro, kSecond);
@@ -112,6 +112,17 @@ class CallsInOutage {
         expect("a cancelled end of a block", until_cancel + kAtOnce,
                detail::end_block(locks_["cancelled"], stop_.get_token()),
                [](const Result<void>& verdict) { return verdict.has_value(); });
+    }
+
+    /// A shutdown may time out. The close at the script's exit then waits for the release.
+    void stop_script() {
+        if (drill_.luck.chance(1, 2)) return close_script();
+        expect("a shutdown", kSecond + kOneRequest,
+               service(kScript).locks().shutdown(Nanos(kSecond)),
+               [this](const Result<void>& result) {
+                   close_script();
+                   return result || result.error().code() == Errc::timed_out;
+               });
     }
 
     void close_script() {

@@ -5,6 +5,8 @@
 #include <stop_token>
 #include <utility>
 
+#include <quorumlock/observer.h>
+
 #include "lib/service/handles/service_ref.h"
 #include "tests/support/service_world.h"
 
@@ -26,6 +28,13 @@ class OutageGrace : public ::testing::Test {
     void set_up(bool is_up) {
         node().mode = is_up ? Mode::normal : Mode::fail;
         node().change(is_up, true);
+    }
+    void end_block_in_outage() {
+        open();
+        Lock lock = hold();
+        set_up(false);
+        node().unconfirmed_undos = 1;
+        EXPECT_TRUE(world->after(0s, detail::end_block(lock)));
     }
     template <class T>
     Result<T> across_outage(Operation<T> call) {
@@ -177,10 +186,31 @@ TEST_F(OutageGrace, only_the_release_of_a_block_lets_a_close_wait_for_the_grace)
     EXPECT_EQ(time_to_close({}, true), 4s);
     EXPECT_EQ(time_to_close({}, false), 1s);
     EXPECT_EQ(time_to_close({.drain_timeout = 200ms}, true), 200ms);
+    EXPECT_EQ(time_to_close({.node_timeout = 2s}, true), 3s) << "the call's time, and its own";
+}
+
+TEST_F(OutageGrace, a_shutdown_keeps_its_timeout_while_the_release_of_a_block_continues) {
+    end_block_in_outage();
+    EXPECT_EQ(time_to_fail(locks().shutdown(2s), Errc::timed_out), 2s);
+    EXPECT_EQ(time_to_fail(locks().close(), Errc::timed_out), 3s);
+}
+
+TEST_F(OutageGrace, a_close_that_was_paused_still_delivers_the_release_of_a_block) {
+    end_block_in_outage();
+    auto closing = locks().close();
+    world->env.advance(500ms);
+    world->env.skip(10s);
+    world->env.advance(500ms);
+    set_up(true);
+    node().unconfirmed_undos = 0;
+    EXPECT_TRUE(world->after(5ms, std::move(closing)));
 }
 
 TEST_F(OutageGrace, a_shutdown_lets_releases_by_token_through) {
-    open();
+    struct NoLoss final : Observer {
+        void on_hold_end(const HoldEvent& event) override { EXPECT_NE(event.end, HoldEnd::lost); }
+    };
+    open({.observer = std::make_shared<NoLoss>()});
     Lock detached = world->try_acquire("detached", 30s).value();
     detached.detach();
     const Lock held = hold();

@@ -441,7 +441,7 @@ void HeldLocks::on_taken_over(Lease& lease) {
 void HeldLocks::lose(Lease& lease, Hold end) {
     if (!lease.end_hold(end)) return;
     env_.disarm(WatchedLease::of(lease));
-    observe_hold_end(lease, HoldEnd::lost);
+    observe_hold_end(lease, end == Hold::closed ? HoldEnd::closed : HoldEnd::lost);
     acquirer_.on_free(lease, context_.all_nodes().minus(lease.may_hold), /*released=*/false);
     const bool watched = context_.front().on_lost(lease);
     if (end != Hold::lost || watched) return;

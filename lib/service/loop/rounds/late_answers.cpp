@@ -69,7 +69,8 @@ void LateAnswers::continue_in_background(SharedVerdict verdict, Instant end) {
 
 bool LateAnswers::has_background_releases() {
     const auto is_over = [this](const BackgroundRelease& release) {
-        return context_.env().event_now() >= release.end ||
+        // If the time ran out while the process was paused, the servers may be back (rule A13).
+        return context_.env().event_now() >= std::max(release.end, outage_.recheck_end()) ||
                release.verdict->decide() != protocol::ReleaseDecision::unknown;
     };
     while (!background_.empty() && is_over(background_.front())) background_.pop_front();

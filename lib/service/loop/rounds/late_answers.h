@@ -13,6 +13,7 @@
 
 #include "lib/protocol/release_verdict.h"
 #include "lib/service/handles/lease.h"
+#include "lib/service/loop/rounds/outage.h"
 
 namespace quorumlock::detail {
 
@@ -22,7 +23,8 @@ class LateAnswers {
   public:
     using SharedVerdict = std::shared_ptr<protocol::ReleaseVerdict>;
 
-    explicit LateAnswers(const Context& context) : context_(context) {}
+    LateAnswers(const Context& context, const Outage& outage)
+        : context_(context), outage_(outage) {}
 
     /// The lock is held, and its attempt has stopped waiting for these nodes.
     void expect_votes(Lease& lease, NodeSet nodes);
@@ -55,6 +57,7 @@ class LateAnswers {
     void on_vote(int node, const Token& token, NodeVote vote);
 
     const Context& context_;
+    const Outage& outage_;
     std::vector<OpenVotes> votes_;
     std::map<decltype(Token::hex), std::weak_ptr<protocol::ReleaseVerdict>> releases_;
     std::size_t sweep_at_ = 0;  ///< The size at which `releases_` drops its expired entries.

@@ -27,7 +27,7 @@ PasswordRequests::PasswordRequests(Context& context, PasswordChanges& changes)
       states_(context.settings().options.password_provider ? context.nodes().size() : 0) {}
 
 std::optional<Cause> PasswordRequests::on_connecting(std::size_t node) {
-    if (states_.empty() || context_.phase >= ServicePhase::closing) return Cause{};
+    if (states_.empty() || closed_) return Cause{};
     NodeState& state = states_[node];
     const Instant now = context_.env().event_now();
     const bool has_password = changes_.has_password(node);
@@ -61,7 +61,7 @@ void PasswordRequests::call(std::size_t node) {
 
 void PasswordRequests::on_result(std::size_t node, std::uint64_t call,
                                  const Result<std::string>& password) {
-    if (context_.phase >= ServicePhase::closing) return;
+    if (closed_) return;
     NodeState& state = states_[node];
     --state.open;
     const std::optional<Error> error = password ? check_password(*password) : password.error();

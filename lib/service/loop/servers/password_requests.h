@@ -27,7 +27,11 @@ class PasswordRequests {
     void on_result(std::size_t node, std::uint64_t call, const Result<std::string>& password);
     /// Until when a new service waits for the nodes that the provider has delayed.
     Instant first_logins_end() const;
-    void close() { context_.env().disarm(timer_); }
+    /// From now on, nodes connect with the password that they have.
+    void close() {
+        closed_ = true;
+        context_.env().disarm(timer_);
+    }
 
   private:
     struct NodeState {
@@ -55,6 +59,7 @@ class PasswordRequests {
     Context& context_;
     PasswordChanges& changes_;
     std::vector<NodeState> states_;  ///< By node. Empty without a provider.
+    bool closed_ = false;
     env::TimerOf<&PasswordRequests::on_timer> timer_{*this};
 };
 
