@@ -183,7 +183,12 @@ ql_ticket* ql_table_leave(ql_table* table, const char* name, size_t length, uint
         if (left.effect == Effect::downgrade)
             return detail::and_then<void>(
                 detail::ServiceRef::downgrade_for_block(*left.lock),
-                [lock = left.lock](auto result) { return only_loss(std::move(result)); });
+                [lock = left.lock](Result<void> result) {
+                    // Other readers are waiting, so it continues in the background (rule R13).
+                    if (!result && result.error().code() == Errc::no_quorum)
+                        lock->downgrade().then([](const Result<void>&) {});
+                    return only_loss(std::move(result));
+                });
         ticket.released = left.lock;
         ticket.stop = std::stop_source();
         return watches_of(*left.lock).end(*table->desk)

@@ -2,6 +2,8 @@
 #include <functional>
 #include <thread>
 
+#include <quorumlock/c.h>
+
 #include "tests/integration/support/five_redis.h"
 #include "tests/support/fault_proxy.h"
 #include "tests/support/free_port.h"
@@ -58,6 +60,34 @@ TEST_F(RealHiccup, a_shutdown_delivers_its_last_release_after_a_disconnect) {
     EXPECT_TRUE(is_ok(stopping.get()));
     LockService successor = service_on({proxy.uri()});
     EXPECT_TRUE(is_ok(successor.acquire("last").get()));
+}
+
+TEST_F(RealHiccup, a_mutex_that_is_downgraded_in_a_disconnect_lets_readers_in_afterwards) {
+    const auto result_of = [](ql_ticket* ticket) {
+        ql_wait(ticket, /*timeout=*/-1);
+        ql_lock_free(ql_take_lock(ticket));  // The table gets the hold only now.
+        const ql_code code = ql_result(ticket);
+        ql_ticket_free(ticket);
+        return code;
+    };
+    ql_service* const service = ql_open(proxy.uri().c_str(), nullptr, nullptr);
+    ql_table* const table = ql_table_new(service);
+    ql_acquire_options options{};
+    options.size = sizeof options;
+    for (const int shared : {0, 1}) {
+        options.shared = shared;
+        EXPECT_EQ(result_of(ql_table_enter(table, "r", 1, /*owner=*/1, &options)), QL_OK);
+    }
+    proxy.forward_to(free_port());
+    proxy.reset_clients();
+    // The service must notice first: a downgrade whose reply is missing loses the lock (rule C6).
+    EXPECT_EQ(result_of(ql_inspect(service, "r")), QL_NO_QUORUM);
+    EXPECT_EQ(result_of(ql_table_leave(table, "r", 1, /*owner=*/1, /*shared=*/0)), QL_OK);
+    proxy.forward_to(server.port());
+    EXPECT_TRUE(is_ok(locks.acquire("r", {.wait = 10s, .shared = true}).get()));
+    EXPECT_EQ(result_of(ql_table_leave(table, "r", 1, /*owner=*/1, /*shared=*/1)), QL_OK);
+    ql_table_free(table);
+    ql_service_free(service);
 }
 
 TEST_F(RealHiccup, calls_outlast_paused_writes) {
