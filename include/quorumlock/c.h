@@ -210,6 +210,10 @@ void ql_close_all(void);
 /* The same if other threads may work until the process is gone. Their locks count as lost, but the
  * servers keep others out until half a second after the lock is freed or the process is gone. */
 void ql_close_all_soon(void);
+/* Blocks until the releases that ql_end_block() has left in the background are done, or their time
+ * is over. It closes nothing. A normal exit does this for you, so call it only before you skip the
+ * exit handlers, as with _exit() or exec(). */
+void ql_await_background_releases(void);
 /* 1 in a forked child process, which must open a service of its own. */
 int ql_inherited(const ql_service *service);
 

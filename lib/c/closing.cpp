@@ -143,6 +143,7 @@ ql_ticket* ql_await_closed(ql_service* service) {
     return c::new_ticket(service->desk, [&](ql_ticket& ticket) { service->ending->await(ticket); });
 }
 
+void ql_await_background_releases() { detail::ServiceRef::await_background_releases(); }
 void ql_close_all() { c::close_all_services(Closing::Kind::now); }
 void ql_close_all_soon() { c::close_all_services(Closing::Kind::before_exit); }
 

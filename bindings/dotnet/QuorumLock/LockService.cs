@@ -97,9 +97,13 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
     internal Task CancelAsync(CancellationTokenSource source, string name) =>
         Canceller.CancelAsync(source, failure => Warn($"{name}: a callback of the cancellation token failed: {failure}"));
 
-    // Unloading comes before ProcessExit, so ours is the last handler. The program's own may still finish work under a lock.
-    private static void ReleaseAtExit() =>
+    private static void ReleaseAtExit()
+    {
+        // Unloading comes before ProcessExit, so ours is the last handler. The program's own may still finish work under a lock.
         AssemblyLoadContext.Default.Unloading += _ => AppDomain.CurrentDomain.ProcessExit += (_, _) => ql_close_all_soon();
+        // An unhandled exception raises neither event, but it may have left a block during an outage.
+        AppDomain.CurrentDomain.UnhandledException += (_, _) => ql_await_background_releases();
+    }
 
     private nint? BeginClose()
     {

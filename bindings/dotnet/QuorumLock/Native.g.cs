@@ -265,6 +265,7 @@ internal static class Native
     [DllImport(Library, ExactSpelling = true)] public static extern void ql_service_free(nint @service);
     [DllImport(Library, ExactSpelling = true)] public static extern void ql_close_all();
     [DllImport(Library, ExactSpelling = true)] public static extern void ql_close_all_soon();
+    [DllImport(Library, ExactSpelling = true)] public static extern void ql_await_background_releases();
     [DllImport(Library, ExactSpelling = true)] public static extern int ql_inherited(ServicePointer @service);
     [DllImport(Library, ExactSpelling = true)] public static extern long ql_time(double @milliseconds);
     [DllImport(Library, ExactSpelling = true)] public static extern LockError ql_check_text([MarshalAs(UnmanagedType.LPUTF8Str)] string? @what, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @text, nuint @length, out ql_error @error);

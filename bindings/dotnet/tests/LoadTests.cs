@@ -65,8 +65,35 @@ internal static class ExitTests
         }
     }
 
+    public static async Task An_unhandled_exception_waits_for_the_release_of_its_block()
+    {
+        await using var servers = await Servers.Start(1);
+        using var child = Servers.Run(Environment.ProcessPath!, "--child", "throw", servers.Uris);
+        Equal("held", await child.StandardOutput.ReadLineAsync());
+        await servers.Command(0, "CONFIG", "SET", "port", "0");
+        await servers.Command(0, "CLIENT", "KILL", "TYPE", "normal");
+        child.StandardInput.Close();
+        Equal("unhandled", await child.StandardOutput.ReadLineAsync());
+        await Task.WhenAny(child.WaitForExitAsync(), Task.Delay(500)); // A program that does not wait is gone by then.
+        await servers.Command(0, "CONFIG", "SET", "port", servers.Port(0));
+        await child.WaitForExitAsync();
+        Equal("0", (await servers.Command(0, "EXISTS", "job")).Trim());
+    }
+
+    private static async Task<int> ThrowInBlock(string servers)
+    {
+        AppDomain.CurrentDomain.UnhandledException += (_, _) => Console.WriteLine("unhandled");
+        var locks = new LockService(servers, new() { OutageGrace = TimeSpan.FromSeconds(15) });
+        AppDomain.CurrentDomain.UnhandledException += (_, _) => System.Diagnostics.Process.GetCurrentProcess().Kill(); // No core dump.
+        await using var held = await locks.AcquireAsync("job");
+        Console.WriteLine("held");
+        await Console.In.ReadLineAsync();
+        throw new InvalidOperationException("the job has failed");
+    }
+
     internal static async Task<int> Child(string how, string servers)
     {
+        if (how == "throw") return await ThrowInBlock(servers);
         var locks = Open(servers);
         var held = await locks.AcquireAsync(how, new LockOptions { Ttl = TimeSpan.FromHours(1) });
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Console.WriteLine(held.IsHeld);

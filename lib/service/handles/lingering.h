@@ -11,6 +11,10 @@ namespace quorumlock::detail {
 class ServiceState;
 
 void add_lingering(const std::shared_ptr<ServiceState>& service);
+/// Waits for the releases that blocks have left in the background. It closes nothing.
+void await_background_releases() noexcept;
+/// Adds an exit handler that does the same.
+void await_background_releases_at_exit() noexcept;
 /// Ends the closed ones in this way, and waits for the releases of all.
 void end_lingering(const Closing& how) noexcept;
 

@@ -116,6 +116,7 @@ Operation<void> ServiceRef::close(const Closing& how) const {
 }
 
 void ServiceRef::end_lingering(const Closing& how) noexcept { detail::end_lingering(how); }
+void ServiceRef::await_background_releases() noexcept { detail::await_background_releases(); }
 
 void ServiceRef::when_closed(std::function<void()> function) const {
     state_->when_closed(std::move(function));

@@ -86,8 +86,9 @@ class ServiceRef {
     /// See ql_await_releases().
     Operation<void> await_releases(Nanos timeout) const;
     Operation<void> close(const Closing& how) const;
-    /// See lingering.h. It blocks.
+    /// See lingering.h. These block.
     static void end_lingering(const Closing& how) noexcept;
+    static void await_background_releases() noexcept;
     /// Calls `function` on the callback thread when the service is closed and its work has ended.
     void when_closed(std::function<void()> function) const;
 
@@ -120,7 +121,8 @@ class ServiceRef {
     /// Lock::release() for the end of a block of work: it does not wait for a reconnect, and `stop`
     /// ends its wait for stalled servers. The release then continues in the background.
     static Operation<void> release_for_block(Lock& lock, const std::stop_token& stop = {});
-    /// Lock::downgrade() for the end of a nested block: it does not wait for a reconnect.
+    /// Lock::downgrade() for the end of a nested block: it fails instead of waiting for a
+    /// reconnect.
     static Operation<void> downgrade_for_block(Lock& lock);
     /// Renewals of the lock stop at `end` at the latest.
     static void end_renewals_by(const Lock& lock, Instant end) noexcept;

@@ -155,6 +155,12 @@ void ServiceState::on_lingering(bool lingers) {
     if (lingers) await_at_exit();
 }
 
+void ServiceState::on_background_release() {
+    await_at_exit();
+    if (is_awaited_at_exit_ && !std::exchange(has_exit_handler_, true))
+        await_background_releases_at_exit();
+}
+
 void ServiceState::await_at_exit() {
     // Nobody turns another kind of loop while the process exits.
     if (loop_runner_ == nullptr || loop_runner_->in_callers_loop()) return;

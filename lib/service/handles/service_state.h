@@ -120,7 +120,7 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     void on_timer(OperationState& operation) override { core_.on_operation_timer(operation); }
     void on_closed() override { closed_ = true; }
     void on_lingering(bool lingers) override;
-    void on_background_release() override { await_at_exit(); }
+    void on_background_release() override;
     void await_at_exit();
     void on_nodes_closed() override;
     void finish_close();
@@ -142,9 +142,10 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     Core core_;
     const std::shared_ptr<PasswordProvider> provider_;  ///< A call may outlive the service.
     env::SideThreads provider_threads_;
-    env::TaskQueue when_closed_;  ///< It and the next two belong to the loop.
+    env::TaskQueue when_closed_;  ///< It and the next three belong to the loop.
     bool has_ended_ = false;
     bool is_awaited_at_exit_ = false;
+    bool has_exit_handler_ = false;
 
     /// The operation that was recycled last. The next one to start takes it without the mutex.
     std::atomic<OperationState*> spare_{nullptr};

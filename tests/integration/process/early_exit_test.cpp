@@ -54,6 +54,21 @@ TEST_F(EarlyExitTest, over_tls) {
     EXPECT_EQ(servers_[0]->command({"EXISTS", "quorumlock:fence:{r}"}), "1") << "it was held";
 }
 
+TEST_F(EarlyExitTest, the_release_of_a_block_still_has_openssl_and_the_programs_globals) {
+    start(1);
+    RedisServer& server = *servers_[0];
+    Process program({QUORUMLOCK_EARLY_EXIT, "1", "block", "host", uris()[0]},
+                    {.environment = {{"ASAN_OPTIONS", "detect_leaks=0"}}});
+    ASSERT_TRUE(program.wait_for_out("held")) << program.err();
+    ASSERT_EQ(server.command({"CONFIG", "SET", "tls-port", "0"}), "OK");
+    server.command({"CLIENT", "KILL", "TYPE", "normal"});
+    ASSERT_TRUE(program.wait_for_out("ended")) << program.err();
+    ASSERT_EQ(server.command({"CONFIG", "SET", "tls-port", std::to_string(server.tls_port())}),
+              "OK");
+    EXPECT_EQ(program.wait()->text(), "exit code 0") << program.err();
+    EXPECT_EQ(server.command({"EXISTS", "r"}), "0");
+}
+
 TEST_F(EarlyExitTest, while_the_resolver_hangs) {
     Process program({QUORUMLOCK_EARLY_EXIT, "1", "held", "library", "redis://hangs.example"});
     EXPECT_EQ(program.wait()->text(), "exit code 0") << program.err();

@@ -5,9 +5,15 @@
 //      held        main returns while a global lock is held
 //      another     another thread calls exit() while main takes locks
 //      acquiring   main returns while other threads take locks of a static service
+//      block       a block prints "held", and ends when its server is gone; main then prints
+//      "ended"
 // FIRST: which side uses OpenSSL first, "library" or "host"
+#include <atomic>
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <iostream>
+#include <memory>
 #include <optional>
 #include <string>
 #include <thread>
@@ -19,6 +25,7 @@
 #include <unistd.h>
 
 #include <quorumlock/lock_service.h>
+#include <quorumlock/observer.h>
 
 /// In place of the C library's: a resolver that never answers.
 extern "C" int getaddrinfo(const char*, const char*, const addrinfo*, addrinfo**) {
@@ -40,8 +47,31 @@ LockService open(const std::vector<std::string>& uris) {
     std::_Exit(2);
 }
 
+/// Uses an object that the exit destroys.
+struct GlobalLogger final : Observer {
+    static inline std::atomic<bool> is_destroyed = false;
+    void on_gauges(const Gauges&) override {
+        if (is_destroyed) std::abort();
+    }
+};
+
+int end_block_in_outage(const std::vector<std::string>& uris) {
+    std::atexit([] { GlobalLogger::is_destroyed = true; });
+    ServiceOptions options;
+    options.observer = std::make_shared<GlobalLogger>();
+    options.outage_grace = std::chrono::seconds(15);
+    static auto* const never_destroyed = new LockService(LockService::open(uris, options).value());
+    const auto ended = never_destroyed->with_lock("r", {}, [](Lock&) {
+        std::cout << "held" << std::endl;
+        while (never_destroyed->nodes().get().value()[0].ready) usleep(1000);
+    });
+    std::cout << "ended" << std::endl;
+    return ended ? 0 : 1;
+}
+
 /// What main does.
 int run(const std::string& how, const std::vector<std::string>& uris) {
+    if (how == "block") return end_block_in_outage(uris);
     if (how == "another") {
         // Never destroyed: main goes on using it during the exit.
         auto* const used = new LockService(open(uris));

@@ -365,6 +365,9 @@ void HeldLocks::on_released(Release& release) {
             operation->failed_attempts().had_key =
                 context_.all_nodes().minus(release.report().votes.no);
             operation->failed->verdict = release.share_verdict();
+            // The program may exit as soon as it sees the result (rule R13).
+            if (operation->ends_block && release.decision() == protocol::ReleaseDecision::unknown)
+                context_.front().on_background_release();
         } else if (operation->verb == Verb::release_token && lingers()) {
             lose_handle_of(lease);
         }
