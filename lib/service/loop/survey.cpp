@@ -4,6 +4,7 @@
 #include <chrono>
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "lib/base/bounds.h"
@@ -32,13 +33,38 @@ Result<void> Inspection::check() const {
 
 namespace quorumlock::detail {
 
+namespace {
+
+/// A reader's key has its own token where it is alone, and kReaders where another has joined it.
+/// Returns the reader that has a majority only if both forms count, or else kReaders.
+std::string_view partly_joined_reader(const std::vector<NodeInspection>& nodes) {
+    const auto count = [&nodes](std::string_view token) {
+        return std::ranges::count(nodes, token, &NodeInspection::token);
+    };
+    const auto joined = count(kReaders.view());
+    const int needed = protocol::quorum(static_cast<int>(nodes.size()));
+    for (const NodeInspection& node : nodes) {
+        const auto token = Token::parse(node.token);
+        if (!token || !token->shared() || node.token == kReaders.view()) continue;
+        const auto alone = count(node.token);
+        if (std::max(alone, joined) < needed && alone + joined >= needed) return node.token;
+    }
+    return kReaders.view();
+}
+
+}  // namespace
+
 /// The holder is the token on a majority of the nodes. Its time ends when too few of its keys are
 /// left for a majority.
 void sum_up(Inspection& found, const std::vector<std::optional<Holder>>& notes) {
-    std::map<std::string, std::vector<Nanos>> by_token;
+    const std::string_view reader = partly_joined_reader(found.nodes);
+    const auto holder_on = [reader](const NodeInspection& node) {
+        return node.token == reader ? kReaders.view() : std::string_view(node.token);
+    };
+    std::map<std::string_view, std::vector<Nanos>> by_token;
     for (const NodeInspection& node : found.nodes) {
         if (!node.present) continue;
-        by_token[node.token].push_back(node.remaining.value_or(Nanos::max()));
+        by_token[holder_on(node)].push_back(node.remaining.value_or(Nanos::max()));
     }
     const auto most = std::max_element(
         by_token.begin(), by_token.end(),
@@ -51,7 +77,7 @@ void sum_up(Inspection& found, const std::vector<std::optional<Holder>>& notes) 
     found.holder = most->first;
     for (std::size_t i = 0; i < notes.size(); ++i) {
         // On some nodes, a repair may have restored the lock later.
-        if (!notes[i] || found.nodes[i].token != found.holder) continue;
+        if (!notes[i] || holder_on(found.nodes[i]) != found.holder) continue;
         if (found.held_for && *found.held_for >= notes[i]->held_for) continue;
         found.held_by = notes[i]->who;
         found.held_for = notes[i]->held_for;

@@ -83,6 +83,21 @@ TEST_F(ThreeRedis, TheKeysOfDeadClientsAreNotAHolderButThoseOfReadersAre) {
     EXPECT_EQ(refused.error().code(), Errc::contended);
 }
 
+TEST_F(ThreeRedis, AReaderIsFoundAlthoughAnotherHasJoinedItOnlyOnSomeServers) {
+    LockService locks = connect(uris());
+    const Lock lock = locks.try_acquire("r", {.shared = true}).get().value();
+    ASSERT_TRUE(eventually([&] { return holding("r") == 3; }));
+    LockService cut_off = connect({uris()[0]});
+    ASSERT_TRUE(cut_off.try_acquire("r", {.shared = true}).get().value().release().get());
+    EXPECT_EQ(locks.inspect("r").get().value().holder, lock.token());
+    server(2).kill9();
+    const Inspection seen = locks.inspect("r").get().value();
+    EXPECT_EQ(seen.holder, kReaders.view());
+    EXPECT_EQ(seen.votes, 2);
+    EXPECT_TRUE(locks.break_lock("r", seen.holder, "test").get());
+    EXPECT_TRUE(locks.try_acquire("r").get());
+}
+
 TEST_F(ThreeRedis, ALockWithoutRenewalGetsItsMissingVote) {
     LockService locks = connect(uris());
     server(2).command({"SET", "r", "a loser's"});
