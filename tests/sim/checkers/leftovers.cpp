@@ -82,6 +82,11 @@ bool Leftovers::came_too_late(const Attempt& attempt, int node) const {
                        Nanos(vote.set_for)) == kNever;
 }
 
+void Leftovers::close_succeeded(std::size_t unconfirmed, std::size_t nodes) {
+    if (2 * unconfirmed >= nodes)
+        verdict_.report("leftovers", "a close has succeeded without a majority of the nodes");
+}
+
 void Leftovers::closed(int process, int service, std::uint32_t named) {
     closed_[{process, service}] = named;
     for (Attempt* const attempt : open_) {

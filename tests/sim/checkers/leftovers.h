@@ -56,6 +56,9 @@ class Leftovers {
     void died(int process);
     /// A service was closed. `named`: the nodes that its result names, one bit each.
     void closed(int process, int service, std::uint32_t named);
+    /// A close has reported success, although some of the nodes may not have confirmed its
+    /// releases.
+    void close_succeeded(std::size_t unconfirmed, std::size_t nodes);
 
     void on_set(SimServer& server, Attempt& attempt);
     /// Checks all attempts.

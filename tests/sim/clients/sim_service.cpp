@@ -95,7 +95,7 @@ void SimService::closed(const Result<void>& result, Leftovers& leftovers) {
     const auto& lines =
         result ? instances_.back().state->core().unconfirmed() : result.error().nodes();
     for (const NodeReport& line : lines) named |= 1U << std::stoi(line.node.substr(4));
-    QL_CHECK(!result || 2 * lines.size() < node_count());
+    if (result) leftovers.close_succeeded(lines.size(), node_count());
     leftovers.closed(process_.index(), number_, named);
     locks_.reset();
 }
