@@ -83,9 +83,10 @@ TEST_F(UvEnvTest, a_timer_that_always_arms_itself_for_now_leaves_room_for_others
     bool other = false;
     Call patient([&] { other = true; });
     env->arm(eager, env->now());
+    EXPECT_TRUE(run_until([&] { return fired > 1; }));
     env->arm(patient, env->now() + 3ms);
     EXPECT_TRUE(run_until([&] { return other; }));
-    EXPECT_GT(fired, 1);
+    EXPECT_GT(fired, 2);
 }
 
 TEST_F(UvEnvTest, an_answer_that_is_there_is_heard_before_a_time_limit_that_has_passed) {
