@@ -29,8 +29,9 @@ class Pin:
 #: The sources that the packages contain. OpenSSL supports 3.5 until April 2030.
 PINS = {
     "openssl": Pin("trixie", "3.5.10-1~deb13u1", "6f27da43277909bd1552ee6b8e3b004d42d49f3482366fb5a87338f354771b8f"),
+    # Not a newer one: from 1.45 on, the library needs a seccomp filter to keep libuv from io_uring (docs/reference/host-process.md).
     "libuv1": Pin("bookworm", "1.44.2-1+deb12u1", "798be0a2bcbcd40bb85302f6ccbf02b240e1958d4ad9cf153b8101c3a82f21b9"),
-    "hiredis": Pin("bookworm", "0.14.1-3", "6dee69e4c29f8b71de5e4ac76d1f887a6c545bd49b6801bcf2c03b646c98a235"),
+    "hiredis": Pin("trixie", "1.2.0-6", "9e14f474f15d92c7ad1c9cb7c9ad0f1f8cc202492503103973f1fc08361d1cc6"),
 }
 
 
