@@ -18,7 +18,7 @@ COMMITS = {"0.1.0": "ee0cbff", "0.2.0": "eaf9f39", "0.3.0": "e12e5ae", "0.4.0": 
            "0.9.0": "740c7412", "0.10.0": "12f3ceda"}
 PACKAGES = {"0.1.0": "libcurl4-openssl-dev"}  # beside those of today's version
 # Their commands are built for CI. Older ones are left to tools/test --full.
-RECENT = ("0.8.0", "0.9.0")
+RECENT = ("0.9.0", "0.10.0")
 
 
 def each_of(*versions):

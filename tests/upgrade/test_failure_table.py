@@ -36,7 +36,7 @@ DIFFERENCES = {
 }
 
 
-@pytest.fixture(scope="module", params=["today", *(pytest.param(each, marks=pytest.mark.full) for each in ("0.8.0", "0.9.0"))])
+@pytest.fixture(scope="module", params=["today", *(pytest.param(each, marks=pytest.mark.full) for each in releases.since("0.8.0"))])
 def version(request):
     return request.param
 
