@@ -4,7 +4,7 @@ cmake_policy(VERSION 3.23)
 # The tests without a mark in these files belong to tools/test.
 set(everyday integration.test_bindings integration.test_dotnet)
 # These take minutes, so they start first.
-set(long "^upgrade[.]|^checks[.]|test_(bindings|consumer|dotnet|failovers|java|procedures|site)")
+set(long "^upgrade[.]|^checks[.]|test_(bindings|consumer|dotnet|failovers|histories|java|procedures|site)")
 
 # entry(NAME LABELS COMMAND...). An entry with the label ci or full runs only if `ctest -C` asks for that level.
 function(entry name labels)

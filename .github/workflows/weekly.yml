@@ -22,6 +22,10 @@ jobs:
             command: tools/test && tools/mutants
           - name: fuzzing
             command: tools/fuzz --seconds 600 --jobs 2
+          - name: histories
+            command: tools/histories 120
+          - name: models
+            command: .ci/models
           - name: sources
             command: apt-get update && apt-get install -y --no-install-recommends devscripts && tools/cross/check_snapshots.py
     runs-on: ubuntu-24.04
@@ -42,5 +46,6 @@ jobs:
           if-no-files-found: ignore
           path: |
             build/seeds/runs/*/*.log
+            build/histories
             build/fuzz/findings
             build/fuzz/*.log

@@ -11,6 +11,14 @@ target_compile_definitions(quorumlock_fault_rows PUBLIC
     # For a shell. LD_PRELOAD cannot hold a path with a space.
     "QUORUMLOCK_PRELOAD_CLOCK_SHIFT=\"LD_LIBRARY_PATH='$<TARGET_FILE_DIR:clock_shift>' LD_PRELOAD=libclock_shift.so\"")
 
+quorumlock_program(history_client SOURCES histories/client.cpp)
+target_compile_options(history_client PRIVATE ${quick_to_build})
+quorumlock_program(history_recorder SOURCES histories/clients.cpp histories/history_faults.cpp histories/recorder.cpp
+                   LIBRARIES quorumlock_fault_rows)
+quorumlock_test_code(history_recorder)
+add_dependencies(history_recorder history_client)
+target_compile_definitions(history_recorder PRIVATE QUORUMLOCK_HISTORY_CLIENT="$<TARGET_FILE:history_client>")
+
 file(GLOB sources CONFIGURE_DEPENDS */*_test.cpp languages/scenario_player_*.cpp)
 list(FILTER sources EXCLUDE REGEX "/frameworks/[^/]*$")
 # The command's main paths are a program of their own, for tools/test.

@@ -76,6 +76,8 @@ class World {
     std::vector<std::unique_ptr<RespClient>> connections;
     std::vector<std::unique_ptr<RedisServer>> spares;
     std::vector<std::unique_ptr<FarServer>> far;
+    /// For each client of a history in turn, its own links to the five servers. May be empty.
+    std::vector<std::unique_ptr<FaultProxy>> links;
     std::unique_ptr<Crowd> crowd;
     int count = 0;
 

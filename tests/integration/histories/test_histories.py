@@ -1,0 +1,89 @@
+"""Porcupine accepts the histories of real clients under faults, and rejects those under sabotage."""
+
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+from project import BIN, BUILD, lacks, output_of
+
+pytestmark = pytest.mark.ci
+GOOD, HOLDERS, TOKEN = "linearizable", "too many holders", "a fencing token did not grow"
+# Each process is a list of events: KIND SLOT/SLOTS TOKEN CALL RETURN.
+WRITER, READER = (f"{kind} 0/1 5 10 20, held 0/1 5 25 25, held 0/1 5 50 50" for kind in ("write", "read"))
+DOWNGRADED = "write 0/1 5 10 20, downgrade 0/1 6 30 40, held 0/1 6 50 50"
+SLOT = "write 0/2 5 10 20, held 0/2 5 50 50"
+EXAMPLES = {
+    "a writer waits": (GOOD, WRITER, "write 0/1 6 0 60"),
+    "two writers": (HOLDERS, WRITER, "write 0/1 6 30 40"),
+    "a reader beside a writer": (HOLDERS, WRITER, "read 0/1 6 30 40"),
+    "a writer beside a reader": (HOLDERS, READER, "write 0/1 6 30 40"),
+    "a writer beside the last reader": (HOLDERS, READER, "read 0/1 6 21 22, held 0/1 6 23 23, write 0/1 7 30 40"),
+    "readers share a token": (GOOD, READER, "read 0/1 5 15 40"),
+    "a paused client gets an expired lock": (GOOD, WRITER, "write 0/1 4 0 90"),
+    "a paused client uses an expired lock": (TOKEN, WRITER, "write 0/1 4 0 90, held 0/1 4 91 91"),
+    "a writer repeats a token": (TOKEN, READER, "write 0/1 5 60 70"),
+    "a reader repeats a writer's token": (TOKEN, WRITER, "read 0/1 5 60 70"),
+    "a reader's token falls": (TOKEN, READER, "read 0/1 4 60 70"),
+    "a reader joins a downgrade": (GOOD, DOWNGRADED, "read 0/1 7 32 38"),
+    "a reader before a downgrade": (HOLDERS, DOWNGRADED, "read 0/1 6 22 28"),
+    "a writer within a downgrade": (HOLDERS, DOWNGRADED, "write 0/1 7 32 38"),
+    "a downgrade keeps its token": (TOKEN, "write 0/1 5 10 20, downgrade 0/1 5 30 40"),
+    "two slots": (GOOD, SLOT, "write 1/2 1 30 40"),
+    "one slot twice": (HOLDERS, SLOT, "write 0/2 6 30 40"),
+    "a third slot of two": (HOLDERS, SLOT, "write 2/2 6 30 40"),
+}
+
+
+@pytest.fixture(scope="module")
+def check():
+    if not shutil.which("go"):
+        lacks("Go")
+    program = BIN / "history_checker"
+    output_of("go", "build", "-buildvcs=false", "-o", program, cwd=Path(__file__).with_name("checker"),
+              env={**os.environ, "CGO_ENABLED": "0"})
+    return lambda directory: subprocess.run([program, directory], text=True, capture_output=True, check=False)
+
+
+def recorded(fault, seconds):
+    """The histories stay in the build directory, because a failure cannot be replayed."""
+    directory = BUILD / "histories" / fault
+    shutil.rmtree(directory, ignore_errors=True)
+    log = output_of(BIN / "history_recorder", fault, str(seconds), directory)
+    (directory / "faults.log").write_text(log)
+    return directory
+
+
+@pytest.mark.parametrize("name", EXAMPLES)
+def test_the_model_is_a_lock(check, tmp_path, name):
+    verdict, *processes = EXAMPLES[name]
+    for number, events in enumerate(processes):
+        lines = [f"0 {event.replace(' ', ' name ', 1)}\n" for event in events.split(", ")]
+        (tmp_path / f"{number}.history").write_text("".join(lines) + "0 cut by a ki")
+    result = check(tmp_path)
+    assert result.returncode == (verdict != GOOD) and verdict in result.stdout, result
+
+
+@pytest.mark.parametrize("text", ["", "0 write name\n", "0 held name 0/1 5 10 10\n", "0 write name 0/1 5 20 10\n"])
+def test_an_empty_or_malformed_history_does_not_pass(check, tmp_path, text):
+    (tmp_path / "0.history").write_text(text)
+    assert check(tmp_path).returncode == 2
+
+
+@pytest.mark.parametrize(("fault", "seconds"), [("mixed", 30), ("kill-all", 1), ("restart-empty", 2), ("freeze", 2), ("reply-lost-all", 3)])
+def test_real_histories_are_linearizable(check, fault, seconds):
+    result = check(recorded(fault, seconds))
+    assert result.returncode == 0, result.stdout + result.stderr
+    if fault == "mixed":
+        assert re.findall(r"(?m)^(\S+): [1-9]", result.stdout) == ["mutex", "read-write", "semaphore-0", "semaphore-1"]
+        assert re.search(r"[1-9]\d* readers, [1-9]\d* downgrades", result.stdout)
+
+
+@pytest.mark.parametrize(("fault", "verdict"), [("sabotage-flushall", HOLDERS), ("sabotage-counters", TOKEN)])
+def test_sabotage_is_found(check, fault, verdict):
+    directory = recorded(fault, 4)
+    result = check(directory)
+    assert result.returncode == 1 and verdict in result.stdout, result
+    assert list(directory.glob("*.html"))
