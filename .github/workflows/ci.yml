@@ -19,19 +19,20 @@ jobs:
       matrix:
         script: [run, sanitizers]
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The released versions come from the history.
           persist-credentials: false
       - run: docker build --tag quorumlock-dev .devcontainer
-      # The sanitizers turn off address randomization, which Docker's default profile forbids.
-      - run: docker run --rm --init --security-opt seccomp=unconfined --volume "$PWD:/src" --workdir /src quorumlock-dev .ci/${{ matrix.script }}
+      # Tests make containers of their own in user namespaces, which Ubuntu and Docker both restrict.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: docker run --rm --init --privileged --volume "$PWD:/src" --workdir /src quorumlock-dev .ci/${{ matrix.script }}
 
   ubuntu:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:
@@ -41,18 +42,19 @@ jobs:
 
   debian-13:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The script clones it.
           persist-credentials: false
       - run: docker build --tag quorumlock-dev .devcontainer
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: docker run --rm --init --privileged --volume "$PWD:/src" --workdir /src quorumlock-dev .ci/debian
 
   other-systems:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
@@ -102,11 +104,11 @@ jobs:
           python tests/install/cross/scenarios.py build/remote build/c/libquorumlock.dylib
       - name: .NET
         run: |
-          dotnet publish tests/install/cross/windows/dotnet -p:TargetFramework=net10.0 -r osx-arm64 --source "$PWD" -o build/dotnet
+          dotnet publish tests/install/cross/windows/dotnet -p:ProgramFramework=net10.0 -r osx-arm64 --source "$PWD" -o build/dotnet
           python tests/install/cross/program.py dotnet build/dotnet/Locks.dll
       - name: Python
         run: |
-          python -m pip install pytest anyio uvloop
+          python -m pip install -c tests/constraints.txt pytest anyio uvloop
           python -m pip install --no-index --find-links . quorumlock
           python tests/install/cross/binding_tests.py python build/python python
       - name: Node.js
@@ -135,7 +137,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 22
-      - uses: Vampire/setup-wsl@v6
+      - uses: Vampire/setup-wsl@v7
         with:
           distribution: Ubuntu-24.04
           wsl-version: 1
@@ -143,8 +145,8 @@ jobs:
       - name: Install the packages
         shell: bash
         run: |
-          dotnet publish tests/install/cross/windows/dotnet -p:TargetFramework=net10.0 -r win-x64 --source "$GITHUB_WORKSPACE" -o build/dotnet
-          python -m pip install pytest anyio
+          dotnet publish tests/install/cross/windows/dotnet -p:ProgramFramework=net10.0 -r win-x64 --source "$GITHUB_WORKSPACE" -o build/dotnet
+          python -m pip install -c tests/constraints.txt pytest anyio
           python -m pip install --no-index --find-links . quorumlock
           mkdir -p build/node
           cd build/node

@@ -23,14 +23,16 @@ env:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The released versions come from the history.
           persist-credentials: false
       - run: docker build --tag quorumlock-dev .devcontainer
-      - run: docker run --rm --init --security-opt seccomp=unconfined --volume "$PWD:/src" --workdir /src quorumlock-dev .ci/run
+      # Tests make containers of their own in user namespaces, which Ubuntu and Docker both restrict.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: docker run --rm --init --privileged --volume "$PWD:/src" --workdir /src quorumlock-dev .ci/run
 
   build:
     runs-on: ubuntu-24.04

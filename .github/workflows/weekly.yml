@@ -26,6 +26,8 @@ jobs:
             command: tools/histories 120
           - name: models
             command: .ci/models
+          - name: debian-11
+            command: .ci/debian_11
           - name: sources
             command: apt-get update && apt-get install -y --no-install-recommends devscripts && tools/cross/check_snapshots.py
     runs-on: ubuntu-24.04
@@ -35,8 +37,9 @@ jobs:
         with:
           persist-credentials: false
       - run: docker build --tag quorumlock-dev .devcontainer
-      # The sanitizers turn off address randomization, which Docker's default profile forbids.
-      - run: docker run --rm --init --security-opt seccomp=unconfined --volume "$PWD:/src" --workdir /src quorumlock-dev sh -c "$COMMAND"
+      # Tests make containers of their own in user namespaces, which Ubuntu and Docker both restrict.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: docker run --rm --init --privileged --volume "$PWD:/src" --workdir /src quorumlock-dev sh -c "$COMMAND"
         env:
           COMMAND: ${{ matrix.command }}
       - if: failure()
