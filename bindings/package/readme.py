@@ -3,7 +3,8 @@
 
 usage: bindings/package/readme.py FILE
 
-PROJECT_URL is the repository's address on GitHub. Links then lead to its files at this version's tag.
+PROJECT_URL is the repository's address on GitHub. Links then lead to its files at this version's tag, and a
+package's README says how to install it by name.
 Without it, each link becomes text that names the file.
 """
 
@@ -17,6 +18,26 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 # Code comes first, because `handlers[0](lock)` looks like a link.
 CODE_OR_LINK = re.compile(r"```.*?```|`[^`]*`|(?P<image>!?)\[(?P<text>(?:`[^`]*`|[^][`])*)\]\((?P<target>[^)\s:]+)\)", re.DOTALL)
+FROM_A_CLONE = r"\n```sh\n\w+ install git\+file:.*\n```\n\n(?:.+\n)+"
+# For each README: the place of its instructions, the command, and what follows it.
+BY_NAME = {
+    "python": (FROM_A_CLONE, "pip install quorumlock", "You need Python 3.9 or later. On Linux, this also installs the `quorumlock` command.\n"),
+    "node": (FROM_A_CLONE, "npm install quorumlock", ""),
+    "dotnet": (r"(?=\n```csharp)", "dotnet add package QuorumLock", ""),
+}
+# A release cannot know its registries, because the owner may publish its files later.
+CAUTION = ("If you got this package as a file instead of from a registry, [install that file](../../docs/start/install.md#as-packages).\n"
+           "[Platforms](../../docs/start/install.md#platforms) says where it runs.\n")
+
+
+def as_published(file: Path) -> str:
+    text = file.read_text(encoding="utf-8")
+    for language, (place, command, note) in BY_NAME.items():
+        if file.resolve() == ROOT / "bindings" / language / "README.md":
+            text, count = re.subn(place, f"\n```sh\n{command}\n```\n\n{note}{CAUTION}", text, count=1)
+            if not count:
+                sys.exit(f"{file} has no place for `{command}`: update BY_NAME in {__file__}")
+    return text
 
 
 def with_portable_links(file: Path, address: str) -> str:
@@ -32,7 +53,7 @@ def with_portable_links(file: Path, address: str) -> str:
         view = "raw" if found["image"] else "blob"
         return f"{found['image']}[{found['text']}]({address}/{view}/v{version}/{path}{mark}{section})"
 
-    return CODE_OR_LINK.sub(portable, file.read_text(encoding="utf-8"))
+    return CODE_OR_LINK.sub(portable, as_published(file) if address else file.read_text(encoding="utf-8"))
 
 
 def main() -> None:

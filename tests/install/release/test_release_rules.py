@@ -48,6 +48,16 @@ def test_a_packaged_readme_has_no_relative_link(language, address):
     assert paths and all((ROOT / path).exists() for path in paths)
 
 
+@pytest.mark.parametrize(("language", "command"), [
+    ("python", "pip install quorumlock"), ("node", "npm install quorumlock"), ("dotnet", "dotnet add package QuorumLock")])
+def test_only_a_published_readme_installs_by_name(language, command):
+    published, own = (output_of(README, ROOT / "bindings" / language / "README.md", env={**PATH, "PROJECT_URL": address})
+                      for address in (ADDRESS, ""))
+    assert published.split("```")[1] == f"sh\n{command}\n" and not re.search("path/to/clone|This builds|build/packages", published)
+    assert command not in own
+    assert re.findall(r"You need \S+ [\d.]+", published) == re.findall(r"You need \S+ [\d.]+", own)
+
+
 def test_code_is_not_a_link(tmp_path):
     text = "`a[0](b)`\n```js\nc[1](d)\n```\n[elsewhere](https://example.org)\n"
     (tmp_path / "page.md").write_text(text)
