@@ -30,8 +30,9 @@ if(QUORUMLOCK_TESTS)
     find_package(CLI11 QUIET)
     if(PKG_CONFIG_FOUND)
         pkg_check_modules(QUORUMLOCK_SQLITE QUIET IMPORTED_TARGET sqlite3>=3.25)  # window functions
-        pkg_check_modules(QUORUMLOCK_LUA QUIET IMPORTED_TARGET lua5.1)
-        pkg_check_modules(QUORUMLOCK_LUA54 QUIET IMPORTED_TARGET lua5.4)
+        # Debian's names, then Fedora's.
+        pkg_search_module(QUORUMLOCK_LUA QUIET IMPORTED_TARGET lua5.1 lua-5.1)
+        pkg_search_module(QUORUMLOCK_LUA54 QUIET IMPORTED_TARGET lua5.4 lua-5.4 lua>=5.4)
     endif()
     quorumlock_decide(TESTS gmock "GoogleTest with GoogleMock" Python3_FOUND "Python 3" CLI11_FOUND CLI11
                       QUORUMLOCK_SQLITE_FOUND SQLite QUORUMLOCK_LUA_FOUND "Lua 5.1" QUORUMLOCK_LUA54_FOUND "Lua 5.4")

@@ -1,13 +1,23 @@
 # shellcheck shell=bash
 # Shared by tools/quickstart, tools/test and .ci/run; sourced, never run.
 
+die() {
+    printf '%s: %s\n' "$(basename "$0")" "$*" >&2
+    exit 1
+}
+
+# This comes first, because the rest needs GNU's tools and a newer bash than that of macOS.
+[ "$(uname -s)" = Linux ] ||
+    die "this needs Linux, not $(uname -s): run it in the container of .devcontainer, or install a package (docs/start/install.md)"
+
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
 # One compiler for each core, as far as each gets 1.8 GB. A container may have less of both than its machine.
 usable_cores() {
     local cores bytes limit period
     cores=$(nproc)
-    bytes=$(($(awk '/^MemAvailable:/ { print $2 }' /proc/meminfo) * 1024))
+    limit=$(awk '/^MemAvailable:/ { print $2 }' /proc/meminfo)
+    bytes=$((${limit:-4000000} * 1024)) # If the memory is unknown, enough for two.
     read -r limit period </sys/fs/cgroup/cpu.max ||
         { read -r limit </sys/fs/cgroup/cpu/cpu.cfs_quota_us && read -r period </sys/fs/cgroup/cpu/cpu.cfs_period_us; } ||
         limit=
@@ -42,10 +52,6 @@ FAILURES=()
 
 say() { printf '\n== %s\n' "$*"; }
 say_when() { say "$* (at $((SECONDS / 60)) min $((SECONDS % 60)) s)"; }
-die() {
-    printf '%s: %s\n' "$(basename "$0")" "$*" >&2
-    exit 1
-}
 
 # Debian package -> what shows that it is there, whoever installed it.
 is_installed() {
@@ -61,9 +67,47 @@ can_sudo() {
     sudo true
 }
 
+# version_of PACKAGE: the version that a build would use, else the one that apt would install, else nothing.
+version_of() {
+    case $1 in
+        cmake) cmake --version ;;
+        g++) ${CXX:-c++} -dumpversion ;;
+        libuv1-dev) pkg-config --modversion libuv ;;
+    esac || LC_ALL=C apt-cache policy "$1" | sed -nE 's/^ *Candidate: ([0-9]+:)?//p'
+} 2>/dev/null
+
+# refuse_old_versions PACKAGE...
+refuse_old_versions() {
+    local entry package name oldest old=
+    for entry in "cmake CMake 3.23" "g++ gcc 12" "libuv1-dev libuv 1.44"; do
+        read -r package name oldest <<<"$entry"
+        [[ " $* " == *" $package "* && $(version_of "$package") =~ [0-9]+([.][0-9]+)* ]] || continue
+        printf '%s\n' "$oldest" "${BASH_REMATCH[0]}" | sort -cV 2>/dev/null || old+="${old:+ and }$name $oldest (not ${BASH_REMATCH[0]})"
+    done
+    [ -z "$old" ] || die "this needs at least $old: use Debian 12, Ubuntu 24.04 or newer, or the container of .devcontainer"
+}
+
+# refuse_missing PACKAGE...: for systems with other package names. CMake reports the libraries that are not listed here.
+refuse_missing() {
+    local name lacking=
+    for name in "$@"; do
+        case $name in
+            g++) ${CXX:-c++} --version ;;
+            cmake | ninja-build | openssl | pkg-config | python3 | redis-server) name=${name%-build} && command -v "$name" ;;
+            libuv1-dev) name=libuv && pkg-config --exists libuv ;;
+            libhiredis-dev) name=hiredis && pkg-config --exists hiredis ;;
+            libssl-dev) name=libssl && pkg-config --exists libssl ;;
+            python3-pip) name=pip && python3 -m pip --version ;;
+        esac &>/dev/null || lacking+="${lacking:+, }$name"
+    done
+    [ -z "$lacking" ] || die "this system lacks $lacking: install the packages that docs/start/install.md lists, then try again"
+}
+
 # need_packages NAME...: installs what is missing, or says in one line what to install.
 need_packages() {
+    refuse_old_versions "$@"
     if ! command -v dpkg-query >/dev/null; then
+        refuse_missing "$@"
         echo "not a Debian system; trusting that the like of these is there: $*"
         return
     fi
@@ -80,11 +124,11 @@ need_packages() {
         fi
     fi
     say "installing ${missing[*]}"
-    local had_server=no log
-    is_installed redis-server && had_server=yes
+    local log
     log=$(mktemp)
     # An update that fails (one source of many is down) need not matter.
     "${as_root[@]}" apt-get update -qq </dev/null >"$log" 2>&1 || true
+    refuse_old_versions "$@" # A new system had no lists until now.
     # RUNLEVEL keeps packages from starting services where there is no systemd.
     if ! "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 \
         apt-get install -y -qq --no-install-recommends "${missing[@]}" </dev/null >>"$log" 2>&1; then
@@ -93,10 +137,34 @@ need_packages() {
         die "apt-get could not install: ${missing[*]}"
     fi
     rm -f "$log"
-    # Debian starts a Redis of its own on 6379; nobody asked for that one.
-    if [ $had_server = no ] && [ -d /run/systemd/system ]; then
-        "${as_root[@]}" systemctl disable --now --quiet redis-server 2>/dev/null || true
+    # Debian starts their services; nobody asked for those.
+    for name in "${missing[@]}"; do
+        [[ $name =~ ^(redis-server|haproxy)$ && -d /run/systemd/system ]] || continue
+        "${as_root[@]}" systemctl disable --now --quiet "$name" 2>/dev/null || true
+    done
+}
+
+# A source archive may have been unpacked inside another repository.
+is_clone() { [ -e "$ROOT/.git" ] && git -C "$ROOT" rev-parse --verify HEAD &>/dev/null; }
+
+# The linters and the upgrade tests read the commits of the releases.
+need_history() {
+    local commit
+    while read -r commit; do
+        git -C "$ROOT" cat-file -e "$commit^{commit}" 2>/dev/null ||
+            die "this needs the project's git history, but commit $commit is missing: use a full clone (git fetch --unshallow), or run tools/test"
+    done < <(grep -oE '"[0-9a-f]{7,40}"' "$ROOT/tests/support/releases.py" | tr -d '"')
+}
+
+# archive_sources NAME DIRECTORY: writes NAME.tar.gz, with the last commit, or without one the files that git would not ignore.
+archive_sources() {
+    if is_clone; then
+        git -C "$ROOT" archive --prefix="$1/" -o "$2/$1.tar.gz" HEAD
+        return
     fi
+    touch "$2/$1.tar.gz" # tar fails if a directory changes while it reads.
+    tar -czf "$2/$1.tar.gz" -C "$ROOT" --owner=0 --group=0 --sort=name --transform="s|^[.]|$1|S" --exclude=.git \
+        --exclude="./$(realpath --relative-to="$ROOT" "$2")" --exclude-from=<(sed 's|^/|./|; s|/$||' "$ROOT/.gitignore") .
 }
 
 # Python writes the man pages.
