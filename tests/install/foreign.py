@@ -8,6 +8,7 @@ from pathlib import Path
 
 from cache import cached, run
 from cross.debian import apt
+from debian_files import unpack_from_debian_11
 from project import lacks
 
 
@@ -22,16 +23,20 @@ def from_conda(package: str, version: str) -> Path:
     return cached(f"only-{package}", version, install) / "prefix"
 
 
-def from_debian(*packages: str, release: str = "") -> Path:
-    """The directory usr of only these packages. `release`: the code name of another Debian than the machine's."""
+def from_debian(*packages: str) -> Path:
+    """The directory usr of only these packages."""
     def unpack(to: Path) -> None:
-        names = [f"{name}/{release}" if release else name for name in packages]
-        apt(run("dpkg", "--print-architecture").strip(), "apt-get", "download", *names, cwd=to, release=release)
+        apt(run("dpkg", "--print-architecture").strip(), "apt-get", "download", *packages, cwd=to)
         for package in to.glob("*.deb"):
             run("dpkg-deb", "-x", package, to)
             package.unlink()
 
-    return cached(f"only-{packages[0]}", (packages, release) if release else packages, unpack) / "usr"
+    return cached(f"only-{packages[0]}", packages, unpack) / "usr"
+
+
+def static_openssl_1() -> Path:
+    """A prefix with the archives of OpenSSL 1.1, which conda-forge's package lacks."""
+    return cached("static-openssl", "1.1", lambda to: unpack_from_debian_11(to, "libssl-dev")) / "usr"
 
 
 def static_hiredis_1() -> Path:

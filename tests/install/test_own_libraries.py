@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from cache import JOBS
-from foreign import from_conda, from_debian, static_hiredis_1
+from foreign import from_conda, from_debian, static_hiredis_1, static_openssl_1
 from linking import PROGRAMS, Installed, attempt, build_and_install, cmake_project, install_the_build
 from project import BUILD, ROOT, output_of
 from redis_servers import Server
@@ -45,12 +45,12 @@ OWN = {
     "libuv-1.52": lambda: in_prefix("OWN_LIBUV", from_conda("libuv", "1.52"), "libuv.so"),
     "openssl-3-static": lambda: in_prefix("OWN_TLS", Path("/usr"), "*/libssl.a", "*/libcrypto.a"),
     "openssl-1.1": lambda: in_prefix("OWN_TLS", from_conda("openssl", "1.1.1"), "libssl.so", "libcrypto.so"),
-    "openssl-1.1-static": lambda: in_prefix("OWN_TLS", from_debian("libssl-dev", release="bullseye"), "*/libssl.a", "*/libcrypto.a"),
+    "openssl-1.1-static": lambda: in_prefix("OWN_TLS", static_openssl_1(), "*/libssl.a", "*/libcrypto.a"),
     "openssl-4": lambda: in_prefix("OWN_TLS", from_conda("openssl", "4.0"), "libssl.so", "libcrypto.so"),
     "boringssl": lambda: in_prefix("OWN_TLS", from_debian("android-libboringssl-dev", "android-libboringssl"),
                                    "*/android/libssl.so", "*/android/libcrypto.so", headers="include/android"),
 }
-OTHER_TLS = ("openssl-1.1", "openssl-1.1-static", "openssl-4", "boringssl")
+OTHER_TLS = ("openssl-1.1", pytest.param("openssl-1.1-static", marks=[pytest.mark.debian_11, pytest.mark.full]), "openssl-4", "boringssl")
 
 
 @dataclasses.dataclass

@@ -7,8 +7,9 @@ import shlex
 import shutil
 from pathlib import Path
 
+import pytest
 from cache import cached, run
-from cross.debian import apt
+from debian_files import unpack_from_debian_11
 from project import lacks
 
 SERVERS = {  # name: the package, which is also the name of the program, and its version
@@ -17,6 +18,7 @@ SERVERS = {  # name: the package, which is also the name of the program, and its
     "redis-6.2": ("redis-server", "6.2"),
     "redis-6.0": None,
 }
+EACH_SERVER = [pytest.param(name, marks=[] if package else [pytest.mark.debian_11, pytest.mark.full]) for name, package in SERVERS.items()]
 
 
 def from_conda(package, version):
@@ -31,11 +33,7 @@ def from_conda(package, version):
 
 
 def unpack_debian_11(to: Path) -> None:
-    packages = "redis-tools libssl1.1 liblua5.1-0 lua-bitop lua-cjson liblzf1 libjemalloc2".split()
-    apt(run("dpkg", "--print-architecture").strip(), "apt-get", "download", *(f"{name}/bullseye" for name in packages),
-        cwd=to, release="bullseye")
-    for package in to.glob("*.deb"):
-        run("dpkg-deb", "-x", package, to)
+    unpack_from_debian_11(to, "redis-tools", "libssl1.1", "liblua5.1-0", "lua-bitop", "lua-cjson", "liblzf1", "libjemalloc2")
     program, libraries = to / "usr/bin/redis-server", next(to.glob("usr/lib/*-linux-*"))
     program.symlink_to("redis-check-rdb")
     (to / "redis-server").write_text(f'#!/bin/sh\nLD_LIBRARY_PATH={shlex.quote(str(libraries))} exec {shlex.quote(str(program))} "$@"\n')

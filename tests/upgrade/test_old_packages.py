@@ -81,7 +81,7 @@ def test_node(version, directory):
     for name in ("node/tests.mjs", "node/README.md", "scenarios.json"):
         shutil.copy(old / name, directory)
     output_of("npm", "install", "--silent", "--no-audit", "--no-fund", "--prefer-offline", built("node", directory),
-              "typescript@5", "@types/node@18", "redis-semaphore@5", "ioredis", cwd=directory)
+              "typescript@5", "@types/node@18", "redis-semaphore@5", "ioredis@5", cwd=directory)
     test, skipped = ["node", "--test", "--test-reporter=spec"], list(CORRECTED["node"])
     if version == "0.2.0":
         # The first of the two gets the warning about new servers.

@@ -9,7 +9,7 @@ import sys
 import time
 
 import pytest
-from other_servers import folder_of
+from other_servers import EACH_SERVER, folder_of
 from project import COMMAND, ROOT, output_of, until
 from redis_servers import HOST, Server, free_port
 
@@ -145,7 +145,8 @@ def test_a_job_follows_a_password_file_that_changes_late(directory):
         until_renewed(server)
 
 
-@pytest.mark.ci
+@pytest.mark.debian_11
+@pytest.mark.full
 def test_redis_6_0_has_all_features_with_the_documented_acl():
     line = next(line for line in (ROOT / "docs/operations/permissions.md").read_text().splitlines() if line.startswith("ACL SETUSER"))
     acl = [word for word in line.replace("'", "").split() if not word.startswith(("+getex", "resetchannels", "&"))]
@@ -163,7 +164,7 @@ def test_redis_6_0_has_all_features_with_the_documented_acl():
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("version", ["redis-6.0", "redis-6.2", "redis-8.8", "valkey-9.1"])
+@pytest.mark.parametrize("version", EACH_SERVER)
 def test_doctor_disconnects_no_other_client(version):
     with Server(program=next(folder_of(version).glob("*-server"))) as server, socket.create_connection((HOST, server.port)) as other:
         assert "has no vote" not in command(server.uri, "doctor").stdout
@@ -171,7 +172,8 @@ def test_doctor_disconnects_no_other_client(version):
         assert other.recv(7) == b"+PONG\r\n"
 
 
-@pytest.mark.ci
+@pytest.mark.debian_11
+@pytest.mark.full
 def test_redis_6_0_serves_as_sentinel_cluster_and_trial_server(directory):
     program = folder_of("redis-6.0") / "redis-server"
     with Server(program=program) as primary, sentinel_of(primary.port, directory, program=program) as sentinel, \
