@@ -7,6 +7,7 @@
 #include "tests/integration/faults/workload.h"
 #include "tests/integration/histories/clients.h"
 #include "tests/integration/histories/history_faults.h"
+#include "tests/support/service_fixture.h"
 
 namespace {
 
@@ -24,6 +25,9 @@ void record(const FaultCase& fault, std::chrono::seconds span, const std::string
     World world(fault);
     world.span = span;
     if (fault.prepare) fault.prepare(world);
+    // Some rows ask the watcher about a restart, so it must know the servers before.
+    World::must(quorumlock::testing::eventually([&] { return world.all_ready(); }, 30s),
+                "not all servers can vote");
     Clients clients(world, directory);
     // An empty history would pass, so each phase also lasts until it has its grants.
     const auto phase = [&](const std::string& when, std::chrono::seconds time, long grants,
