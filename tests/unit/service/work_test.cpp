@@ -133,6 +133,17 @@ TEST(Work, keeps_others_out_until_it_or_the_exiting_process_has_ended) {
     }
 }
 
+TEST(Shutdown, keeps_its_limit_while_the_process_exits) {
+    WorkWorld world;
+    const Lock block = world.take("block", detail::Use::work);
+    ASSERT_TRUE(world.close(WorkWorld::Kind::before_exit));
+    auto stopping = world.locks->shutdown(1s);
+    world.env.advance(1s);
+    ASSERT_TRUE(stopping.done());
+    EXPECT_THAT(stopping.get().error().message(), ::testing::EndsWith(R"(held: "block")"));
+    EXPECT_EQ(world.holding("block"), 3);
+}
+
 TEST(Work, that_loses_its_lock_after_a_close_is_notified) {
     WorkWorld world;
     Lock block = world.take("block", detail::Use::work);

@@ -30,6 +30,9 @@ class ExitGrace final : private nodes::AnswerEvents {
         kept_.clear();
         context_.env().disarm(timer_);
     }
+    bool keeps(const Lease& lease) const {
+        return std::ranges::find(kept_, &lease, &Kept::lease) != kept_.end();
+    }
     bool lasts() const noexcept { return !kept_.empty(); }
 
   private:

@@ -541,7 +541,8 @@ std::string HeldLocks::lingering_names(bool only_work) const {
     constexpr std::size_t kMaxNames = 20;
     std::set<std::string_view> names;
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        if (lease->hold() == Hold::held && (!only_work || lease->use() == Use::work))
+        const bool is_held = lease->hold() == Hold::held;
+        if (only_work ? is_held && lease->use() == Use::work : is_held || exit_grace_.keeps(*lease))
             names.insert(lease->resource().substr(settings_.options.prefix.size()));
     }
     std::string text;
