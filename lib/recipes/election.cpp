@@ -108,13 +108,14 @@ class Election::Candidate : public std::enable_shared_from_this<Candidate> {
 
     void report_end(const Error& why) {
         if (!options_.on_end && !resigned_ && candidacy_->recover()) {
-            detail::ServiceRef::warn("this process cannot lead, and will try again: " +
-                                     why.message());
+            service_.lock().warn_about_service("this process cannot lead, and will try again: " +
+                                               why.message());
             busy_ = false;
             return candidacy_->stand();
         }
         if (!options_.on_end && !resigned_ && why.code() != Errc::closed)
-            detail::ServiceRef::warn("this process has left an election: " + why.message());
+            service_.lock().warn_about_service("this process has left an election: " +
+                                               why.message());
         call(options_.on_end, why);
     }
 

@@ -22,6 +22,7 @@
 #include "lib/service/closing.h"
 #include "lib/service/failed_attempts.h"
 #include "lib/service/handles/waiter.h"
+#include "lib/service/handles/witness.h"
 
 namespace quorumlock::detail {
 
@@ -44,6 +45,8 @@ class OperationHome {
     virtual void on_start(OperationState& operation) = 0;
     virtual void on_cancel(OperationState& operation) = 0;
     virtual void on_timer(OperationState& operation) = 0;
+
+    Witness* witness = nullptr;
 
   protected:
     explicit OperationHome(std::unique_ptr<env::Runner> runner) : runner_(std::move(runner)) {}
@@ -115,6 +118,7 @@ class OperationState final : public ListHook<OperationState>,
     template <class T>
     void complete(Result<T> result) {
         result_.template emplace<Result<T>>(std::move(result));
+        if (Witness* const its = witness()) its->on_completed(*this);
         finish();
     }
     template <class T>
@@ -125,7 +129,9 @@ class OperationState final : public ListHook<OperationState>,
     template <class T>
     void put(Result<T> result) {
         result_.template emplace<Result<T>>(std::move(result));
+        if (Witness* const its = witness()) its->on_converted(*this);
     }
+    const auto& result() const noexcept { return result_; }
     std::shared_ptr<void> take_box() {
         run_maps();
         return std::move(std::get<std::shared_ptr<void>>(result_));
@@ -216,6 +222,7 @@ class OperationState final : public ListHook<OperationState>,
         }
         return now;
     }
+    Witness* witness() const noexcept { return service_ != nullptr ? service_->witness : nullptr; }
     void start();
     void cancel();
     void on_timer();

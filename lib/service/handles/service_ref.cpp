@@ -36,6 +36,11 @@ bool ServiceRef::is_unloading() noexcept { return !env::plug_in::stay_if_exiting
 
 void ServiceRef::warn(std::string_view text) { env::warn_on_stderr(text); }
 
+void ServiceRef::warn_about_service(std::string_view text) const {
+    if (state_ == nullptr || state_->witness == nullptr) return warn(text);
+    state_->witness->on_warning(text);
+}
+
 std::optional<Error> ServiceRef::check_resource(std::string_view resource) const {
     return detail::check_resource(resource, state_->core().settings());
 }

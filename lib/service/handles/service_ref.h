@@ -64,6 +64,8 @@ class ServiceRef {
     static bool is_unloading() noexcept;
     /// Writes a mistake of the program to stderr. Any thread.
     static void warn(std::string_view text);
+    /// The same for a warning about this service, which may be gone.
+    void warn_about_service(std::string_view text) const;
 
     // These check arguments as the service does. nullopt: they are valid.
     std::optional<Error> check_resource(std::string_view resource) const;

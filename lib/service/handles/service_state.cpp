@@ -85,7 +85,12 @@ ServiceStats ServiceState::stats() {
     return stats;
 }
 
-// ---- loss ----
+// ---- locks ----
+
+void ServiceState::on_held(Lease& lease) {
+    lease.keep = shared_from_this();
+    if (witness != nullptr) witness->on_held(lease);
+}
 
 std::stop_token ServiceState::lost_token(Lease& lease) {
     if (!runner_->forked()) {  // See stats(). A child holds no locks.
@@ -111,6 +116,7 @@ void ServiceState::share_lost_token(Lease& one, Lease& other) {
 }
 
 bool ServiceState::on_lost(Lease& lease) {
+    if (witness != nullptr) witness->on_stopped(lease);
     std::unique_lock lock(lost_mutex_);
     LossNotice* const notice = lease.loss_notice.release();
     lock.unlock();
@@ -175,6 +181,7 @@ void ServiceState::when_closed(std::function<void()> function) {
 }
 
 void ServiceState::on_nodes_closed() {
+    if (witness != nullptr) witness->on_ended();
     if (node_loop_) node_loop_->close();
     if (loop_runner_ == nullptr || !loop_runner_->in_callers_loop()) return finish_close();
     loop_runner_->env().close_handles([self = shared_from_this()] {

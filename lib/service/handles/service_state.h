@@ -125,7 +125,7 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     void on_nodes_closed() override;
     void finish_close();
     bool on_lost(Lease& lease) override;
-    std::shared_ptr<ServiceState> share() override { return shared_from_this(); }
+    void on_held(Lease& lease) override;
     void call_provider(std::size_t node, std::uint64_t call) override;
     void on_leases(std::size_t live, std::size_t pooled_bytes) noexcept override {
         live_leases_.store(live, std::memory_order_relaxed);

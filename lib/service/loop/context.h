@@ -37,7 +37,8 @@ class Front {
     /// The lock is lost. Stops the tokens of Lock::lost().
     /// Returns true if the holder watches for that.
     virtual bool on_lost(Lease& lease) = 0;
-    virtual std::shared_ptr<ServiceState> share() = 0;
+    /// The lease gets a handle, which keeps the service alive.
+    virtual void on_held(Lease& lease) = 0;
     /// Calls the password provider off the loop, and later Core::on_password().
     virtual void call_provider(std::size_t node, std::uint64_t call) = 0;
     /// For ServiceStats: the number of leases in use, and the memory of the loop's pools.

@@ -311,7 +311,7 @@ void Core::cancel(OperationState& operation) {
 }
 
 Lock Core::hold(const OperationState& operation, Lease& lease) {
-    lease.keep = context_.front().share();
+    context_.front().on_held(lease);
     lease.may_downgrade = operation.purpose == Purpose::lock && operation.slots == 0;
     held_.begin(lease, operation.renew);
     return Lock(&lease);

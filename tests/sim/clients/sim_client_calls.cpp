@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "tests/sim/clients/sim_client.h"
+#include "tests/sim/record/entry.h"
 
 namespace quorumlock::sim {
 
@@ -119,9 +120,8 @@ void SimClient::acquire_by_name() {
                        round + service_.call_limit(ttl_) + Nanos(2 * service_.longest_lag()));
         allow_recheck();
         watch_->lingers = service_.call_limit(ttl_) + Nanos(service_.longest_lag());
-        named_
-            ->execute_async(
-                name(), [] {}, ttl_)
+        recorded(service_.process(), named_->execute_async(
+                                         name(), [] {}, ttl_))
             .then(guarded([this](const Result<Execution<void>>& result) {
                 if (result) (void)result->ran();
                 finish("execute by name", result ? nullptr : &result.error());

@@ -17,12 +17,17 @@ std::string password(std::size_t node, bool changed) {
     return (changed ? "changed-" : "secret-") + std::to_string(node);
 }
 
-SimService::SimService(SimProcess& process, const Plan& plan)
+SimService::SimService(SimProcess& process, const Plan& plan, Tally& tally)
     : process_(process),
       world_plan_(plan),
-      plan_(plan.processes[static_cast<std::size_t>(process.index())]) {}
+      plan_(plan.processes[static_cast<std::size_t>(process.index())]),
+      tally_(tally) {
+    process_.after_event = [this] {
+        if (!instances_.empty()) instances_.back().recorder->watch_quorum();
+    };
+}
 
-SimService::~SimService() = default;
+SimService::~SimService() { process_.after_event = nullptr; }
 
 std::string SimService::uri(std::size_t i) const {
     if (!world_plan_.uri.empty()) return world_plan_.uri;
@@ -48,7 +53,10 @@ std::string SimService::uri(std::size_t i) const {
 
 void SimService::open() {
     QL_CHECK(!locks_);
-    auto settings = detail::check_options(plan_.options);
+    ServiceOptions options = plan_.options;
+    const auto index = static_cast<std::uint64_t>(process_.index());
+    draw_listeners(options, process_, Random(world_plan_.seed, Luck::listeners, index));
+    auto settings = detail::check_options(options);
     const bool strict = plan_.options.restart_guard == RestartGuard::strict;
     // Strict would refuse a server without INFO, and such a world would test little.
     const bool all_have_info = std::ranges::none_of(world_plan_.nodes, &NodePlan::no_info);
@@ -72,7 +80,7 @@ void SimService::open() {
     SimRunner* const kept = runner.get();
     auto state = std::make_shared<detail::ServiceState>(std::move(runner), process_, nullptr,
                                                         std::move(*settings), std::move(nodes));
-    instances_.push_back({kept, state});
+    instances_.push_back({kept, state, std::make_unique<Recorder>(process_, *state, tally_)});
     process_.service = ++number_;
     closing_ = false;
     process_.lead([&] { locks_.emplace(detail::make_service(std::move(state))); });
@@ -82,6 +90,11 @@ void SimService::open() {
 Operation<void> SimService::close() {
     closing_ = true;
     return locks_->close();
+}
+
+void SimService::exit() {
+    instances_.back().recorder->on_ended();
+    process_.die();
 }
 
 void SimService::when_ended(std::function<void(const Result<void>&)> then) {

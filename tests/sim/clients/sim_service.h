@@ -13,13 +13,14 @@
 #include "lib/service/handles/service_state.h"
 #include "tests/sim/checkers/leftovers.h"
 #include "tests/sim/plan/plan.h"
+#include "tests/sim/record/recorder.h"
 #include "tests/sim/world/sim_runner.h"
 
 namespace quorumlock::sim {
 
 class SimService {
   public:
-    SimService(SimProcess& process, const Plan& plan);
+    SimService(SimProcess& process, const Plan& plan, Tally& tally);
     ~SimService();
 
     SimProcess& process() noexcept { return process_; }
@@ -33,6 +34,8 @@ class SimService {
     LockService& locks() noexcept { return *locks_; }
     /// Destroys the handle, and waits for nothing.
     void abandon() { locks_.reset(); }
+    /// The process exits, whatever the service is doing.
+    void exit();
     /// The number of the current service among those of this process.
     int number() const noexcept { return number_; }
     /// Begins to close the service. No operation may begin after this.
@@ -72,6 +75,7 @@ class SimService {
     struct Instance {
         SimRunner* runner;  ///< Owned by the state.
         std::shared_ptr<detail::ServiceState> state;
+        std::unique_ptr<Recorder> recorder;
     };
     std::string uri(std::size_t node) const;
     std::size_t node_count() const noexcept {
@@ -81,6 +85,7 @@ class SimService {
     SimProcess& process_;
     const Plan& world_plan_;
     const ProcessPlan& plan_;
+    Tally& tally_;
     std::vector<Instance> instances_;
     std::optional<LockService> locks_;
     int number_ = 0;

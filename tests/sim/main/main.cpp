@@ -32,6 +32,22 @@ std::vector<std::uint64_t> read_seeds(const std::string& path) {
     return seeds;
 }
 
+void add_selection(CLI::App& app, std::vector<std::string>& only) {
+    std::vector<std::string> names;
+    for (const Scenario& each : scenarios()) names.emplace_back(each.name);
+    app.add_option("--only", only, "run only these scenarios")
+        ->delimiter(',')
+        ->check(CLI::IsMember(names));
+    const auto add_flag = [&](const std::vector<std::string>& selected) {
+        app.add_flag_callback(
+            "--" + selected[0],
+            [&only, selected] { only.insert(only.end(), selected.begin(), selected.end()); },
+            "run only the " + selected[0]);
+    };
+    for (const char* name : {"crowds", "partitions", "fleets"}) add_flag({name});
+    add_flag({"hiccups", "calls-in-outages", "failed-minorities"});
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -39,8 +55,8 @@ int main(int argc, char** argv) {
     std::uint64_t count = 1000, first = 1, seed_to_replay = 0;
     double minutes = 0;
     std::string file;
-    bool fresh = false, twice = false;
-    bool crowds = false, partitions = false, hiccups = false, fleets = false;
+    bool fresh = false;
+    Runs::Options options;
     app.add_option("--seeds", count, "how many")->capture_default_str();
     auto* const from = app.add_option("--first", first, "the first one")->capture_default_str();
     auto* const again =
@@ -50,28 +66,19 @@ int main(int argc, char** argv) {
     app.add_option("--file", file, "the seeds of this file, one a line")->check(CLI::ExistingFile);
     app.add_flag("--fresh", fresh, "begin with a seed of the time of day; it is printed")
         ->excludes(from);
-    app.add_flag("--twice", twice, "run every seed twice and compare the traces");
-    auto* const only =
-        app.add_flag("--crowds", crowds, "run only the crowds of waiters that these seeds have");
-    app.add_flag("--partitions", partitions, "run only the lasting partitions of these seeds")
-        ->excludes(only);
-    app.add_flag("--hiccups", hiccups, "run only the short outages of these seeds")
-        ->excludes(only, "--partitions");
-    app.add_flag("--fleets", fleets, "run only the fleets of these seeds")
-        ->excludes(only, "--partitions", "--hiccups");
+    app.add_flag("--twice", options.twice, "run every seed twice and compare the traces");
+    app.add_flag("--digests", options.digests, "print hashes and totals, for tools/compare");
+    add_selection(app, options.only);
     CLI11_PARSE(app, argc, argv);
     print_seed_on_crash();
-    if (*again) return replay(seed_to_replay);
     if (fresh) {
         first = fresh_seed();
         std::printf("first seed: %llu\n", static_cast<unsigned long long>(first));
     }
-    const Runs::Only others = partitions ? Runs::Only::partitions
-                              : hiccups  ? Runs::Only::hiccups
-                              : fleets   ? Runs::Only::fleets
-                                         : Runs::Only::all;
-    Runs runs(twice, crowds ? Runs::Only::crowds : others);
-    if (!file.empty()) {
+    Runs runs(options);
+    if (*again) {
+        runs.replay(seed_to_replay);
+    } else if (!file.empty()) {
         for (const std::uint64_t seed : read_seeds(file)) runs.run(seed);
     } else if (minutes > 0) {
         const auto end =

@@ -5,18 +5,6 @@
 
 #include "tests/sim/main/crash.h"
 #include "tests/sim/main/story.h"
-#include "tests/sim/plan/schedule_plan.h"
-#include "tests/sim/simulation/call_limits.h"
-#include "tests/sim/simulation/crowd.h"
-#include "tests/sim/simulation/deployments.h"
-#include "tests/sim/simulation/drill.h"
-#include "tests/sim/simulation/drill_returns.h"
-#include "tests/sim/simulation/fleet.h"
-#include "tests/sim/simulation/hiccups.h"
-#include "tests/sim/simulation/partition.h"
-#include "tests/sim/simulation/relay.h"
-#include "tests/sim/simulation/schedule.h"
-#include "tests/sim/simulation/shifts.h"
 
 namespace quorumlock::sim {
 
@@ -24,57 +12,79 @@ namespace {
 
 using Printed = unsigned long long;
 
-Outcome run_world(std::uint64_t seed) {
-    return is_drill(seed) ? run_drill(seed, false) : run_seed(seed);
+/// One line of JSON.
+void print_digest(const Scenario& scenario, const Outcome& outcome) {
+    const Totals& its = outcome.totals;
+    const bool is_accused = outcome.violation && outcome.violation->rule == "exclusion";
+    const std::pair<const char*, std::int64_t> totals[] = {
+        {"violations", outcome.violation.has_value()},
+        {"calls", its.calls},
+        {"failed calls", its.failed_calls},
+        {"lost locks", its.lost_locks},
+        {"locks left behind", its.locks_left},
+        {"overlaps", is_accused},
+        {"excused overlaps", std::max<std::int64_t>(its.overlaps - is_accused, 0)},
+        {"time to recover (ms)", its.recovery / kMilli},
+        {"connections", its.connections}};
+    std::string text;
+    for (const auto& [name, value] : totals)
+        text += (text.empty() ? "\"" : ", \"") + std::string(name) + "\": " + std::to_string(value);
+    std::printf("{\"scenario\": \"%s\", \"seed\": %llu, \"hash\": \"%016llx\", \"totals\": {%s}}\n",
+                std::string(scenario.name).c_str(), static_cast<Printed>(outcome.seed),
+                static_cast<Printed>(outcome.hash), text.c_str());
+}
+
+/// In the order of the hash, which is not always that of the time.
+void print_hashed_lines(const Outcome& outcome) {
+    for (const Trace::Line& line : outcome.lines) {
+        std::printf("#%016llx %.9f  %s\n", static_cast<Printed>(line.hash),
+                    static_cast<double>(line.at) / 1e9, line.text.c_str());
+    }
 }
 
 }  // namespace
 
-/// One hash for all traces, in order. If two programs print the same hash, they did the same.
-void Runs::add_trace(const Outcome& outcome) { hash_ = (hash_ ^ outcome.hash) * 0x100000001b3U; }
-
-/// For the runs that a seed has beside its world.
-void Runs::run_beside(Outcome (*part)(std::uint64_t, bool), std::uint64_t seed) {
-    Outcome outcome = part(seed, false);
-    if (twice_ && part(seed, false).hash != outcome.hash) {
-        outcome.violation = {0, "determinism", "a second run beside the world went another way"};
-    }
-    add_trace(outcome);
-    if (!outcome.violation) return;
-    ++violations_;
-    print_violation(outcome);
+bool Runs::selects(const Scenario& scenario, std::uint64_t seed) const {
+    return scenario.belongs_to(seed) &&
+           (options_.only.empty() || std::ranges::count(options_.only, scenario.name) > 0);
 }
 
 void Runs::run(std::uint64_t seed) {
     note_seed(seed);
     ++seeds_;
-    const auto runs = [this](Only part) { return only_ == Only::all || only_ == part; };
-    if (has_calls_in_outage(seed) && runs(Only::hiccups)) run_beside(run_calls_in_outage, seed);
-    if (has_failed_minority(seed) && runs(Only::hiccups)) run_beside(run_failed_minority, seed);
-    if (has_crowd(seed) && runs(Only::crowds)) run_beside(run_crowd, seed);
-    if (has_partition(seed) && runs(Only::partitions)) run_beside(run_partition, seed);
-    if (has_hiccup(seed) && runs(Only::hiccups)) run_beside(run_hiccup, seed);
-    if (has_fleet(seed) && runs(Only::fleets)) run_beside(run_fleet, seed);
-    if (only_ != Only::all) return;
-    const Outcome outcome = run_world(seed);
-    if (outcome.violation) {
-        ++violations_;
+    for (const Scenario& scenario : scenarios()) {
+        if (!selects(scenario, seed)) continue;
+        Outcome outcome = scenario.run(seed, /*telling=*/false);
+        // A recording must not change the run either.
+        if (options_.twice && scenario.run(seed, /*telling=*/true).hash != outcome.hash)
+            outcome.violation = {0, "determinism", "a second run went another way"};
+        count(scenario, outcome);
+        if (options_.digests) print_digest(scenario, outcome);
+        if (!outcome.violation) continue;
         print_violation(outcome);
         // For later violations, one line is enough.
-        if (violations_ == 1 && !is_drill(seed)) print_smallest(seed);
-        std::fflush(stdout);
+        if (violations_ == 1 && scenario.name == kWorlds && !options_.digests) print_smallest(seed);
     }
-    if (twice_ && run_world(seed).hash != outcome.hash) {
-        ++violations_;
-        std::printf("seed %llu: [determinism] a second run went another way\n",
-                    static_cast<Printed>(seed));
+}
+
+void Runs::replay(std::uint64_t seed) {
+    note_seed(seed);
+    ++seeds_;
+    for (const Scenario& scenario : scenarios()) {
+        if (!selects(scenario, seed) || violations_ > 0) continue;
+        std::printf("=== %s\n", std::string(scenario.name).c_str());
+        if (scenario.name == kWorlds) print_world(Plan::draw(seed));
+        const Outcome outcome = scenario.run(seed, /*telling=*/true);
+        options_.digests ? print_hashed_lines(outcome) : print_lines(outcome);
+        count(scenario, outcome);
     }
-    if (SchedulePlan::belongs_to(seed)) run_beside(run_schedule, seed);
-    if (has_return_drill(seed)) run_beside(run_return_drill, seed);
-    if (has_shifts(seed)) run_beside(run_shifts, seed);
-    if (has_deployments(seed)) run_beside(run_deployments, seed);
-    if (has_relay(seed)) run_beside(run_relay, seed);
-    add_trace(outcome);
+}
+
+void Runs::count(const Scenario& scenario, const Outcome& outcome) {
+    // One hash for all traces, in order. If two programs print the same hash, they did the same.
+    hash_ = (hash_ ^ outcome.hash) * 0x100000001b3U;
+    if (outcome.violation) ++violations_;
+    if (scenario.name != kWorlds && scenario.name != kDrills) return;
     grants_ += static_cast<std::uint64_t>(outcome.grants);
     operations_ += static_cast<std::uint64_t>(outcome.operations);
     faults_ += static_cast<std::uint64_t>(outcome.faults);
@@ -101,61 +111,6 @@ int Runs::sum_up() const {
                 static_cast<Printed>(grants_), static_cast<double>(lasted_) / 3.6e12,
                 static_cast<Printed>(faults_));
     return violations_ == 0 ? 0 : 1;
-}
-
-int replay(std::uint64_t seed) {
-    note_seed(seed);
-    Outcome outcome =
-        is_drill(seed) ? print_lines(run_drill(seed, true)) : print_story(Plan::draw(seed));
-    if (SchedulePlan::belongs_to(seed) && !outcome.violation) {
-        std::printf("--- the schedule\n");
-        outcome.violation = print_lines(run_schedule(seed, true)).violation;
-    }
-    if (has_return_drill(seed) && !outcome.violation) {
-        std::printf("--- the drill\n");
-        outcome.violation = print_lines(run_return_drill(seed, true)).violation;
-    }
-    if (has_shifts(seed) && !outcome.violation) {
-        std::printf("--- the shifts\n");
-        outcome.violation = print_lines(run_shifts(seed, true)).violation;
-    }
-    if (has_deployments(seed) && !outcome.violation) {
-        std::printf("--- the deployments\n");
-        outcome.violation = print_lines(run_deployments(seed, true)).violation;
-    }
-    if (has_relay(seed) && !outcome.violation) {
-        std::printf("--- the relay\n");
-        outcome.violation = print_lines(run_relay(seed, true)).violation;
-    }
-    if (has_calls_in_outage(seed) && !outcome.violation) {
-        std::printf("--- the calls in an outage\n");
-        outcome.violation = print_lines(run_calls_in_outage(seed, true)).violation;
-    }
-    if (has_failed_minority(seed) && !outcome.violation) {
-        std::printf("--- the failed minority\n");
-        outcome.violation = print_lines(run_failed_minority(seed, true)).violation;
-    }
-    if (has_crowd(seed) && !outcome.violation) {
-        std::printf("--- the crowd\n");
-        outcome.violation = print_lines(run_crowd(seed, true)).violation;
-    }
-    if (has_partition(seed) && !outcome.violation) {
-        std::printf("--- the partition\n");
-        outcome.violation = print_lines(run_partition(seed, true)).violation;
-    }
-    if (has_hiccup(seed) && !outcome.violation) {
-        std::printf("--- the hiccup\n");
-        outcome.violation = print_lines(run_hiccup(seed, true)).violation;
-    }
-    if (has_fleet(seed) && !outcome.violation) {
-        std::printf("--- the fleet\n");
-        outcome.violation = print_lines(run_fleet(seed, true)).violation;
-    }
-    std::printf("trace: %016llx\n", static_cast<Printed>(outcome.hash));
-    std::printf("1 seeds, %d violations, %d grants, %.3f simulated hours, %d faults\n",
-                outcome.violation ? 1 : 0, outcome.grants,
-                static_cast<double>(outcome.lasted) / 3.6e12, outcome.faults);
-    return outcome.violation ? 1 : 0;
 }
 
 }  // namespace quorumlock::sim

@@ -33,12 +33,9 @@ void print_violation(const Outcome& outcome) {
     std::fflush(stdout);
 }
 
-Outcome print_story(const Plan& plan) {
-    std::printf("%s\n", world_of(plan).c_str());
-    return print_lines(Simulation(plan, true).run());
-}
+void print_world(const Plan& plan) { std::printf("%s\n", world_of(plan).c_str()); }
 
-Outcome print_lines(Outcome outcome) {
+void print_lines(Outcome outcome) {
     // Processes have their own clocks, so their notes are not in the order of the world's time.
     std::stable_sort(outcome.lines.begin(), outcome.lines.end(),
                      [](const auto& a, const auto& b) { return a.at < b.at; });
@@ -46,7 +43,6 @@ Outcome print_lines(Outcome outcome) {
         std::printf("%16.9f  %s\n", static_cast<double>(line.at) / 1e9, line.text.c_str());
     }
     if (outcome.violation) print_violation(outcome);
-    return outcome;
 }
 
 void print_smallest(std::uint64_t seed) {
@@ -66,7 +62,8 @@ void print_smallest(std::uint64_t seed) {
         "\nThe smallest of %d worlds like it that break the same rule (all of seed %llu: "
         "--replay %llu):\n",
         smallest.runs, static_cast<Printed>(seed), static_cast<Printed>(seed));
-    print_story(smallest.plan);
+    print_world(smallest.plan);
+    print_lines(Simulation(smallest.plan, true).run());
     std::printf("\n");
     std::fflush(stdout);
 }

@@ -14,6 +14,7 @@
 
 #include "lib/recipes/candidacy.h"
 #include "lib/service/handles/service_ref.h"
+#include "tests/sim/record/entry.h"
 #include "tests/sim/simulation/drill.h"
 #include "tests/sim/simulation/fault_driver.h"
 
@@ -131,8 +132,9 @@ class Deployments final : private FaultEvents {
     }
 
     void await_job(Instance& its) {
-        detail::begin_job(service(its.process).locks(), kName, Nanos(kMinute),
-                          {.ttl = Nanos(kTtl), .again = true})
+        SimService& locks = service(its.process);
+        recorded(locks.process(), detail::begin_job(locks.locks(), kName, Nanos(kMinute),
+                                                    {.ttl = Nanos(kTtl), .again = true}))
             .then([this, &its](Result<detail::JobTurn> turn) {
                 if (!turn || over_) return;
                 its.job.emplace(*std::move(turn));
@@ -226,7 +228,8 @@ class Deployments final : private FaultEvents {
             demand(result.has_value() || !must_succeed, "loss",
                    "work has lost its lock to a close");
         };
-        if (its.job) its.job->end({.succeeded = true}).then(judge);
+        if (its.job)
+            recorded(service(its.process).process(), its.job->end({.succeeded = true})).then(judge);
         if (!its.job && !its.candidacy) detail::end_block(its.block).then(judge);
         let_go(its);
     }

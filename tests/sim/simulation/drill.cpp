@@ -151,8 +151,6 @@ void Drill::await_grant(Time most) {
 }
 
 Outcome Drill::finish() {
-    outcome_.hash = stage.trace.hash();
-    outcome_.lines = stage.trace.lines();
     outcome_.lasted = now();
     over_ = true;
     for (Program& program : programs_) program.lock.reset();
@@ -160,6 +158,7 @@ Outcome Drill::finish() {
     for (const auto& service : stage.services) {
         if (!service->dismantle()) verdict.report("bounds", "a closed service is still in use");
     }
+    outcome_.take_record(stage.trace, stage.tally);
     outcome_.steps = stage.world.steps();
     if (verdict.broken()) outcome_.violation = verdict.violation();
     return outcome_;

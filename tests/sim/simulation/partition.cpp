@@ -16,6 +16,7 @@
 
 #include "lib/base/node_set.h"
 #include "lib/protocol/quorum.h"
+#include "tests/sim/record/entry.h"
 #include "tests/sim/simulation/drill.h"
 
 namespace quorumlock::sim {
@@ -149,7 +150,8 @@ class Partition {
     void call_for_job(Worker& worker) {
         const OnceOptions options{
             .ttl = kTtl, .fence = worker.fence, .key = std::to_string(++run_keys_)};
-        detail::begin_job(worker.service->locks(), "r", kTtl, options)
+        recorded(worker.service->process(),
+                 detail::begin_job(worker.service->locks(), "r", kTtl, options))
             .then([this, &worker](Result<detail::JobTurn> turn) {
                 if (over_) return;
                 if (!turn) return drill_.verdict.report("progress", turn.error().to_string());
@@ -188,7 +190,9 @@ class Partition {
         for (Lock& lock : worker.locks) {
             if (delays) lock.release_after(Nanos(delay)).then([](const Result<void>&) {});
         }
-        if (worker.turn) worker.turn->end({.succeeded = true}).then([](const Result<Once>&) {});
+        if (worker.turn)
+            recorded(worker.service->process(), worker.turn->end({.succeeded = true}))
+                .then([](const Result<Once>&) {});
         drop(worker);
         rest(worker);
     }

@@ -14,6 +14,7 @@
 #include "lib/recipes/stored_run.h"
 #include "tests/sim/checkers/ticks.h"
 #include "tests/sim/plan/schedule_plan.h"
+#include "tests/sim/record/entry.h"
 #include "tests/sim/simulation/stage.h"
 
 namespace quorumlock::sim {
@@ -92,7 +93,8 @@ class Schedule final : private FaultEvents {
         if (plan_.keyed) options.key = key_of(tick);
         options.parallel = plan_.parallel && luck_.chance(3, 4);
         const Nanos period(plan_.keyed ? 2 * plan_.world.busy : kPeriod);
-        detail::begin_job(service(machines_[machine]).locks(), kJob, period, options)
+        SimService& its = service(machines_[machine]);
+        recorded(its.process(), detail::begin_job(its.locks(), kJob, period, options))
             .then([this, machine, tick, invoked = now(),
                    parallel = options.parallel](Result<detail::JobTurn> turn) {
                 if (over_) return;
@@ -180,7 +182,8 @@ class Schedule final : private FaultEvents {
             return;
         }
         // The exit code identifies the run in the history.
-        job.turn.end({.succeeded = succeeded, .exit_code = job.number})
+        recorded(service(machines_[job.machine]).process(),
+                 job.turn.end({.succeeded = succeeded, .exit_code = job.number}))
             .then([this, &job](const Result<Once>& ended) {
                 if (over_) return;
                 job.over = true;
@@ -234,11 +237,12 @@ class Schedule final : private FaultEvents {
 
     void check_history() {
         if (successes_.empty()) return;  // Ticks has reported that.
-        job_history(service(0).locks(), kJob).then([this](const Result<JobHistory>& history) {
-            history_is_right_ = history && history->last_success && !history->failing() &&
-                                history->last_success->exit_code == *successes_.rbegin() &&
-                                has_recent_successes(*history);
-        });
+        recorded(service(0).process(), job_history(service(0).locks(), kJob))
+            .then([this](const Result<JobHistory>& history) {
+                history_is_right_ = history && history->last_success && !history->failing() &&
+                                    history->last_success->exit_code == *successes_.rbegin() &&
+                                    has_recent_successes(*history);
+            });
         stage_.run_until(now() + kMinute, &verdict_);
         if (!history_is_right_) verdict_.report("ticks", "the history lacks a success");
     }
@@ -246,8 +250,6 @@ class Schedule final : private FaultEvents {
     Outcome take_apart() {
         Outcome outcome;
         outcome.seed = plan_.world.seed;
-        outcome.hash = stage_.trace.hash();
-        outcome.lines = stage_.trace.lines();
         over_ = true;
         stage_.close();
         jobs_.clear();
@@ -255,6 +257,7 @@ class Schedule final : private FaultEvents {
         for (const auto& each : stage_.services) {
             if (!each->dismantle()) verdict_.report("bounds", "a job still holds its service");
         }
+        outcome.take_record(stage_.trace, stage_.tally);
         if (verdict_.broken()) outcome.violation = verdict_.violation();
         return outcome;
     }

@@ -106,7 +106,7 @@ void Simulation::make_processes() {
         }
         judge_->leftovers.know(process, Nanos(plan_.processes[i].longest_lag),
                                plan_.processes[i].options);
-        services_.push_back(std::make_unique<SimService>(process, plan_));
+        services_.push_back(std::make_unique<SimService>(process, plan_, tally_));
         services_.back()->open();
     }
 }
@@ -328,6 +328,7 @@ void Simulation::close(SimService& service, std::size_t& open) {
 }
 
 void Simulation::take_apart() {
+    say("the end");
     burying_ = true;
     if (judge_->verdict.broken()) {
         world_.disarm(look_);
@@ -381,13 +382,11 @@ Outcome Simulation::run() {
     if (!judge_->verdict.broken()) take_turns();
     if (!judge_->verdict.broken()) close_all();
     const Time lasted = world_.now();
-    const std::uint64_t hash = trace_.hash();
     take_apart();
     Outcome outcome;
     outcome.seed = plan_.seed;
     outcome.strict = plan_.strict;
     if (judge_->verdict.broken()) outcome.violation = judge_->verdict.violation();
-    outcome.hash = hash;
     outcome.grants = judge_->exclusion.grants();
     outcome.operations = judge_->deadlines.operations();
     outcome.faults = faults_->begun();
@@ -396,7 +395,7 @@ Outcome Simulation::run() {
     outcome.excused_time = judge_->exclusion.excused_time();
     outcome.lasted = lasted;
     outcome.steps = world_.steps();
-    outcome.lines = trace_.lines();
+    outcome.take_record(trace_, tally_);
     return outcome;
 }
 

@@ -29,6 +29,15 @@ struct Outcome {
     Time lasted = 0;
     std::uint64_t steps = 0;
     std::vector<Trace::Line> lines;  ///< Empty unless the run was recorded as text.
+    Totals totals;
+
+    /// Call it when the services have closed, because closing is a part of the run.
+    void take_record(const Trace& trace, const Tally& tally) {
+        hash = trace.hash();
+        lines = trace.lines();
+        totals = tally.totals;
+        totals.connections = trace.connections();
+    }
 };
 
 // For the end of a run, when a client waits for a lock that another one holds.
@@ -114,6 +123,7 @@ class Simulation final : public FaultEvents {
     Names names_;
     std::unique_ptr<Network> network_;
     std::vector<std::unique_ptr<SimServer>> servers_;
+    Tally tally_{plan_, servers_};
     std::unique_ptr<SimDapr> dapr_;
     std::unique_ptr<Judge> judge_;
     Bounds bounds_;

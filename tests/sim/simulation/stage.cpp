@@ -5,7 +5,8 @@ namespace quorumlock::sim {
 Stage::Stage(const Plan& plan, bool telling)
     : trace(telling),
       network(world, plan.seed, static_cast<int>(plan.processes.size()),
-              static_cast<int>(plan.nodes.size()), plan.network) {
+              static_cast<int>(plan.nodes.size()), plan.network),
+      tally(plan, servers) {
     ServerEvents& events = *this;
     for (const NodePlan& node : plan.nodes) {
         const int index = static_cast<int>(servers.size());
@@ -24,7 +25,7 @@ Stage::Stage(const Plan& plan, bool telling)
             path.base = plan.nodes[n].base;
             path.jitter = plan.nodes[n].jitter;
         }
-        services.push_back(std::make_unique<SimService>(*processes.back(), plan));
+        services.push_back(std::make_unique<SimService>(*processes.back(), plan, tally));
     }
 }
 

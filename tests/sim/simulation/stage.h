@@ -33,6 +33,7 @@ class Stage final : private ServerEvents {
     Names names;
     Network network;
     std::vector<std::unique_ptr<SimServer>> servers;
+    Tally tally;
     std::vector<std::unique_ptr<SimProcess>> processes;
     std::vector<std::unique_ptr<SimService>> services;
     /// Called when a process sets a key on a server. May be empty.

@@ -38,6 +38,8 @@ enum class Luck : std::uint64_t {
     sharing,
     schedule,
     drill,
+    preemption,
+    listeners,
 };
 
 class Random {

@@ -32,6 +32,8 @@ SimProcess::SimProcess(World& world, Network& network, Names& names, std::uint64
       traits_(traits),
       clock_(traits.boot_reading, traits.ppm),
       luck_(seed, Luck::process, static_cast<std::uint64_t>(index)),
+      preemption_(Random(seed, Luck::preemption, static_cast<std::uint64_t>(index)),
+                  traits.longest_theft),
       entropy_(seed, Luck::entropy, static_cast<std::uint64_t>(index)),
       jitter_(seed, Luck::jitter, static_cast<std::uint64_t>(index)) {
     new_event();
@@ -41,18 +43,16 @@ SimProcess::~SimProcess() = default;
 
 // ---- Env ----
 
-void SimProcess::maybe_preempt() const noexcept {
-    if (in_loop_ && traits_.longest_theft > 0 && luck_.chance(1, kChancesPerTheft)) {
-        const Time theft = luck_.scaled(1, traits_.longest_theft);
-        busy_until_ = time() + theft;
-        stolen_ += theft;
-    }
-}
-
 Instant SimProcess::now() const noexcept {
-    maybe_preempt();
+    using Point = Preemption::Point;
+    // While event_now() calls this function, Env still has the time of the event before.
+    const bool is_for_event = !has_event_time_ && is_event_of(event_time_);
+    steal(preemption_.at(is_for_event ? Point::before_event_time : Point::before_other_read));
     const Instant read{Nanos(reading())};
-    maybe_preempt();
+    if (!is_for_event) return read;
+    has_event_time_ = true;
+    event_time_ = read;
+    steal(preemption_.at(Point::after_event_time));
     return read;
 }
 
@@ -111,7 +111,33 @@ env::FileContent SimProcess::file(const std::string& path) {
     return {true, found->second, ""};
 }
 
+void SimProcess::warn(std::string_view text) {
+    world_.trace().note(time(), Mark::warning, static_cast<std::uint64_t>(index_), text,
+                        [&] { return name() + " warns: " + std::string(text); });
+}
+
 // ---- turns ----
+
+void SimProcess::steal(Time theft) const noexcept {
+    if (theft == 0) return;
+    busy_until_ = time() + theft;
+    stolen_ += theft;
+}
+
+void SimProcess::maybe_preempt() noexcept {
+    if (in_loop_) steal(preemption_.draw(kChancesPerTheft));
+}
+
+void SimProcess::begin_event() noexcept {
+    new_event();
+    has_event_time_ = false;
+    preemption_.begin_event();
+}
+
+void SimProcess::end_event() {
+    steal(preemption_.end_event());
+    if (after_event) after_event();
+}
 
 void SimProcess::input(Input& input) {
     if (!std::exchange(input.queued, true)) inputs_.push_back(&input);
@@ -151,8 +177,9 @@ void SimProcess::turn() {
     if (timers_first) fire_timers();
     deliver_inputs();
     if (!timers_first) fire_timers();
-    new_event();
+    begin_event();
     tasks_.run(kTasksPerTurn);
+    end_event();
     flush();
     in_loop_ = false;
     busy_until_ = time() + traits_.turn;
@@ -162,8 +189,9 @@ void SimProcess::turn() {
 }
 
 void SimProcess::fire_timers() {
-    new_event();
+    begin_event();
     timers_.fire_due(event_now());
+    end_event();
 }
 
 void SimProcess::deliver_inputs() {
@@ -173,8 +201,9 @@ void SimProcess::deliver_inputs() {
         if (input == nullptr) continue;
         input->queued = false;
         delivering_[i] = nullptr;
-        new_event();
+        begin_event();
         input->deliver();
+        end_event();
     }
     delivering_.clear();
 }
@@ -188,8 +217,9 @@ void SimProcess::flush() {
 void SimProcess::lead(const std::function<void()>& body) {
     if (in_loop_) return body();
     in_loop_ = true;
-    new_event();
+    begin_event();
     body();
+    end_event();
     flush();
     in_loop_ = false;
     schedule();

@@ -11,6 +11,7 @@
 #include "lib/env/env.h"
 #include "lib/env/task_queue.h"
 #include "lib/env/timer_queue.h"
+#include "tests/sim/world/preemption.h"
 #include "tests/sim/world/random.h"
 #include "tests/sim/world/sim_link.h"
 #include "tests/sim/world/sim_names.h"
@@ -59,6 +60,7 @@ class SimProcess final : public env::Env {
                                          env::StreamEvents& events) override;
     env::FileContent variable(const std::string& name) override;
     env::FileContent file(const std::string& path) override;
+    void warn(std::string_view text) override;
 
     // ---- time, from the world's point of view ----
     /// The instant that this process has reached. It is later than the world's time in a turn that
@@ -103,8 +105,10 @@ class SimProcess final : public env::Env {
     void remove(SimStream& stream) noexcept;
     void add_dirty(SimStream& stream) { dirty_.push_back(&stream); }
     bool in_loop() const noexcept { return in_loop_; }
-    /// Called before and after each reading of the clock, and before each write.
-    void maybe_preempt() const noexcept;
+    /// Called before each write.
+    void maybe_preempt() noexcept;
+    /// Use it instead of new_event().
+    void begin_event() noexcept;
     bool empty() const noexcept {
         return timers_.empty() && tasks_.empty() && streams_.empty() && inputs_.empty();
     }
@@ -112,6 +116,8 @@ class SimProcess final : public env::Env {
     void lead(const std::function<void()>& body);
     /// Called whenever code has run in this process.
     std::function<void()> after_turn;
+    /// Called when the loop has handled a reply, its due timers or its tasks.
+    std::function<void()> after_event;
     Random& luck() noexcept { return luck_; }
 
     /// The longest time for which a node had not replied when it was sent another request.
@@ -130,6 +136,8 @@ class SimProcess final : public env::Env {
     void trace_event(Link& link, Mark mark, const char* what);
 
   private:
+    void steal(Time theft) const noexcept;
+    void end_event();
     void turn();
     void fire_timers();
     void deliver_inputs();
@@ -143,7 +151,10 @@ class SimProcess final : public env::Env {
     const int index_;
     const ProcessTraits traits_;
     LocalClock clock_;
-    mutable Random luck_;
+    Random luck_;
+    mutable Preemption preemption_;
+    mutable Instant event_time_{};  ///< What event_now() has read last.
+    mutable bool has_event_time_ = false;
     Random entropy_;
     Random jitter_;
     env::TimerQueue timers_;

@@ -132,7 +132,7 @@ void SimStream::opened() {
 
 void SimStream::received(std::string_view bytes) {
     unheard_.reset();
-    process_.new_event();  // The process reads these bytes now.
+    process_.begin_event();  // The process reads these bytes now.
     events_.on_data(bytes.data(), bytes.size());
 }
 

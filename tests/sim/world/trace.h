@@ -29,6 +29,7 @@ enum class Mark : std::uint8_t {
     pause,
     vendor,
     phase,
+    warning,
 };
 
 class Trace {
@@ -36,6 +37,7 @@ class Trace {
     struct Line {
         Time at;
         std::string text;
+        std::uint64_t hash;  ///< Of the trace up to here.
     };
 
     explicit Trace(bool telling = false) : telling_(telling) {}
@@ -43,6 +45,9 @@ class Trace {
     bool telling() const noexcept { return telling_; }
     std::uint64_t hash() const noexcept { return hash_; }
     std::uint64_t entries() const noexcept { return entries_; }
+    /// When a fault last began or ended.
+    Time last_fault() const noexcept { return last_fault_; }
+    std::int64_t connections() const noexcept { return connections_; }
     const std::vector<Line>& lines() const noexcept { return lines_; }
 
     /// Adds an entry. `text` returns a std::string, and is called only if the text is recorded.
@@ -51,7 +56,9 @@ class Trace {
         add(static_cast<std::uint64_t>(at));
         add((static_cast<std::uint64_t>(mark) << 56) ^ (a << 32) ^ b);
         ++entries_;
-        if (telling_) lines_.push_back({at, text()});
+        if (mark == Mark::fault) last_fault_ = at;
+        if (mark == Mark::connect) ++connections_;
+        if (telling_) lines_.push_back({at, text(), hash_});
     }
     template <class Text>
     void note(Time at, Mark mark, std::uint64_t a, std::string_view bytes, const Text& text) {
@@ -67,6 +74,8 @@ class Trace {
     bool telling_;
     std::uint64_t hash_ = 0x243f6a8885a308d3ULL;
     std::uint64_t entries_ = 0;
+    Time last_fault_ = 0;
+    std::int64_t connections_ = 0;
     std::vector<Line> lines_;
 };
 
