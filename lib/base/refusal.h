@@ -1,5 +1,5 @@
-// Decides when an unlimited wait fails because the servers refuse the client. Otherwise a program
-// with a wrong password would wait forever. Rule A11.
+// Decides when a wait warns or fails because the servers refuse the client. Otherwise a program
+// with a wrong password would wait in silence. Rule A11.
 #pragma once
 
 #include <algorithm>
@@ -26,6 +26,9 @@ class RefusalWatch {
     static constexpr Nanos kLongestLimit = std::chrono::hours(24);
     /// Long enough for three more connections, each of which reads the password again.
     static constexpr Nanos kGiveUpAfter = std::chrono::seconds(10);
+    /// A wait with a limit warns after this time, so that a password that is being replaced causes
+    /// no alarm.
+    static constexpr Nanos kWarnAfter = std::chrono::seconds(8);
 
     /// The servers have accepted this client, so its configuration is right. A later refusal counts
     /// as an outage, and ends no wait.

@@ -18,8 +18,8 @@ Error wait_error(const WaitQueue& queue, const OperationState& operation);
 Error only_slot_error(const OperationState& operation, const Error& error);
 /// Adds that the servers' ACL lets readers keep this writer out.
 void explain_starving(Error& error);
-/// The warning for an unlimited wait that the servers refuse. Empty if the refusal can end without
-/// an operator's help.
+/// The warning for a long wait that the servers refuse. Empty if the refusal can end without an
+/// operator's help.
 std::string refusal_notice(const Error& error);
 
 }  // namespace quorumlock::detail

@@ -45,6 +45,10 @@ class WaitQueue final : public ListHook<WaitQueue>,
         : place(lines, *this), survey(lines.context, *this), events_(events) {}
 
     env::Timer& timer() noexcept { return timer_; }
+    void forget_errors() noexcept {
+        last_error.reset();
+        rejected_since.reset();
+    }
 
     SmallBytes resource;          ///< The lock's key, or the key of a slot without its number.
     int slots = 0;                ///< 0: a lock.
@@ -54,6 +58,8 @@ class WaitQueue final : public ListHook<WaitQueue>,
     SlotSurvey survey;
     /// From the last round that asked all nodes. A caller that gives up gets it (rule A9).
     std::optional<Error> last_error;
+    /// Since when the servers refuse this client, as for a wrong password (rule A11).
+    std::optional<Instant> rejected_since;
     Applicant applicant{*this};
     bool in_window = false;
     bool advancing = false;

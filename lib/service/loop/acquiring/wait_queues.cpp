@@ -120,7 +120,7 @@ void WaitQueues::advance(WaitQueue& queue, bool admitted) {
 
     const bool unused = queue.waiters.empty() && queue.tries.empty() && !queue.place.entered();
     if (unused && (queue.slots <= 1 || queue.plan.keys().mine() == 0)) return drop(queue);
-    if (unused) queue.last_error.reset();
+    if (unused) queue.forget_errors();
     if (action.until == Instant::max()) return env_.disarm(queue.timer());
     env_.arm(queue.timer(), std::max(action.until, env_.event_now()));
 }
@@ -263,6 +263,8 @@ void WaitQueues::on_refused(OperationState& operation, protocol::Refusal why,
                             std::optional<Error> error, bool vague) {
     WaitQueue& queue = *operation.waiter.queue;
     const Instant now = env_.event_now();
+    if (why.refused) queue.rejected_since.reset();
+    if (error && refuses_client(*error)) warn_if_rejection_lasts(operation, *error);
     if (error && (!vague || !queue.last_error)) queue.last_error = std::move(error);
     if (why.by_readers && !operation.shared && announcements_.refused() && queue.last_error)
         explain_starving(*queue.last_error);
@@ -275,7 +277,16 @@ void WaitQueues::on_refused(OperationState& operation, protocol::Refusal why,
     advance(queue);
 }
 
-/// Rule A11. A wait with a limit reports the refusal at its deadline.
+/// A short wait needs no warning, because its error comes soon enough (rule A11).
+void WaitQueues::warn_if_rejection_lasts(const OperationState& operation, const Error& error) {
+    std::optional<Instant>& since = operation.waiter.queue->rejected_since;
+    if (!since) since = env_.event_now();
+    const bool lasts = env_.event_now() - *since >= RefusalWatch::kWarnAfter;
+    if (!lasts || operation.wait <= RefusalWatch::kGiveUpAfter) return;
+    if (const std::string text = refusal_notice(error); !text.empty()) context_.notice(text);
+}
+
+/// Rule A11. A wait with a limit returns the refusal at its deadline.
 bool WaitQueues::refusal_ends_wait(const OperationState& operation) {
     const std::optional<Error>& error = operation.waiter.queue->last_error;
     if (!error) return false;
@@ -310,6 +321,7 @@ void WaitQueues::on_acquired(OperationState& operation, Lease& lease) {
     WaitQueue& queue = *operation.waiter.queue;
     note_round(lease);
     refusals_.on_accepted();
+    queue.rejected_since.reset();
     queue.plan.on_won(operation.waiter, env_.event_now());
     if (operation.waiter.waits) lease.awaited_until = env_.event_now();
     end_asking(queue, true);
@@ -321,7 +333,7 @@ void WaitQueues::on_surveyed(WaitQueue& queue, const protocol::SurveyResult& sig
     if (line) lines_.note_crowded(queue.place.key());
     const bool saw = sight.answered.size() >= protocol::quorum(context_.node_count());
     const bool outdated = queue.last_error && queue.last_error->code() != Errc::contended;
-    if (saw && outdated && !queue.plan.keys().has_free()) queue.last_error.reset();
+    if (saw && outdated && !queue.plan.keys().has_free()) queue.forget_errors();
     advance(queue);
 }
 
@@ -387,7 +399,7 @@ WaitQueue& WaitQueues::find_or_make(std::string_view resource, int slots) {
     WaitQueue& queue = pool_.take(lines_, self);
     queue.resource.assign(resource);
     queue.slots = slots;
-    queue.last_error.reset();
+    queue.forget_errors();
     queue.place.begin(resource, slots);
     const ServiceOptions& options = context_.settings().options;
     queue.plan.begin({context_.node_count(), std::max(slots, 1), options.retry_delay,

@@ -91,6 +91,7 @@ class WaitQueues final : private WaitQueue::Events {
     void ask(WaitQueue& queue, OperationState& operation, const Action& action);
     void survey(WaitQueue& queue, const OperationState& operation, const Action& action);
     void announce(const WaitQueue& queue, Nanos time);
+    void warn_if_rejection_lasts(const OperationState& operation, const Error& error);
     bool refusal_ends_wait(const OperationState& operation);
     void give_up(OperationState& operation);
 
