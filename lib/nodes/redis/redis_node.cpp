@@ -492,7 +492,7 @@ void RedisNode::on_reply_to(requests::UpdateRecord, const resp::Value& reply) {
 
 void RedisNode::on_error_reply(std::string_view text) {
     const ErrorMeaning& meaning = classify(text);
-    if (meaning.what == ServerError::noscript && sender_.fall_back()) return;
+    if (sender_.on_error(meaning)) return;
     const Outstanding& entry = pipeline_.front();
     refusal_ = refusal_of(text);
     connector_.excuse_failover(refusal_.cause);

@@ -22,7 +22,7 @@ constexpr Nanos kReplicaCountLasts = std::chrono::milliseconds(50);
 }  // namespace
 
 Outstanding& RedisSender::ask(const Ask& ask, bool alone) {
-    const requests::Any request = choose(ask);
+    const requests::Any request = choose(ask, alone);
     if ((traits_of(ask.step).votes && ask.step != Step::release) || ask.step == Step::read_mark)
         ask_history();
     const bool subscribes = ask.wake && wakeups_.tracking();
@@ -45,7 +45,7 @@ Outstanding& RedisSender::ask(const Ask& ask, bool alone) {
 }
 
 /// The switch has no default, so the compiler demands a request for each step.
-requests::Any RedisSender::choose(const Ask& ask) {
+requests::Any RedisSender::choose(const Ask& ask, bool alone) {
     // Optional keys need a fallback without them (rule N21). ASKING covers only one command, so
     // that fallback would be redirected. After ASKING, the keys are left out from the start.
     const bool all_keys = !asked_for_import_;
@@ -60,7 +60,7 @@ requests::Any RedisSender::choose(const Ask& ask) {
         case Step::repair:
             return requests::Repair{};
         case Step::release:
-            return choose_release(ask);
+            return choose_release(ask, alone);
         case Step::swap:
             if (ask.former.shared() == ask.token->shared())
                 return requests::Swap{.former = ask.former,
@@ -121,7 +121,11 @@ requests::Any RedisSender::choose_acquire(const Ask& ask) {
 /// Uses DELEX or DELIFEQ where possible, because they cost less than a script (rule R5). They
 /// compare the whole value, so they miss a key that has a note. After ASKING, the script that
 /// follows a miss would be redirected.
-requests::Any RedisSender::choose_release(const Ask& ask) {
+requests::Any RedisSender::choose_release(const Ask& ask, bool alone) {
+    // The handshake does not load the readers' script. After NOSCRIPT, the release would run after
+    // the caller's next acquire, which the read lock would then refuse (rule N9).
+    if (ask.token->shared() && !alone && !std::exchange(sent_shared_release_, true))
+        return requests::Release{/*by_text=*/true};
     const requests::Release script{by_text()};
     if (writes_notes_ || ask.token->shared() || asked_for_import_ || wire_.database) return script;
     if (!deletion_ && connector_.ready() && connector_.server().deletes_if_equal) {
@@ -165,6 +169,17 @@ bool RedisSender::fall_back() {
     encode(entry);
     identify_after(entry);
     return true;
+}
+
+bool RedisSender::on_error(const ErrorMeaning& error) {
+    if (error.what == ServerError::noscript) return fall_back();
+    if (error.forbidden()) return false;  // The user may lack EVAL, but have EVALSHA.
+    // A server that refuses a script, as with BUSY, has not cached it (rule N9).
+    const Outstanding& front = pipeline_.front();
+    const auto* const release = std::get_if<requests::Release>(&front.request);
+    if (release != nullptr && release->by_text && front.with_readers())
+        sent_shared_release_ = false;
+    return false;
 }
 
 // ---- housekeeping commands ----

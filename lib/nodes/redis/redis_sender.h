@@ -15,6 +15,7 @@
 #include "lib/nodes/redis/connecting/redis_connector.h"
 #include "lib/nodes/redis/connecting/silence_watch.h"
 #include "lib/nodes/redis/redis_commands.h"
+#include "lib/nodes/redis/redis_errors.h"
 #include "lib/nodes/redis/redis_pipeline.h"
 #include "lib/nodes/redis/redis_wakeups.h"
 #include "lib/nodes/redis/server_clock.h"
@@ -42,6 +43,8 @@ class RedisSender {
     void set_deletion(Deletion deletion) noexcept { deletion_ = deletion; }
     /// Sends the oldest request's fallback. Returns false if it has none, or that is not allowed.
     bool fall_back();
+    /// The reply to the oldest request is an error. Returns true if its fallback was sent.
+    bool on_error(const ErrorMeaning& error);
 
     void ping();
     /// Makes sure that an Identify follows the oldest request, to confirm which server process has
@@ -64,6 +67,7 @@ class RedisSender {
         waiting_.clear();
         deletion_.reset();
         names_ = {};
+        sent_shared_release_ = false;
     }
 
     protocol::NameGuess& names() noexcept { return names_; }
@@ -73,9 +77,9 @@ class RedisSender {
     std::uint64_t commands_sent() const noexcept { return commands_sent_; }
 
   private:
-    requests::Any choose(const Ask& ask);
+    requests::Any choose(const Ask& ask, bool alone);
     requests::Any choose_acquire(const Ask& ask);
-    requests::Any choose_release(const Ask& ask);
+    requests::Any choose_release(const Ask& ask, bool alone);
     Outstanding& push(std::optional<Step> step, const requests::Any& request);
     Outstanding& send_housekeeping(const requests::Any& request);
     void encode(Outstanding& entry);
@@ -104,6 +108,8 @@ class RedisSender {
     bool sent_shared_script_ =
         false;  ///< The text of a reader's ACQUIRE was sent on this connection.
     bool sent_line_script_ = false;  ///< The text of the line's script was sent on this connection.
+    /// The text of a reader's RELEASE was sent on this connection, or waits for the next one.
+    bool sent_shared_release_ = false;
     protocol::NameGuess names_;
     /// Our locks have had a note in their value: see choose_release().
     bool writes_notes_ = false;

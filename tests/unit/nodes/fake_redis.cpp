@@ -76,6 +76,7 @@ const Script* find_script(std::string_view word) {
         {nodes::kExtendScript, nodes::kExtendSha, "EXTEND", "1"},
         {nodes::kAcquireScript, nodes::kAcquireSha, "ACQUIRE", "12"},
         {nodes::kRaiseScript, nodes::kRaiseSha, "RAISE", "2"},
+        {nodes::kSharedScript, nodes::kSharedSha, "SHARED", "2"},
         {nodes::kFindDeleteScript, "", "FIND_DELETE", "0"},
         {nodes::kInspectScript, "", "INSPECT", "12"},
         {nodes::kSwapScript, "", "SWAP", "13"},
