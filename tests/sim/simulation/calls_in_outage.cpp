@@ -22,7 +22,7 @@ class CallsInOutage {
     Outcome run() {
         for (const auto& service : drill_.stage.services) service->open();
         take(kScript, "block", 30 * kSecond);
-        for (const char* name : {"cancelled", "intact", "broken"})
+        for (const char* name : {"cancelled", "intact", "broken", "again"})
             take(kServer, name, 30 * kSecond);
         take(kServer, "expiring", 8 * kSecond);
         drill_.pass(6 * kSecond, 7'500 * kMilli);
@@ -31,6 +31,7 @@ class CallsInOutage {
         drill_.pass(100 * kMilli, 200 * kMilli);
         release();
         end_blocks();
+        lock_again();
         try_with_deadlines();
         drill_.pass(kMilli, 2'800 * kMilli);
         servers_.restore();
@@ -89,9 +90,7 @@ class CallsInOutage {
     }
 
     void take(int process, const std::string& name, Time ttl) {
-        // After NOSCRIPT, a reader's release would no longer be the first: see release().
-        const bool goes_first = name == "broken" && servers_.mishap() == Mishap::demotion;
-        const bool shared = drill_.luck.chance(1, 4) && !goes_first;
+        const bool shared = drill_.luck.chance(1, 4);
         expect("an acquire", kSecond,
                service(process).locks().acquire(name, {.ttl = Nanos(ttl), .shared = shared}),
                [this, name](Result<Lock>& lock) {
@@ -112,6 +111,18 @@ class CallsInOutage {
         expect("a cancelled end of a block", until_cancel + kAtOnce,
                detail::end_block(locks_["cancelled"], stop_.get_token()),
                [](const Result<void>& verdict) { return verdict.has_value(); });
+    }
+
+    /// The release of a block may still be under way, but the next acquire must not overtake it.
+    void lock_again() {
+        const auto try_again = [this](const Result<void>& verdict) {
+            expect("a try after its own block", kGrace, service(kServer).locks().acquire("again"),
+                   [](const Result<Lock>& lock) {
+                       return lock || lock.error().code() != Errc::contended;
+                   });
+            return verdict.has_value();
+        };
+        expect("the end of a block", kGrace, detail::end_block(locks_["again"]), try_again);
     }
 
     /// A shutdown may time out. The close at the script's exit then waits for the release.
