@@ -34,8 +34,6 @@ final class HostShutdown implements MergedBeanDefinitionPostProcessor, Destructi
     private final Set<LockService> singletons = ConcurrentHashMap.newKeySet();
     private final Set<LockService> due = ConcurrentHashMap.newKeySet();
     private volatile Duration timeout = Duration.ZERO;
-    /** How much of the timeout is used up. The time that Spring takes to destroy other beans does not count. */
-    private Duration waited = Duration.ZERO;
 
     void setTimeout(Duration timeout) {
         if (timeout.isNegative()) {
@@ -103,19 +101,20 @@ final class HostShutdown implements MergedBeanDefinitionPostProcessor, Destructi
             due.forEach(LockService::closeForHost);
             return;
         }
+        // The timeout starts anew, because a loop that stops in @PreDestroy may have begun more work during the first wait.
         withinTimeout(due, LockService::shutdown, LOG::warn);
     }
 
+    /** The services share one timeout. */
     private void withinTimeout(Set<LockService> services, BiConsumer<LockService, Duration> wait, Consumer<String> log) {
+        long start = System.nanoTime();
         for (LockService locks : services) {
-            long start = System.nanoTime();
-            Duration left = timeout.minus(waited);
+            Duration left = timeout.minusNanos(System.nanoTime() - start);
             try {
                 wait.accept(locks, left.isNegative() ? Duration.ZERO : left);
             } catch (LockException late) {
                 log.accept(late.getMessage());
             }
-            waited = waited.plusNanos(System.nanoTime() - start);
         }
     }
 }

@@ -31,7 +31,7 @@ public class QuorumlockProperties {
     /** How long a dead process keeps the locks of the LockRegistry, and so its leadership. Default: 30 s. */
     private Duration registryTtl;
 
-    /** How long a shutdown waits for held locks, before Spring destroys any bean. */
+    /** How long a shutdown waits for held locks: once before Spring destroys any bean, and once after. */
     private Duration shutdownTimeout = Duration.ZERO;
 
     public boolean isEnabled() {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.DisposableBean;
+import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.support.GenericApplicationContext;
@@ -72,16 +74,32 @@ class HostShutdownTest {
     }
 
     @Test
-    void bothWaitsShareOneTimeout() {
+    void workThatOutlastsTheFirstWaitGetsTheWholeTimeoutAgain() {
         CompletableFuture<Long> destroyed = new CompletableFuture<>();
-        runner.withPropertyValues("quorumlock.shutdown-timeout=3s")
+        runner.withPropertyValues("quorumlock.shutdown-timeout=1s")
                 .withBean("database", DisposableBean.class, () -> () -> destroyed.complete(System.nanoTime())).run(context -> {
                     try (LockHandle lock = context.getBean(LockService.class).acquire("slow", HOUR)) {
                         context.close();
-                        assertThat(Duration.ofNanos(System.nanoTime() - destroyed.join())).isLessThan(Duration.ofMillis(2900));
+                        assertThat(Duration.ofNanos(System.nanoTime() - destroyed.join())).isGreaterThan(Duration.ofMillis(900));
                         assertThat(lock.isHeld()).isTrue();
                     }
                 });
+    }
+
+    @Test
+    void allServicesShareTheTimeout() throws InterruptedException {
+        HostShutdown shutdown = new HostShutdown();
+        shutdown.setTimeout(Duration.ofSeconds(1));
+        shutdown.postProcessMergedBeanDefinition(new RootBeanDefinition(), LockService.class, "locks");
+        List<LockHandle> held = new ArrayList<>();
+        for (int i = 0; i <= SOON.toSeconds(); i++) {
+            LockService locks = LockService.open("memory:");
+            held.add(locks.acquire("slow", HOUR));
+            shutdown.postProcessBeforeDestruction(locks, "locks");
+        }
+        assertThat(inBackground(shutdown::destroy)).succeedsWithin(SOON);
+        assertThat(held).allMatch(LockHandle::isHeld);
+        held.forEach(LockHandle::close);
     }
 
     @ParameterizedTest
