@@ -37,6 +37,10 @@ class Hold(Owner):
         self.block = block  # Lives as long as its `with` statement runs.
         self.ttl = lock.remaining
         self.ownerless = 0.0  # For how many seconds its owner has been gone.
+        self.disowned = False  # See Holds.disown().
+
+    def has_block(self) -> bool:
+        return self.block is not None or self.watch is not None
 
     def block_was_left(self) -> bool:
         return self.block is not None and self.block() is None
@@ -77,6 +81,15 @@ class Holds:
                 self._by_name.pop(hold.lock.name, None)
         return found
 
+    def disown(self, lost: list[Hold]) -> None:
+        """owned() has denied these holds (newest first), so no release may follow. They must neither
+        fail an rlock's next acquire, nor pile up. Those of the newest lock stay, so that a
+        release() still raises LockLost."""
+        for hold in lost:
+            hold.disowned = True
+            if hold.lock is not lost[0].lock:
+                self.end(hold)
+
     def _start_sweeper(self) -> None:
         try:  # Thread.start() breaks if a signal handler raises in it.
             _thread.start_new_thread(self._sweep, ())
@@ -101,7 +114,9 @@ class Holds:
         for hold in self.of(name):
             ended = hold.runner_has_ended() or (hold.receiver is not None and hold.receiver.has_left)
             has_mutex = hold.mutex() is not None
-            if ended and not has_mutex and _c.table_count(hold.table, *hold.key) > 1:
+            if hold.disowned and not has_mutex:
+                self.end(hold)
+            elif ended and not has_mutex and _c.table_count(hold.table, *hold.key) > 1:
                 self.end(hold)
             elif ended and not has_mutex:
                 _report(hold, "nothing refers to the mutex, so the lock is released")

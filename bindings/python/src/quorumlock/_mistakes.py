@@ -147,6 +147,15 @@ class _Question:
     def __get__(self, instance: object, owner: object = None) -> object:
         return self._method if instance is None else _Answer(MethodType(self._method, instance))
 
+    def __call__(self, instance: object) -> bool:
+        return self._method(instance)
+
+    def __getattribute__(self, name: str) -> object:
+        """Passes for the function, even with isinstance(), so that mock's autospec sees a method."""
+        if name in ("_method", "__get__"):
+            return object.__getattribute__(self, name)
+        return getattr(self._method, name)
+
 
 if TYPE_CHECKING:
 

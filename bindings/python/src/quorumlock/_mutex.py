@@ -122,9 +122,21 @@ class Mutex(_c.Unique):
 
     @question
     def held(self) -> bool:
-        """True while this thread, greenlet or task may act as the holder."""
+        """True while this thread, greenlet or task may act as the holder, even if it acquired the
+        lock through another Mutex of this name."""
         hold = self._own()
         return hold is not None and hold.lock.held()
+
+    @question
+    def owned(self) -> bool:
+        """True if this thread, greenlet or task holds a valid lock that it acquired through this
+        object. Use it in `finally: if mutex.owned(): mutex.release()`."""
+        holds = holds_of(self._connect())
+        own = [each for each in holds.of(self.name) if each.mutex() is self and each.on_this_runner()]
+        if any(each.lock.held() for each in own):
+            return True
+        holds.disown([each for each in own if not each.has_block()])
+        return False
 
     @property
     def current(self) -> Lock:
@@ -225,7 +237,7 @@ class Mutex(_c.Unique):
         self._used = True
         if self._reminder is not None:
             self._reminder.due = False
-        hold = self._find(Hold.is_caller)
+        hold = self._find(lambda each: each.is_caller() and not each.disowned)
         if hold is None or self._reentrant:
             return hold
         if waits_forever and hold.lock.held():
@@ -255,9 +267,17 @@ class Mutex(_c.Unique):
 
         return 2 if related else 10, if_still_held
 
+    def _own_to_release(self) -> Hold | None:
+        """Of the caller's re-entrant holds, prefers this object's, so that owned() stays right."""
+        newest = self._own()
+        if newest is None or newest.mutex() is self:
+            return newest
+        ours = self._find(lambda each: each.lock is newest.lock and each.mutex() is self)
+        return newest if ours is None or ours.has_block() else ours
+
     def _to_release(self, any_owner: bool, block: _Block | None = None) -> Hold:
         hold = None if block is None else self._find(lambda each: _block_of(each.block) is block)
-        hold = hold or self._own()
+        hold = hold or self._own_to_release()
         if hold is None and any_owner:
             hold = self._find(lambda each: each.mutex() is self)
         if hold is None:
