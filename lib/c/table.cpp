@@ -180,15 +180,11 @@ ql_ticket* ql_table_leave(ql_table* table, const char* name, size_t length, uint
             return Operation<void>::ready(Error(Errc::not_held, "this owner has no such hold"));
         if (left.lock == nullptr) return Operation<void>::ready(detail::lost_in_block_error());
         if (left.effect == Effect::keep) return Operation<void>::ready({});
+        // Work continues under the lock, and a downgrade can lose it. So this waits (rule R13).
         if (left.effect == Effect::downgrade)
-            return detail::and_then<void>(
-                detail::ServiceRef::downgrade_for_block(*left.lock),
-                [lock = left.lock](Result<void> result) {
-                    // Other readers are waiting, so it continues in the background (rule R13).
-                    if (!result && result.error().code() == Errc::no_quorum)
-                        lock->downgrade().then([](const Result<void>&) {});
-                    return only_loss(std::move(result));
-                });
+            return detail::and_then<void>(left.lock->downgrade(), [lock = left.lock](auto result) {
+                return only_loss(std::move(result));
+            });
         ticket.released = left.lock;
         ticket.stop = std::stop_source();
         return watches_of(*left.lock).end(*table->desk)

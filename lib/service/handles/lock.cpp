@@ -143,16 +143,13 @@ Operation<void> Lock::extend(Nanos ttl) {
                                      });
 }
 
-Operation<void> Lock::downgrade() { return detail::Core::downgrade(*this, nullptr); }
-
-Operation<void> detail::Core::downgrade(Lock& lock, const std::stop_token* block) {
-    Lease* const lease = lock.lease_;
-    if (has_no_lock(lease)) return no_lock(lock);
-    return ServiceState::start<void>(lease->keep, Verb::downgrade, [&](auto& call, auto& settings) {
-        call.lease = lease;
-        call.ends_block = block != nullptr;
-        call.refuse(check_downgrade(*lease, settings.abilities));
-    });
+Operation<void> Lock::downgrade() {
+    if (has_no_lock(lease_)) return no_lock(*this);
+    return ServiceState::start<void>(lease_->keep, Verb::downgrade,
+                                     [&](auto& call, auto& settings) {
+                                         call.lease = lease_;
+                                         call.refuse(check_downgrade(*lease_, settings.abilities));
+                                     });
 }
 
 Operation<void> Lock::release() { return release_after(Nanos{0}); }

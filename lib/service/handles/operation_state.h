@@ -176,7 +176,7 @@ class OperationState final : public ListHook<OperationState>,
     }
     int attempts = 0;
     bool waiting_for_nodes = false;
-    bool ends_block = false;  ///< An argument of a release or a downgrade (rule R13).
+    bool ends_block = false;  ///< An argument of a release (rule R13).
     bool by_handoff : 1 = false;
     bool lacked_votes : 1 = false;  ///< Its lock was still completing its votes when it was sent.
     bool held_back : 1 = false;     ///< It waits for new connections after a pause of the process.

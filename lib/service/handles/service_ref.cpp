@@ -153,11 +153,6 @@ Operation<void> ServiceRef::release_for_block(Lock& lock, const std::stop_token&
     return Core::release(lock, Nanos{0}, &stop);
 }
 
-Operation<void> ServiceRef::downgrade_for_block(Lock& lock) {
-    const std::stop_token never;
-    return Core::downgrade(lock, &never);
-}
-
 void ServiceRef::end_renewals_by(const Lock& lock, Instant end) noexcept {
     Core::end_renewals_by(lock, end);
 }

@@ -123,9 +123,6 @@ class ServiceRef {
     /// Lock::release() for the end of a block of work: it does not wait for a reconnect, and `stop`
     /// ends its wait for stalled servers. The release then continues in the background.
     static Operation<void> release_for_block(Lock& lock, const std::stop_token& stop = {});
-    /// Lock::downgrade() for the end of a nested block: it fails instead of waiting for a
-    /// reconnect.
-    static Operation<void> downgrade_for_block(Lock& lock);
     /// Renewals of the lock stop at `end` at the latest.
     static void end_renewals_by(const Lock& lock, Instant end) noexcept;
     /// From now on only release() releases the lock: not its destructor, nor closing the service.

@@ -67,10 +67,9 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     static std::optional<Error> check_detach(const Lock& lock);
     /// Lock::detach() without that check.
     static void detach(Lock& lock) noexcept;
-    /// Lock::release_after() and Lock::downgrade(). `block` is the stop token of the block of work
-    /// that ends with this call, or null.
+    /// Lock::release_after(). `block` is the stop token of the block of work that ends with this
+    /// call, or null.
     static Operation<void> release(Lock& lock, Nanos delay, const std::stop_token* block);
-    static Operation<void> downgrade(Lock& lock, const std::stop_token* block);
     /// Sets Lease::stays.
     static void keep_on_nodes(const Lock& lock) noexcept;
     static void keep_at_exit(const Lock& lock, Nanos time) noexcept;

@@ -62,7 +62,7 @@ TEST_F(RealHiccup, a_shutdown_delivers_its_last_release_after_a_disconnect) {
     EXPECT_TRUE(is_ok(successor.acquire("last").get()));
 }
 
-TEST_F(RealHiccup, a_mutex_that_is_downgraded_in_a_disconnect_lets_readers_in_afterwards) {
+TEST_F(RealHiccup, an_unlock_that_downgrades_waits_for_the_reconnect) {
     const auto result_of = [](ql_ticket* ticket) {
         ql_wait(ticket, /*timeout=*/-1);
         ql_lock_free(ql_take_lock(ticket));  // The table gets the hold only now.
@@ -82,9 +82,11 @@ TEST_F(RealHiccup, a_mutex_that_is_downgraded_in_a_disconnect_lets_readers_in_af
     proxy.reset_clients();
     // The service must notice first: a downgrade whose reply is missing loses the lock (rule C6).
     EXPECT_EQ(result_of(ql_inspect(service, "r")), QL_NO_QUORUM);
-    EXPECT_EQ(result_of(ql_table_leave(table, "r", 1, /*owner=*/1, /*shared=*/0)), QL_OK);
+    ql_ticket* const unlocking = ql_table_leave(table, "r", 1, /*owner=*/1, /*shared=*/0);
+    EXPECT_FALSE(ql_wait(unlocking, /*timeout=*/300)) << "the read must not begin yet";
     proxy.forward_to(server.port());
-    EXPECT_TRUE(is_ok(locks.acquire("r", {.wait = 10s, .shared = true}).get()));
+    EXPECT_EQ(result_of(unlocking), QL_OK);
+    EXPECT_TRUE(is_ok(locks.acquire("r", {.shared = true}).get()));
     EXPECT_EQ(result_of(ql_table_leave(table, "r", 1, /*owner=*/1, /*shared=*/1)), QL_OK);
     ql_table_free(table);
     ql_service_free(service);
