@@ -37,6 +37,15 @@ struct Closing {
     std::uint32_t exiting = 0;
 };
 
+/// Who waits for the releases in the background, without closing the service. Rule R13.
+enum class Flush : std::uint8_t {
+    by_user,
+    /// If a release is pending, the service falls silent, and the wait counts against the
+    /// drain_timeout of later closes.
+    at_exit,
+    poll,  ///< Nobody: the call only fails if a release is pending.
+};
+
 /// How long the locks of running work outlast an exit, so that the process is gone first.
 inline constexpr Nanos kExitGrace = std::chrono::milliseconds(500);
 

@@ -12,61 +12,100 @@ namespace quorumlock::detail {
 
 namespace {
 
-struct Lingering {
-    std::mutex mutex;
-    std::vector<std::weak_ptr<ServiceState>> services;
+class ServiceList {
+  public:
+    void add(const std::shared_ptr<ServiceState>& service) {
+        const std::lock_guard guard(mutex_);
+        std::erase_if(services_, [](const auto& each) { return each.expired(); });
+        services_.push_back(service);
+    }
+    template <class F>
+    void each(F f) {
+        std::unique_lock guard(mutex_);
+        const std::vector<std::weak_ptr<ServiceState>> services = services_;
+        guard.unlock();
+        for (const auto& weak : services) {
+            if (const auto service = weak.lock()) f(service);
+        }
+    }
+
+  private:
+    std::mutex mutex_;
+    std::vector<std::weak_ptr<ServiceState>> services_;
 };
 
-/// Starts an operation on each service, and waits for all of them.
+struct ServicesAtExit {
+    ServiceList awaited;
+    ServiceList silenced;
+};
+
+/// Starts an operation on each awaited service, and waits for all. Returns false if one has failed.
 template <class Start>
-void await_each(Start start) noexcept try {
-    Lingering* const all = env::PerProcess<Lingering>::find();
-    if (all == nullptr) return;
-    std::unique_lock guard(all->mutex);
-    const std::vector<std::weak_ptr<ServiceState>> services = all->services;
-    guard.unlock();
+bool await_each(Start start) noexcept try {
+    ServicesAtExit* const all = env::PerProcess<ServicesAtExit>::find();
+    if (all == nullptr) return true;
     std::vector<Operation<void>> started;
-    for (const auto& each : services) {
-        if (const auto service = each.lock()) started.push_back(start(service));
+    all->awaited.each([&](const auto& service) { started.push_back(start(service)); });
+    bool succeeded = true;
+    for (Operation<void>& each : started) {
+        handle_of(each)->wait_for_loop();
+        if (!handle_of(each)->take<void>()) succeeded = false;
     }
-    for (Operation<void>& each : started) handle_of(each)->wait_for_loop();
-} catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the locks expire.
+    return succeeded;
+} catch (const std::bad_alloc&) {
+    return false;  // The locks expire.
 }
 
-Operation<void> flush(const std::shared_ptr<ServiceState>& service) {
-    return ServiceState::start<void>(service, Verb::flush, [](auto&, auto&) {});
+bool flush_each(Flush how) noexcept {
+    return await_each([how](const auto& service) { return ServiceState::flush(service, how); });
+}
+
+/// The other services probably meet the same outage, and would report its end during the wait.
+void silence_all_if_exit_waits() noexcept try {
+    if (flush_each(Flush::poll)) return;
+    env::PerProcess<ServicesAtExit>::get().silenced.each([](const auto& service) {
+        service->post([&core = service->core()] { core.fall_silent(); });
+    });
+} catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): an exit cannot report it.
+}
+
+void flush_at_exit() noexcept {
+    silence_all_if_exit_waits();
+    flush_each(Flush::at_exit);
 }
 
 /// Runs after the program's exit handlers and static destructors, which may wait for its work.
 [[gnu::destructor(102)]] void end_lingering_at_exit() {
+    silence_all_if_exit_waits();
     end_lingering({Closing::Kind::at_exit, env::thread_tag()});
 }
 
 }  // namespace
 
 void add_lingering(const std::shared_ptr<ServiceState>& service) {
-    Lingering& all = env::PerProcess<Lingering>::get();
-    const std::lock_guard guard(all.mutex);
-    std::erase_if(all.services, [](const auto& each) { return each.expired(); });
-    all.services.push_back(service);
+    env::PerProcess<ServicesAtExit>::get().awaited.add(service);
+}
+
+void silence_if_exit_waits(const std::shared_ptr<ServiceState>& service) {
+    const ServiceOptions& options = service->core().settings().options;
+    if (options.observer || options.on_warning || options.password_provider)
+        env::PerProcess<ServicesAtExit>::get().silenced.add(service);
 }
 
 /// Exit handlers and static destructors run in reverse order, so this one precedes those that exist
-/// by now. A reconnect may need OpenSSL, and the objects of an observer or a password provider.
-void await_background_releases_at_exit() noexcept {
-    (void)quorumlock_at_exit([] { await_background_releases(); });
-}
+/// by now. A reconnect may need OpenSSL, and running threads need the program's statics.
+void await_background_releases_at_exit() noexcept { (void)quorumlock_at_exit(flush_at_exit); }
 
-void await_background_releases() noexcept { await_each(flush); }
+void await_background_releases() noexcept { flush_each(Flush::by_user); }
 
 void end_lingering(const Closing& how) noexcept {
     await_each([&how](const std::shared_ptr<ServiceState>& service) {
         if (service->is_closed()) return ServiceState::close(service, how);
+        const bool exits = how.kind == Closing::Kind::at_exit;
         // The objects that its callbacks use may have been destroyed.
-        if (how.kind == Closing::Kind::at_exit)
-            service->post([&core = service->core()] { core.mute(); });
+        if (exits) service->post([&core = service->core()] { core.mute(); });
         // An open service keeps its locks, because other threads may still work under them.
-        return flush(service);
+        return ServiceState::flush(service, exits ? Flush::at_exit : Flush::by_user);
     });
 }
 

@@ -11,7 +11,10 @@ namespace quorumlock::detail {
 class ServiceState;
 
 void add_lingering(const std::shared_ptr<ServiceState>& service);
-/// Waits for the releases that blocks have left in the background. It closes nothing.
+/// While the exit waits for the releases of any service, this one calls no observer, on_warning or
+/// password provider.
+void silence_if_exit_waits(const std::shared_ptr<ServiceState>& service);
+/// Waits for the releases in the background. It closes nothing.
 void await_background_releases() noexcept;
 /// Adds an exit handler that does the same.
 void await_background_releases_at_exit() noexcept;

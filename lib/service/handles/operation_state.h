@@ -70,7 +70,7 @@ enum class Verb : std::uint8_t {
     set_password,
     await_releases,
     close,
-    flush,   ///< Waits for the releases that blocks have left in the background.
+    flush,   ///< Waits for the releases in the background.
     custom,  ///< completed by code above the service, not by the loop
 };
 
@@ -176,7 +176,8 @@ class OperationState final : public ListHook<OperationState>,
     }
     int attempts = 0;
     bool waiting_for_nodes = false;
-    bool ends_block = false;  ///< An argument of a release (rule R13).
+    bool ends_block = false;       ///< An argument of a release (rule R13).
+    Flush flush = Flush::by_user;  ///< The argument of Verb::flush.
     bool by_handoff : 1 = false;
     bool lacked_votes : 1 = false;  ///< Its lock was still completing its votes when it was sent.
     bool held_back : 1 = false;     ///< It waits for new connections after a pause of the process.

@@ -120,6 +120,8 @@ Operation<void> ServiceRef::close(const Closing& how) const {
     return ServiceState::close(state_, how);
 }
 
+Operation<void> ServiceRef::flush(Flush how) const { return ServiceState::flush(state_, how); }
+
 void ServiceRef::end_lingering(const Closing& how) noexcept { detail::end_lingering(how); }
 void ServiceRef::await_background_releases() noexcept { detail::await_background_releases(); }
 

@@ -88,6 +88,9 @@ class ServiceRef {
     /// See ql_await_releases().
     Operation<void> await_releases(Nanos timeout) const;
     Operation<void> close(const Closing& how) const;
+    /// Waits for this service's releases in the background. Fails with `timed_out` if a
+    /// drain_timeout ends the wait.
+    Operation<void> flush(Flush how) const;
     /// See lingering.h. These block.
     static void end_lingering(const Closing& how) noexcept;
     static void await_background_releases() noexcept;

@@ -42,6 +42,7 @@ std::weak_ptr<env::Runner> run_callbacks_in_callers(const LockService& service) 
 }
 
 void ServiceState::open() {
+    if (has_own_threads()) silence_if_exit_waits(shared_from_this());
     core_.open();
     if (idle_loops_end && loop_runner_ != nullptr && loop_runner_->in_callers_loop())
         loop_runner_->let_loop_end_when([this] { return core_.idle(); });
@@ -49,6 +50,10 @@ void ServiceState::open() {
     if (loop_runner_ != nullptr && !node_loop_)
         loop_runner_->lend_loop_when([this] { return core_.idle(); });
     if (loop_runner_ != nullptr) loop_runner_->start([this] { core_.on_out_of_memory(); });
+}
+
+bool ServiceState::has_own_threads() const noexcept {
+    return loop_runner_ != nullptr && !loop_runner_->in_callers_loop();
 }
 
 // ---- the pool ----
@@ -169,7 +174,7 @@ void ServiceState::on_background_release() {
 
 void ServiceState::await_at_exit() {
     // Nobody turns another kind of loop while the process exits.
-    if (loop_runner_ == nullptr || loop_runner_->in_callers_loop()) return;
+    if (!has_own_threads()) return;
     if (!std::exchange(is_awaited_at_exit_, true)) add_lingering(shared_from_this());
 }
 

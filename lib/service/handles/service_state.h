@@ -102,6 +102,12 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
         return start<void>(std::move(self), Verb::close,
                            [&](auto& call, auto&) { call.closing = how; });
     }
+    static Operation<void> flush(std::shared_ptr<ServiceState> self, Flush how) {
+        return start<void>(std::move(self), Verb::flush, [&](auto& call, auto&) {
+            call.resource.assign({}, {});
+            call.flush = how;
+        });
+    }
     /// See ServiceRef::when_closed().
     void when_closed(std::function<void()> function);
     /// Closes the service, for ~LockService. `self` keeps it alive until everything is closed.
@@ -121,6 +127,7 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     void on_closed() override { closed_ = true; }
     void on_lingering(bool lingers) override;
     void on_background_release() override;
+    bool has_own_threads() const noexcept;
     void await_at_exit();
     void on_nodes_closed() override;
     void finish_close();

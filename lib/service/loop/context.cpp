@@ -40,7 +40,8 @@ void Context::notice(std::string_view text) {
     if (muted) return;
     if (observations_) observations_->add(text, NoticeEvent{});
     if (const auto& warn = settings_.options.on_warning) {
-        runner_.call_back(env::new_task([warn, line = std::string(text)] { warn(line); }));
+        if (!silent)
+            runner_.call_back(env::new_task([warn, line = std::string(text)] { warn(line); }));
     } else if (!observations_) {
         env_.warn(text);
     }

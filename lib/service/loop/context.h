@@ -76,6 +76,7 @@ class Context {
 
     ServicePhase phase = ServicePhase::connecting;  ///< Only Core changes it.
     bool muted = false;                             ///< The user's functions are not called.
+    bool silent = false;                            ///< See Core::fall_silent().
 
   private:
     env::Env& env_;

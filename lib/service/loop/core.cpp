@@ -388,6 +388,12 @@ void Core::mute() noexcept {
     if (Observations* const its = observations()) its->end_by(Instant::min());
 }
 
+void Core::fall_silent() {
+    context_.silent = true;
+    password_requests_.close();
+    if (Observations* const its = observations()) its->fall_silent();
+}
+
 bool Core::was_closed(const Lock& lock) noexcept {
     return lock.lease_ != nullptr && lock.lease_->hold() == Hold::closed;
 }
@@ -422,6 +428,8 @@ void Core::consider_closed() {
         if (!drain_) drain_.emplace(settings_.options.drain_timeout, env_.event_now());
         drain_->on_written(env_.now());
     }
+    // A destructor may be a part of the exit. The events of its close are queued by now.
+    if (destroyed_ && awaits_background_releases()) fall_silent();
     if (drain_ && await_releases()) return;
     drain_.reset();
     if (lingers_) {
@@ -527,6 +535,10 @@ bool Core::awaits_background_releases() {
 
 void Core::flush(OperationState& operation) {
     if (!awaits_background_releases()) return operations_.complete(operation, Result<void>());
+    if (operation.flush == Flush::poll)
+        return operations_.fail(
+            operation, Error(Errc::timed_out, "some releases are still waiting for the servers"));
+    if (operation.flush == Flush::at_exit) fall_silent();
     env_.arm(operation.timer(), env_.event_now() + kDrainStep);
 }
 

@@ -94,6 +94,9 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     const std::vector<NodeReport>& unconfirmed() const noexcept { return unconfirmed_; }
     /// From now on, no observer, on_warning or password provider is called.
     void mute() noexcept;
+    /// The same, but the observer still gets the queued events, and those of the locks that a close
+    /// ends. For a wait during which the program's logger may be gone (rule R13).
+    void fall_silent();
     bool is_muted() const noexcept { return context_.muted; }
     void finish_close();
     /// Memory ran out during some work on the loop, which may be half done. Closes the service.

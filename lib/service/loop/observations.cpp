@@ -89,9 +89,19 @@ bool Observations::on_hold_end(Lease& lease, HoldEnd end) {
     event.duration = env_.event_now() - std::exchange(lease.held_since, Instant::max());
     if (end == HoldEnd::lost) event.error = Errc::lost;
     event.removed = end == HoldEnd::lost && env_.event_now() < lease.validity_end();
+    if (is_silent() && end == HoldEnd::closed) report_closed_lock(lease.resource(), event);
     add(lease.resource(), event);
     if (lease.is_term) add_election(lease.resource(), ElectionStep::term_ended, event.error);
     return true;
+}
+
+/// The other gauges keep their values, so that they don't report the end of the outage.
+void Observations::report_closed_lock(std::string_view resource, const HoldEvent& event) {
+    add_even_if_silent(resource, event);
+    std::unique_lock lock(mutex_);
+    gauges_.held = held_;
+    gauges_changed_ = true;
+    queue_delivery(lock);
 }
 
 void Observations::add_election(std::string_view resource, ElectionStep step,
@@ -127,6 +137,7 @@ void Observations::keep(std::string_view resource, Event event) {
 }
 
 void Observations::set(const Gauges& gauges) {
+    if (is_silent()) return;
     std::unique_lock lock(mutex_);
     if (std::exchange(gauges_, gauges) == gauges) return;
     gauges_changed_ = true;

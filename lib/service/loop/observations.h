@@ -55,12 +55,13 @@ class Observations final {
     /// Queues an event that has just ended. Of its times, only `duration` must be set. Any thread.
     template <class E>
     void add(std::string_view resource, E event) {
-        event.at = env_.now();
-        event.wall = env_.wall_now();
-        keep(resource, Event(std::move(event)));
+        if (!is_silent()) add_even_if_silent(resource, std::move(event));
     }
     /// Reports the gauges after all events that were added before.
     void set(const Gauges& gauges);
+    /// Drops further events and gauges, except those of the locks that a close ends. A close
+    /// reports these without an outage too, and a gauge of held locks must return to zero.
+    void fall_silent() noexcept { silent_.store(true, std::memory_order_relaxed); }
     /// The observer is not called after this instant. Any thread.
     void end_by(Instant end) noexcept {
         end_.store(end.time_since_epoch().count(), std::memory_order_relaxed);
@@ -76,6 +77,14 @@ class Observations final {
         Event event;
     };
 
+    bool is_silent() const noexcept { return silent_.load(std::memory_order_relaxed); }
+    template <class E>
+    void add_even_if_silent(std::string_view resource, E event) {
+        event.at = env_.now();
+        event.wall = env_.wall_now();
+        keep(resource, Event(std::move(event)));
+    }
+    void report_closed_lock(std::string_view resource, const HoldEvent& event);
     void add_election(std::string_view resource, ElectionStep step, std::optional<Errc> error);
     void keep(std::string_view resource, Event event);
     void queue_delivery(Locked& lock);
@@ -92,6 +101,7 @@ class Observations final {
     std::vector<Instant> refuses_until_;        // likewise
     env::TaskOf<&Observations::deliver> delivery_{*this};
     std::atomic<Instant::rep> end_{Instant::max().time_since_epoch().count()};
+    std::atomic<bool> silent_{false};
     std::vector<Kept> delivering_;  // used only by deliver(); keeps its memory
 
     std::mutex mutex_;  // guards all below; not held while the observer or the runner is called
