@@ -1,11 +1,13 @@
 #include "lib/service/handles/lingering.h"
 
+#include <chrono>
 #include <mutex>
 #include <new>
 #include <vector>
 
 #include "lib/env/os/exit.h"
 #include "lib/env/per_process.h"
+#include "lib/env/side_threads.h"
 #include "lib/service/handles/service_state.h"
 
 namespace quorumlock::detail {
@@ -94,7 +96,15 @@ void silence_if_exit_waits(const std::shared_ptr<ServiceState>& service) {
 
 /// Exit handlers and static destructors run in reverse order, so this one precedes those that exist
 /// by now. A reconnect may need OpenSSL, and running threads need the program's statics.
-void await_background_releases_at_exit() noexcept { (void)quorumlock_at_exit(flush_at_exit); }
+bool await_background_releases_at_exit() {
+    // Windows and musl hold the lock of atexit() during an exit, which may be waiting for the loop.
+    constexpr Nanos kLongestRegistration = std::chrono::milliseconds(100);
+    const auto add_handler = [] { (void)quorumlock_at_exit(flush_at_exit); };
+    env::SideThreads aside;
+    if (!aside.start("ql-exit", add_handler, [] {})) return false;
+    aside.wait(kLongestRegistration);
+    return true;
+}
 
 void await_background_releases() noexcept { flush_each(Flush::by_user); }
 

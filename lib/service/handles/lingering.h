@@ -16,8 +16,8 @@ void add_lingering(const std::shared_ptr<ServiceState>& service);
 void silence_if_exit_waits(const std::shared_ptr<ServiceState>& service);
 /// Waits for the releases in the background. It closes nothing.
 void await_background_releases() noexcept;
-/// Adds an exit handler that does the same.
-void await_background_releases_at_exit() noexcept;
+/// Adds an exit handler that does the same. Returns false if the system cannot start a thread.
+bool await_background_releases_at_exit();
 /// Ends the closed ones in this way, and waits for the releases of all.
 void end_lingering(const Closing& how) noexcept;
 

@@ -168,8 +168,8 @@ void ServiceState::on_lingering(bool lingers) {
 
 void ServiceState::on_background_release() {
     await_at_exit();
-    if (is_awaited_at_exit_ && !std::exchange(has_exit_handler_, true))
-        await_background_releases_at_exit();
+    if (is_awaited_at_exit_ && !has_exit_handler_)
+        has_exit_handler_ = await_background_releases_at_exit();
 }
 
 void ServiceState::await_at_exit() {
