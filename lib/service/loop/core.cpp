@@ -525,7 +525,7 @@ void Core::fail_overdue_shutdowns() {
     });
 }
 
-/// A short script must not leave the lock of a block that ended during an outage (rule R13). The
+/// A short script must not leave a lock that it gave up during an outage (rule R13). The
 /// user's own drain_timeout takes precedence.
 bool Core::awaits_background_releases() {
     return context_.phase != Phase::closed && !out_of_memory_ &&

@@ -412,6 +412,7 @@ void HeldLocks::on_handle_dropped(Lease& lease) {
 
 void HeldLocks::let_go(Lease& lease) {
     const bool detached = lease.hold() == Hold::detached;
+    const bool was_held = lease.is_tracked && env_.event_now() < lease.validity_end();
     observe_hold_end(lease, detached ? HoldEnd::detached : HoldEnd::dropped);
     exit_grace_.end(lease);
     if (context_.phase == ServicePhase::closed) {
@@ -426,6 +427,8 @@ void HeldLocks::let_go(Lease& lease) {
             acquirer_.on_free(lease, /*refused=*/{}, /*released=*/false);
         } else {
             const NodeSet refused = context_.all_nodes().minus(lease.may_hold);
+            if (was_held && !lease.stays && lease.kept_until == Instant{})
+                rounds_.late().on_dropped(lease);
             rounds_.undo(lease);  // Even a lost lock may have left keys (rule R3).
             acquirer_.on_free(lease, refused, /*released=*/true);
         }

@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include <quorumlock/node.h>
@@ -36,6 +37,9 @@ class LateAnswers {
 
     /// A block has ended without its release. Closing waits for that until `end` (rule R13).
     void continue_in_background(SharedVerdict verdict, Instant end);
+    /// The handle of a valid lock was dropped, and its undo follows. If that meets a disconnect,
+    /// closing waits for it as for a block's release.
+    void on_dropped(const Lease& lease);
     bool has_background_releases();
 
   private:
@@ -53,8 +57,16 @@ class LateAnswers {
         SharedVerdict verdict;
         Instant end;
     };
+    struct DroppedLock {
+        Token token;
+        protocol::ReleaseVerdict verdict;
+        Instant end;
+    };
 
     void on_vote(int node, const Token& token, NodeVote vote);
+    bool is_disconnected() const;
+    void await_dropped(const DroppedLock& lock);
+    void forget_finished();
 
     const Context& context_;
     const Outage& outage_;
@@ -62,6 +74,9 @@ class LateAnswers {
     std::map<decltype(Token::hex), std::weak_ptr<protocol::ReleaseVerdict>> releases_;
     std::size_t sweep_at_ = 0;  ///< The size at which `releases_` drops its expired entries.
     std::deque<BackgroundRelease> background_;
+    /// The service may notice a disconnect only after a drop, or by the reply to its undo. Nodes
+    /// send undos in order, so the last one stands for all, and a steady drop allocates nothing.
+    std::optional<DroppedLock> last_dropped_;
 };
 
 }  // namespace quorumlock::detail
