@@ -329,9 +329,13 @@ void Core::start_close(const Closing& how) {
     if (context_.phase == Phase::closed) return finish_close();
     if (how.kind == Closing::Kind::shutdown) shuts_down_ = true;
     if (!closed_ || !how.may_linger()) close_locks(how);
-    if (!drain_) drain_.emplace(settings_.options.drain_timeout, env_.event_now());
-    drain_->on_written(env_.now());
+    begin_drain();
     consider_closed();
+}
+
+void Core::begin_drain() {
+    if (!drain_) drain_.emplace(drain_time_left_, env_.event_now());
+    drain_->on_written(env_.now());
 }
 
 /// Rule R6. Ends all calls and locks, except those of the work that the service lingers for.
@@ -425,8 +429,7 @@ void Core::end_for_close(OperationState& operation) {
 void Core::consider_closed() {
     if (lingers_ && !has_work()) {
         close_locks({Closing::Kind::under_work});
-        if (!drain_) drain_.emplace(settings_.options.drain_timeout, env_.event_now());
-        drain_->on_written(env_.now());
+        begin_drain();
     }
     // A destructor may be a part of the exit. The events of its close are queued by now.
     if (destroyed_ && awaits_background_releases()) fall_silent();
@@ -495,6 +498,7 @@ bool Core::await_releases() {
 
 /// Rule R10: the last releases of a shutdown outlast a short outage. A close keeps its limit.
 Instant Core::await_outage_until() {
+    if (has_drain_timeout()) return Instant::min();
     if (awaits_background_releases()) {
         fail_overdue_shutdowns();
         return Instant::max();
@@ -506,8 +510,7 @@ Instant Core::await_outage_until() {
         limit = std::min(limit.value_or(Instant::max()), waits ? each.deadline : Instant::min());
     });
     if (!limit || *limit <= env_.event_now() || destroyed_ ||
-        settings_.grace(limits::kMaxTtl) == Nanos{0} ||
-        settings_.options.drain_timeout != kDrainWhileServersReply)
+        settings_.grace(limits::kMaxTtl) == Nanos{0})
         return Instant::min();
     rounds_.outage().on_failure();
     return std::min(*limit, rounds_.outage().grace_end());
@@ -525,21 +528,24 @@ void Core::fail_overdue_shutdowns() {
     });
 }
 
-/// A short script must not leave a lock that it gave up during an outage (rule R13). The
-/// user's own drain_timeout takes precedence.
+/// A short script must not leave a lock that it gave up during an outage (rule R13).
 bool Core::awaits_background_releases() {
     return context_.phase != Phase::closed && !out_of_memory_ &&
-           settings_.options.drain_timeout == kDrainWhileServersReply &&
            rounds_.late().has_background_releases();
 }
 
 void Core::flush(OperationState& operation) {
-    if (!awaits_background_releases()) return operations_.complete(operation, Result<void>());
-    if (operation.flush == Flush::poll)
-        return operations_.fail(
-            operation, Error(Errc::timed_out, "some releases are still waiting for the servers"));
-    if (operation.flush == Flush::at_exit) fall_silent();
-    env_.arm(operation.timer(), env_.event_now() + kDrainStep);
+    const bool exits = operation.flush == Flush::at_exit;
+    const bool is_pending = awaits_background_releases();
+    if (is_pending && exits) fall_silent();
+    const Nanos waited = env_.event_now() - operation.started;
+    const bool has_time = !has_drain_timeout() || waited < drain_time_left_;
+    if (is_pending && has_time && operation.flush != Flush::poll)
+        return env_.arm(operation.timer(), env_.event_now() + kDrainStep);
+    if (exits && has_drain_timeout()) drain_time_left_ -= std::min(waited, drain_time_left_);
+    if (!is_pending) return operations_.complete(operation, Result<void>());
+    operations_.fail(operation,
+                     Error(Errc::timed_out, "some releases are still waiting for the servers"));
 }
 
 bool Core::is_minority(const std::vector<NodeReport>& nodes) const {

@@ -129,6 +129,10 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     void list_nodes(OperationState& operation);
 
     void start_close(const Closing& how);
+    void begin_drain();
+    bool has_drain_timeout() const noexcept {
+        return settings_.options.drain_timeout != kDrainWhileServersReply;
+    }
     void close_locks(const Closing& how);
     bool has_work();
     bool is_for_work(const OperationState& operation) const;
@@ -166,6 +170,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     Instant phase_end_{};
     bool quorum_seen_ = false;
     std::optional<Drain> drain_;  ///< Set while a close waits for the servers.
+    /// The exit's wait and the close that follows share a drain_timeout that the user has set.
+    Nanos drain_time_left_ = settings_.options.drain_timeout;
     std::vector<NodeReport> unconfirmed_;
     env::TimerOf<&Core::warn_of_lingering> lingering_timer_{*this};
     bool destroyed_ = false;
