@@ -62,6 +62,22 @@ TEST_F(RealHiccup, a_shutdown_delivers_its_last_release_after_a_disconnect) {
     EXPECT_TRUE(is_ok(successor.acquire("last").get()));
 }
 
+TEST_F(RealHiccup, a_close_delivers_the_undo_that_a_disconnect_has_swallowed) {
+    Lock lock = locks.acquire("dropped").get().value();
+    proxy.set(Fault::hold_requests);
+    lock = {};
+    ASSERT_TRUE(eventually([&] { return proxy.held() > 0; }));
+    proxy.forward_to(free_port());
+    proxy.reset_clients();
+    auto closing = locks.close();
+    std::this_thread::sleep_for(1500ms);
+    EXPECT_FALSE(closing.done());
+    proxy.set(Fault::none);
+    proxy.forward_to(server.port());
+    EXPECT_TRUE(is_ok(closing.get()));
+    EXPECT_EQ(server.command({"EXISTS", "dropped"}), "0");
+}
+
 TEST_F(RealHiccup, an_unlock_that_downgrades_waits_for_the_reconnect) {
     const auto result_of = [](ql_ticket* ticket) {
         ql_wait(ticket, /*timeout=*/-1);

@@ -1,6 +1,8 @@
 // A program may end while its service is open. It may end in any way, and OpenSSL may have been
 // used first by the library or by the program.
+#include <chrono>
 #include <string>
+#include <thread>
 
 #include "tests/integration/support/tls_fixture.h"
 #include "tests/support/otlp_receiver.h"
@@ -31,6 +33,24 @@ class EarlyExitTest : public TlsServers {
         ASSERT_TRUE(end) << how << " " << first;
         EXPECT_EQ(end->text(), "exit code 0") << how << " " << first << ": " << program.err();
     }
+
+    /// The server returns `outage` after the end of main.
+    void leaves_no_lock(const char* how, const char* first,
+                        Nanos outage = std::chrono::milliseconds(500)) {
+        start(1);
+        RedisServer& server = *servers_[0];
+        Process program({QUORUMLOCK_EARLY_EXIT, "1", how, first, uris()[0]},
+                        {.environment = {{"ASAN_OPTIONS", "detect_leaks=0"}}});
+        ASSERT_TRUE(program.wait_for_out("held")) << program.err();
+        ASSERT_EQ(server.command({"CONFIG", "SET", "tls-port", "0"}), "OK");
+        server.command({"CLIENT", "KILL", "TYPE", "normal"});
+        ASSERT_TRUE(program.wait_for_out("ended")) << program.err();
+        std::this_thread::sleep_for(outage);
+        ASSERT_EQ(server.command({"CONFIG", "SET", "tls-port", std::to_string(server.tls_port())}),
+                  "OK");
+        EXPECT_EQ(program.wait()->text(), "exit code 0") << program.err();
+        EXPECT_EQ(server.command({"EXISTS", "r"}), "0");
+    }
 };
 
 TEST_F(EarlyExitTest, over_memory) { ends_well("memory:"); }
@@ -54,19 +74,16 @@ TEST_F(EarlyExitTest, over_tls) {
     EXPECT_EQ(servers_[0]->command({"EXISTS", "quorumlock:fence:{r}"}), "1") << "it was held";
 }
 
-TEST_F(EarlyExitTest, the_release_of_a_block_still_has_openssl_and_the_programs_globals) {
-    start(1);
-    RedisServer& server = *servers_[0];
-    Process program({QUORUMLOCK_EARLY_EXIT, "1", "block", "host", uris()[0]},
-                    {.environment = {{"ASAN_OPTIONS", "detect_leaks=0"}}});
-    ASSERT_TRUE(program.wait_for_out("held")) << program.err();
-    ASSERT_EQ(server.command({"CONFIG", "SET", "tls-port", "0"}), "OK");
-    server.command({"CLIENT", "KILL", "TYPE", "normal"});
-    ASSERT_TRUE(program.wait_for_out("ended")) << program.err();
-    ASSERT_EQ(server.command({"CONFIG", "SET", "tls-port", std::to_string(server.tls_port())}),
-              "OK");
-    EXPECT_EQ(program.wait()->text(), "exit code 0") << program.err();
-    EXPECT_EQ(server.command({"EXISTS", "r"}), "0");
+TEST_F(EarlyExitTest, the_release_of_a_block_still_has_openssl_and_calls_no_logger) {
+    leaves_no_lock("block", "host");
+}
+
+TEST_F(EarlyExitTest, with_a_drain_timeout) { leaves_no_lock("limited", "host"); }
+
+TEST_F(EarlyExitTest, while_atexit_blocks) { leaves_no_lock("locked", "library"); }
+
+TEST_F(EarlyExitTest, after_a_lock_was_dropped_in_a_disconnect) {
+    leaves_no_lock("dropped", "host", std::chrono::milliseconds(1500));
 }
 
 TEST_F(EarlyExitTest, while_the_resolver_hangs) {

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <future>
 #include <mutex>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 
 #include <quorumlock/c.h>
 
+#include "tests/support/fault_proxy.h"
 #include "tests/support/free_port.h"
 #include "tests/support/redis_server.h"
 #include "tests/support/service_fixture.h"
@@ -80,6 +82,29 @@ TEST_F(ProvidedPassword, a_closing_service_gets_one_for_the_release_of_a_block) 
     EXPECT_FALSE(locks.nodes().get());
     has_closed.set_value();
     EXPECT_TRUE(closing.get());
+    EXPECT_EQ(server.command({"EXISTS", "r"}), "0");
+}
+
+TEST_F(ProvidedPassword, a_destructor_waits_with_the_last_one) {
+    FaultProxy proxy(server.port());
+    ServiceOptions options;
+    options.password_provider = [this](std::string_view) {
+        ++calls;
+        return token();
+    };
+    std::optional locks(service_on({"redis://app@" + proxy.label()}, options));
+    EXPECT_TRUE(locks->with_lock("r", kPatient, [&](Lock&) {
+        proxy.set(Fault::reset);
+        EXPECT_TRUE(eventually([&] { return calls > 1; }));
+    }));
+    const int calls_before = calls;
+    const std::jthread restore([&] {
+        // Reconnects share a password for 1 s.
+        std::this_thread::sleep_for(std::chrono::milliseconds(1500));
+        proxy.set(Fault::none);
+    });
+    locks.reset();
+    EXPECT_EQ(calls, calls_before);
     EXPECT_EQ(server.command({"EXISTS", "r"}), "0");
 }
 

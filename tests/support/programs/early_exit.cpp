@@ -5,8 +5,11 @@
 //      held        main returns while a global lock is held
 //      another     another thread calls exit() while main takes locks
 //      acquiring   main returns while other threads take locks of a static service
-//      block       a block prints "held", and ends when its server is gone; main then prints
-//      "ended"
+//      block       a block prints "held", and ends when its server is gone; main then closes the
+//                  logger of two services, and prints "ended"
+//      limited     the same with a drain_timeout
+//      locked      the same, but atexit() blocks, as it does on Windows and musl during an exit
+//      dropped     the same with a plain Lock and a local service
 // FIRST: which side uses OpenSSL first, "library" or "host"
 #include <atomic>
 #include <chrono>
@@ -19,6 +22,7 @@
 #include <thread>
 #include <vector>
 
+#include <cxxabi.h>
 #include <netdb.h>
 #include <openssl/ssl.h>
 #include <sys/wait.h>
@@ -30,6 +34,15 @@
 /// In place of the C library's: a resolver that never answers.
 extern "C" int getaddrinfo(const char*, const char*, const addrinfo*, addrinfo**) {
     for (;;) pause();
+}
+
+static std::atomic<bool> atexit_blocks = false;
+
+/// In place of the C library's, so that it can block.
+extern "C" int atexit(void (*function)()) noexcept {
+    while (atexit_blocks) pause();
+    const auto call = [](void* its) { reinterpret_cast<void (*)()>(its)(); };
+    return abi::__cxa_atexit(call, reinterpret_cast<void*>(function), nullptr);
 }
 
 namespace {
@@ -47,31 +60,66 @@ LockService open(const std::vector<std::string>& uris) {
     std::_Exit(2);
 }
 
-/// Uses an object that the exit destroys.
+/// Would log a reconnect to an object that main has destroyed.
 struct GlobalLogger final : Observer {
     static inline std::atomic<bool> is_destroyed = false;
-    void on_gauges(const Gauges&) override {
-        if (is_destroyed) std::abort();
+    void on_gauges(const Gauges& gauges) override {
+        is_connected = gauges.ready > 0;
+        if (is_destroyed && is_connected) std::abort();
     }
+    std::atomic<bool> is_connected = false;
 };
 
-int end_block_in_outage(const std::vector<std::string>& uris) {
-    std::atexit([] { GlobalLogger::is_destroyed = true; });
-    ServiceOptions options;
-    options.observer = std::make_shared<GlobalLogger>();
-    options.outage_grace = std::chrono::seconds(15);
-    static auto* const never_destroyed = new LockService(LockService::open(uris, options).value());
-    const auto ended = never_destroyed->with_lock("r", {}, [](Lock&) {
-        std::cout << "held" << std::endl;
-        while (never_destroyed->nodes().get().value()[0].ready) usleep(1000);
-    });
+struct LoggedService {
+    explicit LoggedService(const std::vector<std::string>& uris,
+                           Nanos drain_timeout = kDrainWhileServersReply)
+        : locks(LockService::open(uris, {.drain_timeout = drain_timeout,
+                                         .observer = logger,
+                                         .outage_grace = std::chrono::seconds(15)})
+                    .value()) {
+        while (!logger->is_connected) usleep(1000);
+    }
+    void await_disconnect() const {
+        while (logger->is_connected) usleep(1000);
+    }
+    std::shared_ptr<GlobalLogger> logger = std::make_shared<GlobalLogger>();
+    LockService locks;
+};
+
+int end_main(bool has_worked) {
+    GlobalLogger::is_destroyed = true;
     std::cout << "ended" << std::endl;
-    return ended ? 0 : 1;
+    return has_worked ? 0 : 1;
+}
+
+int end_block_in_outage(const std::string& how, const std::vector<std::string>& uris) {
+    // The idle service gets the time to reconnect too.
+    if (how == "block") std::atexit([] { usleep(300'000); });
+    static auto* const idle = new LoggedService(uris);
+    static auto* const used = new LoggedService(
+        uris, how == "limited" ? std::chrono::seconds(20) : kDrainWhileServersReply);
+    atexit_blocks = how == "locked";
+    const auto ended = used->locks.with_lock("r", {}, [](Lock&) {
+        std::cout << "held" << std::endl;
+        used->await_disconnect();
+        idle->await_disconnect();
+    });
+    return end_main(static_cast<bool>(ended));
+}
+
+int drop_in_outage(const std::vector<std::string>& uris) {
+    LoggedService local(uris);
+    const auto held = local.locks.acquire("r").get();
+    std::cout << "held" << std::endl;
+    local.await_disconnect();
+    return end_main(static_cast<bool>(held));
 }
 
 /// What main does.
 int run(const std::string& how, const std::vector<std::string>& uris) {
-    if (how == "block") return end_block_in_outage(uris);
+    if (how == "block" || how == "limited" || how == "locked")
+        return end_block_in_outage(how, uris);
+    if (how == "dropped") return drop_in_outage(uris);
     if (how == "another") {
         // Never destroyed: main goes on using it during the exit.
         auto* const used = new LockService(open(uris));
