@@ -111,13 +111,16 @@ Error::Error(Errc code, std::string message, std::vector<NodeReport> nodes,
 }
 
 const std::string& Error::message() const noexcept {
+    // The first use of a static calls atexit(), which the loop must not do (rule R13).
+    if (detail_) return detail_->message;
     static const std::string moved_from;
-    return detail_ ? detail_->message : moved_from;
+    return moved_from;
 }
 
 const std::vector<NodeReport>& Error::nodes() const noexcept {
+    if (detail_) return detail_->nodes;
     static const std::vector<NodeReport> moved_from;
-    return detail_ ? detail_->nodes : moved_from;
+    return moved_from;
 }
 
 std::optional<Nanos> Error::holder_remaining() const noexcept {
