@@ -109,14 +109,16 @@ bool await_background_releases_at_exit() {
 void await_background_releases() noexcept { flush_each(Flush::by_user); }
 
 void end_lingering(const Closing& how) noexcept {
-    await_each([&how](const std::shared_ptr<ServiceState>& service) {
-        if (service->is_closed()) return ServiceState::close(service, how);
-        const bool exits = how.kind == Closing::Kind::at_exit;
-        // The objects that its callbacks use may have been destroyed.
-        if (exits) service->post([&core = service->core()] { core.mute(); });
-        // An open service keeps its locks, because other threads may still work under them.
-        return ServiceState::flush(service, exits ? Flush::at_exit : Flush::by_user);
-    });
+    await_each([&how](const auto& service) { return end_lingering(service, how); });
+}
+
+Operation<void> end_lingering(const std::shared_ptr<ServiceState>& service, const Closing& how) {
+    if (service->is_closed()) return ServiceState::close(service, how);
+    const bool exits = how.kind == Closing::Kind::at_exit;
+    // The objects that its callbacks use may have been destroyed.
+    if (exits) service->post([&core = service->core()] { core.mute(); });
+    // An open service keeps its locks, because other threads may still work under them.
+    return ServiceState::flush(service, exits ? Flush::at_exit : Flush::by_user);
 }
 
 }  // namespace quorumlock::detail

@@ -4,6 +4,8 @@
 
 #include <memory>
 
+#include <quorumlock/operation.h>
+
 #include "lib/service/closing.h"
 
 namespace quorumlock::detail {
@@ -20,5 +22,7 @@ void await_background_releases() noexcept;
 bool await_background_releases_at_exit();
 /// Ends the closed ones in this way, and waits for the releases of all.
 void end_lingering(const Closing& how) noexcept;
+/// Begins that for one service.
+Operation<void> end_lingering(const std::shared_ptr<ServiceState>& service, const Closing& how);
 
 }  // namespace quorumlock::detail

@@ -3,11 +3,13 @@
 #include <array>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <utility>
 
 #include "lib/env/system.h"
+#include "lib/service/handles/lingering.h"
 #include "lib/service/handles/service_ref.h"
 #include "tests/sim/record/entry.h"
 #include "tests/sim/simulation/drill.h"
@@ -49,10 +51,12 @@ class Closings {
     enum class Trouble : std::uint8_t { none, disconnect, stall, minority };
 
     static constexpr int kPrograms = 6;
-    /// The first programs are scripts with default options: one block, and then a close or an exit.
+    /// The first programs are scripts: one block or dropped lock, and then a close, a destructor or
+    /// an exit.
     static constexpr int kScripts = 2;
     static constexpr Time kBegin = kSecond;
     static constexpr Time kLongTtl = 30 * kSecond;
+    static constexpr Time kSlack = 50 * kMilli;
 
     struct Held {
         Lock lock;
@@ -66,6 +70,13 @@ class Closings {
         std::shared_ptr<detail::ServiceState> state{};
         std::deque<Held> locks{};
         int closes = 0, open_closes = 0;
+        std::optional<Time> silent_from{};  ///< Its queued events have been delivered by then.
+    };
+    struct Logger final : Observer {
+        explicit Logger(std::function<void()> function) : write(std::move(function)) {}
+        void on_gauges(const Gauges&) override { write(); }
+        void on_notice(const NoticeEvent&) override { write(); }
+        std::function<void()> write;
     };
 
     Plan draw_plan(std::uint64_t seed) {
@@ -76,7 +87,9 @@ class Closings {
         for (ProcessPlan& process : plan.processes) {
             ServiceOptions& options = process.options;
             if (has_password_) options.password_provider = provider_of(index);
-            if (random.chance(1, 2)) options.observer = std::make_shared<Observer>();
+            if (random.chance(1, 2))
+                options.observer = std::make_shared<Logger>([this, index] { on_called(index); });
+            if (index < kScripts && random.chance(1, 4)) options.drain_timeout = Nanos(8 * kSecond);
             if (index++ < kScripts) continue;
             if (random.chance(1, 3))
                 options.drain_timeout = Nanos(random.scaled(100 * kMilli, 6 * kSecond));
@@ -91,9 +104,20 @@ class Closings {
         return [this, process](std::string_view node) {
             Entry::note(*stage_.processes[static_cast<std::size_t>(process)],
                         "provides the password of", node);
+            on_called(process);
             return Result<std::string>(password_);
         };
     }
+
+    void on_called(int process) {
+        const Program& its = programs_[static_cast<std::size_t>(process)];
+        demand(its, over_ || !its.silent_from || drill_.now() < *its.silent_from, "answers",
+               "the exit calls a function that the program may have destroyed");
+    }
+    static bool has_drain_timeout(const Program& its) {
+        return its.service.options().drain_timeout != kDrainWhileServersReply;
+    }
+    static bool was_paused(const Program& its) { return its.service.process().asleep_until() != 0; }
 
     void demand(const Program& its, bool holds, const char* checker, const char* otherwise) {
         if (!holds) drill_.verdict.report(checker, its.service.process().name() + ": " + otherwise);
@@ -180,24 +204,42 @@ class Closings {
             (void)detail::begin_block(held.lock);
             const Time end = kBegin + luck_.scaled(20 * kMilli, kSecond);
             at(its, end, [this, &its, &held] {
-                detail::end_block(held.lock).then(
-                    [this, &its, &held](const Result<void>&) { end_script(its, held); });
+                if (luck_.chance(1, 3)) {
+                    held.lock = Lock();
+                    // Outside a callback, a destructor would block the whole simulation.
+                    return await(its, flush(its, detail::Flush::poll), [this, &its, &held] {
+                        end_script(its, held, /*has_dropped=*/true);
+                    });
+                }
+                detail::end_block(held.lock).then([this, &its, &held](const Result<void>&) {
+                    end_script(its, held, /*has_dropped=*/false);
+                });
             });
             if (luck_.chance(1, 2)) at(its, end + 200 * kMilli, [this, &its] { pause(its); });
         });
     }
 
-    void end_script(Program& its, Held& held) {
+    void end_script(Program& its, Held& held, bool has_dropped) {
         if (over_) return;
-        const bool exits = luck_.chance(1, 2);
-        // The exit calls no password provider, because the program may have destroyed it.
-        const bool can_release = length_ <= 3 * kSecond && !(exits && password_expires_);
-        await(its, exits ? await_at_exit(its) : its.service.locks().close(),
-              [=, this, &its, &held] {
-                  demand(its, !can_release || !is_on_servers(held), "leftovers",
-                         "a script leaves the lock of its block");
-                  its.service.exit();
-              });
+        const bool closes = luck_.chance(1, 3);
+        const bool is_stall = trouble_ == Trouble::stall || trouble_ == Trouble::minority;
+        // Only a close calls the password provider, because the program may have destroyed it.
+        bool can_release = length_ <= 3 * kSecond && (closes || !password_expires_);
+        if (has_dropped && is_stall) can_release = false;  // The server executes it later.
+        const auto judge = [=, this, &its, &held] {
+            if (over_) return;
+            const bool was_cut_short = has_drain_timeout(its) && was_paused(its);
+            demand(its, !can_release || was_cut_short || !is_on_servers(held), "leftovers",
+                   "a script leaves its lock");
+            its.service.exit();
+        };
+        if (closes) return await(its, its.service.locks().close(), judge);
+        if (trouble_ == Trouble::disconnect && drill_.now() < kBegin + length_)
+            its.silent_from = drill_.now() + kSlack;
+        if (!has_dropped && luck_.chance(1, 2))
+            return await(its, flush(its, detail::Flush::at_exit), judge);
+        its.state->when_closed(judge);
+        its.service.abandon();
     }
 
     void acquire(Program& its) {
@@ -265,17 +307,15 @@ class Closings {
         });
     }
 
-    static Operation<void> flush(Program& its) {
-        return detail::ServiceState::start<void>(its.state, detail::Verb::flush,
-                                                 [](auto&, auto&) {});
+    static Operation<void> flush(Program& its, detail::Flush how) {
+        return detail::ServiceState::flush(its.state, how);
     }
-    static Operation<void> await_at_exit(Program& its) { return flush(its); }
 
     void close(Program& its) {
         constexpr int kKinds = static_cast<int>(Kind::out_of_memory) + 1;
         const int way = luck_.number(0, kKinds + 2);
         Entry::note(its.service.process(), "closes in way", way);
-        if (way == kKinds) return await(its, flush(its));
+        if (way == kKinds) return await(its, flush(its, detail::Flush::by_user));
         ++its.closes;
         if (way == kKinds + 1) return its.service.abandon();
         if (way == kKinds + 2) return exit(its);
@@ -295,17 +335,26 @@ class Closings {
     /// The exit handler runs first, then the destructor of a static service, and the library's
     /// last.
     void exit(Program& its) {
-        await(its, await_at_exit(its), [this, &its] {
-            if (luck_.chance(1, 2)) its.service.abandon();
+        const Time limit =
+            drill_.now() + its.service.options().drain_timeout.count() * 102 / 100 + kSlack;
+        const auto judge = [this, &its, limit] {
+            const bool is_limited = has_drain_timeout(its) && !was_paused(its) && its.closes == 1;
+            demand(its, !is_limited || drill_.now() <= limit, "deadlines",
+                   "an exit outlasts its drain_timeout");
+            its.service.exit();
+        };
+        await(its, flush(its, detail::Flush::at_exit), [this, &its, judge] {
+            if (luck_.chance(2, 3)) its.service.abandon();
             const detail::Closing how{Kind::at_exit, luck_.chance(1, 2) ? env::thread_tag() : 0};
-            await(its, detail::ServiceState::close(its.state, how), [&its] { its.service.exit(); });
+            // By then the loop has begun the destructor's close.
+            await(its, flush(its, detail::Flush::poll),
+                  [=, this, &its] { await(its, detail::end_lingering(its.state, how), judge); });
         });
     }
 
     void check_locks(Program& its, Kind kind) {
         if (its.closes > 1 || detail::Closing{kind}.exits()) return;
-        const bool is_confirmed = trouble_ == Trouble::none &&
-                                  its.service.process().asleep_until() == 0 &&
+        const bool is_confirmed = trouble_ == Trouble::none && !was_paused(its) &&
                                   its.service.options().drain_timeout > Nanos{0};
         for (const Held& held : its.locks) {
             if (!held.is_plain || held.has_ended) continue;
