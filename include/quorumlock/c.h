@@ -523,6 +523,11 @@ ql_ticket *ql_table_acquire(ql_table *table, const char *name, size_t length, ui
  * lock has expired. This also ends all holds of ql_table_enter(): the owner may enter anew, and
  * ql_table_leave() returns QL_LOST once for each of them. */
 ql_ticket *ql_table_release(ql_table *table, const char *name, size_t length, uint64_t owner);
+/* Extends the lock that ql_table_release() would release, with the results of ql_extend().
+ * QL_NOT_HELD: the owner has none, or the lock has expired. */
+QL_NODISCARD
+ql_ticket *ql_table_extend(ql_table *table, const char *name, size_t length, uint64_t owner,
+                           int64_t ttl);
 
 /* Acquires a re-entrant lock, or adds a hold if the owner has it. `options->shared` makes it a
  * reader's hold, which a writer may add too. The lock is renewed unless you say QL_RENEW_OFF.

@@ -139,6 +139,15 @@ ql_ticket* ql_table_release(ql_table* table, const char* name, size_t length, ui
     return table_ticket<void>(*table, name, length, owner, start);
 }
 
+ql_ticket* ql_table_extend(ql_table* table, const char* name, size_t length, uint64_t owner,
+                           int64_t ttl) {
+    const auto start = [&](ql_ticket& /*ticket*/, LockTable::Holder holder) {
+        const auto lock = table->locks->find_to_extend(holder, c::ms(ttl));
+        return lock ? (*lock)->extend(c::ms(ttl)) : Operation<void>::ready(lock.error());
+    };
+    return table_ticket<void>(*table, name, length, owner, start);
+}
+
 ql_ticket* ql_table_enter(ql_table* table, const char* name, size_t length, uint64_t owner,
                           const ql_acquire_options* options) {
     using Locks = std::vector<Lock>;  // None, if the owner has the lock already.

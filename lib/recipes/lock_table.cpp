@@ -148,6 +148,14 @@ Operation<void> LockTable::release(const LockPtr& taken) const {
     return taken->release();
 }
 
+Result<LockTable::LockPtr> LockTable::find_to_extend(Holder holder, Nanos ttl) {
+    if (auto wrong = service_.check_resource(holder.name)) return *std::move(wrong);
+    if (auto wrong = service_.check_extend(ttl)) return *std::move(wrong);
+    LockPtr lock = find(holder);
+    if (lock == nullptr || !lock->held()) return not_in_table_error();
+    return lock;
+}
+
 // ---- re-entrant locks ----
 
 Result<bool> LockTable::can_enter(Holder holder, bool shared) {

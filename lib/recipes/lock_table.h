@@ -54,6 +54,8 @@ class LockTable {
     std::vector<LockPtr> close();
     /// Releases what take() has returned. Errors as Lock::release().
     Operation<void> release(const LockPtr& taken) const;
+    /// Checks the arguments of an extension, and finds its lock. `not_held` if it is not valid.
+    Result<LockPtr> find_to_extend(Holder holder, Nanos ttl);
 
     // ---- re-entrant locks ----
 

@@ -219,11 +219,9 @@ Operation<bool> NamedLocks::extend(std::string_view resource, Nanos expiry) {
     if (table_ == nullptr) return Operation<bool>::ready(detail::moved_from_error());
     const ServiceRef& service = table_->service();
     if (service.forked()) return Operation<bool>::ready(detail::forked_error());
-    auto refused = service.check_resource(resource);
-    if (!refused) refused = service.check_extend(expiry);
-    if (refused) return service.done<bool>(*std::move(refused));
-    LockPtr lock = table_->find({resource});
-    if (lock == nullptr || !lock->held()) return service.done<bool>(false);
+    Result<LockPtr> found = table_->find_to_extend({resource}, expiry);
+    if (!found) return service.done<bool>(held_or(std::move(found).error()));
+    LockPtr lock = *std::move(found);
     auto extending = lock->extend(expiry);
     return detail::and_then<bool>(
         std::move(extending), [lock = std::move(lock)](Result<void> extended) {

@@ -40,19 +40,20 @@ internal sealed class Attempt
 
     public ulong Owner { get; } = Interlocked.Increment(ref lastOwner);
 
-    /// <summary>Whose lock the caller's release means. It may be an owner without a lock.</summary>
-    public static ulong OwnerToRelease(Key key, Func<ulong, bool> holds)
+    /// <summary>Whose lock the caller means. It may be an owner without a lock. Only a release uses the attempt up.</summary>
+    public static ulong FindOwner(Key key, Func<string, ulong, bool> holds, bool releases)
     {
         var last = Latest.Value?.GetValueOrDefault(key);
         for (var each = last; each is not null; each = each.earlier)
         {
-            if (Interlocked.CompareExchange(ref each.state, Over, Won) != Won) continue;
-            each.ChangeNotes(its => Interlocked.CompareExchange(ref its.Value, Nobody, each.Owner));
+            if (Interlocked.CompareExchange(ref each.state, releases ? Over : Won, Won) != Won) continue;
+            if (releases) each.ChangeNotes(its => Interlocked.CompareExchange(ref its.Value, Nobody, each.Owner));
             return each.Owner;
         }
-        ulong noted = (last?.note ?? NoteOfContext(key)) is { } found ? Interlocked.Exchange(ref found.Value, Nobody) : Nobody;
+        var found = last?.note ?? NoteOfContext(key) ?? new(Nobody);
+        ulong noted = releases ? Interlocked.Exchange(ref found.Value, Nobody) : Interlocked.Read(ref found.Value);
         if (noted == Nobody) return last is null ? QL_ANY_OWNER : Nobody;
-        return holds(noted) ? QL_ANY_OWNER : noted;
+        return holds(key.Name, noted) ? QL_ANY_OWNER : noted;
     }
 
     public void End(bool won)

@@ -34,14 +34,23 @@ public sealed class DistributedLockService : IDistributedLockService
     public async Task<bool> ReleaseLockAsync(string resourceId, CancellationToken cancellationToken = default)
     {
         nuint length = Length(resourceId);
-        bool Holds(ulong owner)
-        {
-            using var its = ql_table_lock(table.Value, resourceId, length, owner);
-            return !its.IsInvalid && ql_held(its) == 1;
-        }
-
-        nint started = ql_table_release(table.Value, resourceId, length, Attempt.OwnerToRelease(new(number, resourceId), Holds));
+        ulong owner = Attempt.FindOwner(new(number, resourceId), Holds, releases: true);
+        nint started = ql_table_release(table.Value, resourceId, length, owner);
         return await Ticket.AnswerAsync(Span.Release.WaitAsync(resourceId, started, CancellationToken.None), LockError.NotHeld, Names).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public async Task<bool> ExtendLockAsync(string resourceId, int expiryInSeconds = 60, CancellationToken cancellationToken = default)
+    {
+        nuint length = Length(resourceId);
+        cancellationToken.ThrowIfCancellationRequested();
+        ulong owner = Attempt.FindOwner(new(number, resourceId), Holds, releases: false);
+        nint started = ql_table_extend(table.Value, resourceId, length, owner, Time(TimeSpan.FromSeconds(expiryInSeconds)));
+        using var ticket = await Span.Extend.WaitAsync(resourceId, started, CancellationToken.None).ConfigureAwait(false);
+        GC.KeepAlive(this); // The table's finalizer would abandon the lock.
+        if (ticket.Code is LockError.NotHeld or LockError.Lost or LockError.Expired) return false;
+        ticket.Check(Names);
+        return true;
     }
 
     /// <inheritdoc/>
@@ -62,6 +71,12 @@ public sealed class DistributedLockService : IDistributedLockService
         if (await service.AcquireAsync(resourceId, options, tries: true, Names, cancellationToken).ConfigureAwait(false) is not { } held) return false;
         await held.RunAsync(_ => action()).ConfigureAwait(false);
         return true;
+    }
+
+    private bool Holds(string resourceId, ulong owner)
+    {
+        using var its = ql_table_lock(table.Value, resourceId, Length(resourceId), owner);
+        return !its.IsInvalid && ql_held(its) == 1;
     }
 
     private async Task<bool> TryAcquireAsync(Attempt attempt, string resourceId, int expiryInSeconds, CancellationToken cancellationToken)

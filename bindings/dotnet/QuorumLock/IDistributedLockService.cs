@@ -23,6 +23,16 @@ public interface IDistributedLockService
     /// <exception cref="LockException">Too few servers replied. They keep the lock until it expires.</exception>
     Task<bool> ReleaseLockAsync(string resourceId, CancellationToken cancellationToken = default);
 
+    /// <summary>Extends a lock of <see cref="TryAcquireLockAsync"/>: the one that <see cref="ReleaseLockAsync"/> would release.</summary>
+    /// <param name="resourceId">The name of the lock.</param>
+    /// <param name="expiryInSeconds">The new TTL, counted from now: 1 second to 24 hours. It never shortens the lock.</param>
+    /// <param name="cancellationToken">Checked before the extension is sent. It has no effect on the lock.</param>
+    /// <returns><c>false</c> if you do not hold the lock, for example because it has expired. Stop your work.</returns>
+    /// <exception cref="LockException">Too few servers replied, or the store is Dapr. The lock keeps its former expiry.</exception>
+    /// <exception cref="NotSupportedException">Your own implementation of this interface lacks the method.</exception>
+    Task<bool> ExtendLockAsync(string resourceId, int expiryInSeconds = 60, CancellationToken cancellationToken = default) =>
+        Task.FromException<bool>(new NotSupportedException($"{GetType().Name} cannot extend a lock: implement {nameof(ExtendLockAsync)} in it"));
+
     /// <summary>Acquires a lock, calls a function, and releases the lock. It is renewed meanwhile, except on Dapr.</summary>
     /// <typeparam name="T">What the function returns.</typeparam>
     /// <param name="resourceId">The name of the lock: 1 to 4,096 bytes.</param>

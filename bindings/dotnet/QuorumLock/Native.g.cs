@@ -314,6 +314,7 @@ internal static class Native
     [DllImport(Library, ExactSpelling = true)] public static extern void ql_table_abandon(nint @table);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_table_acquire(TablePointer @table, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @name, nuint @length, ulong @owner, in ql_acquire_options @options);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_table_release(TablePointer @table, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @name, nuint @length, ulong @owner);
+    [DllImport(Library, ExactSpelling = true)] public static extern nint ql_table_extend(TablePointer @table, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @name, nuint @length, ulong @owner, long @ttl);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_table_enter(TablePointer @table, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @name, nuint @length, ulong @owner, in ql_acquire_options @options);
     [DllImport(Library, ExactSpelling = true)] public static extern nint ql_table_leave(TablePointer @table, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @name, nuint @length, ulong @owner, int @shared);
     [DllImport(Library, ExactSpelling = true)] public static extern nuint ql_table_count(TablePointer @table, [MarshalAs(UnmanagedType.LPUTF8Str)] string? @name, nuint @length, ulong @owner, int @shared);

@@ -36,6 +36,23 @@ internal static class GuideTests
         True(database.Saves == 2 && report.IsDone);
     }
 
+    public static async Task A_step_runs_only_under_an_extended_lock()
+    {
+        await using var service = new LockService("memory:");
+        var (locks, order) = (new DistributedLockService(service), new Work());
+        async Task Step()
+        {
+            if (!await locks.ExtendLockAsync("orders:42", expiryInSeconds: 30))
+                return; // The lock is gone, and another instance may have the order.
+            await order.RunAsync();
+        }
+
+        await Step();
+        True(!order.IsDone && await locks.TryAcquireLockAsync("orders:42"));
+        await Step();
+        True(order.IsDone);
+    }
+
     public static async Task The_first_example_saves()
     {
         var database = new Database();

@@ -16,9 +16,9 @@ internal static class InterfaceTests
         await Competition.Run(services => services.AddRedisDistributedLock(Enumerable.Range(0, 5).Select(servers.Endpoint)));
     }
 
-    public static Task It_has_four_methods_so_that_doubles_keep_compiling()
+    public static Task It_has_four_abstract_methods_so_that_doubles_keep_compiling()
     {
-        var methods = typeof(IDistributedLockService).GetMethods().Select(method =>
+        var methods = typeof(IDistributedLockService).GetMethods().Where(method => method.IsAbstract).Select(method =>
             $"{method.Name}({string.Join(' ', method.GetParameters().Select(its => its.HasDefaultValue ? $"{its.Name}={its.DefaultValue}" : its.Name))})");
         Equal("TryAcquireLockAsync(resourceId expiryInSeconds=60 cancellationToken=) ReleaseLockAsync(resourceId cancellationToken=) "
             + "ExecuteWithLockAsync(resourceId function expiryInSeconds=60 cancellationToken=) "
@@ -41,6 +41,7 @@ internal static class InterfaceTests
         var outage = await Throws<LockException>(() => locks.TryAcquireLockAsync("b"));
         True(outage.Code == LockError.NoQuorum && outage.Nodes.Single().Node == servers.Endpoint(0));
         await Throws<LockException>(() => locks.ExecuteWithLockAsync("b", () => Task.FromResult(7)));
+        await Throws<LockException>(() => locks.ExtendLockAsync("a"));
         await Throws<LockException>(() => locks.ReleaseLockAsync("a"));
     }
 
@@ -75,16 +76,17 @@ internal static class InterfaceTests
                 True(await early(name, 1));
                 taken.SetResult();
                 await retaken.Task;
+                bool extended = await locks.ExtendLockAsync(name);
                 bool wasHeld = await locks.ReleaseLockAsync(name), isFree = await IsFree(service, name);
                 released.SetResult();
-                True(!wasHeld && !isFree, name);
+                True(!extended && !wasHeld && !isFree, name);
             }), Task.Run(async () =>
             {
                 await taken.Task;
                 while (!await next(name, 60)) await Task.Delay(50);
                 retaken.SetResult();
                 await released.Task;
-                True(await locks.ReleaseLockAsync(name), name);
+                True(await locks.ExtendLockAsync(name) && await locks.ReleaseLockAsync(name), name);
             }));
         }
 
@@ -208,6 +210,7 @@ internal static class InterfaceTests
         {
             await Names("resourceId", () => locks.TryAcquireLockAsync(name));
             await Names("resourceId", () => locks.ReleaseLockAsync(name));
+            await Names("resourceId", () => locks.ExtendLockAsync(name));
             await Names("resourceId", () => locks.ExecuteWithLockAsync(name, () => Task.CompletedTask));
             await Names("name", async () => await service.AcquireAsync(name));
             await Names("names", async () => await service.AcquireAllAsync(new[] { "a", name }));
@@ -218,6 +221,7 @@ internal static class InterfaceTests
         foreach (int expiry in new[] { 0, -1, int.MinValue, int.MaxValue })
         {
             await Names("expiryInSeconds", () => locks.TryAcquireLockAsync("a", expiry));
+            await Names("expiryInSeconds", () => locks.ExtendLockAsync("a", expiry));
             await Names("expiryInSeconds", () => locks.ExecuteWithLockAsync("a", () => Task.FromResult(1), expiry));
         }
         foreach (var ttl in new[] { TimeSpan.Zero, TimeSpan.FromTicks(1), TimeSpan.MinValue, TimeSpan.MaxValue, Timeout.InfiniteTimeSpan })

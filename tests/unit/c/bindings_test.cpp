@@ -283,6 +283,17 @@ TEST_F(CBinding, a_forked_child_is_warned_that_it_never_leads) {
     ql_election_free(election);
 }
 
+TEST_F(CBinding, only_its_owner_extends_a_lock_by_name) {
+    break_lock(take(ql_table_acquire(table, "a", 1, 1, nullptr)));
+    ql_lock* const next = take(ql_table_acquire(table, "a", 1, 2, nullptr));
+    EXPECT_EQ(end(ql_table_extend(table, "a", 1, 1, 60'000)), QL_NOT_HELD);
+    EXPECT_EQ(end(ql_table_extend(table, "a", 1, QL_ANY_OWNER, 60'000)), QL_NOT_HELD);
+    EXPECT_EQ(end(ql_table_extend(table, "a", 1, 3, 0)), QL_INVALID_ARGUMENT);
+    EXPECT_LE(ql_remaining(next), 30'000);
+    EXPECT_EQ(end(ql_table_extend(table, "a", 1, 2, 60'000)), QL_OK);
+    EXPECT_GT(ql_remaining(next), 30'000);
+}
+
 TEST_F(CBinding, a_late_release_by_name_leaves_the_next_owner_alone) {
     break_lock(take(ql_table_acquire(table, "a", 1, 9, nullptr)));
     for (std::uint64_t i = 0; i < 200; ++i) {  // The table is swept meanwhile.
