@@ -44,6 +44,9 @@ struct ServerIdentity {
     bool was_loading = false;
     /// A proxy may pass its commands to another database than the URI's. The service warns of it.
     bool unsure_of_database = false;
+    /// `restarted`: connects were not refused meanwhile, so a proxy may still hold back those of
+    /// other clients. If this is the only server, holders get more time to restore their keys.
+    bool proxy_may_delay = false;
 };
 
 QUORUMLOCK_OLD_NAMES_BEGIN

@@ -59,13 +59,15 @@ nodes::Admission Quarantines::on_handshake(int node, const nodes::ServerIdentity
 nodes::Admission Quarantines::waive(const Server& server, const nodes::ServerIdentity& seen,
                                     Instant now) {
     nodes::Admission admission{.renews = true, .waived = end_for(server) > now};
+    added_for_proxy_ = {};
     if (server.first_seen) {
         // A moment earlier, so that the server votes when the service stops waiting for it.
         if (server.from + span_ > now) {
             admission.quarantined_until = head_start_end_ - Nanos{1};
         }
     } else if (!seen.replaced && seen.started > now - span_) {
-        admission.quarantined_until = now + kLongHeadStart;
+        if (seen.proxy_may_delay) added_for_proxy_ = kHeadStartForProxy;
+        admission.quarantined_until = now + kLongHeadStart + added_for_proxy_;
     }
     if (!server.first_seen) {
         met_at_its_start_ = seen.was_loading || seen.started >= now - kUptimeRounding;

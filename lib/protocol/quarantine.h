@@ -30,6 +30,9 @@ inline constexpr Nanos kHolderReconnects = std::chrono::milliseconds(25);
 inline constexpr Nanos kShortHeadStart = 2 * kHolderReconnects;
 /// Over a client that has seen the restart.
 inline constexpr Nanos kLongHeadStart = std::chrono::milliseconds(500);
+/// Added to that behind a proxy. HAProxy keeps a holder's new connection, and tries the server for
+/// it only once a second.
+inline constexpr Nanos kHeadStartForProxy = std::chrono::milliseconds(750);
 
 class Quarantines {
   public:
@@ -56,6 +59,8 @@ class Quarantines {
     bool first_start_lacks_nodes(Instant now) const;
     /// Until then, servers whose quarantine is waived are left to the holders.
     Instant head_start_end(Instant now) const;
+    /// How much of the last head start was added for a proxy.
+    Nanos added_for_proxy() const noexcept { return added_for_proxy_; }
     /// The only server has no quarantine.
     bool waives_all() const noexcept { return nodes_ == 1 && mode_ == RestartGuard::automatic; }
     /// The only server had just begun to accept writes when this client reached it after its last
@@ -95,6 +100,7 @@ class Quarantines {
     /// When a first start was found. Servers that started before this instant belong to it.
     Instant first_start_ = Instant::min();
     Instant head_start_end_{};
+    Nanos added_for_proxy_{0};
     bool met_at_its_start_ = false;
 };
 

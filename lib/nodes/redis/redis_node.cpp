@@ -33,6 +33,7 @@ const Cause kLostReplica{CauseClass::broken, "has lost a replica, which may have
 const Cause kWasFrozen{CauseClass::broken, "this process was paused, so it connects again"};
 const Cause kWasReplica{CauseClass::busy, "was a replica meanwhile, and may have lost its locks"};
 const Cause kOtherProcess{CauseClass::busy, "has restarted or was replaced behind a proxy"};
+const Cause kSuperseded{CauseClass::busy, "replies BUSY, and its address leads to another server"};
 constexpr std::size_t kUndosPerBacklog = 10;
 
 }  // namespace
@@ -161,6 +162,7 @@ void RedisNode::on_ready(Former former) {
     sender_.on_ready();
     silence_.start(connector_.uri().locates_primary(), connector_.round_trip(),
                    session().overloaded_until());
+    if (connector_.may_miss_failover()) busy_.start();
     undos_.on_ready(now, former);
     send_undos();  // Rule N6: before any new acquire
     if (watched_) wakeups_.start(connector_.server().run_id);
@@ -198,7 +200,7 @@ void RedisNode::lose(Cause cause) {
     connector_.excuse_failover(cause);
     const Instant now = env_.event_now();
     idle_for_ = now - silence_.quiet_since();
-    drop_housekeeping();
+    pipeline_.drop_housekeeping();
     reopening_ =
         pipeline_.empty() && held_.empty() && undos_.empty() && now - ready_since_ >= kSteady;
     lost_sent_ = reopening_ ? 0 : session().sent();
@@ -210,20 +212,13 @@ void RedisNode::lose(Cause cause) {
     }
     sender_.reset();
     connector_.reconnect(cause, silence_.unresponsive() ? silence_.quiet_since() : now, reopening_);
+    busy_.stop();
     silence_.stop();
     notify();
     answer_all(cause);
     if (connector_.closed()) return;
     undos_.arm(false);
     wakeups_.end_tracking();
-}
-
-/// Forgets pings and the like if nothing else is open: the server was closing an idle connection.
-void RedisNode::drop_housekeeping() {
-    for (std::size_t i = 0; i < pipeline_.size(); ++i) {
-        if (pipeline_.at(i).step) return;
-    }
-    while (!pipeline_.empty()) pipeline_.pop();
 }
 
 /// Rule N8
@@ -246,6 +241,12 @@ void RedisNode::on_alarm() {
     drop_silent_connection();
 }
 
+void RedisNode::on_busy_alarm() {
+    const BusyWatch::Action action = busy_.on_alarm();
+    if (action == BusyWatch::Action::replace) return replace_connection(kSuperseded);
+    if (action == BusyWatch::Action::ping && pipeline_.empty()) sender_.ping();
+}
+
 void RedisNode::drop_silent_connection() {
     Cause why;
     describe(Unasked::unresponsive, why);
@@ -264,6 +265,7 @@ void RedisNode::close() {
     clock_.forget();
     reopening_ = false;
     settled_ = true;
+    busy_.stop();
     silence_.stop();
     env_.disarm(undo_alarm_);
     env_.disarm(quarantine_alarm_);
@@ -378,6 +380,7 @@ void RedisNode::on_reply_to(Request& request, const resp::Value& reply) {
 
 void RedisNode::on_reply(const resp::Value& reply) {
     if (pipeline_.empty()) return on_unasked_reply(reply);
+    busy_.on_reply(reply);
     std::visit([&](auto& request) { this->on_reply_to(request, reply); },
                pipeline_.front().request);
 }
@@ -505,7 +508,7 @@ void RedisNode::on_error_reply(std::string_view text) {
     // Rule N4. A read changes nothing, whatever the error.
     const bool reads = entry.only_reads();
     const bool failed = (meaning.not_applied && !entry.partly_applied()) || reads;
-    if (entry.step == Step::acquire && failed) spare_undo(entry.token);
+    if (entry.step == Step::acquire && failed) pipeline_.spare_undo(entry.token);
     if (entry.must_be_done()) {
         // ClusterNode sends these again: to another server, or with one key (rule C5).
         const bool by_one_key =
@@ -532,16 +535,6 @@ void RedisNode::on_error_reply(std::string_view text) {
     if (unguarded || meaning.what == ServerError::noauth || is_replica || cut_off ||
         (meaning.what == ServerError::moved && connector_.report_cluster())) {
         lose(refusal_.cause);
-    }
-}
-
-/// This acquire was certainly not applied. If its undo was already sent, it need not be repeated.
-/// Otherwise, each attempt on a server that is loading its data would add an undo that is repeated
-/// in vain.
-void RedisNode::spare_undo(const Token& token) {
-    for (std::size_t i = 1; i < pipeline_.size(); ++i) {
-        Outstanding& later = pipeline_.at(i);
-        if (later.must_be_done() && later.token == token) later.needless = true;
     }
 }
 
@@ -655,7 +648,7 @@ void RedisNode::answer_all(const Cause& cause) {
             undos_.add(entry.resource.view(), entry.token, entry.ttl, entry.plan);
         }
         const bool withdrawn = entry.end > lost_sent_ && !entry.partly_applied();
-        if (withdrawn && entry.step == Step::acquire) spare_undo(entry.token);
+        if (withdrawn && entry.step == Step::acquire) pipeline_.spare_undo(entry.token);
         finish({.vote = withdrawn ? NodeVote::failed : NodeVote::unknown, .cause = &cause});
     }
 }

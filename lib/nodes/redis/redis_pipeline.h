@@ -118,6 +118,25 @@ class RedisPipeline {
         return nullptr;
     }
 
+    /// Forgets pings and the like if nothing else is open: the server was closing an idle
+    /// connection.
+    void drop_housekeeping() noexcept {
+        for (std::size_t i = 0; i < size(); ++i) {
+            if (at(i).step) return;
+        }
+        while (!empty()) pop();
+    }
+
+    /// The oldest entry is an acquire that was certainly not applied. If its undo was already sent,
+    /// it need not be repeated. Otherwise, each attempt on a server that is loading its data would
+    /// add an undo that is repeated in vain.
+    void spare_undo(const Token& token) noexcept {
+        for (std::size_t i = 1; i < size(); ++i) {
+            Outstanding& later = at(i);
+            if (later.must_be_done() && later.token == token) later.needless = true;
+        }
+    }
+
   private:
     Outstanding& make_room() {
         if (count_ > mask_) grow();

@@ -7,12 +7,16 @@
 #include <vector>
 
 #include "lib/protocol/quorum.h"
+#include "lib/service/loop/servers/servers.h"
 
 namespace quorumlock::detail {
 
 namespace {
 
-constexpr Nanos kPollForQuorum = std::chrono::milliseconds(5);
+constexpr Nanos kPollWithQuorum = std::chrono::milliseconds(5);
+/// A fleet that polled faster would take the processor from its own handshakes. No call is delayed
+/// by this, because a change of a node and the end of a call's time cause a look too.
+constexpr Nanos kPollWithoutQuorum = std::chrono::milliseconds(50);
 constexpr Nanos kMaxRetryPause = std::chrono::milliseconds(200);
 /// A new lock usually has all votes by then, so it no longer depends on a server that has failed.
 constexpr Nanos kWaitForMissingVote = std::chrono::seconds(1);
@@ -50,16 +54,20 @@ bool RetryQueue::is_outage(const Error& error, bool has_begun) const {
 }
 
 RetryQueue::Prospect RetryQueue::prospect() const {
+    const Nanos for_proxy = context_.servers().quarantines().added_for_proxy();
     std::vector<Prospect> all;
     for (const auto& node : context_.nodes()) {
         const nodes::NodeStatus status = node->status();
         const CauseClass why = status.cause.kind;
-        const Instant votes_from = context_.env().event_now() + status.quarantined;
+        const Instant votes_from =
+            context_.env().event_now() + std::max(status.quarantined - for_proxy, Nanos{0});
         if (node->ready()) {
             all.push_back(Prospect::ready);
         } else if (why == CauseClass::broken || why == CauseClass::unresponsive ||
                    why == CauseClass::none) {
             all.push_back(Prospect::reconnecting);
+        } else if (status.quarantined > Nanos{0} && status.quarantined <= for_proxy) {
+            all.push_back(Prospect::holders_only);
         } else {
             const bool is_late = is_lasting(why) || votes_from > rounds_.outage().grace_end();
             all.push_back(is_late ? Prospect::none : Prospect::may_return);
@@ -67,6 +75,17 @@ RetryQueue::Prospect RetryQueue::prospect() const {
     }
     std::ranges::sort(all, std::greater());
     return all[all.size() / 2];
+}
+
+/// The time that is added for a proxy does not count against the grace of a try. A limit that the
+/// caller has set still applies (rule A10).
+void RetryQueue::outlast_head_start(OperationState& operation) const {
+    const Settings& settings = context_.settings();
+    const bool has_own_limit = operation.has_deadline || settings.limits_calls() ||
+                               settings.grace(operation.ttl) == Nanos{0};
+    if (operation.verb != Verb::acquire || has_own_limit) return;
+    const Instant votes_from = context_.env().event_now() + context_.node(0).status().quarantined;
+    operation.failed->until = std::max(operation.failed->until, votes_from + kMaxRetryPause);
 }
 
 void RetryQueue::retry_or_fail(OperationState& operation, Error error, Instant until,
@@ -86,8 +105,10 @@ void RetryQueue::retry_or_fail(OperationState& operation, Error error, Instant u
     }
     FailedAttempts& failed = operation.failed_attempts();
     failed.until = until;
+    const Prospect nodes = prospect();
+    if (nodes == Prospect::holders_only) outlast_head_start(operation);
     if (now >= std::max(failed.until, failed.reconnected_by.value_or(now)) ||
-        prospect() == Prospect::none)
+        nodes == Prospect::none)
         return operations_.fail(operation, std::move(error));
     // Within a round trip, the other nodes notice that their connections are gone too.
     const Nanos backoff = failed.error ? (now - operation.started) / 4 : Nanos{0};
@@ -96,7 +117,8 @@ void RetryQueue::retry_or_fail(OperationState& operation, Error error, Instant u
     operation.lease = lease;
     if (lease != nullptr) ++lease->users;  // Its handle may be dropped meanwhile.
     calls_.push_back(operation.waiter);
-    if (!timer_.armed()) context_.env().arm(timer_, now + kPollForQuorum);
+    if (!timer_.armed() || timer_.when() > now + kPollWithQuorum)
+        context_.env().arm(timer_, now + kPollWithQuorum);
 }
 
 void RetryQueue::remove(OperationState& operation) {
@@ -110,19 +132,25 @@ void RetryQueue::retry_due_calls() {
     const Instant now = context_.env().event_now();
     const Prospect nodes = prospect();
     const bool was_paused = now < rounds_.outage().recheck_end();
+    Instant next_look = now + (nodes == Prospect::ready ? kPollWithQuorum : kPollWithoutQuorum);
     for (std::size_t left = calls_.size(); left > 0 && !calls_.empty(); --left) {
         OperationState& operation = calls_.first()->operation;
         FailedAttempts& failed = *operation.failed;
         calls_.remove(operation.waiter);
+        if (nodes == Prospect::holders_only) outlast_head_start(operation);
         const bool reconnects = nodes >= Prospect::reconnecting && now < failed.reconnected_by;
         // The time may have run out while the process was paused, and then the error is old.
         const bool rechecks =
             was_paused && operation.verb == Verb::acquire && !context_.settings().limits_calls();
         const bool has_time = now < failed.until || reconnects || rechecks;
+        const bool is_served = nodes == Prospect::ready ||
+                               (nodes == Prospect::holders_only && operation.verb != Verb::acquire);
         // Without a prospect, the next attempt gets the error that says why.
-        const bool asks =
-            nodes == Prospect::none || (nodes == Prospect::ready && now >= failed.next_at);
+        const bool asks = nodes == Prospect::none || (is_served && now >= failed.next_at);
         if (has_time && !asks) {
+            for (const Instant end : {failed.until, failed.reconnected_by.value_or(now)}) {
+                if (end > now) next_look = std::min(next_look, end);
+            }
             calls_.push_back(operation.waiter);
             continue;
         }
@@ -138,7 +166,9 @@ void RetryQueue::retry_due_calls() {
         --lease->users;  // The reference that retry_or_fail() took.
         leases_.recycle_if_unused(*lease);
     }
-    if (!calls_.empty()) context_.env().arm(timer_, now + kPollForQuorum);
+    // A call that has failed again meanwhile has armed the timer already.
+    if (!calls_.empty() && !timer_.armed())
+        context_.env().arm(timer_, std::max(next_look, now + kPollWithQuorum));
 }
 
 }  // namespace quorumlock::detail

@@ -17,7 +17,9 @@ class RetryQueue {
           operations_(operations),
           leases_(leases),
           rounds_(rounds),
-          burst_(burst) {}
+          burst_(burst) {
+        rounds.outage().wake_on_change(timer_);
+    }
 
     /// Fails the call, unless it can try again before `until`. `lease`: that of its handle, if any.
     void retry_or_fail(OperationState& operation, Error error, Instant until,
@@ -27,10 +29,18 @@ class RetryQueue {
 
   private:
     /// What a quorum of the nodes can be expected to do, from the worst to the best.
-    enum class Prospect : std::uint8_t { none, may_return, reconnecting, ready };
+    enum class Prospect : std::uint8_t {
+        none,
+        may_return,
+        holders_only,  ///< All that is left of the holders' head start is the time added for a
+                       ///< proxy.
+        reconnecting,
+        ready,
+    };
 
     bool is_outage(const Error& error, bool has_begun) const;
     Prospect prospect() const;
+    void outlast_head_start(OperationState& operation) const;
     void retry_due_calls();
 
     Context& context_;

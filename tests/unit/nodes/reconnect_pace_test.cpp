@@ -142,7 +142,7 @@ TEST_F(ReconnectPace, a_server_whose_handshake_was_slow_gets_no_probe_for_a_whil
     insist(s(2));
     resume();
     acquire('a', 1);
-    insist(ms(5'900));
+    insist(ms(3'900));
     EXPECT_EQ(connections(), 1);
     insist(ms(200));
     EXPECT_EQ(connections(), 2);
@@ -160,6 +160,50 @@ TEST_F(ReconnectPace, a_lock_that_expires_gets_a_probe_and_its_reply_needs_no_ne
     env.last().feed("-NOAUTH Authentication required.\r\n");
     env.run();
     EXPECT_TRUE(node->ready());
+    EXPECT_EQ(connections(), 2);
+}
+
+TEST_F(ReconnectPace, a_holder_spares_a_server_only_while_its_late_handshake_shows_overload) {
+    open_at("redis://10.0.0.1");
+    disconnect_and_stall();
+    insist(s(2));
+    env.last().feed("+OK\r\n");
+    insist(ms(5'900));
+    node->reconnect_before_expiry();
+    env.run();
+    EXPECT_EQ(connections(), 1);
+    insist(ms(400));
+    EXPECT_EQ(connections(), 2);
+    node->reconnect_before_expiry();
+    env.run();
+    EXPECT_EQ(connections(), 3);
+}
+
+TEST_F(ReconnectPace, a_late_reply_on_a_former_connection_does_not_stop_a_holder) {
+    open_at("redis://10.0.0.1");
+    disconnect_and_stall();
+    insist(s(2));
+    env.last().feed("+OK\r\n");
+    disconnect();
+    insist(s(1));
+    ASSERT_EQ(connections(), 2);
+    node->reconnect_before_expiry();
+    env.run();
+    EXPECT_EQ(connections(), 3);
+}
+
+TEST_F(ReconnectPace, an_earlier_stall_delays_the_probes_of_the_next_by_4_s_at_most) {
+    open_at("redis://10.0.0.1");
+    const auto ready = env.connections.back();
+    acquire('a', 1);
+    insist(s(20));
+    env.connections[counted]->feed("+PONG\r\n");
+    ready->feed("+OK\r\n");
+    counted = env.connections.size();
+    acquire('b', 2);
+    insist(ms(4'050));
+    EXPECT_EQ(connections(), 1);
+    insist(ms(4'300));
     EXPECT_EQ(connections(), 2);
 }
 

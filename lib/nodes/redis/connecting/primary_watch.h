@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include <quorumlock/cause.h>
@@ -49,6 +50,8 @@ class PrimaryWatch {
 
     /// Returns true if the last answer is recent, and asking again would take new connections.
     virtual bool has_just_located() const { return false; }
+    /// See RedisSession::refused_until(). Empty if the watch does not connect to the primary.
+    virtual std::optional<Instant> refused_until() const { return std::nullopt; }
     /// There is a sign that a failover has begun.
     virtual void suspect_failover() {}
     /// The primary is asked for a vote.

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 
 #include <quorumlock/time.h>
 
@@ -14,6 +15,10 @@ namespace quorumlock::nodes {
 inline constexpr Nanos kLongestSilence = std::chrono::seconds(30);
 /// That time grows up to this, because a server's queue of handshakes can be longer.
 inline constexpr Nanos kLongestOverload = std::chrono::minutes(2);
+
+/// Longer than a hiccup of 3 s, and shorter than the default `outage_grace`.
+inline constexpr Nanos kMinProbePause = std::chrono::seconds(4);
+inline constexpr Nanos kMaxProbePause = std::chrono::seconds(16);
 
 /// The least time between two connections that only find out whether a failover has ended.
 inline constexpr Nanos kBetweenLogins = std::chrono::milliseconds(250);
@@ -28,6 +33,13 @@ struct Urgency {
     Nanos silence_timeout{0};
     bool lock_expires = false;  ///< See Node::reconnect_before_expiry().
 };
+
+/// The pause is as long as the outage so far. The jitter keeps a fleet from probing in step.
+constexpr Nanos pause_before_probe(Nanos outage, std::uint64_t random) {
+    const Nanos pause = std::clamp(outage, kMinProbePause, kMaxProbePause);
+    const std::uint64_t jitter = random % static_cast<std::uint64_t>(pause.count() / 4);
+    return pause - Nanos(static_cast<std::int64_t>(jitter));
+}
 
 /// The pause after a failed attempt that has cost the server a handshake. It delays the recovery by
 /// at most a tenth of the outage.

@@ -15,9 +15,6 @@ namespace quorumlock::nodes {
 
 namespace {
 
-/// Longer than a hiccup of 3 s, and shorter than the default `outage_grace`.
-constexpr Nanos kMinProbePause = std::chrono::seconds(4);
-constexpr Nanos kMaxProbePause = std::chrono::seconds(16);
 constexpr std::size_t kMaxPingReply = 4096;
 
 }  // namespace
@@ -111,12 +108,9 @@ void ReconnectProbes::note_late_reply(Nanos delay) {
         std::max(overloaded_until_, env_.event_now() + std::min(3 * delay, kLongestOverload));
 }
 
-/// The pause is as long as the outage so far. The jitter keeps a fleet from probing in step.
 void ReconnectProbes::spare_busy_addresses() {
     const Instant now = env_.event_now();
-    const Nanos pause = std::clamp(now - began_, kMinProbePause, kMaxProbePause);
-    const std::uint64_t jitter = env_.random_u64() % static_cast<std::uint64_t>(pause.count() / 4);
-    spared_until_ = now + pause - Nanos(static_cast<std::int64_t>(jitter));
+    spared_until_ = now + pause_before_probe(now - began_, env_.random_u64());
 }
 
 void ReconnectProbes::start(const std::shared_ptr<env::TlsServer>& tls) {

@@ -44,6 +44,7 @@ class ReconnectProbes {
     void note_late_reply(Nanos delay);
     /// Until then, silence is most likely overload, which another connection would make worse.
     Instant overloaded_until() const noexcept { return overloaded_until_; }
+    void forget_overload() noexcept { overloaded_until_ = Instant::min(); }
     /// The next probe may go to any address.
     void allow_any_address() noexcept { busy_addresses_.clear(); }
     /// Starts a probe, if there can be an address for it. `tls` may be null.

@@ -350,6 +350,9 @@ void RedisConnector::admit() {
     // in its first second when this one began.
     candidate.identity.was_loading = loading_at_ >= greeted_at_ - kLoadedJustNow ||
                                      candidate.identity.started >= greeted_at_ - seconds(1);
+    const std::optional<Instant> watched = watch_ ? watch_->refused_until() : std::nullopt;
+    candidate.identity.proxy_may_delay =
+        watched.value_or(session_.refused_until()) <= identified_at_;
     Verdict verdict = events_.on_candidate(candidate);
     if (closed()) return;
     if (verdict.refused.kind != CauseClass::none) return address_failed(std::move(verdict.refused));

@@ -12,6 +12,8 @@
 namespace quorumlock::nodes {
 
 constexpr std::string_view kPlainPing = "*1\r\n$4\r\nPING\r\n";
+/// A first reply that takes this long may have waited for a proxy's next try.
+constexpr Nanos kHeldByProxy = std::chrono::milliseconds(500);
 
 /// Finds out whether the other side replies to a PING in plain text. This uses a second
 /// connection, without the password.
@@ -77,6 +79,8 @@ void RedisSession::connect(const std::string& only) {
     if (repeats_failure_) return env_.arm(failure_timer_, now);
     if (std::exchange(has_worked_, false)) failing_since_ = now;
     had_handshake_ = false;
+    dialed_at_ = now;
+    if (std::exchange(connect_, Connect::unanswered) == Connect::refused) refused_until_ = now;
     // With Sentinels or a cluster, the host may change from one attempt to the next.
     if (uri_.tls && (!tls_ || tls_->options().name != tls_options_for(uri_).name)) {
         tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_));
@@ -113,7 +117,7 @@ void RedisSession::drop() {
     env_.disarm(failure_timer_);
     reconnect_probes_.stop();
     dialer_->drop();
-    greeting_ = false;
+    greeting_ = answered_late_ = false;
 }
 
 std::string RedisSession::where() const {
@@ -133,6 +137,7 @@ void RedisSession::on_dialing() {
 
 void RedisSession::on_accepted_by(const std::string& address) {
     silent_since_ = env_.event_now();
+    connect_ = Connect::accepted;
     if (keeps_slow_) reconnect_probes_.note_accepted(address);
 }
 
@@ -156,6 +161,7 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
     const std::uint64_t number = number_;
     const bool first = heard_++ == heard_before_;
     if (first) heard_from_ = uri_.place();
+    if (first && env_.event_now() - dialed_at_ >= kHeldByProxy) refused_until_ = Instant::min();
     if (wait_timer_.armed()) {
         end_silence();
         known_ = had_handshake_ = true;
@@ -213,6 +219,9 @@ void RedisSession::explain_close(std::string_view why) {
 }
 
 void RedisSession::on_closed(std::string_view why) {
+    refused_until_ = Instant::min();
+    // After a failed look-up or a time limit, there is no stream.
+    if (connect_ == Connect::unanswered && stream() != nullptr) connect_ = Connect::refused;
     if (std::exchange(greeting_, false) && unheard() && !tls_) return explain_close(why);
     end(one_line(why));
 }
@@ -262,7 +271,9 @@ bool RedisSession::was_paused() const {
 
 void RedisSession::end_silence() {
     const Nanos delay = env_.event_now() - std::exchange(silent_since_, env_.event_now());
-    if (delay >= std::chrono::seconds(1) && !was_paused()) reconnect_probes_.note_late_reply(delay);
+    if (delay < std::chrono::seconds(1) || was_paused()) return;
+    reconnect_probes_.note_late_reply(delay);
+    answered_late_ = true;
 }
 
 void RedisSession::end_wait() {
@@ -270,6 +281,7 @@ void RedisSession::end_wait() {
     env_.disarm(wait_timer_);
     reconnect_probes_.stop();
     has_worked_ = true;
+    answered_late_ = false;
 }
 
 void RedisSession::on_wait_timer() {
@@ -305,6 +317,9 @@ void RedisSession::probe() {
 
 void RedisSession::probe_if_silent(Urgency urgency) {
     const Nanos quiet = env_.event_now() - std::max(silent_since_, probed_at_);
+    // The server is working on this very connection. A holder's probe would queue up behind it, and
+    // those of a fleet would delay the renewals until the locks expire.
+    if (answered_late_ && env_.event_now() < overloaded_until()) urgency.lock_expires = false;
     if (urgency.lock_expires) reconnect_probes_.allow_any_address();
     if (urgency.lock_expires || quiet >= urgency.silence_timeout) probe();
 }
@@ -313,6 +328,7 @@ void RedisSession::on_overtaken(std::unique_ptr<Dialer> probe) {
     drop();
     dialer_ = std::move(probe);
     dialer_->pass_to(*this);
+    connect_ = Connect::accepted;
     if (stream() != nullptr) return on_open();
     restart_wait();
     on_dialing();

@@ -74,6 +74,10 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     bool was_slow() const noexcept { return env_.event_now() < slow_until_; }
     /// See ReconnectProbes.
     Instant overloaded_until() const noexcept { return reconnect_probes_.overloaded_until(); }
+    void forget_overload() noexcept { reconnect_probes_.forget_overload(); }
+    /// Connects were refused until then, and none has been held back or closed since. So no proxy
+    /// accepts them while the server is down (rule G5). Otherwise Instant::min().
+    Instant refused_until() const noexcept { return refused_until_; }
     /// The attempt has failed. Returns how long to leave the server alone.
     Nanos pause_after_failure() const;
     /// For that long, connect() fails with `cause` again, and opens no connection.
@@ -167,6 +171,14 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     Instant probed_at_{};
     Instant slow_until_ = Instant::min();
     bool probes_early_ = false;  ///< The first probe of this wait may go to the same address.
+
+    bool answered_late_ = false;  ///< On this connection, in this wait.
+
+    // Whether a proxy stands in for a server that is down.
+    enum class Connect : std::uint8_t { unanswered, refused, accepted };
+    Connect connect_ = Connect::unanswered;  ///< The best of this attempt's addresses.
+    Instant refused_until_ = Instant::min();
+    Instant dialed_at_{};
 
     // The pause after a failure.
     bool had_handshake_ = false;  ///< This attempt has cost the server work.

@@ -36,9 +36,11 @@ class SilenceWatch {
 
     /// A connection is ready. It is given up if it stays unresponsive for kLongestSilence, or while
     /// the server answers another connection. `may_fail_over`: a PrimaryWatch can name a successor.
-    /// Before `overloaded_until`, only a lock that expires causes a probe.
+    /// Before `overloaded_until`, for up to kMinProbePause, only a lock that expires causes a
+    /// probe.
     void start(bool may_fail_over, Nanos round_trip, Instant overloaded_until) {
-        probes_from_ = std::max(probes_from_, overloaded_until);
+        probes_from_ =
+            std::max(probes_from_, std::min(overloaded_until, env_.event_now() + kMinProbePause));
         probe_after_ = kProbeAfter + 4 * round_trip;
         may_fail_over_ = may_fail_over;
         quiet_since_ = env_.event_now();
@@ -126,7 +128,9 @@ class SilenceWatch {
     void note_needless_probe(Instant silent_since) {
         const bool is_repeated = silent_since - 2 * probe_pause_ < probes_from_;
         const Nanos least = is_repeated ? 2 * probe_pause_ : Nanos{0};
-        probe_pause_ = std::min(std::max(quiet_since_ - silent_since, least), kLongestSilence);
+        // One long stall is no such cycle, and must not hide a later failover.
+        const Nanos first = std::min(quiet_since_ - silent_since, kMinProbePause);
+        probe_pause_ = std::min(std::max(first, least), kLongestSilence);
         probes_from_ = std::max(probes_from_, quiet_since_ + probe_pause_);
     }
 

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 
 #include "lib/env/env.h"
@@ -26,6 +27,9 @@ class EndpointWatch final : public PrimaryWatch {
     void stop() override;
     bool may_be_outdated(std::int64_t replicas) const override {
         return trusted_.empty() || replicas < replicas_;
+    }
+    std::optional<Instant> refused_until() const override {
+        return last_primary_ != nullptr ? last_primary_->session.refused_until() : Instant::min();
     }
 
   private:

@@ -30,6 +30,8 @@ void Outage::on_node_changed() {
     has_quorum_ = has_quorum;
     had_quorum_ = had_quorum_ || has_quorum;
     plan_reconnect();
+    if (waiting_timer_ != nullptr && waiting_timer_->armed())
+        context_.env().arm(*waiting_timer_, context_.env().event_now());
 }
 
 void Outage::on_failure() {

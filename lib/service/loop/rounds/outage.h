@@ -16,6 +16,8 @@ class Outage {
     explicit Outage(const Context& context);
 
     void on_node_changed();
+    /// From now on, `timer` fires at once if it is armed when a node changes.
+    void wake_on_change(env::Timer& timer) noexcept { waiting_timer_ = &timer; }
     /// A quorum has voted in one round.
     void on_votes() noexcept {
         if (has_quorum_) began_.reset();
@@ -49,6 +51,7 @@ class Outage {
 
     const Context& context_;
     const Instant opened_at_;
+    env::Timer* waiting_timer_ = nullptr;
     bool has_quorum_ = false;  ///< A quorum of the nodes is ready.
     bool had_quorum_ = false;
     bool is_stall_ = false;  ///< A node has been silent, and not just down.

@@ -1,0 +1,184 @@
+// Calls while the only server restarts, with and without a proxy. Rules G5 and A10.
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "lib/nodes/redis/redis_node.h"
+#include "lib/service/handles/service_ref.h"
+#include "lib/service/handles/service_state.h"
+#include "lib/testing/serial_runner.h"
+#include "tests/unit/nodes/fake_redis.h"
+
+namespace quorumlock::testing {
+namespace {
+
+using namespace std::chrono_literals;
+
+class ProxyRestart : public ::testing::Test {
+  protected:
+    enum class Connects { refused, held, closed };
+    static constexpr AcquireOptions kTry{.fence = false};
+
+    ProxyRestart() {
+        serve = [this, handshakes = env.on_sent](FakeConnection& connection) {
+            handshakes(connection);
+            for (const std::string& command : redis.take())
+                connection.feed(is_acquire(command) ? "+OK\r\n" : ":1\r\n");
+        };
+        env.on_sent = serve;
+        redis.auto_kill = false;
+    }
+    ~ProxyRestart() override { close(); }
+
+    static bool is_acquire(const std::string& command) {
+        return command.find(": SET ") != command.npos || command.find(": ACQUIRE") != command.npos;
+    }
+    void open(const ServiceOptions& options = {}, const std::string& uri = "redis://10.0.0.1") {
+        close();
+        redis.server_lines = "uptime_in_seconds:1000\r\n";
+        auto runner = std::make_unique<SerialRunner>(env);
+        auto loop = std::make_shared<detail::NodeLoop>(env, *runner);
+        detail::ServiceState::Nodes all;
+        all.push_back(std::make_unique<nodes::RedisNode>(
+            nodes::parse_node_uri(uri).value(),
+            nodes::NodeOptions{.connect_timeout = 1s, .max_backlog = 64, .client_name = "ql"},
+            env));
+        state = std::make_shared<detail::ServiceState>(
+            std::move(runner), env, nullptr, *detail::check_options(options), std::move(all), loop);
+        locks.emplace(detail::make_service(state));
+        env.advance(2s);
+    }
+    void close() {
+        locks.reset();
+        env.advance(10s);
+        state.reset();
+    }
+    void stop_server(Connects how) {
+        redis.accepts = how != Connects::refused;
+        env.on_sent = [how](FakeConnection& connection) {
+            if (how == Connects::closed) connection.close();
+        };
+        for (const auto& each : std::vector(env.connections)) {
+            if (each->alive()) each->close();
+        }
+        env.run();
+    }
+    /// Returns when the service has met the new process.
+    void start_server_after(Nanos down) {
+        env.advance(down);
+        redis.run_id += "+";
+        redis.server_lines = "uptime_in_seconds:0\r\n";
+        redis.accepts = true;
+        env.on_sent = serve;
+        for (const auto& each : std::vector(env.connections)) {
+            if (each->alive()) serve(*each);
+        }
+        const auto is_met = [this] {
+            auto nodes = locks->nodes();
+            env.run();
+            return nodes.get().value()[0].run_id == redis.run_id;
+        };
+        for (int i = 0; i < 1'000 && !is_met(); ++i) env.advance(1ms);
+    }
+    /// In milliseconds. -1: the call has failed.
+    template <class T>
+    std::int64_t time_to_succeed(Operation<T> call) {
+        const Instant began = env.now();
+        for (env.run(); !call.done();) env.advance(1ms);
+        return call.get() ? (env.now() - began + 999us) / 1ms : -1;
+    }
+    std::int64_t head_start_after(Connects how) {
+        stop_server(how);
+        start_server_after(2s);
+        return time_to_succeed(locks->acquire("r", kTry));
+    }
+
+    FakeEnv env;
+    FakeRedis redis{env};
+    std::function<void(FakeConnection&)> serve;
+    std::shared_ptr<detail::ServiceState> state;
+    std::optional<LockService> locks;
+};
+
+TEST_F(ProxyRestart, only_refused_connects_keep_the_head_start_short) {
+    for (const char* const uri : {"redis://10.0.0.1", "redis+auto://10.0.0.1"}) {
+        open({}, uri);
+        EXPECT_EQ(head_start_after(Connects::refused), 500) << uri;
+        EXPECT_EQ(head_start_after(Connects::held), 1'250) << uri;
+        EXPECT_EQ(head_start_after(Connects::closed), 1'250) << uri;
+        EXPECT_EQ(head_start_after(Connects::refused), 500) << uri;
+    }
+}
+
+TEST_F(ProxyRestart, refusals_that_end_before_the_server_is_back_were_those_of_a_proxy) {
+    open();
+    for (const Connects later : {Connects::held, Connects::closed}) {
+        stop_server(Connects::refused);
+        env.advance(500ms);
+        EXPECT_EQ(head_start_after(later), 1'250);
+    }
+}
+
+TEST_F(ProxyRestart, a_refusal_at_another_address_of_the_name_proves_nothing) {
+    env.names["localhost"] = {"::1", "127.0.0.1"};
+    env.on_connect = [accept = env.on_connect](FakeConnection& connection) {
+        connection.to.address == "::1" ? connection.close("refused") : accept(connection);
+    };
+    open({}, "redis://localhost");
+    EXPECT_EQ(head_start_after(Connects::closed), 1'250);
+    EXPECT_EQ(head_start_after(Connects::refused), 500);
+}
+
+TEST_F(ProxyRestart, a_try_gets_the_added_time_but_no_more) {
+    open();
+    for (const auto& [down, expected] : {std::pair(4'400ms, 1'250), std::pair(4'600ms, -1)}) {
+        stop_server(Connects::refused);
+        auto call = locks->acquire("r", kTry);
+        stop_server(Connects::held);
+        start_server_after(down);
+        EXPECT_EQ(time_to_succeed(std::move(call)), expected);
+    }
+    env.advance(600ms);
+    EXPECT_EQ(time_to_succeed(locks->acquire("r", kTry)), 650) << "also after the grace";
+}
+
+TEST_F(ProxyRestart, a_limit_of_the_caller_is_never_extended) {
+    const auto time_to_fail = [this](const ServiceOptions& options, AcquireOptions call,
+                                     bool has_deadline = false) {
+        open(options);
+        stop_server(Connects::held);
+        start_server_after(2s);
+        env.advance(600ms);
+        const Instant began = env.now();
+        call.fence = false;
+        EXPECT_EQ(time_to_succeed(detail::ServiceRef(*locks).acquire(
+                      "r", call, {}, {.has_deadline = has_deadline})),
+                  -1);
+        return env.now() - began;
+    };
+    EXPECT_LE(time_to_fail({}, {.wait = 300ms}), 300ms);
+    EXPECT_EQ(time_to_fail({}, {}, /*has_deadline=*/true), 0ms);
+    EXPECT_EQ(time_to_fail({.node_timeout = 230ms}, {}), 230ms);
+    EXPECT_EQ(time_to_fail({.outage_grace = 0s}, {}), 0ms);
+    EXPECT_EQ(time_to_fail({}, {.ttl = 2s}), 0ms);
+}
+
+TEST_F(ProxyRestart, a_holder_does_not_wait_for_the_added_time) {
+    open();
+    auto acquiring = locks->acquire("r", kTry);
+    env.run();
+    Lock lock = acquiring.get().value();
+    stop_server(Connects::closed);
+    auto extending = lock.extend(30s);
+    start_server_after(1s);
+    const std::int64_t took = time_to_succeed(std::move(extending));
+    EXPECT_GE(took, 0);
+    EXPECT_LE(took, 550);
+}
+
+}  // namespace
+}  // namespace quorumlock::testing
