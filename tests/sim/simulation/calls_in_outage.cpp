@@ -71,7 +71,8 @@ class CallsInOutage {
     bool looks_like_stall() const {
         const Mishap mishap = servers_.mishap();
         return mishap == Mishap::stall || mishap == Mishap::silence || mishap == Mishap::freeze ||
-               (route_ == Route::proxy && mishap == Mishap::restart);
+               (route_ == Route::proxy && mishap == Mishap::restart) ||
+               servers_.held_by_proxy() > 0;
     }
     /// A network that swallows new connections may delay the reconnect beyond the grace.
     bool reconnects_in_time() const { return !servers_.swallows_connections(); }

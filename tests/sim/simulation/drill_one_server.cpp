@@ -24,6 +24,25 @@ void restart_after_a_backup(Drill& drill) {
     if (!drill.holds(0)) drill.verdict.report("loss", "the job has lost its lock");
 }
 
+/// The proxy tries the server for the holder and for its rival at different moments. Even if the
+/// server returns between them, the holder is first (rule G5).
+void restart_behind_a_proxy(Drill& drill) {
+    drill.server(0).behind_retrying_proxy = true;
+    drill.hold(0, Drill::kContested, {.renew = true});
+    drill.pass(kSecond, 2 * kSecond);
+    drill.hold(1, Drill::kContested, {.wait = std::chrono::hours(1)});
+    for (int restarts = 0; restarts < 8; ++restarts) {
+        drill.pass(12 * kSecond, 15 * kSecond);
+        drill.announce("an empty restart behind a proxy");
+        drill.server(0).crash(false);
+        const Time retry = drill.luck.number(0, 7) * kSecond;
+        drill.pass(retry, retry + drill.luck.scaled(10 * kMilli, kSecond));
+        drill.server(0).start_again(false);
+    }
+    drill.pass(5 * kSecond, 5 * kSecond);
+    if (!drill.holds(0)) drill.verdict.report("loss", "the holder has lost its lock");
+}
+
 /// Rule F10
 void load_a_snapshot_without_info(Drill& drill) {
     drill.server(0).redis().state.no_info = true;
@@ -64,7 +83,7 @@ void promote_a_late_clock(Drill& drill) {
 }  // namespace
 
 Outcome run_one_server_drill(std::uint64_t seed, bool telling) {
-    const std::uint64_t kind = seed / 128 % 3;
+    const std::uint64_t kind = seed / 128 % 4;
     Plan plan = Drill::draw_plan(seed, 2, 2);
     plan.uri = "redis://" + Stage::address_of(0);
     if (kind == 0) plan.processes[0].options.restart_guard = RestartGuard::strict;
@@ -72,6 +91,7 @@ Outcome run_one_server_drill(std::uint64_t seed, bool telling) {
     if (kind == 0) restart_after_a_backup(drill);
     if (kind == 1) load_a_snapshot_without_info(drill);
     if (kind == 2) promote_a_late_clock(drill);
+    if (kind == 3) restart_behind_a_proxy(drill);
     return drill.finish();
 }
 

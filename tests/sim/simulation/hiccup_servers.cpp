@@ -41,6 +41,8 @@ HiccupServers::HiccupServers(Drill& drill, Route route) : drill_(drill), route_(
         struck_ = drill.luck.chance(1, 2) ? std::vector{0, 1} : std::vector{0, 1, 2};
         return;
     }
+    if (mishap_ == Mishap::restart && route >= Route::address && route <= Route::list)
+        drill.server(kFirstPrimary).behind_retrying_proxy = drill.luck.chance(1, 2);
     if (mishap_ == Mishap::silence && drill.luck.chance(1, 2)) struck_ = {0, 1, 2};
     drill.stage.on_set = [this](int, int, std::string_view key) { keys_.emplace(key); };
     state(kFirstPrimary).replicas = state(kFirstPrimary).syncs = 1;
@@ -68,9 +70,18 @@ bool HiccupServers::is_healthy(int server) const {
            (mishap_ == Mishap::demotion && route_ != Route::cluster);
 }
 
+Time HiccupServers::held_by_proxy() const {
+    return drill_.server(kFirstPrimary).behind_retrying_proxy ? kSecond : 0;
+}
+
 Time HiccupServers::noticed_by(Time begin, Time end) const {
+    // Without a refused connect, holders get 0.75 s more after a restart (rule G5).
+    const bool may_see_no_refusal =
+        route_ == Route::proxy || held_by_proxy() > 0 || end - begin < 100 * kMilli;
+    if (mishap_ == Mishap::restart && may_see_no_refusal)
+        return end + held_by_proxy() + 750 * kMilli;
     // Rule N23: the next probe comes after 4 s, or after as long as the outage has lasted.
-    if (swallows_connections()) return end + std::max(4 * kSecond, end - begin);
+    if (swallows_connections() || stays_busy_) return end + std::max(4 * kSecond, end - begin);
     // Only a failed request shows these, and then the service must find another connection.
     const bool is_silent = mishap_ == Mishap::silence || mishap_ >= Mishap::demotion;
     return std::max(end, begin + (is_silent ? 3 * kSecond : 0));
@@ -78,7 +89,7 @@ Time HiccupServers::noticed_by(Time begin, Time end) const {
 
 void HiccupServers::strike() {
     drill_.announce("mishap " + std::to_string(static_cast<int>(mishap_)) + " begins");
-    if (mishap_ >= Mishap::demotion) replicate();
+    if (mishap_ >= Mishap::demotion || stays_busy_) replicate();
     for (const int server : struck_) strike(server);
 }
 
@@ -110,7 +121,7 @@ void HiccupServers::strike(int server) {
 
 void HiccupServers::restore() {
     drill_.announce("the servers are back");
-    if (mishap_ >= Mishap::demotion) return promote();
+    if (mishap_ >= Mishap::demotion || stays_busy_) return promote();
     for (const int server : struck_) restore(server);
 }
 

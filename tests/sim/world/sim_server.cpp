@@ -102,8 +102,16 @@ void SimServer::on_key_gone(std::string_view key, std::string_view value, Gone w
 // ---- serving ----
 
 void SimServer::connected(Link& link) {
+    if (process_down_ && behind_retrying_proxy) return retrying_proxy_.hold(link);
     if (traits_.capacity.handshake == 0) return readable(link);
     acceptor_.add(link);
+}
+
+bool SimServer::take_from_proxy(Link& link) {
+    if (process_down_) return false;
+    if (traits_.capacity.handshake == 0) link.end_handshake();
+    connected(link);
+    return true;
 }
 
 void SimServer::readable(Link& link) {

@@ -13,6 +13,7 @@
 #include "tests/sim/world/random.h"
 #include "tests/sim/world/sim_acceptor.h"
 #include "tests/sim/world/sim_link.h"
+#include "tests/sim/world/sim_retrying_proxy.h"
 #include "tests/sim/world/sim_world.h"
 
 namespace quorumlock::sim {
@@ -62,7 +63,9 @@ class SimServer final : private SimRedisEvents {
     LocalClock& clock() noexcept { return clock_; }
 
     // ---- for links ----
-    bool listens() const noexcept { return !process_down_ || traits_.proxy != Proxy::none; }
+    bool listens() const noexcept {
+        return !process_down_ || traits_.proxy != Proxy::none || behind_retrying_proxy;
+    }
     bool host_is_down() const noexcept { return host_down_; }
     /// Our connection that has this id now, or null.
     Link* link_of(ClientId id) noexcept;
@@ -111,6 +114,8 @@ class SimServer final : private SimRedisEvents {
     std::string execute(std::initializer_list<std::string_view> words);
     std::string execute(const std::vector<std::string_view>& words);
 
+    bool behind_retrying_proxy = false;
+
   private:
     void on_command(ClientId by, const std::vector<std::string_view>& words) override;
     void on_key_set(std::string_view key, std::string_view value, WallMicros expires,
@@ -118,6 +123,7 @@ class SimServer final : private SimRedisEvents {
     void on_key_loaded(std::string_view key, std::string_view value) override;
     void on_key_gone(std::string_view key, std::string_view value, Gone why, ClientId by) override;
 
+    bool take_from_proxy(Link& link);
     void schedule();
     void serve();
     void serve_link(Link& link);
@@ -136,6 +142,7 @@ class SimServer final : private SimRedisEvents {
     Random luck_;
     SimRedis redis_;
     Acceptor acceptor_{world_, traits_.capacity, [this](Link& link) { readable(link); }};
+    RetryingProxy retrying_proxy_{world_, [this](Link& link) { return take_from_proxy(link); }};
     Time service_;
     Time busy_until_ = 0;
     int frozen_ = 0;
