@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/protocol/fate_at_close.h"
 #include "lib/service/errors.h"
 
 namespace quorumlock::detail {
@@ -44,6 +45,13 @@ bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step
 /// Returns true if a handle's lock was valid until this release was called.
 bool was_valid(const OperationState& release, const Lease& lease) {
     return lease.hold() == Hold::let_go && release.started < lease.validity_end();
+}
+
+protocol::WorkAtClose work_at(const Closing& how) {
+    using protocol::WorkAtClose;
+    if (how.kind == Closing::Kind::out_of_memory) return WorkAtClose::unaware;
+    if (how.kind == Closing::Kind::now) return WorkAtClose::has_ended;
+    return how.exits() ? WorkAtClose::ends_with_exit : WorkAtClose::continues;
 }
 
 }  // namespace
@@ -501,43 +509,52 @@ bool HeldLocks::linger(const Closing& how, env::Timer& ended) {
     return lingers();
 }
 
-/// Releasing a lock under running work would let a second holder in. So such keys stay until their
-/// TTL, or for a short grace at an exit (rule R6).
 void HeldLocks::close(const Closing& how) {
-    using Kind = Closing::Kind;
     std::vector<Lease*> leases;
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
         // A shutdown lets a release by token finish.
         if (lease->operation != nullptr && lease->operation->verb == Verb::release_token) continue;
         if (!lingers() || lease->use() == Use::closed) leases.push_back(lease);
     }
-    for (Lease* const lease : leases) {
-        lease->next_extension = nullptr;
-        const Hold was = lease->hold();
-        const bool works = was != Hold::let_go && lease->use() == Use::work;
-        const Instant until = lease->exit_keeps_until;
-        const bool is_kept = was == Hold::held && until > env_.event_now();
-        const bool stays = (was == Hold::held && how.kind == Kind::out_of_memory) ||
-                           (is_kept && check_delay(until - env_.event_now(), settings_)) ||
-                           (was != Hold::let_go && lease->use() == Use::until_expiry) ||
-                           (works && how.kind != Kind::now && !how.exits());
-        const bool needs_grace = works && was == Hold::held && how.exits() &&
-                                 (how.exiting == 0 || lease->worker != how.exiting);
-        lose(*lease, Hold::closed);
-        // A lock that was lost before now reports `closed`, unless work must still learn of the
-        // loss.
-        if (!works) lease->settle(Hold::closed);
-        if (is_kept && !stays) lease->kept_until = until;
-        if (stays || lease->hold() == Hold::detached) {
-            rounds_.forget(*lease);
-        } else if (needs_grace && settings_.abilities.swap) {
-            exit_grace_.begin(*lease);
-        } else {
-            rounds_.undo(*lease);
-        }
-        leases_.recycle_if_unused(*lease);
+    for (Lease* const lease : leases) close_lock(*lease, how);
+    if (how.kind != Closing::Kind::before_exit) exit_grace_.end_all();
+}
+
+/// Other threads may still change the lease, so the order of the reads matters. Work may become
+/// `until_expiry`, and the holder may detach the lock until it is settled.
+void HeldLocks::close_lock(Lease& lease, const Closing& how) {
+    lease.next_extension = nullptr;
+    protocol::LockAtClose lock;
+    const Hold was = lease.hold();
+    lock.is_held = was == Hold::held;
+    lock.has_work = was != Hold::let_go && lease.use() == Use::work;
+    const Instant delay_end = lease.exit_keeps_until;
+    lock.has_delay = lock.is_held && delay_end > env_.event_now();
+    if (lock.has_delay && how.kind != Closing::Kind::out_of_memory)  // An Error allocates.
+        lock.delay_is_refused = check_delay(delay_end - env_.event_now(), settings_).has_value();
+    lock.outlasts_process = was != Hold::let_go && lease.use() == Use::until_expiry;
+    lock.worker_exits = how.exiting != 0 && lease.worker == how.exiting;
+    lose(lease, Hold::closed);
+    // A lock that was lost before now reports `closed`, unless work must still learn of the loss.
+    if (!lock.has_work) lease.settle(Hold::closed);
+    lock.is_detached = lease.hold() == Hold::detached;
+
+    switch (protocol::fate_at_close(lock, work_at(how), settings_.abilities.swap)) {
+        case protocol::Fate::release_after_delay:
+            lease.kept_until = delay_end;
+            [[fallthrough]];
+        case protocol::Fate::release:
+            rounds_.undo(lease);
+            break;
+        case protocol::Fate::exit_grace:
+            if (lock.has_delay) lease.kept_until = delay_end;
+            exit_grace_.begin(lease);
+            break;
+        case protocol::Fate::leave_until_expiry:
+            rounds_.forget(lease);
+            break;
     }
-    if (how.kind != Kind::before_exit) exit_grace_.end_all();
+    leases_.recycle_if_unused(lease);
 }
 
 std::string HeldLocks::lingering_names(bool only_work) const {

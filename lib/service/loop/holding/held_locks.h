@@ -83,6 +83,7 @@ class HeldLocks final : private LeaseEvents,
     void lose_handle_of(const Lease& bare);
     void lose(Lease& lease, Hold end = Hold::lost);
     void observe_hold_end(Lease& lease, HoldEnd end);
+    void close_lock(Lease& lease, const Closing& how);
     void warn_once(const Lease& lease, std::string_view what);
 
     Context& context_;
