@@ -233,7 +233,7 @@ void detail::Core::keep_at_exit(const Lock& lock, Nanos time) noexcept {
 
 void detail::Core::keep_for(const Lock& lock, Nanos delay) noexcept {
     lock.lease_->keep->post([&core = lock.lease_->keep->core(), lease = lock.lease_, delay] {
-        core.held_.keep_for(*lease, delay);
+        core.releaser_.keep_for(*lease, delay);
     });
 }
 

@@ -242,8 +242,7 @@ bool Core::awaits_recheck(const OperationState& operation) {
 void Core::dispatch(OperationState& operation) {
     if (operation.verb == Verb::extend_lock || operation.verb == Verb::downgrade)
         return held_.start_extend(operation, *operation.lease);
-    if (operation.verb == Verb::release_lock)
-        return held_.start_release(operation, *operation.lease);
+    if (operation.verb == Verb::release_lock) return releaser_.start(operation, *operation.lease);
     if (context_.servers().duplicate() && operation.verb != Verb::nodes) {  // Rule G2
         operations_.fail(operation, *context_.servers().duplicate());
         return;
@@ -251,8 +250,8 @@ void Core::dispatch(OperationState& operation) {
     if (operation.verb == Verb::acquire) return acquirer_.start(operation);
     if (operation.verb == Verb::nodes) return list_nodes(operation);
     if (operation.verb == Verb::adopt) return adopter_.start(operation);
-    if (operation.verb == Verb::extend_token || operation.verb == Verb::release_token)
-        return held_.start_bare(operation);
+    if (operation.verb == Verb::extend_token) return held_.start_extend_by_token(operation);
+    if (operation.verb == Verb::release_token) return releaser_.start_by_token(operation);
     operation.survey = Survey::of(context_, operations_, operation);
     const Nanos limit = rounds_.time_limit(settings_.options.max_ttl);
     // Rule T5: people inspect locks in incidents, when the servers are busy.
@@ -303,7 +302,7 @@ void Core::on_operation_timer(OperationState& operation) {
 
 void Core::cancel(OperationState& operation) {
     if (operation.done()) return;
-    if (operation.ends_block) return HeldLocks::cancel_block_end(operation);
+    if (operation.ends_block) return Releaser::cancel_block_end(operation);
     if (operation.verb != Verb::acquire) return;
     burst_.remove(operation);
     retries_.remove(operation);

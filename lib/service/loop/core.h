@@ -20,6 +20,7 @@
 #include "lib/service/loop/drain.h"
 #include "lib/service/loop/gauge_watch.h"
 #include "lib/service/loop/holding/held_locks.h"
+#include "lib/service/loop/holding/releaser.h"
 #include "lib/service/loop/operations.h"
 #include "lib/service/loop/rounds/leases.h"
 #include "lib/service/loop/rounds/round.h"
@@ -160,6 +161,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     RestartWatch restarts_{context_, gauges_, leases_, rounds_};
     HeldLocks held_{context_, gauges_,  operations_, leases_,
                     rounds_,  retries_, acquirer_,   restarts_};
+    Releaser releaser_{context_, operations_, leases_,   rounds_,
+                       retries_, acquirer_,   restarts_, held_};
     Adopter adopter_{context_, operations_, leases_, rounds_, acquirer_};
     PasswordChanges passwords_{context_, operations_};
     PasswordRequests password_requests_{context_, passwords_};

@@ -24,11 +24,6 @@ constexpr Nanos kBetweenProofs = std::chrono::milliseconds(50);
 constexpr protocol::RenewalPlan kConfirmations{};
 constexpr int kRetriesPerTtl = 100;
 
-Error not_held_error(Hold hold) {
-    if (hold == Hold::lost) return {Errc::lost, "the lock is lost: it has expired"};
-    return {Errc::not_held, "the lock was already released"};
-}
-
 /// A confirmation is an extension that leaves the expiry alone. A lock needs one if it outlasts
 /// max_ttl, which is all that a quarantine covers (rule E8), or to make a restored key a vote
 /// (rule H4).
@@ -41,11 +36,6 @@ bool is_extending(const Lease& lease) {
     return Round::is_open(lease, nodes::Step::extend) || is_downgrading(lease);
 }
 bool is_in_use(const Lease& lease) { return lease.is_tracked && lease.use() != Use::closed; }
-bool is_releasing(const Lease& lease) { return Round::is_open(lease, nodes::Step::release); }
-/// Returns true if a handle's lock was valid until this release was called.
-bool was_valid(const OperationState& release, const Lease& lease) {
-    return lease.hold() == Hold::let_go && release.started < lease.validity_end();
-}
 
 protocol::WorkAtClose work_at(const Closing& how) {
     using protocol::WorkAtClose;
@@ -55,6 +45,11 @@ protocol::WorkAtClose work_at(const Closing& how) {
 }
 
 }  // namespace
+
+Error not_held_error(Hold hold) {
+    if (hold == Hold::lost) return {Errc::lost, "the lock is lost: it has expired"};
+    return {Errc::not_held, "the lock was already released"};
+}
 
 HeldLocks::HeldLocks(Context& context, GaugeWatch& gauges, Operations& operations, Leases& leases,
                      Rounds& rounds, RetryQueue& retries, Acquirer& acquirer,
@@ -263,21 +258,16 @@ void HeldLocks::end_call(Lease& lease, Result<void> result) {
     OperationState& operation = *lease.operation;
     detach_lease(lease, operation);
     if (result) return operations_.complete(operation, std::move(result));
-    // The work of a block is done, so its end does not wait for a reconnect (rule R13).
-    const Instant until = operation.ends_block ? operation.started : retries_end(operation, lease);
-    retries_.retry_or_fail(operation, std::move(result).error(), until,
+    retries_.retry_or_fail(operation, std::move(result).error(), retries_end(operation, lease),
                            lease.hold() == Hold::none ? nullptr : &lease);
 }
 
-/// Rule A10. A failed extension leaves its caller time to stop. A repeated release proves nothing
-/// (rule R2), so the lock must have been valid until the call.
+/// Rule A10. A failed extension leaves its caller time to stop.
 Instant HeldLocks::retries_end(const OperationState& operation, const Lease& lease) const {
     const Nanos grace = settings_.grace(lease.ttl);
     if (lease.hold() == Hold::none) return operation.started + grace;
     const Nanos left = lease.validity_end() - operation.started;
-    if (operation.verb != Verb::release_lock)
-        return operation.started + std::min(grace, left * 3 / 4);
-    return operation.started + (was_valid(operation, lease) ? grace : Nanos{0});
+    return operation.started + std::min(grace, left * 3 / 4);
 }
 
 /// The lock was given up, so the current extension and those that wait for it fail.
@@ -297,118 +287,29 @@ void HeldLocks::fail_extensions(Lease& lease) {
     }
 }
 
-void HeldLocks::start_release(OperationState& operation, Lease& lease) {
-    if (operation.failed) {
-        lease.may_hold = operation.failed->had_key;
-        operation.ttl =
-            lease.kept_until == Instant{} ? Nanos{0} : lease.kept_until - env_.event_now();
-    }
-    if (is_releasing(lease) || lease.may_hold.empty()) {
-        operation.lease = nullptr;
-        operations_.fail(operation, not_held_error(Hold::let_go));
-        return;
-    }
+void HeldLocks::on_release(Lease& lease) {
     observe_hold_end(lease, HoldEnd::released);
     fail_extensions(lease);
     env_.disarm(WatchedLease::of(lease));
-    if (operation.ttl > Nanos{0}) return start_delayed_release(operation, lease);
-    attach_lease(lease, operation);
-    const NodeSet refused = context_.all_nodes().minus(lease.may_hold);
-    release_round(operation, lease).start(rounds_.time_limit(lease.ttl));
-    leases_.publish_stats();
-    acquirer_.on_free(lease, refused, /*released=*/true);
-}
-
-Release& HeldLocks::release_round(const OperationState& operation, Lease& lease) {
-    Release& round = rounds_.release(lease, *this);
-    const bool is_delayed = operation.ttl > Nanos{0} || lease.kept_until != Instant{};
-    round.set_call({.is_repeated = operation.failed != nullptr,
-                    .was_valid = operation.failed ? operation.failed->verdict != nullptr
-                                                  : was_valid(operation, lease) && !is_delayed,
-                    .ends_block = operation.ends_block,
-                    .grace_end = retries_end(operation, lease),
-                    .verdict = operation.failed ? operation.failed->verdict : nullptr});
-    return round;
-}
-
-void HeldLocks::cancel_block_end(const OperationState& operation) {
-    const Lease* const lease = operation.lease;
-    if (lease != nullptr && lease->operation == &operation && is_releasing(*lease))
-        static_cast<Release*>(lease->round)->cancel();
-}
-
-void HeldLocks::keep_for(Lease& lease, Nanos delay) {
-    if (lease.may_hold.empty() || lease.release_queued) return;
-    lease.kept_until = env_.event_now() + delay;
-    on_keeping(delay);
-}
-
-/// Swaps in a fresh token whose TTL is the delay. That can also shorten the lock, and no late
-/// extension or undo of the old token affects it (rule R8).
-void HeldLocks::start_delayed_release(OperationState& operation, Lease& lease) {
-    if (const std::optional<Token> kept = operation.failed ? operation.token : fresh_token(env_)) {
-        operation.token = *kept;
-        attach_lease(lease, operation);
-        release_round(operation, lease)
-            .start_delayed(lease.token().shared() ? kept->for_reader() : *kept, operation.ttl,
-                           rounds_.time_limit(lease.ttl));
-    } else {
-        rounds_.undo(lease);  // This waits for the end of the delay.
-        operation.lease = nullptr;
-        operations_.fail(
-            operation,
-            Error(Errc::no_quorum, "no token could be made: the system's random generator failed"));
-    }
-    leases_.publish_stats();
-    acquirer_.on_free(lease, /*refused=*/{}, /*released=*/false);
-}
-
-void HeldLocks::on_released(Release& release) {
-    Lease& lease = release.lease();
-    if (OperationState* operation = lease.operation; operation != nullptr) {
-        Result<void> result;
-        if (release.decision() != protocol::ReleaseDecision::released) {
-            const Nanos known_ttl = lease.hold() == Hold::none ? Nanos{0} : lease.ttl;
-            result = release_error(release.decision(), release.report(), known_ttl);
-            operation->failed_attempts().had_key =
-                context_.all_nodes().minus(release.report().votes.no);
-            operation->failed->verdict = release.share_verdict();
-            // The program may exit as soon as it sees the result (rule R13).
-            if (operation->ends_block && release.decision() == protocol::ReleaseDecision::unknown)
-                context_.front().on_background_release();
-        } else if (operation->verb == Verb::release_token && lingers()) {
-            lose_handle_of(lease);
-        }
-        end_call(lease, std::move(result));
-    }
-    leases_.recycle_if_unused(lease);
 }
 
 /// A shutdown must not wait for a handle whose lock the program has released by its token.
-void HeldLocks::lose_handle_of(const Lease& bare) {
+void HeldLocks::on_released_by_token(const Lease& bare) {
+    if (!lingers()) return;
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
         if (lease->hold() == Hold::held && lease->token() == bare.token())
             return lose(*lease, Hold::closed);
     }
 }
 
-/// Extends or releases a lock by its bare token. Any node may hold it. The lock is not ours, so it
-/// is only removed by a release that was asked for.
-void HeldLocks::start_bare(OperationState& operation) {
-    const bool extends = operation.verb != Verb::release_token;
-    const Nanos ttl = extends ? operation.ttl : settings_.options.max_ttl;
+/// The lock is not ours, so `may_hold` stays empty, and nothing undoes it (rule R1).
+void HeldLocks::start_extend_by_token(OperationState& operation) {
+    const Nanos ttl = operation.ttl;
     Lease& lease = leases_.take(operation, operation.token, ttl);
-    lease.may_hold = extends ? NodeSet{} : context_.all_nodes();
-    if (operation.failed) lease.may_hold = operation.failed->had_key;
-    // A break or an extension must find the lock even after a hand-over. A plain release must leave
-    // the receiver alone (rule P5).
-    lease.with_successors =
-        (extends || operation.broken_by != nullptr) && operation.token != kReaders;
-    if (extends) {
-        rounds_.extension(lease, *this).start(ttl, rounds_.time_limit(ttl), /*renewal=*/false);
-    } else {
-        release_round(operation, lease).start(rounds_.time_limit(ttl));
-    }
+    lease.may_hold.clear();
+    // An extension must find the lock even after a hand-over (rule P5).
+    lease.with_successors = operation.token != kReaders;
+    rounds_.extension(lease, *this).start(ttl, rounds_.time_limit(ttl), /*renewal=*/false);
     leases_.publish_stats();
 }
 
@@ -425,7 +326,7 @@ void HeldLocks::let_go(Lease& lease) {
     exit_grace_.end(lease);
     if (context_.phase == ServicePhase::closed) {
         rounds_.forget(lease);
-    } else if (!is_releasing(lease) && !lease.release_queued) {
+    } else if (!Release::is_under_way(lease) && !lease.release_queued) {
         fail_extensions(lease);
         if (detached) {
             // Update the restart record now, because nothing renews it for a detached lock

@@ -1,5 +1,5 @@
-// Manages a lock from its grant to its end: renewal, extension, downgrade, loss and release. On the
-// loop. Rules C6, E1..E6, E8, H3, H4, R1..R4, R6, R8, L1 and L2.
+// Manages a lock from its grant to its end: renewal, extension, downgrade, loss, and the undo after
+// a drop or a close. On the loop. Rules C6, E1..E6, E8, H3, H4, R1, R3, R6, L1 and L2.
 #pragma once
 
 #include <cstdint>
@@ -18,10 +18,12 @@
 
 namespace quorumlock::detail {
 
+/// The error of a call on a handle whose hold has ended in this way.
+Error not_held_error(Hold hold);
+
 class HeldLocks final : private LeaseEvents,
                         private Extension::Events,
                         private Downgrade::Events,
-                        private Release::Events,
                         private Restorer::Events {
   public:
     /// `acquirer` is notified when a lock is free again.
@@ -32,14 +34,10 @@ class HeldLocks final : private LeaseEvents,
     void begin(Lease& lease, const Renewal& renew);
     /// Starts an extension or a downgrade. Those of one lock run one after another.
     void start_extend(OperationState& operation, Lease& lease);
-    /// An operation with a `ttl` lets the nodes keep the lock for that long.
-    void start_release(OperationState& operation, Lease& lease);
-    /// Records the delay of a release that is about to start. The nodes then keep the lock for that
-    /// long even if the service closes first.
-    void keep_for(Lease& lease, Nanos delay);
-    /// The release goes on, but its caller stops waiting for servers that have stalled.
-    static void cancel_block_end(const OperationState& operation);
-    void start_bare(OperationState& operation);
+    void start_extend_by_token(OperationState& operation);
+    /// The lock's release begins, so it is no longer renewed or watched.
+    void on_release(Lease& lease);
+    void on_released_by_token(const Lease& bare);
     /// The lock was detached, or its handle was dropped. May be called twice.
     void let_go(Lease& lease);
     /// The service closes. Returns true if it must linger for some locks. `ended` then fires when
@@ -74,13 +72,7 @@ class HeldLocks final : private LeaseEvents,
     void end_call(Lease& lease, Result<void> result);
     Instant retries_end(const OperationState& operation, const Lease& lease) const;
     void fail_extensions(Lease& lease);
-    Release& release_round(const OperationState& operation, Lease& lease);
-    void start_delayed_release(OperationState& operation, Lease& lease);
-    void on_released(Release& release) override;
-    /// A quarantine must cover the delay too, so it goes into the restart record (rule G4).
-    void on_keeping(Nanos delay) override { restarts_.on_lock_kept(delay); }
     void on_taken_over(Lease& lease) override;
-    void lose_handle_of(const Lease& bare);
     void lose(Lease& lease, Hold end = Hold::lost);
     void observe_hold_end(Lease& lease, HoldEnd end);
     void close_lock(Lease& lease, const Closing& how);

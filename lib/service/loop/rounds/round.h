@@ -213,6 +213,10 @@ class Release final : public Round {
 
     Release(Voters& voters, Pool<Release>& pool)
         : Round(voters, nodes::Step::release), pool_(pool) {}
+    static bool is_under_way(const Lease& lease) noexcept {
+        return is_open(lease, nodes::Step::release);
+    }
+
     /// The call that the round belongs to.
     struct Call {
         bool is_repeated = false;  ///< An earlier round may have released the lock.
