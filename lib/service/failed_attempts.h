@@ -1,7 +1,6 @@
 // What a call remembers of the attempts that an outage has failed. Rule A10.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,7 +10,7 @@
 #include <quorumlock/token.h>
 
 #include "lib/base/node_set.h"
-#include "lib/protocol/release_verdict.h"
+#include "lib/protocol/release_judge.h"
 
 namespace quorumlock::detail {
 
@@ -28,7 +27,7 @@ struct FailedAttempts {
     std::optional<Instant> reconnected_by;
     std::vector<Key> keys;  ///< An acquire may have left these on the servers.
     NodeSet had_key;        ///< For a release: all nodes but those that lacked the key.
-    std::shared_ptr<protocol::ReleaseVerdict> verdict;  ///< For the release of a valid handle.
+    protocol::ReleaseHistory release;
     bool met_outage = false;  ///< If not, the call only waits for a new lock's missing vote.
 };
 

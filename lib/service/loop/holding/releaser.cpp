@@ -7,11 +7,19 @@
 
 namespace quorumlock::detail {
 
+using protocol::ReleaseKind;
+
 namespace {
 
 /// Returns true if a handle's lock was valid until this release was called.
 bool was_valid(const OperationState& release, const Lease& lease) {
     return lease.hold() == Hold::let_go && release.started < lease.validity_end();
+}
+
+ReleaseKind release_kind(const OperationState& release, const Lease& lease) {
+    if (lease.hold() == Hold::none) return ReleaseKind::bare_token;
+    if (release.ttl > Nanos{0} || lease.kept_until != Instant{}) return ReleaseKind::delayed;
+    return was_valid(release, lease) ? ReleaseKind::valid_handle : ReleaseKind::invalid_handle;
 }
 
 }  // namespace
@@ -88,13 +96,12 @@ void Releaser::start_by_token(OperationState& operation) {
 
 Release& Releaser::round_for(const OperationState& operation, Lease& lease) {
     Release& round = rounds_.release(lease, *this);
-    const bool is_delayed = operation.ttl > Nanos{0} || lease.kept_until != Instant{};
-    round.set_call({.is_repeated = operation.failed != nullptr,
-                    .was_valid = operation.failed ? operation.failed->verdict != nullptr
-                                                  : was_valid(operation, lease) && !is_delayed,
-                    .ends_block = operation.ends_block,
-                    .grace_end = retries_end(operation, lease),
-                    .verdict = operation.failed ? operation.failed->verdict : nullptr});
+    const Release::Call call{operation.ends_block, retries_end(operation, lease)};
+    if (operation.failed) {
+        round.repeat(call, operation.failed->release);
+    } else {
+        round.begin(call, release_kind(operation, lease));
+    }
     return round;
 }
 
@@ -115,7 +122,7 @@ void Releaser::on_released(Release& release) {
     Lease& lease = release.lease();
     if (OperationState* const operation = lease.operation) {
         if (release.decision() == protocol::ReleaseDecision::released) {
-            succeed(*operation, lease);
+            succeed(*operation, release);
         } else {
             retry_or_fail(*operation, release);
         }
@@ -123,20 +130,21 @@ void Releaser::on_released(Release& release) {
     leases_.recycle_if_unused(lease);
 }
 
-void Releaser::succeed(OperationState& operation, Lease& lease) {
-    if (lease.hold() == Hold::none) held_.on_released_by_token(lease);
+void Releaser::succeed(OperationState& operation, const Release& release) {
+    Lease& lease = release.lease();
+    if (release.kind() == ReleaseKind::bare_token) held_.on_released_by_token(lease);
     detach_lease(lease, operation);
     operations_.complete(operation, Result<void>());
 }
 
 void Releaser::retry_or_fail(OperationState& operation, Release& release) {
     Lease& lease = release.lease();
-    const bool has_handle = lease.hold() != Hold::none;
+    const bool has_handle = release.kind() != ReleaseKind::bare_token;
     Error error =
         release_error(release.decision(), release.report(), has_handle ? lease.ttl : Nanos{0});
     FailedAttempts& failed = operation.failed_attempts();
     failed.had_key = context_.all_nodes().minus(release.report().votes.no);
-    failed.verdict = release.share_verdict();
+    failed.release = release.share_history();
     // The program may exit as soon as it sees the result (rule R13).
     if (operation.ends_block && release.decision() == protocol::ReleaseDecision::unknown)
         context_.front().on_background_release();

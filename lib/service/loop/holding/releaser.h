@@ -1,5 +1,5 @@
-// Carries a call that releases a lock from its start to its result: it starts the rounds, and
-// decides whether a failed one is repeated. On the loop. Rules R1..R3, R8 and R13.
+// Carries a call that releases a lock from its start to its result: it chooses the kind, starts the
+// rounds, and decides whether a failed one is repeated. On the loop. Rules R1..R3, R8 and R13.
 #pragma once
 
 #include "lib/service/loop/acquiring/acquirer.h"
@@ -33,7 +33,7 @@ class Releaser final : private Release::Events {
     Release& round_for(const OperationState& operation, Lease& lease);
     Instant retries_end(const OperationState& operation, const Lease& lease) const;
     void on_released(Release& release) override;
-    void succeed(OperationState& operation, Lease& lease);
+    void succeed(OperationState& operation, const Release& release);
     void retry_or_fail(OperationState& operation, Release& release);
     /// A quarantine must cover the delay too, so it goes into the restart record (rule G4).
     void on_keeping(Nanos delay) override { restarts_.on_lock_kept(delay); }

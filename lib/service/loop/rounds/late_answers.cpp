@@ -58,12 +58,17 @@ void LateAnswers::expect_releases(const Token& token, const SharedVerdict& verdi
     releases_[token.hex] = verdict;
 }
 
-void LateAnswers::count(protocol::ReleaseVerdict& verdict, int node, NodeVote vote) const {
+protocol::ReleaseReply LateAnswers::reply_of(int node, NodeVote vote) const {
     const nodes::Node& its = context_.node(node);
     // status() allocates, so it comes last.
     const bool quarantined =
         vote == NodeVote::absent && !its.ready() && its.status().quarantined > Nanos{0};
-    verdict.on_reply(node, vote, context_.env().now(), quarantined);
+    return {vote, context_.env().now(), quarantined};
+}
+
+void LateAnswers::count(protocol::ReleaseVerdict& verdict, int node, NodeVote vote) const {
+    const protocol::ReleaseReply reply = reply_of(node, vote);
+    verdict.on_reply(node, vote, reply.at, reply.quarantined);
 }
 
 void LateAnswers::continue_in_background(SharedVerdict verdict, Instant end) {

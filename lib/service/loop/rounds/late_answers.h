@@ -12,7 +12,7 @@
 
 #include <quorumlock/node.h>
 
-#include "lib/protocol/release_verdict.h"
+#include "lib/protocol/release_judge.h"
 #include "lib/service/handles/lease.h"
 #include "lib/service/loop/rounds/outage.h"
 
@@ -32,7 +32,9 @@ class LateAnswers {
     /// The verdict gets the replies to this token's releases, for as long as somebody owns it.
     void expect_releases(const Token& token, const SharedVerdict& verdict);
     void on_answer(int node, nodes::Step step, const Token& token, NodeVote vote);
-    /// Gives a verdict one reply to a release, late or not.
+    /// Adds what a verdict needs to know about a vote that has just arrived.
+    protocol::ReleaseReply reply_of(int node, NodeVote vote) const;
+    /// Gives a verdict a reply that belongs to no round.
     void count(protocol::ReleaseVerdict& verdict, int node, NodeVote vote) const;
 
     /// A block has ended without its release. Closing waits for that until `end` (rule R13).

@@ -1,7 +1,6 @@
 // The round of a release: for a handle, by a bare token, or with a delay.
 #include <algorithm>
 #include <chrono>
-#include <memory>
 #include <utility>
 
 #include "lib/service/loop/drain.h"
@@ -21,7 +20,8 @@ constexpr Nanos kLongestPromptReply = std::chrono::milliseconds(500);
 
 }  // namespace
 
-void Release::begin() {
+void Release::prepare(const Call& call) {
+    call_ = call;
     Lease& lease = *lease_;
     voters_.notes.remove(lease);
     // Rule R1: nodes that certainly never held the token are not asked.
@@ -31,52 +31,46 @@ void Release::begin() {
         reply(node).cause.kind = CauseClass::none;
         reply(node).vote = NodeVote::absent;
     });
-    machine_.begin(voters_.count(), lease.may_hold);
     impatient_ = false;
-    if (!call_.was_valid) return;
-    if (!call_.is_repeated) {
-        return first_verdict_.begin(voters_.count(), lease.holders(), lease.may_hold,
-                                    lease.validity_end());
-    }
+}
+
+void Release::begin(const Call& call, protocol::ReleaseKind kind) {
+    prepare(call);
+    judge_.begin(kind, voters_.count(), lease_->holders(), lease_->may_hold,
+                 lease_->validity_end());
+}
+
+void Release::repeat(const Call& call, const protocol::ReleaseHistory& history) {
+    prepare(call);
+    judge_.repeat(history, voters_.count(), lease_->may_hold);
+    if (!history.verdict) return;
     // These nodes may have repeated the release without a report.
     voters_.all.minus(voters_.settings.reporters).each([&](int node) {
-        voters_.late.count(verdict(), node, NodeVote::unknown);
+        voters_.late.count(*history.verdict, node, NodeVote::unknown);
     });
 }
 
 /// Only a release that meets a failure needs this, so a steady one allocates nothing.
-const LateAnswers::SharedVerdict& Release::share_verdict() {
-    if (call_.was_valid && !call_.verdict) {
-        call_.verdict = std::make_shared<protocol::ReleaseVerdict>(first_verdict_);
-        voters_.late.expect_releases(lease_->token(), call_.verdict);
-    }
-    return call_.verdict;
-}
-
-/// The votes of this round, completed by what the verdict knows from earlier replies.
-protocol::Votes Release::votes() {
-    protocol::Votes all = machine_.votes();
-    if (!call_.was_valid) return all;
-    verdict().released().each([&](int node) { all.move(node, NodeVote::granted); });
-    verdict().lacking().each([&](int node) { all.move(node, NodeVote::refused); });
-    return all;
+const protocol::ReleaseHistory& Release::share_history() {
+    if (judge_.share_verdict())
+        voters_.late.expect_releases(lease_->token(), judge_.history().verdict);
+    return judge_.history();
 }
 
 RoundReport Release::report() {
-    reported_ = votes();
-    (reported_.yes.minus(machine_.votes().yes) | reported_.no.minus(machine_.votes().no))
-        .each([&](int node) {
-            reply(node).answered = true;
-            reply(node).step = Step::release;
-            reply(node).cause = {};
-            reply(node).vote = reported_.yes.has(node) ? NodeVote::granted : NodeVote::absent;
-        });
+    reported_ = judge_.votes();
+    const protocol::Votes& own = judge_.round_votes();
+    (reported_.yes.minus(own.yes) | reported_.no.minus(own.no)).each([&](int node) {
+        reply(node).answered = true;
+        reply(node).step = Step::release;
+        reply(node).cause = {};
+        reply(node).vote = reported_.yes.has(node) ? NodeVote::granted : NodeVote::absent;
+    });
     return Round::report(reported_);
 }
 
 void Release::start(Nanos time_limit) {
     Lease& lease = *lease_;
-    begin();
     ask({.step = Step::release,
          .resource = lease.resource(),
          .token = &lease.token(),
@@ -89,12 +83,11 @@ void Release::start(Nanos time_limit) {
 /// Rule R8. With another token, no late extension or undo of the holder's can change the expiry.
 void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
     Lease& lease = *lease_;
-    begin();
     events_->on_keeping(delay);
     kept_ = kept;
     kept_until_ = env_.event_now() + delay;
     delayed_on_ = std::exchange(lease.may_hold, {});
-    unchecked_ = call_.is_repeated ? delayed_on_ : NodeSet{};
+    unchecked_ = judge_.is_repeated() ? delayed_on_ : NodeSet{};
     voters_.swaps.on_round(delayed_on_, /*is_open=*/true);
     lease.ttl = std::max(lease.ttl, delay);
     delayed_on_.each([&](int node) {
@@ -102,7 +95,7 @@ void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
         reply(node).answered = true;
         reply(node).vote = NodeVote::failed;
         reply(node).cause = {CauseClass::unsupported, "cannot replace a lock's token"};
-        (void)machine_.on_vote(node, NodeVote::failed);
+        judge_.on_reply(node, {NodeVote::failed});
     });
     ask({.step = Step::swap,
          .resource = lease.resource(),
@@ -110,7 +103,7 @@ void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
          .ttl = std::chrono::ceil<std::chrono::milliseconds>(delay),
          .note = voters_.notes.in_kept_key(lease),
          .former = lease.token()},
-        machine_.votes().open, time_limit);
+        judge_.round_votes().open, time_limit);
     apply();
 }
 
@@ -141,29 +134,21 @@ void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
             {.step = Step::swap, .resource = lease_->resource(), .token = &kept_, .former = kept_},
             node);
     }
-    NodeVote vote = record(node, answer, env_.event_now());
-    if (call_.was_valid) {
-        // The node now repeats the release by itself, and the reply to that counts too.
-        if (vote == NodeVote::failed) share_verdict();
-        voters_.late.count(verdict(), node, answer.vote);
-    }
-    // Rule R2: the node has carried out the first release by now. Without a handle, nothing shows
-    // that a lock with another token was ever ours.
-    const bool has_handle = lease_->hold() != Hold::none;
-    if (call_.is_repeated && !call_.was_valid && !must_be_kept &&
-        (has_handle ? vote == NodeVote::refused : answer.vote == NodeVote::absent))
-        vote = reply(node).vote = NodeVote::granted;
-    (void)machine_.on_vote(node, vote);
+    // After a failure the node repeats the release by itself, and the reply to that counts too.
+    if (record(node, answer, env_.event_now()) == NodeVote::failed) share_history();
+    const auto its = judge_.has_verdict() ? voters_.late.reply_of(node, answer.vote)
+                                          : protocol::ReleaseReply{answer.vote};
+    reply(node).vote = judge_.on_reply(node, its, must_be_kept);
     apply();
 }
 
 /// Only the replies to the first release show whether the lock was still there (rule R2).
 bool Release::waits_longer() {
-    return delayed_on_.empty() && !impatient_ && outlasts_stall(votes(), call_.grace_end);
+    return delayed_on_.empty() && !impatient_ && outlasts_stall(judge_.votes(), call_.grace_end);
 }
 
 void Release::on_time_limit() {
-    (void)machine_.on_time_limit();
+    judge_.on_time_limit();
     apply();
 }
 
@@ -177,25 +162,22 @@ void Release::shorten_wait(Instant since) {
 }
 
 ReleaseDecision Release::decide() {
-    if (!call_.was_valid) return machine_.decision();
-    const ReleaseDecision decision = verdict().decide(machine_.votes().open);
-    if (decision != ReleaseDecision::open || !verdict().is_free()) return decision;
-    // The lock is free, and the open replies could only reveal a loss. They are those of a
-    // minority, which must not hold the caller up (rule R12).
-    NodeSet responsive;
-    machine_.votes().open.each([&](int node) {
+    if (!judge_.awaits_only_a_loss()) return judge_.decide();
+    // The open replies are those of a minority, which must not hold the caller up (rule R12).
+    NodeSet hopeless;
+    judge_.round_votes().open.each([&](int node) {
         const nodes::Node& its = voters_.node(node);
-        if (its.ready() || its.status().quarantined > Nanos{0}) responsive.add(node);
+        if (!its.ready() && its.status().quarantined <= Nanos{0}) hopeless.add(node);
     });
     shorten_wait(env_.event_now());
-    return verdict().decide(responsive);
+    return judge_.decide(hopeless);
 }
 
 void Release::apply() {
     const ReleaseDecision decision = decision_ = decide();
     if (decision == ReleaseDecision::open) return;
     // The nodes' own undos may have decided it, and then no vote of this round ends the outage.
-    if (call_.is_repeated && decision != ReleaseDecision::unknown) voters_.outage.on_votes();
+    if (judge_.is_repeated() && decision != ReleaseDecision::unknown) voters_.outage.on_votes();
     Lease& lease = *lease_;
     decided_ = true;
     // Nobody waits for the other answers. The nodes still carry out the release (rule N5).
@@ -213,12 +195,12 @@ void Release::continue_in_background() {
     // A short TTL or node_timeout limits the call, but a close also gets its usual time after that.
     const Instant drain_end = call_.grace_end + Drain::kDefaultSilence;
     const Instant grace_end = outage.has_begun() ? outage.grace_end() : Instant::max();
-    voters_.late.continue_in_background(share_verdict(), std::min(drain_end, grace_end));
+    voters_.late.continue_in_background(share_history().verdict, std::min(drain_end, grace_end));
 }
 
 void Release::end() {
-    if (call_.ends_block && call_.was_valid) continue_in_background();
-    call_.verdict.reset();
+    if (call_.ends_block && judge_.has_verdict()) continue_in_background();
+    judge_.end();
     tidy_up(ReleaseDecision::unknown);
     leave_lease();
     pool_.give_back(*this);

@@ -16,6 +16,7 @@
 
 #include "lib/base/pool.h"
 #include "lib/env/env.h"
+#include "lib/protocol/release_judge.h"
 #include "lib/protocol/split.h"
 #include "lib/service/errors.h"
 #include "lib/service/handles/lease.h"
@@ -219,16 +220,12 @@ class Release final : public Round {
 
     /// The call that the round belongs to.
     struct Call {
-        bool is_repeated = false;  ///< An earlier round may have released the lock.
-        /// It releases a handle without a delay, and the lock was valid until the call. Then a
-        /// ReleaseVerdict decides.
-        bool was_valid = false;
         bool ends_block = false;
         Instant grace_end{};  ///< In a stall, the round waits for its replies until then.
-        LateAnswers::SharedVerdict verdict{};  ///< From share_verdict() of the earlier round.
     };
-    /// Call it first.
-    void set_call(Call call) noexcept { call_ = std::move(call); }
+    /// Call one of these first: for the call's first round, or for a later one.
+    void begin(const Call& call, protocol::ReleaseKind kind);
+    void repeat(const Call& call, const protocol::ReleaseHistory& history);
     /// May be decided within this call.
     void start(Nanos time_limit);
     /// The same, but the nodes keep the lock for `delay`, under the token `kept`. Rule R8.
@@ -239,16 +236,15 @@ class Release final : public Round {
 
     protocol::ReleaseDecision decision() const noexcept { return decision_; }
     RoundReport report();
-    /// Returns what the replies have shown, and keeps it up to date. Null without `was_valid`.
-    const LateAnswers::SharedVerdict& share_verdict();
+    protocol::ReleaseKind kind() const noexcept { return judge_.kind(); }
+    /// Returns what the replies have shown. From now on, late replies keep it up to date.
+    const protocol::ReleaseHistory& share_history();
 
   private:
     void on_answer(std::uint32_t tag, const nodes::Answer& answer) override;
     void on_time_limit() override;
     bool waits_longer() override;
-    void begin();
-    protocol::ReleaseVerdict& verdict() { return call_.verdict ? *call_.verdict : first_verdict_; }
-    protocol::Votes votes();
+    void prepare(const Call& call);
     void shorten_wait(Instant since);
     protocol::ReleaseDecision decide();
     void apply();
@@ -259,8 +255,7 @@ class Release final : public Round {
     friend class Rounds;
     Pool<Release>& pool_;
     Events* events_ = nullptr;
-    protocol::ReleaseRound machine_;
-    protocol::ReleaseVerdict first_verdict_;  ///< Until it is shared.
+    protocol::ReleaseJudge judge_;
     protocol::ReleaseDecision decision_ = protocol::ReleaseDecision::open;
     protocol::Votes reported_;  ///< A report refers to them.
     Call call_;
