@@ -197,6 +197,10 @@ bool detail::Core::set_use(const Lock& lock, Use use) noexcept {
     return open && lease->settle_use(use) != Use::closed;
 }
 
+bool detail::Core::was_closed(const Lock& lock) noexcept {
+    return lock.lease_ != nullptr && lock.lease_->hold() == Hold::closed;
+}
+
 bool detail::Core::was_lost(const Lock& lock) noexcept {
     return lock.lease_ != nullptr && lock.lease_->hold() == Hold::lost;
 }

@@ -198,7 +198,7 @@ void ServiceState::on_nodes_closed() {
 void ServiceState::finish_close() {
     has_ended_ = true;
     while (env::Task* const task = when_closed_.pop()) runner_->call_back(*task);
-    core_.finish_close();
+    core_.closer().reply();
 }
 
 void ServiceState::shut_down(std::shared_ptr<ServiceState> self) {
@@ -211,7 +211,7 @@ void ServiceState::shut_down(std::shared_ptr<ServiceState> self) {
     Core& core = self->core_;
     if (auto* const observations = core.observations())
         observations->end_by(self->env_.now() + core.settings().options.drain_timeout);
-    self->post([&core] { core.on_destroyed(); });
+    self->post([&core] { core.closer().on_destroyed(); });
     Operation<void> closing = close(self, {});
     env::LoopRunner* const loop = self->loop_runner_;
     if (loop == nullptr) {

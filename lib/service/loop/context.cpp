@@ -37,10 +37,10 @@ void Context::notice(std::string_view text) {
     constexpr std::size_t kMaxNotices = 256;  // Some texts quote a server, which may vary them.
     if (noticed_.size() >= kMaxNotices || std::ranges::count(noticed_, text) > 0) return;
     noticed_.emplace_back(text);
-    if (muted) return;
+    if (voice == Voice::muted) return;
     if (observations_) observations_->add(text, NoticeEvent{});
     if (const auto& warn = settings_.options.on_warning) {
-        if (!silent)
+        if (voice == Voice::normal)
             runner_.call_back(env::new_task([warn, line = std::string(text)] { warn(line); }));
     } else if (!observations_) {
         env_.warn(text);

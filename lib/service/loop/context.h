@@ -1,5 +1,5 @@
 // What all parts of a service share on the loop: the nodes, the settings, the observer and the
-// phase. It calls none of these parts.
+// state. It calls none of these parts.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +14,7 @@
 #include "lib/base/node_set.h"
 #include "lib/env/env.h"
 #include "lib/env/runner.h"
+#include "lib/protocol/service_life.h"
 #include "lib/service/loop/observations.h"
 #include "lib/service/settings.h"
 
@@ -32,7 +33,7 @@ class Front {
     virtual void on_lingering(bool lingers) = 0;
     /// A block has ended before its release, which an exit of the process must now wait for.
     virtual void on_background_release() = 0;
-    /// The nodes are closed. Call Core::finish_close() when everything else is.
+    /// The nodes are closed. Call Closer::reply() when everything else is.
     virtual void on_nodes_closed() = 0;
     /// The lock is lost. Stops the tokens of Lock::lost().
     /// Returns true if the holder watches for that.
@@ -48,7 +49,14 @@ class Front {
     ~Front() = default;
 };
 
-enum class ServicePhase : std::uint8_t { connecting, running, closing, closed };
+/// Which of the program's functions a service may still call. It only moves down this list.
+enum class Voice : std::uint8_t {
+    normal,
+    /// Only the observer, for the queued events and those of the locks that a close ends (rule
+    /// R13).
+    silent,
+    muted,  ///< No observer, on_warning or password provider.
+};
 
 class Context {
   public:
@@ -72,11 +80,9 @@ class Context {
     /// once.
     void notice(std::string_view text);
     std::uint64_t random() const noexcept { return env_.random_u64(); }
-    bool running() const noexcept { return phase == ServicePhase::running; }
 
-    ServicePhase phase = ServicePhase::connecting;  ///< Only Core changes it.
-    bool muted = false;                             ///< The user's functions are not called.
-    bool silent = false;                            ///< See Core::fall_silent().
+    protocol::ServiceLife life;  ///< Only Core and Closer report events to it.
+    Voice voice = Voice::normal;
 
   private:
     env::Env& env_;

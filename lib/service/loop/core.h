@@ -1,5 +1,5 @@
-// The part of a service that runs on the loop: makes the first connections, passes each operation
-// to the part that carries it out, and closes. Only one thread at a time runs it (env/runner.h).
+// The part of a service that runs on the loop: makes the first connections, and passes each
+// operation to the part that carries it out. Only one thread at a time runs it (env/runner.h).
 // Nothing blocks.
 #pragma once
 
@@ -16,8 +16,8 @@
 #include "lib/service/loop/acquiring/acquirer.h"
 #include "lib/service/loop/acquiring/adopter.h"
 #include "lib/service/loop/burst_queue.h"
+#include "lib/service/loop/closing/closer.h"
 #include "lib/service/loop/context.h"
-#include "lib/service/loop/drain.h"
 #include "lib/service/loop/gauge_watch.h"
 #include "lib/service/loop/holding/held_locks.h"
 #include "lib/service/loop/holding/releaser.h"
@@ -52,7 +52,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     }
 
     /// No operation is open, and the service is not closed.
-    bool idle() const noexcept { return operations_.empty() && !closed_; }
+    bool idle() const noexcept { return operations_.empty() && context_.life.is_open(); }
 
     const nodes::Node& node(int i) const noexcept { return context_.node(i); }
 
@@ -86,26 +86,16 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     /// Its holder has released, detached or moved the lock.
     static bool was_given_up(const Lock& lock) noexcept;
 
-    /// The LockService is being destroyed. Call it before the close starts.
-    void on_destroyed() {
-        destroyed_ = true;
-        held_.warn_of_held();
-    }
-    /// The nodes that had not confirmed all releases when a close stopped waiting.
-    const std::vector<NodeReport>& unconfirmed() const noexcept { return unconfirmed_; }
-    /// From now on, no observer, on_warning or password provider is called.
+    // ---- closing, on the loop ----
+    Closer& closer() noexcept { return closer_; }
+    /// See Voice for these.
     void mute() noexcept;
-    /// The same, but the observer still gets the queued events, and those of the locks that a close
-    /// ends. For a wait during which the program's logger may be gone (rule R13).
-    void fall_silent();
-    bool is_muted() const noexcept { return context_.muted; }
-    void finish_close();
+    void fall_silent() { background_.fall_silent(); }
+    bool is_muted() const noexcept { return context_.voice == Voice::muted; }
     /// Memory ran out during some work on the loop, which may be half done. Closes the service.
     void on_out_of_memory();
 
   private:
-    using Phase = ServicePhase;
-
     void on_node_changed(int index) override;
     nodes::Admission on_handshake(int index, const nodes::ServerIdentity& identity) override;
     std::optional<Cause> on_connecting(int index) override {
@@ -118,7 +108,7 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
         rounds_.late().on_answer(index, step, token, vote);
     }
     void on_record(int index, std::span<const nodes::RecordEntry> record) override;
-    void on_phase_timer();
+    void on_connect_timer();
     void consider_running();
     void run();
 
@@ -128,26 +118,6 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     void on_granted(OperationState& operation, Lease& lease) override;
     Lock hold(const OperationState& operation, Lease& lease) override;
     void list_nodes(OperationState& operation);
-
-    void start_close(const Closing& how);
-    void begin_drain();
-    bool has_drain_timeout() const noexcept {
-        return settings_.options.drain_timeout != kDrainWhileServersReply;
-    }
-    void close_locks(const Closing& how);
-    bool has_work();
-    bool is_for_work(const OperationState& operation) const;
-    Error closed() const;
-    void end_for_close(OperationState& operation);
-    bool await_releases();
-    Instant await_outage_until();
-    void fail_overdue_shutdowns();
-    bool awaits_background_releases();
-    void flush(OperationState& operation);
-    void consider_closed();
-    bool is_minority(const std::vector<NodeReport>& nodes) const;
-    void on_shutdown_limit(OperationState& operation);
-    void warn_of_lingering();
 
     // Each part calls only those above it.
     Context context_;
@@ -166,22 +136,17 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     Adopter adopter_{context_, operations_, leases_, rounds_, acquirer_};
     PasswordChanges passwords_{context_, operations_};
     PasswordRequests password_requests_{context_, passwords_};
+    const Parts parts_{context_, gauges_,    operations_,       rounds_,   leases_,
+                       burst_,   retries_,   acquirer_,         restarts_, held_,
+                       adopter_, passwords_, password_requests_};
+    BackgroundWait background_{parts_};
+    Closer closer_{parts_, background_};
 
     env::Env& env_;
     const Settings& settings_;
-    env::TimerOf<&Core::on_phase_timer> phase_timer_{*this};
-    Instant phase_end_{};
+    env::TimerOf<&Core::on_connect_timer> connect_timer_{*this};
+    Instant connect_end_{};
     bool quorum_seen_ = false;
-    std::optional<Drain> drain_;  ///< Set while a close waits for the servers.
-    /// The exit's wait and the close that follows share a drain_timeout that the user has set.
-    Nanos drain_time_left_ = settings_.options.drain_timeout;
-    std::vector<NodeReport> unconfirmed_;
-    env::TimerOf<&Core::warn_of_lingering> lingering_timer_{*this};
-    bool destroyed_ = false;
-    bool out_of_memory_ = false;
-    bool shuts_down_ = false;
-    bool closed_ = false;   ///< New calls get `closed`.
-    bool lingers_ = false;  ///< It is closed, but still looks after the locks of running work.
 };
 
 }  // namespace quorumlock::detail

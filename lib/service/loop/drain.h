@@ -14,6 +14,8 @@ class Drain {
   public:
     /// How long servers that confirm nothing are waited for, unless drain_timeout is set.
     static constexpr Nanos kDefaultSilence = std::chrono::seconds(1);
+    /// No event reports the answers to undos, so a close polls for them.
+    static constexpr Nanos kPollEvery = std::chrono::milliseconds(1);
 
     Drain(Nanos timeout, Instant began)
         : silence_timeout_(timeout == kDrainWhileServersReply ? kDefaultSilence : timeout),

@@ -21,12 +21,13 @@ void GaugeWatch::update() {
         gauges.undo_pending += context_.node(i).pending_undos();
         if (context_.node(i).ready()) ++(observations->refuses(i) ? refusing : gauges.ready);
     });
-    if (context_.running()) gauges.quarantined = context_.servers().quarantines().quarantined(now);
+    if (context_.life.keeps_locks())
+        gauges.quarantined = context_.servers().quarantines().quarantined(now);
     if (oldest_ != nullptr)
         gauges.oldest_wait = std::chrono::floor<std::chrono::seconds>(now - oldest_->started);
     observations->set(gauges);
     const bool changes = gauges.undo_pending + gauges.quarantined + gauges.waiting + refusing > 0;
-    if (changes && context_.phase < ServicePhase::closing && !timer_.armed())
+    if (changes && (context_.life.is_open() || context_.life.lingers()) && !timer_.armed())
         context_.env().arm(timer_, now + kGaugePause);
 }
 

@@ -106,7 +106,7 @@ void SimService::closed(const Result<void>& result, Leftovers& leftovers) {
     std::uint32_t named = 0;
     // A minority is named in warnings.
     const auto& lines =
-        result ? instances_.back().state->core().unconfirmed() : result.error().nodes();
+        result ? instances_.back().state->core().closer().unconfirmed() : result.error().nodes();
     for (const NodeReport& line : lines) named |= 1U << std::stoi(line.node.substr(4));
     if (result) leftovers.close_succeeded(lines.size(), node_count());
     leftovers.closed(process_.index(), number_, named);

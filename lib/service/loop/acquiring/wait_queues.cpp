@@ -105,7 +105,7 @@ void WaitQueues::give_up(OperationState& operation) {
 
 /// `admitted`: the window has room for this queue. May drop the queue.
 void WaitQueues::advance(WaitQueue& queue, bool admitted) {
-    if (!context_.running() || queue.advancing || postpone(queue)) return;
+    if (!context_.life.keeps_locks() || queue.advancing || postpone(queue)) return;
     queue.advancing = true;
     Action action = queue.plan.next(scene_of(queue, admitted));
     for (; action.step > WaitStep::await_room; action = queue.plan.next(scene_of(queue, admitted)))
@@ -359,7 +359,7 @@ void WaitQueues::on_change(int node, std::string_view key) {
 }
 
 void WaitQueues::on_free(Lease& lease, NodeSet refused, bool released) {
-    if (!std::exchange(lease.keeps_others_waiting, false) || !context_.running()) return;
+    if (!std::exchange(lease.keeps_others_waiting, false) || !context_.life.keeps_locks()) return;
     // Rule W5: a caller that returns at once would meet no line, and beat everybody outside it.
     const Instant now = env_.event_now();
     if (lease.awaited_until < now &&

@@ -324,7 +324,7 @@ void HeldLocks::let_go(Lease& lease) {
     const bool was_held = lease.is_tracked && env_.event_now() < lease.validity_end();
     observe_hold_end(lease, detached ? HoldEnd::detached : HoldEnd::dropped);
     exit_grace_.end(lease);
-    if (context_.phase == ServicePhase::closed) {
+    if (context_.life.is_closed()) {
         rounds_.forget(lease);
     } else if (!Release::is_under_way(lease) && !lease.release_queued) {
         fail_extensions(lease);
@@ -390,7 +390,7 @@ void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
     if (lingered && lease.is_term) --lingering_terms_;
     if (lingered && --lingering_ == 0) env_.arm(*lingered_, env_.event_now());
     if (observations_ == nullptr) return;
-    if (context_.phase == ServicePhase::closing && end == HoldEnd::lost) end = HoldEnd::closed;
+    if (context_.life.is_ending() && end == HoldEnd::lost) end = HoldEnd::closed;
     if (observations_->on_hold_end(lease, end)) gauges_.update();
 }
 

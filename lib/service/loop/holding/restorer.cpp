@@ -73,7 +73,7 @@ void Restorer::send_due() {
             }
         }
     }
-    if (next != Instant::max() && context_.running()) env_.arm(timer_, next);
+    if (next != Instant::max() && context_.life.keeps_locks()) env_.arm(timer_, next);
 }
 
 void Restorer::send(Job job) {
@@ -109,7 +109,7 @@ void Restorer::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     if (found.empty()) return;
     const Job job = found.mapped();
     --lane(job.node).open;
-    if (!context_.running()) return;
+    if (!context_.life.keeps_locks()) return;
     env_.arm(timer_, env_.event_now());
     if (!is_held(job)) return;
     if (job.step == nodes::Step::extend) {

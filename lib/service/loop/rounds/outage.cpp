@@ -84,7 +84,7 @@ Instant Outage::grace_end() const noexcept {
 }
 
 void Outage::plan_reconnect() {
-    if (!needs_nodes() || context_.phase == ServicePhase::closed) return;
+    if (!needs_nodes() || context_.life.is_closed()) return;
     const Nanos pause = held_locks > 0 ? protocol::kHolderReconnects : kBetweenReconnects;
     if (!timer_.armed()) context_.env().arm(timer_, context_.env().event_now() + pause);
 }

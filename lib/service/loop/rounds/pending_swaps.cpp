@@ -45,7 +45,7 @@ void PendingSwaps::on_round(NodeSet nodes, bool is_open) {
 }
 
 void PendingSwaps::add(Job job, NodeSet nodes) {
-    if (context_.phase == ServicePhase::closed) return;
+    if (context_.life.is_closed()) return;
     nodes.each([&](int node) {
         job.node = node;
         const std::uint32_t tag = ++last_tag_;

@@ -77,7 +77,7 @@ void PasswordChanges::use(std::size_t node, std::size_t password) {
 }
 
 void PasswordChanges::on_node_changed() {
-    if (context_.phase == ServicePhase::closed) return;
+    if (context_.life.is_closed()) return;
     const auto is_open = [](const Login& login) { return login.passwords.size() > 1; };
     if (!queue_.empty() || std::ranges::any_of(logins_, is_open))
         context_.env().arm(timer_, context_.env().event_now());

@@ -18,18 +18,18 @@ void RestartWatch::on_handshake(int node, const nodes::ServerIdentity& identity)
     if (context_.settings().options.restart_guard == RestartGuard::off) return;
     watching_ = true;
     // The server may have missed an entry, and the others may know more about its quarantine.
-    must_share_ = must_share_ || context_.phase != ServicePhase::connecting;
+    must_share_ = must_share_ || !context_.life.is_connecting();
     if (!identity.again && !identity.run_id.empty()) may_lack_keys_.add(node);
 }
 
 void RestartWatch::on_record(int node, std::span<const nodes::RecordEntry> record) {
     unconfirmed_.remove(node);
     context_.servers().quarantines().record().merge(record, env_.event_now());
-    if (context_.running()) review();
+    if (context_.life.keeps_locks()) review();
 }
 
 void RestartWatch::update() {
-    if (context_.phase == ServicePhase::closed) return;
+    if (context_.life.is_closed()) return;
     const NodeSet were_away = std::exchange(away_, {});
     context_.all_nodes().each([&](int node) {
         if (!context_.node(node).ready()) away_.add(node);
@@ -37,7 +37,7 @@ void RestartWatch::update() {
     const NodeSet returned = were_away.minus(away_);
     // Rule G4: an unresponsive node gets no record, and may return without a handshake.
     must_share_ = must_share_ || !(returned & unconfirmed_).empty();
-    if (context_.phase == ServicePhase::closing) {
+    if (context_.life.is_ending()) {
         if (std::exchange(must_share_, false)) share_record();  // A delayed release may follow.
         return;
     }
@@ -48,7 +48,7 @@ void RestartWatch::update() {
     review();
     // While a node is not connected, its first tries fail, and the next ones follow soon.
     std::exchange(may_lack_keys_, {}).each([&](int node) { restorer_.restore_all(node); });
-    if (!context_.running()) return;
+    if (!context_.life.keeps_locks()) return;
     if (std::exchange(must_share_, false)) share_record();
 }
 
@@ -83,7 +83,7 @@ void RestartWatch::review() {
     for (const auto& change : changes) {
         context_.node(change.node).set_quarantine(change.run_id, change.until);
     }
-    if (!context_.running()) {
+    if (!context_.life.keeps_locks()) {
         // Rule G3: a restarted server gets the record from the clients that see it beside others.
         must_share_ = must_share_ || (settled && quarantines.quarantined(now) > 0);
     } else if (!changes.empty()) {

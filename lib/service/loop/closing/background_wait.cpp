@@ -1,0 +1,39 @@
+#include "lib/service/loop/closing/background_wait.h"
+
+#include <algorithm>
+
+#include "lib/service/loop/drain.h"
+#include "lib/service/loop/rounds/round.h"
+#include "lib/service/loop/servers/password_requests.h"
+
+namespace quorumlock::detail {
+
+/// A short script must not leave a lock that it gave up during an outage.
+bool BackgroundWait::is_needed() {
+    return !parts_.context.life.is_closed() && !has_given_up_ &&
+           parts_.rounds.late().has_background_releases();
+}
+
+void BackgroundWait::poll(OperationState& operation) {
+    env::Env& env = parts_.context.env();
+    const bool exits = operation.flush == Flush::at_exit;
+    const bool is_pending = is_needed();
+    if (is_pending && exits) fall_silent();
+    const Nanos waited = env.event_now() - operation.started;
+    const bool has_time = !has_drain_timeout() || waited < drain_time_left_;
+    if (is_pending && has_time && operation.flush != Flush::poll)
+        return env.arm(operation.timer(), env.event_now() + Drain::kPollEvery);
+    if (exits && has_drain_timeout()) drain_time_left_ -= std::min(waited, drain_time_left_);
+    if (!is_pending) return parts_.operations.complete(operation, Result<void>());
+    parts_.operations.fail(
+        operation, Error(Errc::timed_out, "some releases are still waiting for the servers"));
+}
+
+void BackgroundWait::fall_silent() {
+    Context& context = parts_.context;
+    context.voice = std::max(context.voice, Voice::silent);
+    parts_.password_requests.close();
+    if (Observations* const its = context.observations()) its->fall_silent();
+}
+
+}  // namespace quorumlock::detail
