@@ -346,7 +346,6 @@ Operation<std::vector<NodeInfo>> LockService::nodes() {
 
 Operation<void> LockService::set_password(std::string_view password, std::string_view node) {
     return ServiceState::start<void>(state(), Verb::set_password, [&](auto& call, auto&) {
-        call.resource.assign(std::string_view{});
         call.login = std::make_unique<detail::NewPassword>();
         *call.login = {std::string(password), std::string(node)};
     });

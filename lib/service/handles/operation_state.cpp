@@ -54,11 +54,16 @@ void OperationState::drop_reference() {
 }
 
 void OperationState::fail(Error error) {
-    if (verb == Verb::acquire || verb == Verb::adopt) return complete<Lock>(std::move(error));
-    if (verb == Verb::inspect || verb == Verb::census)
-        return complete<Inspection>(std::move(error));
-    if (verb == Verb::nodes) return complete<std::vector<NodeInfo>>(std::move(error));
-    complete<void>(std::move(error));
+    switch (traits_of(verb).yield) {
+        case Yield::nothing:
+            return complete<void>(std::move(error));
+        case Yield::lock:
+            return complete<Lock>(std::move(error));
+        case Yield::inspection:
+            return complete<Inspection>(std::move(error));
+        case Yield::node_list:
+            return complete<std::vector<NodeInfo>>(std::move(error));
+    }
 }
 
 void OperationState::clear() {
@@ -79,8 +84,7 @@ void OperationState::clear() {
     settlement.reset();
     failed.reset();
     attempts = 0;
-    waiting_for_nodes = false;
-    ends_block = by_handoff = lacked_votes = held_back = false;
+    ends_block = by_handoff = lacked_votes = false;
 }
 
 bool OperationState::orphaned() const noexcept {

@@ -21,6 +21,7 @@
 #include "lib/service/acquire_manner.h"
 #include "lib/service/closing.h"
 #include "lib/service/failed_attempts.h"
+#include "lib/service/handles/verb.h"
 #include "lib/service/handles/waiter.h"
 #include "lib/service/handles/witness.h"
 
@@ -53,25 +54,6 @@ class OperationHome {
     ~OperationHome() = default;
 
     const std::unique_ptr<env::Runner> runner_;
-};
-
-enum class Verb : std::uint8_t {
-    acquire,
-    extend_lock,
-    downgrade,
-    release_lock,
-    extend_token,
-    adopt,
-    release_token,
-    inspect,
-    census,  ///< An inspection that also counts the waiters, and the slots if `slots` is set.
-    nodes,
-    marks,
-    set_password,
-    await_releases,
-    close,
-    flush,   ///< Waits for the releases in the background.
-    custom,  ///< completed by code above the service, not by the loop
 };
 
 class OperationState final : public ListHook<OperationState>,
@@ -175,14 +157,14 @@ class OperationState final : public ListHook<OperationState>,
         return *failed;
     }
     int attempts = 0;
-    bool waiting_for_nodes = false;
+    CallStage stage = CallStage::outside;
     bool ends_block = false;       ///< An argument of a release (rule R13).
     Flush flush = Flush::by_user;  ///< The argument of Verb::flush.
     bool by_handoff : 1 = false;
     bool lacked_votes : 1 = false;  ///< Its lock was still completing its votes when it was sent.
-    bool held_back : 1 = false;     ///< It waits for new connections after a pause of the process.
     bool after_idle : 1 = false;    ///< No node had voted for a while when the attempt began.
     Verb verb = Verb::acquire;      ///< An argument. Here it takes no room.
+    Target target() const noexcept { return traits_of(verb).target; }
     env::Timer& timer() noexcept { return timer_; }
     env::Task& start_task() noexcept { return start_task_; }
     std::shared_ptr<OperationHome> take_keep() noexcept { return std::move(keep_); }

@@ -109,7 +109,6 @@ Operation<MarkReplies> ServiceRef::ask_marks(MarkRequest request) const {
 
 Operation<void> ServiceRef::await_releases(Nanos timeout) const {
     return ServiceState::start<void>(state_, Verb::await_releases, [&](auto& call, auto&) {
-        call.resource.assign({}, {});
         call.wait = bounded_wait(timeout);
         if (timeout < Nanos{0})
             call.refuse(Error(Errc::invalid_argument, "timeout must not be negative"));

@@ -103,10 +103,8 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
                            [&](auto& call, auto&) { call.closing = how; });
     }
     static Operation<void> flush(std::shared_ptr<ServiceState> self, Flush how) {
-        return start<void>(std::move(self), Verb::flush, [&](auto& call, auto&) {
-            call.resource.assign({}, {});
-            call.flush = how;
-        });
+        return start<void>(std::move(self), Verb::flush,
+                           [&](auto& call, auto&) { call.flush = how; });
     }
     /// See ServiceRef::when_closed().
     void when_closed(std::function<void()> function);

@@ -33,6 +33,7 @@ void BurstQueue::admit(OperationState& operation) {
     // Acquires that wait have a window of their own (rule W6).
     const bool exempt = operation.wait > Nanos{0} || operation.verb == Verb::nodes;
     if (exempt || (empty() && !nodes_are_behind())) return events_.dispatch(operation);
+    operation.stage = CallStage::awaiting_room;
     (operation.verb == Verb::acquire ? acquires_ : others_).push_back(operation.waiter);
     if (operation.lease != nullptr) {
         ++operation.lease->users;  // Its handle may be dropped meanwhile.

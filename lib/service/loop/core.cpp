@@ -134,7 +134,7 @@ void Core::consider_running() {
     // A caller with a short wait keeps half of it to ask for the lock.
     Instant latest = Instant::max();
     operations_.each([&](OperationState& operation) {
-        if (!operation.waiting_for_nodes || operation.wait <= Nanos{0}) return;
+        if (operation.stage != CallStage::awaiting_nodes || operation.wait <= Nanos{0}) return;
         latest = std::min(latest, operation.deadline - operation.wait / 2);
     });
     wait_until = std::min(wait_until, latest);
@@ -166,7 +166,7 @@ void Core::run() {
     restarts_.update();
     gauges_.update();
     operations_.each([&](OperationState& operation) {
-        if (!std::exchange(operation.waiting_for_nodes, false)) return;
+        if (operation.stage != CallStage::awaiting_nodes) return;
         env_.disarm(operation.timer());
         burst_.admit(operation);
     });
@@ -181,33 +181,30 @@ void Core::start(OperationState& operation) {
         return;
     }
     operation.deadline = operation.started + operation.wait;
-    if (operation.verb == Verb::close) {
-        env_.disarm(connect_timer_);
-        closer_.start(operation);
-    } else if (operation.verb == Verb::flush) {
-        background_.poll(operation);
-    } else if (!closer_.admits(operation)) {
-        operations_.fail(operation, closer_.refusal());
-    } else if (operation.verb == Verb::set_password) {
-        passwords_.start(operation);
-    } else if (operation.verb == Verb::await_releases) {
-        poll_host_wait(operation, operations_, leases_, env_);
-    } else if (operation.pause > Nanos{0}) {
-        env_.arm(operation.timer(), operation.started + operation.pause);
-    } else {
-        admit(operation);
+    if (!closer_.admits(operation)) return operations_.fail(operation, closer_.refusal());
+    switch (operation.target()) {
+        case Target::life:
+        case Target::service:
+            return dispatch(operation);
+        case Target::nodes:
+        case Target::records:
+        case Target::name:
+        case Target::handle:
+            if (operation.pause == Nanos{0}) return admit(operation);
+            operation.stage = CallStage::pausing;
+            return env_.arm(operation.timer(), operation.started + operation.pause);
     }
 }
 
 void Core::admit(OperationState& operation) {
     if (context_.life.is_connecting()) {
-        operation.waiting_for_nodes = true;
+        operation.stage = CallStage::awaiting_nodes;
         if (operation.wait <= Nanos{0}) return;
         env_.arm(operation.timer(), operation.deadline);
         // Only a short wait can change how long the service waits for the servers.
         if (operation.deadline - operation.wait / 2 < connect_timer_.when()) consider_running();
     } else if (awaits_recheck(operation)) {
-        operation.held_back = true;
+        operation.stage = CallStage::rechecking;
         env_.arm(operation.timer(), env_.event_now() + kRecheckStep);
     } else {
         burst_.admit(operation);
@@ -228,23 +225,53 @@ bool Core::awaits_recheck(const OperationState& operation) {
 }
 
 void Core::dispatch(OperationState& operation) {
-    if (operation.verb == Verb::extend_lock || operation.verb == Verb::downgrade)
-        return held_.start_extend(operation, *operation.lease);
-    if (operation.verb == Verb::release_lock) return releaser_.start(operation, *operation.lease);
-    if (context_.servers().duplicate() && operation.verb != Verb::nodes) {  // Rule G2
-        operations_.fail(operation, *context_.servers().duplicate());
-        return;
+    operation.stage = CallStage::asking;
+    // If two nodes are one server, a majority proves nothing. Held locks can still end (rule G2).
+    const bool needs_majority =
+        operation.target() == Target::name || operation.target() == Target::records;
+    if (context_.servers().duplicate() && needs_majority)
+        return operations_.fail(operation, *context_.servers().duplicate());
+    switch (operation.verb) {
+        case Verb::acquire:
+            return acquirer_.start(operation);
+        case Verb::adopt:
+            return adopter_.start(operation);
+        case Verb::extend_lock:
+        case Verb::downgrade:
+            return held_.start_extend(operation, *operation.lease);
+        case Verb::release_lock:
+            return releaser_.start(operation, *operation.lease);
+        case Verb::extend_token:
+            return held_.start_extend_by_token(operation);
+        case Verb::release_token:
+            return releaser_.start_by_token(operation);
+        case Verb::inspect:
+        case Verb::marks:
+            return start_survey(operation, /*is_patient=*/false);
+        case Verb::census:
+            return start_survey(operation, /*is_patient=*/true);
+        case Verb::nodes:
+            return list_nodes(operation);
+        case Verb::set_password:
+            return passwords_.start(operation);
+        case Verb::await_releases:
+            return poll_host_wait(operation, operations_, leases_, env_);
+        case Verb::flush:
+            return background_.poll(operation);
+        case Verb::close:
+            env_.disarm(connect_timer_);
+            return closer_.start(operation);
+        case Verb::custom:
+            return;  // These never reach the loop.
     }
-    if (operation.verb == Verb::acquire) return acquirer_.start(operation);
-    if (operation.verb == Verb::nodes) return list_nodes(operation);
-    if (operation.verb == Verb::adopt) return adopter_.start(operation);
-    if (operation.verb == Verb::extend_token) return held_.start_extend_by_token(operation);
-    if (operation.verb == Verb::release_token) return releaser_.start_by_token(operation);
+}
+
+void Core::start_survey(OperationState& operation, bool is_patient) {
     operation.survey = Survey::of(context_, operations_, operation);
     const Nanos limit = rounds_.time_limit(settings_.options.max_ttl);
     // Rule T5: people inspect locks in incidents, when the servers are busy.
     const Nanos longest = rounds_.longest_time_limit(settings_.options.max_ttl);
-    operation.survey->start(limit, operation.verb == Verb::census ? longest - limit : Nanos{0});
+    operation.survey->start(limit, is_patient ? longest - limit : Nanos{0});
 }
 
 void Core::list_nodes(OperationState& operation) {
@@ -265,27 +292,40 @@ void Core::list_nodes(OperationState& operation) {
 }
 
 void Core::on_operation_timer(OperationState& operation) {
-    if (operation.verb == Verb::close) return closer_.on_shutdown_limit(operation);
-    if (operation.verb == Verb::await_releases)
-        return poll_host_wait(operation, operations_, leases_, env_);
-    if (operation.verb == Verb::flush) return background_.poll(operation);
-    if (operation.held_back) {
-        operation.held_back = false;
-        return admit(operation);
+    switch (operation.stage) {
+        case CallStage::pausing:
+        case CallStage::rechecking:
+            return admit(operation);
+        case CallStage::awaiting_nodes:
+            return fail_unconnected(operation);
+        case CallStage::waiting:
+            return acquirer_.on_wait_ends(operation);
+        case CallStage::settling:
+            return acquirer_.on_settled(operation);
+        case CallStage::awaiting_holders:
+            return poll_host_wait(operation, operations_, leases_, env_);
+        case CallStage::flushing:
+            return background_.poll(operation);
+        case CallStage::closing:
+            return closer_.on_shutdown_limit(operation);
+        case CallStage::outside:
+        case CallStage::awaiting_room:
+        case CallStage::awaiting_retry:
+        case CallStage::asking:
+        case CallStage::behind_extension:
+            return;  // These stages don't arm the timer.
     }
-    if (std::exchange(operation.pause, {}) > Nanos{0}) return admit(operation);
-    if (operation.waiting_for_nodes) {
-        std::vector<NodeReport> lines;
-        for (const auto& node : context_.nodes()) {
-            lines.push_back({node->label(), NodeVote::failed,
-                             node->ready() ? "ready" : node->status().cause.text});
-        }
-        operations_.fail(operation,
-                         Error(Errc::timed_out, "the wait ended before enough nodes were connected",
-                               std::move(lines)));
-        return;
+}
+
+void Core::fail_unconnected(OperationState& operation) {
+    std::vector<NodeReport> lines;
+    for (const auto& node : context_.nodes()) {
+        lines.push_back(
+            {node->label(), NodeVote::failed, node->ready() ? "ready" : node->status().cause.text});
     }
-    acquirer_.on_timer(operation);
+    operations_.fail(operation,
+                     Error(Errc::timed_out, "the wait ended before enough nodes were connected",
+                           std::move(lines)));
 }
 
 void Core::cancel(OperationState& operation) {

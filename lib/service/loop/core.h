@@ -117,6 +117,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     void dispatch(OperationState& operation) override;
     void on_granted(OperationState& operation, Lease& lease) override;
     Lock hold(const OperationState& operation, Lease& lease) override;
+    void fail_unconnected(OperationState& operation);
+    void start_survey(OperationState& operation, bool is_patient);
     void list_nodes(OperationState& operation);
 
     // Each part calls only those above it.

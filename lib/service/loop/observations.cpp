@@ -28,21 +28,44 @@ bool Observations::on_start(OperationState& operation) {
     return operation.verb == Verb::acquire;
 }
 
+template <class E>
+bool Observations::report(const OperationState& operation, const Error* error, E event) {
+    event.duration = env_.event_now() - operation.started;
+    if (error != nullptr) event.error = error->code();
+    const Lease* const lease = operation.observed;
+    add(lease != nullptr ? lease->resource() : operation.resource.view(), std::move(event));
+    return true;
+}
+
 bool Observations::on_end(const OperationState& operation, const Error* error) {
+    switch (operation.verb) {
+        case Verb::acquire:
+            return on_acquire_end(operation, error);
+        case Verb::extend_lock:
+        case Verb::extend_token:
+            return report(operation, error, ExtendEvent{{}, operation.ttl});
+        case Verb::release_lock:
+        case Verb::release_token:
+            if (operation.broken_by == nullptr) return report(operation, error, ReleaseEvent{});
+            return report(operation, error, BreakEvent{{}, *operation.broken_by});
+        case Verb::downgrade:
+        case Verb::adopt:
+        case Verb::inspect:
+        case Verb::census:
+        case Verb::nodes:
+        case Verb::marks:
+        case Verb::set_password:
+        case Verb::await_releases:
+        case Verb::close:
+        case Verb::flush:
+        case Verb::custom:
+            break;
+    }
+    return false;
+}
+
+bool Observations::on_acquire_end(const OperationState& operation, const Error* error) {
     const Instant now = env_.event_now();
-    const auto report = [&](auto event) {
-        event.duration = now - operation.started;
-        if (error != nullptr) event.error = error->code();
-        const Lease* const lease = operation.observed;
-        add(lease != nullptr ? lease->resource() : operation.resource.view(), std::move(event));
-        return true;
-    };
-    const Verb verb = operation.verb;
-    if (operation.broken_by != nullptr) return report(BreakEvent{{}, *operation.broken_by});
-    if (verb == Verb::release_lock || verb == Verb::release_token) return report(ReleaseEvent{});
-    if (verb == Verb::extend_lock || verb == Verb::extend_token)
-        return report(ExtendEvent{{}, operation.ttl});
-    if (verb != Verb::acquire) return false;
     AcquireEvent event;
     event.ttl = operation.ttl;
     event.attempts = operation.attempts;
@@ -66,7 +89,7 @@ bool Observations::on_end(const OperationState& operation, const Error* error) {
         for (std::size_t i = 0; i + 1 < operation.set->names.size(); ++i)
             add(std::string(prefix) + operation.set->names[i], event);
     }
-    return report(std::move(event));
+    return report(operation, error, std::move(event));
 }
 
 void Observations::on_renewal(const Lease& lease, const Result<void>& result) {

@@ -85,6 +85,9 @@ class Observations final {
         keep(resource, Event(std::move(event)));
     }
     void report_closed_lock(std::string_view resource, const HoldEvent& event);
+    template <class E>
+    bool report(const OperationState& operation, const Error* error, E event);
+    bool on_acquire_end(const OperationState& operation, const Error* error);
     void add_election(std::string_view resource, ElectionStep step, std::optional<Errc> error);
     void keep(std::string_view resource, Event event);
     void queue_delivery(Locked& lock);

@@ -56,8 +56,7 @@ class Operations {
   private:
     /// Without the prefix. Empty if the operation is not about one lock.
     std::string_view name_of(const OperationState& operation) const {
-        const Verb verb = operation.verb;
-        if (verb == Verb::nodes || verb == Verb::marks || verb == Verb::close) return {};
+        if (operation.target() != Target::name && operation.target() != Target::handle) return {};
         const Lease* const lease = operation.observed;
         const std::string_view key =
             lease != nullptr ? lease->resource() : operation.resource.view();
@@ -68,6 +67,7 @@ class Operations {
         if (observations != nullptr && observations->on_end(operation, error))
             gauges_.on_end(operation);
         if (operation.timer().armed()) context_.env().disarm(operation.timer());
+        operation.stage = CallStage::outside;
         open_.remove(operation);
     }
 

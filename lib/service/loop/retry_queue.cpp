@@ -114,6 +114,7 @@ void RetryQueue::retry_or_fail(OperationState& operation, Error error, Instant u
     const Nanos backoff = failed.error ? (now - operation.started) / 4 : Nanos{0};
     failed.next_at = now + std::min(std::max(backoff, rounds_.round_trip()), kMaxRetryPause);
     failed.error = std::move(error);
+    operation.stage = CallStage::awaiting_retry;
     operation.lease = lease;
     if (lease != nullptr) ++lease->users;  // Its handle may be dropped meanwhile.
     calls_.push_back(operation.waiter);

@@ -210,7 +210,10 @@ void Acquirer::on_try_failed(Attempt& attempt) {
         return cancel(operation, only_slot_error(operation, error_of(attempt, /*waited=*/false)));
     if (!pause) return cancel(operation, error_of(attempt, /*waited=*/false));
     attempts_.abandon(operation);
-    if (*pause > Nanos{0}) return env_.arm(operation.timer(), env_.event_now() + *pause);
+    if (*pause > Nanos{0}) {
+        operation.stage = CallStage::settling;
+        return env_.arm(operation.timer(), env_.event_now() + *pause);
+    }
     // In the same write as the undo, so that no competitor takes the nodes that we had won.
     begin_attempt(operation, kAllAtOnce, /*by_handoff=*/false);
 }
@@ -253,8 +256,8 @@ bool Acquirer::lost_connections(Attempt& attempt) const {
     return reachable >= protocol::quorum(context_.node_count());
 }
 
-void Acquirer::on_timer(OperationState& operation) {
-    if (operation.wait > Nanos{0}) return queues_.on_wait_ends(operation);
+void Acquirer::on_settled(OperationState& operation) {
+    operation.stage = CallStage::asking;
     begin_attempt(operation, kAllAtOnce, /*by_handoff=*/false);
 }
 

@@ -38,9 +38,10 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     void cancel(OperationState& operation, Error error);
     /// Takes the acquire out of its queue, if it is in one, and undoes the attempt for its set.
     void leave(OperationState& operation);
-    /// The operation's timer has fired.
-    void on_timer(OperationState& operation);
+    /// The pause after split votes is over.
+    void on_settled(OperationState& operation);
     /// See WaitQueues.
+    void on_wait_ends(OperationState& operation) { queues_.on_wait_ends(operation); }
     void on_change(int node, std::string_view resource);
     void on_free(Lease& lease, NodeSet refused, bool released) {
         queues_.on_free(lease, refused, released);

@@ -68,6 +68,7 @@ void WaitQueues::join(OperationState& operation) {
     (waiter.waits ? queue.waiters : queue.tries).push_back(waiter);
     queue.plan.on_joined(waiter);
     if (waiter.waits) {
+        operation.stage = CallStage::waiting;
         env_.arm(operation.timer(),
                  std::max(env_.event_now(), operation.deadline - protocol::kLastTry));
         queue.place.set_waiting(static_cast<int>(queue.waiters.size()));

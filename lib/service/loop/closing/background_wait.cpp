@@ -16,6 +16,7 @@ bool BackgroundWait::is_needed() {
 
 void BackgroundWait::poll(OperationState& operation) {
     env::Env& env = parts_.context.env();
+    operation.stage = CallStage::flushing;
     const bool exits = operation.flush == Flush::at_exit;
     const bool is_pending = is_needed();
     if (is_pending && exits) fall_silent();

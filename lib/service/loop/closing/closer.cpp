@@ -35,13 +35,14 @@ Closer::Closer(const Parts& parts, BackgroundWait& background)
 template <class F>
 void Closer::each_close(F f) {
     operations_.each([&](OperationState& each) {
-        if (each.verb == Verb::close) f(each);
+        if (each.stage == CallStage::closing) f(each);
     });
 }
 
 // ---- the machine's events and steps ----
 
 void Closer::start(OperationState& operation) {
+    operation.stage = CallStage::closing;
     if (operation.closing.kind == Kind::shutdown) {
         causes_.shutdown = true;
         env_.arm(operation.timer(), operation.deadline);
@@ -105,7 +106,7 @@ void Closer::end_calls(const Closing& how, bool was_connected) {
     bool lingers = held_.linger(how, timer_);
     const bool finishes_releases = how.kind == Kind::shutdown && was_connected;
     operations_.each([&](OperationState& operation) {
-        if (operation.verb == Verb::close || operation.verb == Verb::flush) return;
+        if (operation.target() == Target::life) return;
         if (finishes_releases && operation.verb == Verb::release_token) {
             lingers = true;
         } else if (!held_.lingers() || !is_for_work(operation)) {
@@ -139,19 +140,27 @@ void Closer::end_call(OperationState& operation) {
 }
 
 bool Closer::is_for_work(const OperationState& operation) const {
-    if (operation.verb == Verb::marks) return operation.marks->request.of_running_job;
-    // The work that a shutdown waits for may end with a release by token (rule R10).
-    if (operation.verb == Verb::release_token) return causes_.shutdown && held_.lingers();
-    const bool is_of_handle = operation.verb == Verb::extend_lock ||
-                              operation.verb == Verb::downgrade ||
-                              operation.verb == Verb::release_lock;
-    return is_of_handle && operation.lease != nullptr && operation.lease->use() != Use::closed &&
-           operation.lease->hold() != Hold::closed;
+    switch (operation.target()) {
+        case Target::handle:
+            return operation.lease != nullptr && operation.lease->use() != Use::closed &&
+                   operation.lease->hold() != Hold::closed;
+        case Target::records:
+            return operation.marks->request.of_running_job;
+        case Target::name:
+            if (operation.verb != Verb::release_token) break;
+            // The work that a shutdown waits for may end with a release by token (rule R10).
+            return causes_.shutdown && held_.lingers();
+        case Target::life:
+        case Target::service:
+        case Target::nodes:
+            break;
+    }
+    return false;
 }
 
 bool Closer::has_work() {
     bool has_calls = false;
-    operations_.each([&](OperationState& each) { has_calls |= each.verb != Verb::close; });
+    operations_.each([&](OperationState& each) { has_calls |= each.stage != CallStage::closing; });
     return has_calls || held_.lingers() || held_.is_in_exit_grace();
 }
 
@@ -235,8 +244,8 @@ void Closer::disconnect() {
 
 void Closer::reply() {
     operations_.each([&](OperationState& each) {
-        if (each.verb == Verb::flush) return background_.poll(each);
-        if (each.verb != Verb::close) return;
+        if (each.stage == CallStage::flushing) return background_.poll(each);
+        if (each.stage != CallStage::closing) return;
         // A shutdown also waits for the work (rule R10).
         if (life_.lingers() && each.closing.kind == Kind::shutdown) return;
         // Some frameworks kill the process next, so a later warning would never appear.

@@ -28,7 +28,8 @@ class Closer {
     void reply();
 
     bool admits(const OperationState& operation) const {
-        return life_.is_open() || (life_.lingers() && is_for_work(operation));
+        return life_.is_open() || operation.target() == Target::life ||
+               (life_.lingers() && is_for_work(operation));
     }
     /// For the calls that it does not admit.
     Error refusal() const;

@@ -169,8 +169,10 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
         OperationState** end = &lease.next_extension;
         while (*end != nullptr) end = &(*end)->next_extension;
         *end = &operation;
+        operation.stage = CallStage::behind_extension;
         return;
     }
+    operation.stage = CallStage::asking;
     attach_lease(lease, operation);
     operation.lacked_votes = lease.is_new && lease.holders() != context_.all_nodes();
     if (operation.verb == Verb::downgrade) return downgrade(lease);

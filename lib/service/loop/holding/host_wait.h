@@ -30,6 +30,7 @@ inline void poll_host_wait(OperationState& operation, Operations& operations, Le
         return operations.complete(operation, Result<void>());
     if (env.event_now() >= operation.deadline)
         return operations.fail(operation, Error(Errc::timed_out, "some locks are still held"));
+    operation.stage = CallStage::awaiting_holders;
     env.arm(operation.timer(), std::min(operation.deadline, env.event_now() + kPause));
 }
 
