@@ -40,6 +40,7 @@ class AskWindow {
     static constexpr std::size_t kNarrowest = 16;
     static constexpr std::size_t kWidest = 256;
 
+    std::size_t asking() const noexcept { return asking_; }
     bool full() const noexcept { return asking_ >= size_; }
     /// The window has shrunk, so more queues ask than should.
     bool overfull() const noexcept { return asking_ > size_; }

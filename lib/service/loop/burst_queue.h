@@ -32,6 +32,8 @@ class BurstQueue {
     void drain_soon();
 
   private:
+    friend class Invariants;
+
     bool nodes_are_behind() const;
     bool empty() const noexcept { return acquires_.empty() && others_.empty(); }
     void drain();

@@ -96,6 +96,8 @@ class Core final : private nodes::NodeEvents, private Acquirer::Events, private 
     void on_out_of_memory();
 
   private:
+    friend class Invariants;  // The simulation checks them after each event.
+
     void on_node_changed(int index) override;
     nodes::Admission on_handshake(int index, const nodes::ServerIdentity& identity) override;
     std::optional<Cause> on_connecting(int index) override {

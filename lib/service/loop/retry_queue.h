@@ -28,6 +28,8 @@ class RetryQueue {
     void remove(OperationState& operation);
 
   private:
+    friend class Invariants;
+
     /// What a quorum of the nodes can be expected to do, from the worst to the best.
     enum class Prospect : std::uint8_t {
         none,

@@ -8,6 +8,7 @@
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/service/handles/service_ref.h"
 #include "lib/service/loop/servers/servers.h"
+#include "tests/sim/checkers/invariants.h"
 
 namespace quorumlock::sim {
 
@@ -24,10 +25,21 @@ SimService::SimService(SimProcess& process, const Plan& plan, Tally& tally)
       tally_(tally) {
     process_.after_event = [this] {
         if (!instances_.empty()) instances_.back().recorder->watch_quorum();
+        check_invariants();
     };
 }
 
 SimService::~SimService() { process_.after_event = nullptr; }
+
+void SimService::check_invariants() {
+    for (const Instance& instance : instances_) {
+        if (tally_.broken_invariant || instance.state.use_count() == 1) continue;
+        if (const char* const broken = detail::Invariants::find_broken(instance.state->core())) {
+            tally_.broken_invariant = {process_.time(), "invariants",
+                                       "in " + process_.name() + ", it is not true that " + broken};
+        }
+    }
+}
 
 std::string SimService::uri(std::size_t i) const {
     if (!world_plan_.uri.empty()) return world_plan_.uri;

@@ -77,6 +77,7 @@ class SimService {
         std::shared_ptr<detail::ServiceState> state;
         std::unique_ptr<Recorder> recorder;
     };
+    void check_invariants();
     std::string uri(std::size_t node) const;
     std::size_t node_count() const noexcept {
         return world_plan_.uri.empty() ? world_plan_.nodes.size() : 1;

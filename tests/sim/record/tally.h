@@ -4,10 +4,12 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "lib/service/handles/lease.h"
+#include "tests/sim/checkers/verdict.h"
 #include "tests/sim/plan/plan.h"
 
 namespace quorumlock::sim {
@@ -45,6 +47,7 @@ class Tally {
     bool is_on_servers(const std::string& resource, std::string_view token) const;
 
     Totals totals;
+    std::optional<Violation> broken_invariant;  ///< The first, in any service of the run.
 
   private:
     const Plan& plan_;

@@ -35,6 +35,7 @@ struct Outcome {
     void take_record(const Trace& trace, const Tally& tally) {
         hash = trace.hash();
         lines = trace.lines();
+        if (!violation) violation = tally.broken_invariant;
         totals = tally.totals;
         totals.connections = trace.connections();
     }

@@ -51,6 +51,8 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     bool is_leaving() const noexcept { return lines_.is_leaving(); }
 
   private:
+    friend class Invariants;
+
     void begin_attempt(OperationState& operation, int first, bool by_handoff) override;
     void on_progress(OperationState& operation, Attempts::Progress progress);
     bool meets_waiters(const OperationState& operation);

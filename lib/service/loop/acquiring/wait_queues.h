@@ -75,6 +75,8 @@ class WaitQueues final : private WaitQueue::Events {
     void close();
 
   private:
+    friend class Invariants;
+
     using Action = protocol::Waiting::Action;
 
     WaitQueue& find_or_make(std::string_view resource, int slots);

@@ -37,6 +37,8 @@ class Closer {
     const std::vector<NodeReport>& unconfirmed() const noexcept { return unconfirmed_; }
 
   private:
+    friend class Invariants;
+
     using Kind = Closing::Kind;
     using Step = protocol::ServiceLife::Step;
 

@@ -55,6 +55,8 @@ class HeldLocks final : private LeaseEvents,
     void warn_of_held();
 
   private:
+    friend class Invariants;
+
     using NextRenewal = Instant (protocol::RenewalPlan::*)(Instant, Instant, std::uint64_t) const;
     void plan_renewal(Lease& lease, NextRenewal next);
     void retry_renewal(Lease& lease);

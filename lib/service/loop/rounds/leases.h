@@ -48,6 +48,8 @@ class Leases {
     bool holds(std::string_view resource) const;
 
   private:
+    friend class Invariants;
+
     Context& context_;
     Rounds& rounds_;
     LeaseEvents* events_ = nullptr;

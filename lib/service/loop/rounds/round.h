@@ -190,6 +190,7 @@ class Extension final : public Round {
     void end() override;
 
     friend class Rounds;
+    friend class Invariants;
     Pool<Extension>& pool_;
     Events* events_ = nullptr;
     Nanos ttl_{0};
@@ -325,6 +326,8 @@ class Rounds {
     }
 
   private:
+    friend class Invariants;
+
     Voters voters_;
     Pool<Attempt> attempts_;
     Pool<Extension> extensions_;
