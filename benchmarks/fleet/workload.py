@@ -29,7 +29,8 @@ from redis_servers import Server
 
 from .tls_servers import KEEPS_DATA, Bystander, client_ids, empty_restart, handshake_seconds, make_certificate, on_cores, restart
 
-OUTAGE = 3
+SHORT_OUTAGE = 3
+SURVIVABLE_OUTAGE = 8  # The goal is that no lock is lost up to this.
 CALM = 11  # Seconds without a failure that end a run. Each lock is renewed within them.
 LONGEST = 40  # A fleet that has not recovered by then has lost its locks.
 
@@ -42,13 +43,15 @@ class Case:
     clients: int
     connections: int  #: How many each client needs. The servers share one core, so their handshakes add up.
     events: list[Event]
+    outage: int = SHORT_OUTAGE  #: In seconds.
 
     def __str__(self) -> str:
-        return f"{self.route}, {self.clients} clients"
+        return f"{self.route}, {self.clients} clients, {self.outage} s"
 
 
 # Independent servers that restart together are quarantined for a minute, whatever the clients do.
 CASES = [Case("one server", 100, 1, [stall, restart]), Case("one server", 300, 1, [stall, restart, empty_restart]),
+         Case("one server", 300, 1, [stall], outage=8), Case("one server", 300, 1, [stall], outage=12),
          Case("three servers", 100, 3, [stall]), Case("Sentinel", 100, 4, [stall, restart]), Case("Cluster", 100, 4, [stall, restart])]
 
 
@@ -58,18 +61,22 @@ class Outcome:
     event: str
     library: str
     recovery: float | None  #: None: not within LONGEST.
-    goal: float
+    goal: float | None  #: Only short outages have one.
     connections: int
     failed: int
     lost: int
     worst_ping: float
+    cpu: float  #: The processor time of all clients, from the start of the outage until their recovery.
+    may_lose: bool
 
     def row(self) -> list[str]:
         return [self.case, self.event, self.library, "not recovered" if self.recovery is None else f"{self.recovery:.1f} s",
-                f"{self.goal:.1f} s", f"{self.connections:,}", f"{self.failed:,}", str(self.lost), f"{self.worst_ping:.1f} s"]
+                "none" if self.goal is None else f"{self.goal:.1f} s", f"{self.connections:,}", f"{self.failed:,}", str(self.lost),
+                f"{self.worst_ping:.1f} s", f"{self.cpu:.1f} s"]
 
     def misses_goal(self) -> bool:
-        return self.recovery is None or self.recovery > self.goal or (self.lost > 0 and self.event != "empty restart")
+        is_late = self.goal is not None and (self.recovery is None or self.recovery > self.goal)
+        return is_late or (self.lost > 0 and not self.may_lose)
 
 
 def recovered_at(events: list[tuple[int, float, str]], clients: int, back: float) -> float | None:
@@ -101,12 +108,19 @@ class Fleet:
         found = re.findall(r"(\d+) (\d+) (\w+)\n", self._events.read_text())
         return [(int(client), at, event) for client, nanoseconds, event in found if (at := int(nanoseconds) / 1e9) >= since]
 
-    def await_recovery(self, back: float) -> float | None:
+    def cpu_seconds(self) -> float:
+        user, system = Path(f"/proc/{self._process.pid}/stat").read_text().rpartition(")")[2].split()[11:13]
+        return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+
+    def await_recovery(self, back: float) -> tuple[float | None, float]:
+        """Returns how long it took, and cpu_seconds() within a second after it."""
+        samples: dict[float, float] = {}
         while True:
             time.sleep(1)
+            samples[time.monotonic()] = self.cpu_seconds()
             at = recovered_at(self.events(back), self._clients, back)
             if time.monotonic() > (back + LONGEST if at is None else at + CALM):
-                return None if at is None else at - back
+                return (None, self.cpu_seconds()) if at is None else (at - back, min(cpu for when, cpu in samples.items() if when >= at))
 
 
 def measure(case: Case, library: str, command: list[str], tls: tuple[Path, Path]) -> Iterator[Outcome]:
@@ -120,17 +134,18 @@ def measure(case: Case, library: str, command: list[str], tls: tuple[Path, Path]
         goal = 2 + 3 * case.clients * case.connections * handshake_seconds(route.primaries[0], tls[0])
         fleet = Fleet([*command, case.route, route.nodes], case.clients, tls[0], cleanup)
         for event in case.events:
-            before, begin = client_ids(launcher.servers), time.monotonic()
+            before, begin, cpu_before = client_ids(launcher.servers), time.monotonic(), fleet.cpu_seconds()
             with on_cores([server_core]), event(route.primaries):
-                time.sleep(OUTAGE)
+                time.sleep(case.outage)
                 back = time.monotonic()
             bystander = Bystander(route.primaries[-1], back)
-            recovery = fleet.await_recovery(back)
+            recovery, cpu = fleet.await_recovery(back)
             connections = sum(last - before.get(process, 0) for process, last in client_ids(launcher.servers).items())
             events = fleet.events(begin)
             lost = len({client for client, _, what in events if what == "lost"})
-            yield Outcome(str(case), event.__name__.replace("_", " "), library, recovery, goal, connections,
-                          sum(what == "failed" for _, _, what in events), lost, bystander.worst_ping())
+            yield Outcome(str(case), event.__name__.replace("_", " "), library, recovery, goal if case.outage <= SHORT_OUTAGE else None, connections,
+                          sum(what == "failed" for _, _, what in events), lost, bystander.worst_ping(), cpu - cpu_before,
+                          may_lose=event is empty_restart or case.outage > SURVIVABLE_OUTAGE)
             if lost or recovery is None:
                 return  # This fleet is not fit for another event.
 
@@ -158,7 +173,7 @@ def workload(name: str, options: argparse.Namespace) -> bool:
             found = [outcome for library, command in commands.items() if case.route != "three servers" or "redis-py" not in library
                      for outcome in measure(case, library, command, tls)]
             outcomes += sorted(found, key=lambda outcome: outcome.event, reverse=True)
-    table = tables.markdown(["", "event", "library", "recovery", "goal", "connections", "failed calls", "lost locks", "worst `PING`"],
+    table = tables.markdown(["", "event", "library", "recovery", "goal", "connections", "failed calls", "lost locks", "worst `PING`", "clients' CPU"],
                             [outcome.row() for outcome in outcomes])
     print(table)
     tables.save(options.save, f"{name}.md", table)
