@@ -46,7 +46,7 @@ RedisNode::RedisNode(NodeUri uri, const NodeOptions& options, env::Env& env)
                                  : std::make_shared<RedisCommands>(options.fence_retention)),
       connector_(std::move(uri), options_, env, *this),
       clock_(env),
-      silence_(connector_.uri(), limit_, env, alarm_),
+      silence_(connector_.uri(), limit_, env, connector_.session().pacer(), alarm_),
       undos_(env, undo_alarm_),
       wakeups_(connector_.uri(), options_.client_name, limit_, env, *this),
       sender_(*commands_, connector_, pipeline_, silence_, wakeups_, clock_, env) {
@@ -160,8 +160,7 @@ void RedisNode::on_ready(Former former) {
     if (std::exchange(reopening_, false) && idle_for_ >= kSteady)
         silence_.note_idle_limit(idle_for_);
     sender_.on_ready();
-    silence_.start(connector_.uri().locates_primary(), connector_.round_trip(),
-                   session().overloaded_until());
+    silence_.start(connector_.uri().locates_primary(), connector_.round_trip());
     if (connector_.may_miss_failover()) busy_.start();
     undos_.on_ready(now, former);
     send_undos();  // Rule N6: before any new acquire

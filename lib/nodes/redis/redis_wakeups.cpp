@@ -36,7 +36,7 @@ RedisWakeups::RedisWakeups(const NodeUri& uri, const std::string& client_name, N
       session_(uri, limit, env, *this),
       backoff_(std::chrono::milliseconds(50), std::chrono::seconds(5)) {
     session_.keep_slow_connections();
-    session_.mark_server_known();
+    session_.pacer().mark_server_known();
 }
 
 void RedisWakeups::start(std::string_view run_id) {

@@ -25,7 +25,7 @@ class PingProbe final : private SessionEvents {
           session_(uri, limit, env, *this),
           backoff_(std::chrono::milliseconds(100), std::chrono::seconds(2)) {
         session_.keep_slow_connections();
-        session_.mark_server_known();
+        session_.pacer().mark_server_known();
     }
 
     /// An error shows that the server replies, but a PONG needs the password.
@@ -34,7 +34,7 @@ class PingProbe final : private SessionEvents {
     void start(Instant at) {
         backoff_.reset();
         session_.end_wait();  // This is a new outage, even if the last ping got no reply.
-        session_.forget_overload();
+        session_.pacer().forget_overload();
         has_dialed_ = has_reply_ = has_pong_ = false;
         env_.arm(alarm_, at);
     }

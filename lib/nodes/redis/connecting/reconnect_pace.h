@@ -1,13 +1,17 @@
 // How often a client may connect to a server that is in trouble. Each connection costs the server a
 // handshake, even if the client has given up by then. A fleet that reconnects faster than the
-// server completes handshakes keeps it down forever. Rule N23.
+// server completes handshakes keeps it down forever. These are the times of rule N23, and
+// ReconnectPacer has its state.
 #pragma once
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 #include <quorumlock/time.h>
+
+#include "lib/protocol/quarantine.h"
 
 namespace quorumlock::nodes {
 
@@ -41,10 +45,20 @@ constexpr Nanos pause_before_probe(Nanos outage, std::uint64_t random) {
     return pause - Nanos(static_cast<std::int64_t>(jitter));
 }
 
-/// The pause after a failed attempt that has cost the server a handshake. It delays the recovery by
-/// at most a tenth of the outage.
-constexpr Nanos pause_after_handshake(Nanos outage) {
-    return std::min<Nanos>(outage / 10, std::chrono::seconds(1));
+/// How often a service without a quorum urges its nodes to reconnect.
+constexpr Nanos urging_interval(bool holds_locks) {
+    return holds_locks ? protocol::kHolderReconnects : std::chrono::milliseconds(150);
+}
+
+/// Nodes probe a silent server only every few seconds, which may be too late for a lock. So they
+/// also do it when 30 %, 15 % and 7.5 % of its TTL are left. The first two follow the longest
+/// outages that a job and a lock must survive (rule E6). `last`: the last such probe for any lock.
+constexpr std::optional<Instant> next_holder_probe(Instant expiry, Nanos ttl, Instant last,
+                                                   Instant now) {
+    for (const Nanos left : {ttl * 3 / 10, ttl * 3 / 20, ttl * 3 / 40}) {
+        if (expiry - left > now) return std::max(expiry - left, last + ttl / 25);
+    }
+    return std::nullopt;
 }
 
 }  // namespace quorumlock::nodes

@@ -1,13 +1,11 @@
 #include "lib/nodes/redis/connecting/reconnect_probes.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
-#include <cstdint>
 #include <string_view>
 #include <utility>
+#include <vector>
 
-#include "lib/nodes/redis/connecting/reconnect_pace.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
 
@@ -21,11 +19,13 @@ constexpr std::size_t kMaxPingReply = 4096;
 
 class ReconnectProbes::ReconnectProbe final : private DialerEvents {
   public:
-    ReconnectProbe(ReconnectProbes& all, const std::shared_ptr<env::TlsServer>& tls) : all_(all) {
+    ReconnectProbe(ReconnectProbes& all, const std::shared_ptr<env::TlsServer>& tls,
+                   const std::vector<std::string>& spared)
+        : all_(all) {
         DialerEvents& self = *this;
         dialer_ = std::make_unique<Dialer>(all.uri_, all.limit_, all.env_, self);
         dialer_->keep_accepted();
-        dialer_->dial_except(tls, all.busy_addresses_);
+        dialer_->dial_except(tls, spared);
     }
     bool is_unanswered() const { return !dialer_->accepted(); }
 
@@ -55,7 +55,7 @@ class ReconnectProbes::ReconnectProbe final : private DialerEvents {
     void on_closed(std::string_view /*why*/) override {
         // A proxy without a server hangs up like this. Holders must notice its return at once (G5).
         if (dialer_->accepted() && !had_handshake_)
-            std::erase(all_.busy_addresses_, dialer_->endpoint().address);
+            all_.pacer_.stop_sparing(dialer_->endpoint().address);
         if (had_handshake_ || !dialer_->try_next()) all_.remove(*this);
     }
     void on_rejected(std::string_view /*why*/) override { all_.remove(*this); }
@@ -73,16 +73,11 @@ class ReconnectProbes::ReconnectProbe final : private DialerEvents {
     bool had_handshake_ = false;
 };
 
-ReconnectProbes::ReconnectProbes(const NodeUri& uri, Nanos limit, env::Env& env, Events& events)
-    : uri_(uri), limit_(limit), env_(env), events_(events) {}
+ReconnectProbes::ReconnectProbes(const NodeUri& uri, Nanos limit, env::Env& env,
+                                 ReconnectPacer& pacer, Events& events)
+    : uri_(uri), limit_(limit), env_(env), pacer_(pacer), events_(events) {}
 
 ReconnectProbes::~ReconnectProbes() = default;
-
-void ReconnectProbes::reset(Instant began) {
-    stop();
-    busy_addresses_.clear();
-    began_ = began;
-}
 
 void ReconnectProbes::stop() { probes_.clear(); }
 
@@ -93,34 +88,23 @@ void ReconnectProbes::remove(const ReconnectProbe& probe) {
 void ReconnectProbes::note_accepted(const std::string& address) {
     // The kernel would send their connects again, and the server would pay for each of them.
     probes_.remove_if([](const ReconnectProbe& each) { return each.is_unanswered(); });
-    busy_addresses_.push_back(address);
-    spare_busy_addresses();
+    pacer_.spare(address, env_.event_now());
 }
 
 void ReconnectProbes::note_progress() {
     stop();
-    spare_busy_addresses();
-}
-
-/// The fleet has sent probes during that delay, so the next reply may take several times as long.
-void ReconnectProbes::note_late_reply(Nanos delay) {
-    overloaded_until_ =
-        std::max(overloaded_until_, env_.event_now() + std::min(3 * delay, kLongestOverload));
-}
-
-void ReconnectProbes::spare_busy_addresses() {
-    const Instant now = env_.event_now();
-    spared_until_ = now + pause_before_probe(now - began_, env_.random_u64());
+    pacer_.postpone_probe(env_.event_now());
 }
 
 void ReconnectProbes::start(const std::shared_ptr<env::TlsServer>& tls) {
-    if (env_.event_now() >= std::max(spared_until_, overloaded_until_)) busy_addresses_.clear();
+    const std::vector<std::string>& spared =
+        pacer_.begin_probe(events_.silent_dialer().accepted(), env_.event_now());
     // A numeric host has no other address, and neither has a unix socket.
     const auto is_only = [this](const std::string& it) { return it.empty() || it == uri_.host; };
-    if (std::ranges::any_of(busy_addresses_, is_only)) return;
+    if (std::ranges::any_of(spared, is_only)) return;
     // The oldest unanswered probe keeps its time limit, because the name service may just be slow.
     if (std::ranges::count_if(probes_, &ReconnectProbe::is_unanswered) > 1) probes_.pop_back();
-    probes_.emplace_back(*this, tls);
+    probes_.emplace_back(*this, tls, spared);
 }
 
 }  // namespace quorumlock::nodes

@@ -39,9 +39,7 @@ RedisConnector::RedisConnector(NodeUri uri, const NodeOptions& options, env::Env
       options_(options),
       env_(env),
       events_(events),
-      session_(uri_, options.connect_timeout, env, *this),
-      unreachable_backoff_(milliseconds(50), seconds(5)),
-      rejected_backoff_(seconds(1), seconds(10)) {
+      session_(uri_, options.connect_timeout, env, *this) {
     session_.keep_slow_connections();
     if (!uri_.in_cluster) promotion_key_ = promotion_key(options);
     if (!uri_.in_cluster) record_key_ = options.record_key;
@@ -96,10 +94,9 @@ void RedisConnector::skip_back_off(Urgency urgency) {
         if (watch_ && urgency.lock_expires) watch_->probe_if_silent(urgency);
         return session_.probe_if_silent(urgency);
     }
-    // A replica is not a wrong address: it may be promoted at any time (N23).
-    const bool is_rejected = needs_a_person(cause_.kind) && cause_.kind != CauseClass::not_primary;
+    const bool is_rejected = ReconnectPacer::keeps_back_off(cause_.kind);
     if (!awaits_password_ && is_rejected && !has_new_password()) return;
-    const Instant soon = std::max(env_.event_now(), retry_from_);
+    const Instant soon = pacer().earliest_attempt(env_.event_now());
     if (!alarm_.armed() || soon < alarm_.when()) env_.arm(alarm_, soon);
 }
 
@@ -114,7 +111,7 @@ void RedisConnector::start_over() {
     others_.reset();
     session_.drop();
     if (watch_) watch_->stop();
-    rejected_backoff_.reset();
+    pacer().on_new_password();
     wait_for_next_attempt(/*at_once=*/true);
 }
 
@@ -352,7 +349,7 @@ void RedisConnector::admit() {
                                      candidate.identity.started >= greeted_at_ - seconds(1);
     const std::optional<Instant> watched = watch_ ? watch_->refused_until() : std::nullopt;
     candidate.identity.proxy_may_delay =
-        watched.value_or(session_.refused_until()) <= identified_at_;
+        watched.value_or(pacer().refused_until()) <= identified_at_;
     Verdict verdict = events_.on_candidate(candidate);
     if (closed()) return;
     if (verdict.refused.kind != CauseClass::none) return address_failed(std::move(verdict.refused));
@@ -409,9 +406,7 @@ void RedisConnector::become_ready(Former former) {
     session_.end_wait();
     to_kill_ = 0;
     unkillable_ = false;
-    unreachable_backoff_.reset();
-    rejected_backoff_.reset();
-    pause_end_ = {};
+    pacer().on_ready(env_.event_now());
     cause_ = {};
     uri_.last_address = session_.by_name() && !server_.run_id.empty() ? session_.address() : "";
     name_.start(session_, server_.run_id);
@@ -495,8 +490,7 @@ void RedisConnector::on_failover_pending() {
     const Nanos waited = now - *failover_since_;
     cause_ = attempt_cause_ = {CauseClass::busy, being_replaced(uri_)};
     phase_ = Phase::waiting;
-    retry_from_ = now + kBetweenLogins;
-    env_.arm(alarm_, now + std::clamp<Nanos>(waited / 10, milliseconds(50), seconds(1)));
+    env_.arm(alarm_, pacer().on_failover_pending(waited, now));
     const bool is_first = greeted_at_ == Instant{};
     if (!is_first || waited >= options_.connect_timeout) events_.on_attempt_failed(attempt_cause_);
 }
@@ -528,13 +522,7 @@ void RedisConnector::on_disconnected(const Cause& cause) {
 void RedisConnector::address_failed(Cause cause) {
     others_.reset();
     if (session_.name_lacks(uri_.last_address)) uri_.last_address.clear();
-    const Nanos pause = session_.pause_after_failure();
-    if (cause.kind == CauseClass::not_primary) {
-        // A replica is healthy, and callers are waiting for its promotion.
-        retry_from_ = greeted_at_ + std::clamp(pause, kBetweenLogins, 2 * kBetweenLogins);
-    } else if (!needs_a_person(cause.kind)) {
-        retry_from_ = std::max(retry_from_, env_.event_now() + pause);
-    }
+    pacer().on_failed(cause.kind, greeted_at_, env_.event_now());
     note_failure(std::move(cause));
     env_.disarm(alarm_);
     phase_ = Phase::connecting;
@@ -566,18 +554,8 @@ void RedisConnector::end_attempt() {
 
 void RedisConnector::wait_for_next_attempt(bool at_once) {
     phase_ = Phase::waiting;
-    if (at_once) pause_end_ = env_.event_now();
-    env_.arm(alarm_, at_once ? pause_end_ : back_off());
-}
-
-/// Returns the time of the next attempt. Those that skip_back_off() has caused don't lengthen the
-/// pause, or a short outage would leave the longest one behind (N23).
-Instant RedisConnector::back_off() {
-    Backoff& backoff = needs_a_person(cause_.kind) ? rejected_backoff_ : unreachable_backoff_;
-    const Instant now = env_.event_now();
-    if (now >= pause_end_ || cause_.kind == CauseClass::rejected)
-        pause_end_ = now + backoff.take(env_.random_u64());
-    return std::max(pause_end_, retry_from_);
+    if (at_once) pacer().end_back_off(env_.event_now());
+    env_.arm(alarm_, at_once ? env_.event_now() : back_off());
 }
 
 // ---- which step an event belongs to ----

@@ -23,7 +23,6 @@
 #include <quorumlock/cause.h>
 #include <quorumlock/server_identity.h>
 
-#include "lib/base/backoff.h"
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/connecting/name_watch.h"
@@ -231,7 +230,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void expect_first_answer();
     bool has_new_password() const;
     void wait_for_next_attempt(bool at_once);
-    Instant back_off();
+    ReconnectPacer& pacer() noexcept { return session_.pacer(); }
+    Instant back_off() { return pacer().back_off(cause_.kind, env_.event_now()); }
 
     void on_heard() override;
     void on_reply(const resp::Value& reply) override;
@@ -280,10 +280,6 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     bool unkillable_ = false;  ///< The former connection cannot be killed.
     std::string kill_note_;    ///< The warning for a server that refuses CLIENT KILL.
 
-    Backoff unreachable_backoff_;
-    Backoff rejected_backoff_;
-    Instant pause_end_{};   ///< An attempt that fails before this does not advance the back-off.
-    Instant retry_from_{};  ///< Even a service without a quorum waits until then.
     env::TimerOf<&RedisConnector::on_alarm> alarm_{*this};
 };
 

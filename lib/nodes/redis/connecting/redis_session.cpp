@@ -12,8 +12,6 @@
 namespace quorumlock::nodes {
 
 constexpr std::string_view kPlainPing = "*1\r\n$4\r\nPING\r\n";
-/// A first reply that takes this long may have waited for a proxy's next try.
-constexpr Nanos kHeldByProxy = std::chrono::milliseconds(500);
 
 /// Finds out whether the other side replies to a PING in plain text. This uses a second
 /// connection, without the password.
@@ -51,7 +49,7 @@ RedisSession::RedisSession(const NodeUri& uri, Nanos limit, env::Env& env, Sessi
       limit_(limit),
       env_(env),
       events_(events),
-      reconnect_probes_(uri, limit, env, *this) {
+      reconnect_probes_(uri, limit, env, pacer_, *this) {
     DialerEvents& self = *this;
     dialer_ = std::make_unique<Dialer>(uri, limit, env, self);
 }
@@ -75,19 +73,13 @@ bool RedisSession::take_other_form() {
 void RedisSession::connect(const std::string& only) {
     drop();
     const Instant now = env_.event_now();
-    repeats_failure_ = now < paused_until_;
+    repeats_failure_ = pacer_.is_paused(now);
     if (repeats_failure_) return env_.arm(failure_timer_, now);
-    if (std::exchange(has_worked_, false)) failing_since_ = now;
-    had_handshake_ = false;
-    dialed_at_ = now;
-    if (std::exchange(connect_, Connect::unanswered) == Connect::refused) refused_until_ = now;
+    pacer_.on_dialing(now);
     // With Sentinels or a cluster, the host may change from one attempt to the next.
     if (uri_.tls && (!tls_ || tls_->options().name != tls_options_for(uri_).name)) {
         tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_));
     }
-    reconnect_probes_.reset(failing_since_);
-    // A port that is forwarded to a server that is still starting may swallow a first connection.
-    probes_early_ = !known_ && !was_slow();
     restart_wait();
     dialer_->dial(tls_, only);
     if (!only.empty()) env_.disarm(probe_timer_);  // Nobody asks why such an attempt fails.
@@ -117,7 +109,8 @@ void RedisSession::drop() {
     env_.disarm(failure_timer_);
     reconnect_probes_.stop();
     dialer_->drop();
-    greeting_ = answered_late_ = false;
+    pacer_.on_dropped();
+    greeting_ = false;
 }
 
 std::string RedisSession::where() const {
@@ -131,13 +124,13 @@ std::string RedisSession::place() const {
 
 void RedisSession::on_dialing() {
     // Early enough to find the reason before the time limit.
-    if (tls_ && !guessed() && !known_) env_.arm(probe_timer_, env_.event_now() + limit_ / 2);
+    if (tls_ && !guessed() && !pacer_.is_server_known())
+        env_.arm(probe_timer_, env_.event_now() + limit_ / 2);
     if (keeps_slow_) env_.arm(wait_timer_, env_.event_now() + limit_);
 }
 
 void RedisSession::on_accepted_by(const std::string& address) {
-    silent_since_ = env_.event_now();
-    connect_ = Connect::accepted;
+    pacer_.on_accepted(env_.event_now());
     if (keeps_slow_) reconnect_probes_.note_accepted(address);
 }
 
@@ -147,12 +140,12 @@ void RedisSession::on_open() {
     heard_before_ = heard_;
     replied_ = false;
     reader_ = std::make_unique<resp::Reader>();
-    if (tls_) known_ = had_handshake_ = true;
+    if (tls_) pacer_.on_answered();
     if (tls_ && wait_timer_.armed()) {
         end_silence();
         reconnect_probes_.note_progress();
     }
-    probes_early_ = probes_early_ && !known_;
+    pacer_.on_open();
     restart_wait();
     events_.on_connected();
 }
@@ -161,11 +154,10 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
     const std::uint64_t number = number_;
     const bool first = heard_++ == heard_before_;
     if (first) heard_from_ = uri_.place();
-    if (first && env_.event_now() - dialed_at_ >= kHeldByProxy) refused_until_ = Instant::min();
+    if (first) pacer_.on_first_reply(env_.event_now());
     if (wait_timer_.armed()) {
         end_silence();
-        known_ = had_handshake_ = true;
-        probes_early_ = false;
+        pacer_.on_answered();
         if (first) reconnect_probes_.note_progress();
     }
     if (first && !tls_ && size > 0 && bytes[0] == 0x15 && (size == 1 || bytes[1] == 0x03)) {
@@ -219,9 +211,7 @@ void RedisSession::explain_close(std::string_view why) {
 }
 
 void RedisSession::on_closed(std::string_view why) {
-    refused_until_ = Instant::min();
-    // After a failed look-up or a time limit, there is no stream.
-    if (connect_ == Connect::unanswered && stream() != nullptr) connect_ = Connect::refused;
+    pacer_.on_closed(/*by_peer=*/stream() != nullptr);
     if (std::exchange(greeting_, false) && unheard() && !tls_) return explain_close(why);
     end(one_line(why));
 }
@@ -250,18 +240,15 @@ void RedisSession::keep_slow_connections() noexcept {
 }
 
 void RedisSession::begin_wait() {
-    reconnect_probes_.reset(env_.event_now());
-    reconnect_probes_.note_accepted(address());
-    // A NAT may have forgotten the idle connection. But overload is more likely if it has just
-    // happened, and a probe for each slow reply would prolong it.
-    probes_early_ = !was_slow();
+    reconnect_probes_.stop();
+    pacer_.on_question(address(), env_.event_now());
     restart_wait();
 }
 
 void RedisSession::restart_wait() {
     if (!keeps_slow_) return;
-    silent_since_ = env_.event_now();
-    env_.arm(wait_timer_, silent_since_ + limit_);
+    pacer_.restart_silence(env_.event_now());
+    env_.arm(wait_timer_, env_.event_now() + limit_);
 }
 
 /// The timer of this wait is overdue, so it is this process that has been slow.
@@ -270,35 +257,25 @@ bool RedisSession::was_paused() const {
 }
 
 void RedisSession::end_silence() {
-    const Nanos delay = env_.event_now() - std::exchange(silent_since_, env_.event_now());
-    if (delay < std::chrono::seconds(1) || was_paused()) return;
-    reconnect_probes_.note_late_reply(delay);
-    answered_late_ = true;
+    if (was_paused()) return pacer_.restart_silence(env_.event_now());
+    pacer_.on_heard(env_.event_now());
 }
 
 void RedisSession::end_wait() {
-    silence_limit_ = kLongestSilence;
     env_.disarm(wait_timer_);
     reconnect_probes_.stop();
-    has_worked_ = true;
-    answered_late_ = false;
+    pacer_.on_working();
 }
 
 void RedisSession::on_wait_timer() {
     const Instant now = env_.event_now();
-    if (was_paused()) {  // The connection may be dead by now, and the outage long over (A13).
-        reconnect_probes_.allow_any_address();
-        silent_since_ = now;
-    }
+    if (was_paused()) pacer_.on_resumed(now);
     env_.arm(wait_timer_, now + std::max(limit_, silence_timeout_for({})));
     if (!dialer_->accepted() && !explains_close()) return;  // The dialer's limit ends that.
     const std::string why = stream() != nullptr || explains_close()
                                 ? "connected, but the handshake was not answered in time"
                                 : dialer_->timeout_text();
-    slow_until_ = now + kLongestSilence;
-    const bool gives_up = now >= std::max(silent_since_ + silence_limit_, overloaded_until());
-    if (gives_up) silence_limit_ = std::min(2 * silence_limit_, kLongestOverload);
-    if (gives_up || explains_close()) {
+    if (pacer_.on_overdue(now) || explains_close()) {
         drop();
         return end(why);
     }
@@ -307,44 +284,25 @@ void RedisSession::on_wait_timer() {
 
 void RedisSession::probe() {
     if (!wait_timer_.armed() || explains_close()) return;
-    probed_at_ = env_.event_now();
-    if (dialer_->accepted() && std::exchange(probes_early_, false)) {
-        slow_until_ = probed_at_ + kLongestSilence;
-        reconnect_probes_.allow_any_address();
-    }
     reconnect_probes_.start(tls_);
 }
 
 void RedisSession::probe_if_silent(Urgency urgency) {
-    const Nanos quiet = env_.event_now() - std::max(silent_since_, probed_at_);
-    // The server is working on this very connection. A holder's probe would queue up behind it, and
-    // those of a fleet would delay the renewals until the locks expire.
-    if (answered_late_ && env_.event_now() < overloaded_until()) urgency.lock_expires = false;
-    if (urgency.lock_expires) reconnect_probes_.allow_any_address();
-    if (urgency.lock_expires || quiet >= urgency.silence_timeout) probe();
+    if (pacer_.on_urged(urgency, env_.event_now())) probe();
 }
 
 void RedisSession::on_overtaken(std::unique_ptr<Dialer> probe) {
     drop();
     dialer_ = std::move(probe);
     dialer_->pass_to(*this);
-    connect_ = Connect::accepted;
+    pacer_.on_accepted(env_.event_now());
     if (stream() != nullptr) return on_open();
     restart_wait();
     on_dialing();
 }
 
-/// A refused connection costs nothing, and neither does one that a proxy without a server closes.
-/// Holders must retry those at once, to be the first on a restarted server (rule G5).
-Nanos RedisSession::pause_after_failure() const {
-    return had_handshake_ ? pause_after_handshake(env_.event_now() - failing_since_) : Nanos{0};
-}
-
 void RedisSession::pause_after(const Cause& cause) {
-    // A new password must be tried at once. A connection that had worked is not a failed attempt.
-    if (repeats_failure_ || needs_a_person(cause.kind) || has_worked_) return;
-    failure_ = cause;
-    paused_until_ = env_.event_now() + pause_after_failure();
+    if (!repeats_failure_ && pacer_.pause_after(cause.kind, env_.event_now())) failure_ = cause;
 }
 
 void RedisSession::repeat_failure() { events_.on_disconnected(Cause(failure_)); }

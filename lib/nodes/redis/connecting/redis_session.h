@@ -11,7 +11,7 @@
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/connecting/dialer.h"
-#include "lib/nodes/redis/connecting/reconnect_pace.h"
+#include "lib/nodes/redis/connecting/reconnect_pacer.h"
 #include "lib/nodes/redis/connecting/reconnect_probes.h"
 #include "lib/resp/reader.h"
 
@@ -58,8 +58,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     /// From now on, the session times each wait for the server. A wait lasts from connect() or
     /// begin_wait() to end_wait(), and fails only after a silence of at least kLongestSilence.
     void keep_slow_connections() noexcept;
-    /// The server has replied on another connection, so its silence is no sign of a wrong address.
-    void mark_server_known() noexcept { known_ = true; }
+    ReconnectPacer& pacer() noexcept { return pacer_; }
+    const ReconnectPacer& pacer() const noexcept { return pacer_; }
     /// The owner has asked a question on an idle connection.
     void begin_wait();
     /// The time limit of the wait counts from now.
@@ -70,17 +70,9 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     void probe();
     /// Likewise, but only after a silence, and at most once in `urgency.silence_timeout`.
     void probe_if_silent(Urgency urgency);
-    /// A wait was overdue within the last kLongestSilence.
-    bool was_slow() const noexcept { return env_.event_now() < slow_until_; }
-    /// See ReconnectProbes.
-    Instant overloaded_until() const noexcept { return reconnect_probes_.overloaded_until(); }
-    void forget_overload() noexcept { reconnect_probes_.forget_overload(); }
-    /// Connects were refused until then, and none has been held back or closed since. So no proxy
-    /// accepts them while the server is down (rule G5). Otherwise Instant::min().
-    Instant refused_until() const noexcept { return refused_until_; }
-    /// The attempt has failed. Returns how long to leave the server alone.
-    Nanos pause_after_failure() const;
-    /// For that long, connect() fails with `cause` again, and opens no connection.
+    bool was_slow() const noexcept { return pacer_.was_slow(env_.event_now()); }
+    /// The attempt has failed. During the pacer's pause, connect() fails with `cause` again, and
+    /// opens no connection.
     void pause_after(const Cause& cause);
 
     /// Allowed only between on_connected() and on_disconnected() or drop().
@@ -89,7 +81,7 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     /// session finds out why before it calls on_disconnected(). The caller limits that time.
     void greet(std::string_view bytes) {
         greeting_ = true;
-        silent_since_ = env_.event_now();
+        pacer_.restart_silence(env_.event_now());
         write(bytes);
     }
     std::uint64_t accepted() const noexcept { return stream() ? stream()->accepted() : 0; }
@@ -160,31 +152,14 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     std::uint64_t number_ = 0;
     std::uint32_t heard_ = 0;
     std::uint32_t heard_before_ = 0;  ///< heard_ when this connection was opened.
-    bool known_ = false;              ///< A server has replied, or has completed a TLS handshake.
 
     // The wait for the server.
     bool keeps_slow_ = false;
     env::TimerOf<&RedisSession::on_wait_timer> wait_timer_{*this};  ///< Armed during a wait.
+    ReconnectPacer pacer_{[this] { return env_.random_u64(); }};
     ReconnectProbes reconnect_probes_;
-    Instant silent_since_{};
-    Nanos silence_limit_ = kLongestSilence;
-    Instant probed_at_{};
-    Instant slow_until_ = Instant::min();
-    bool probes_early_ = false;  ///< The first probe of this wait may go to the same address.
-
-    bool answered_late_ = false;  ///< On this connection, in this wait.
-
-    // Whether a proxy stands in for a server that is down.
-    enum class Connect : std::uint8_t { unanswered, refused, accepted };
-    Connect connect_ = Connect::unanswered;  ///< The best of this attempt's addresses.
-    Instant refused_until_ = Instant::min();
-    Instant dialed_at_{};
 
     // The pause after a failure.
-    bool had_handshake_ = false;  ///< This attempt has cost the server work.
-    Instant failing_since_{};
-    bool has_worked_ = true;  ///< The last attempt has succeeded, or there was none.
-    Instant paused_until_ = Instant::min();
     bool repeats_failure_ = false;
     Cause failure_;
     env::TimerOf<&RedisSession::repeat_failure> failure_timer_{*this};

@@ -85,7 +85,7 @@ SeedQuestion::Call::Call(SeedQuestion& owner, const HostAndPort& place)
     seed.host = place.host;
     seed.port = place.port;
     if (owner.keeps_connections_) session.keep_slow_connections();
-    if (owner.has_answer_) session.mark_server_known();
+    if (owner.has_answer_) session.pacer().mark_server_known();
 }
 
 void SeedQuestion::Call::start() {

@@ -11,6 +11,7 @@
 
 #include "lib/env/env.h"
 #include "lib/nodes/redis/connecting/ping_probe.h"
+#include "lib/nodes/redis/connecting/reconnect_pacer.h"
 
 namespace quorumlock::nodes {
 
@@ -27,8 +28,9 @@ class SilenceWatch {
 
     /// The server is unresponsive if a reply is due and no bytes arrive for `limit`. When `alarm`
     /// fires, its owner calls on_alarm().
-    SilenceWatch(const NodeUri& uri, Nanos limit, env::Env& env, env::Timer& alarm)
-        : limit_(limit), env_(env), alarm_(alarm), probe_(uri, limit, env, alarm) {}
+    SilenceWatch(const NodeUri& uri, Nanos limit, env::Env& env, ReconnectPacer& pacer,
+                 env::Timer& alarm)
+        : limit_(limit), env_(env), pacer_(pacer), alarm_(alarm), probe_(uri, limit, env, alarm) {}
 
     bool unresponsive() const noexcept { return unresponsive_; }
     /// When bytes last arrived, or when waiting for a reply began.
@@ -36,11 +38,7 @@ class SilenceWatch {
 
     /// A connection is ready. It is given up if it stays unresponsive for kLongestSilence, or while
     /// the server answers another connection. `may_fail_over`: a PrimaryWatch can name a successor.
-    /// Before `overloaded_until`, for up to kMinProbePause, only a lock that expires causes a
-    /// probe.
-    void start(bool may_fail_over, Nanos round_trip, Instant overloaded_until) {
-        probes_from_ =
-            std::max(probes_from_, std::min(overloaded_until, env_.event_now() + kMinProbePause));
+    void start(bool may_fail_over, Nanos round_trip) {
         probe_after_ = kProbeAfter + 4 * round_trip;
         may_fail_over_ = may_fail_over;
         quiet_since_ = env_.event_now();
@@ -64,7 +62,7 @@ class SilenceWatch {
     bool on_heard() {
         const Instant silent_since = std::exchange(quiet_since_, env_.event_now());
         if (!std::exchange(unresponsive_, false)) return false;
-        if (probe_.has_dialed()) note_needless_probe(silent_since);
+        if (probe_.has_dialed()) pacer_.on_needless_ping(silent_since, quiet_since_);
         probe_.stop();
         env_.arm(alarm_, quiet_since_ + limit_);
         return true;
@@ -73,7 +71,8 @@ class SilenceWatch {
         unresponsive_ = true;
         unresponsive_since_ = env_.event_now();
         env_.arm(alarm_, unresponsive_since_ + (may_fail_over_ ? kCheckPrimary : kLongestSilence));
-        probe_.start(std::max({unresponsive_since_, quiet_since_ + probe_after_, probes_from_}));
+        probe_.start(
+            std::max({unresponsive_since_, quiet_since_ + probe_after_, pacer_.earliest_ping()}));
     }
     /// The quorum depends on this server, so a long `limit` must not hide a dead connection (N23).
     /// Returns true if the server has become unresponsive.
@@ -123,23 +122,12 @@ class SilenceWatch {
         env_.arm(alarm_, now + kCheckPrimary);
         return Action::check_primary;
     }
-    /// The server was only slow. The probes of a fleet would delay its next replies, and so cause
-    /// more probes. A pause that doubles each time breaks that cycle (N23).
-    void note_needless_probe(Instant silent_since) {
-        const bool is_repeated = silent_since - 2 * probe_pause_ < probes_from_;
-        const Nanos least = is_repeated ? 2 * probe_pause_ : Nanos{0};
-        // One long stall is no such cycle, and must not hide a later failover.
-        const Nanos first = std::min(quiet_since_ - silent_since, kMinProbePause);
-        probe_pause_ = std::min(std::max(first, least), kLongestSilence);
-        probes_from_ = std::max(probes_from_, quiet_since_ + probe_pause_);
-    }
 
     const Nanos limit_;
     env::Env& env_;
+    ReconnectPacer& pacer_;
     env::Timer& alarm_;
     PingProbe probe_;
-    Nanos probe_pause_{0};
-    Instant probes_from_ = Instant::min();
     Instant unresponsive_since_{};
     bool may_fail_over_ = false;
     Nanos probe_after_{0};

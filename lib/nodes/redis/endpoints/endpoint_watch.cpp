@@ -81,7 +81,7 @@ void EndpointWatch::probe_if_silent(Urgency urgency) {
 /// primary that has just replied late is overloaded, not frozen, and must not get new connections
 /// (N23).
 bool EndpointWatch::confirm_silent_primary() {
-    return !trusted_.empty() && env_.event_now() < last_primary_->session.overloaded_until();
+    return !trusted_.empty() && last_primary_->session.pacer().is_overloaded(env_.event_now());
 }
 
 bool EndpointWatch::has_slow_server() const {

@@ -29,7 +29,8 @@ class EndpointWatch final : public PrimaryWatch {
         return trusted_.empty() || replicas < replicas_;
     }
     std::optional<Instant> refused_until() const override {
-        return last_primary_ != nullptr ? last_primary_->session.refused_until() : Instant::min();
+        return last_primary_ != nullptr ? last_primary_->session.pacer().refused_until()
+                                        : Instant::min();
     }
 
   private:

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "lib/protocol/quarantine.h"
+#include "lib/nodes/redis/connecting/reconnect_pace.h"
 #include "lib/protocol/quorum.h"
 #include "lib/service/loop/context.h"
 
@@ -11,7 +11,6 @@ namespace quorumlock::detail {
 
 namespace {
 
-constexpr Nanos kBetweenReconnects = std::chrono::milliseconds(150);
 /// A server may connect and still not vote. So without a round, only time shows an outage's end.
 constexpr Nanos kCalmAfter = std::chrono::seconds(2);
 /// A timer that is this late shows that the process was paused.
@@ -85,7 +84,7 @@ Instant Outage::grace_end() const noexcept {
 
 void Outage::plan_reconnect() {
     if (!needs_nodes() || context_.life.is_closed()) return;
-    const Nanos pause = held_locks > 0 ? protocol::kHolderReconnects : kBetweenReconnects;
+    const Nanos pause = nodes::urging_interval(held_locks > 0);
     if (!timer_.armed()) context_.env().arm(timer_, context_.env().event_now() + pause);
 }
 
@@ -97,18 +96,11 @@ void Outage::reconnect() {
     for (const auto& node : context_.nodes()) node->reconnect();
 }
 
-/// Nodes probe a silent server only every few seconds, which may be too late for a lock. So they
-/// also do it when 30 %, 15 % and 7.5 % of its TTL are left. The first two follow the longest
-/// outages that a job and a lock must survive (N23, E6).
 void Outage::on_lock_at_risk(Instant expiry, Nanos ttl) {
-    for (const Nanos left : {ttl * 3 / 10, ttl * 3 / 20, ttl * 3 / 40}) {
-        if (expiry - left <= context_.env().event_now()) continue;
-        // Many locks share their probes.
-        const Instant at = std::max(expiry - left, last_expiry_probe_ + ttl / 25);
-        if (!expiry_timer_.armed() || at < expiry_timer_.when())
-            context_.env().arm(expiry_timer_, at);
-        return;
-    }
+    const std::optional<Instant> at =
+        nodes::next_holder_probe(expiry, ttl, last_expiry_probe_, context_.env().event_now());
+    if (at && (!expiry_timer_.armed() || *at < expiry_timer_.when()))
+        context_.env().arm(expiry_timer_, *at);
 }
 
 void Outage::reconnect_before_expiry() {
