@@ -116,8 +116,7 @@ class FailoverJudge {
         std::vector<Finding> all;
         if (!server.answered()) {
             // A cluster may give its clients other addresses than those that replication uses.
-            const bool unsure =
-                node_.kind == "cluster" && its.failed.text.find("WRONGPASS") == std::string::npos;
+            const bool unsure = node_.kind == "cluster" && !its.wrong_password;
             return {{index_, "endpoint", unsure ? Severity::note : Severity::warning,
                      (unsure ? "was not checked: " : "clients cannot follow a failover to it: ") +
                          its.failed.text,

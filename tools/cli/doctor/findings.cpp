@@ -53,7 +53,7 @@ std::string advice_for(const Cause& cause) {
 /// A primary that cannot replicate never finishes its FAILOVER, and pauses all writes meanwhile.
 bool is_in_failover(const nodes::RedisFacts& facts) {
     return facts.field("master_failover_state") == "failover-in-progress" ||
-           facts.failed.text.find("FAILOVER has not finished") != std::string::npos;
+           facts.unfinished_failover;
 }
 
 void judge_unreached(int index, const DoctorNode& node, const DoctorTerms& terms,

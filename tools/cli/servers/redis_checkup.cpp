@@ -408,6 +408,8 @@ void RedisCheckup::on_batch_answered() {
 
 void RedisCheckup::end(const Cause& cause) {
     facts_.failed = cause;
+    facts_.wrong_password = questions_.has_wrong_password();
+    facts_.unfinished_failover = questions_.met_unfinished_failover();
     env_.disarm(second_look_);
     questions_.stop();
     events_.on_checked();

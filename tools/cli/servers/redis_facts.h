@@ -67,8 +67,10 @@ struct OddKey {
 
 struct RedisFacts {
     Cause failed;  ///< Unless its kind is none: the server was not reached, or refuses us.
-    bool out_of_files = false;  ///< When it failed, this process could not open another file.
-    std::string address;        ///< What it connected to: numeric, or a path; empty: nothing.
+    bool out_of_files = false;    ///< When it failed, this process could not open another file.
+    bool wrong_password = false;  ///< It failed with the error code WRONGPASS.
+    bool unfinished_failover = false;  ///< It failed while an endpoint was in a FAILOVER.
+    std::string address;  ///< What it connected to: numeric, or a path; empty: nothing.
     /// rediss: see env::TlsServer::certificates().
     std::vector<env::TlsCertificate> certificates;
     Nanos round_trip{0};

@@ -60,7 +60,7 @@ RedisQuestions::RedisQuestions(NodeUri uri, Nanos time_limit, env::Env& env, Que
 
 void RedisQuestions::start() {
     stop();
-    spoke_ = false;
+    spoke_ = has_wrong_password_ = false;
     if (!session_.read_password(unread_)) {
         env_.arm(alarm_, env_.event_now());
     } else if (sentinels_) {
@@ -120,6 +120,7 @@ void RedisQuestions::on_heard() { spoke_ = true; }
 void RedisQuestions::on_reply(const resp::Value& reply) {
     env_.arm(alarm_, env_.event_now() + limit_);
     if (reply.type == resp::Type::error && (logging_in_ || refuses_all(reply.text))) {
+        has_wrong_password_ = reply.text.starts_with("WRONGPASS");
         return fail(cause_of(reply.text));
     }
     if (std::exchange(logging_in_, false)) return;

@@ -61,6 +61,11 @@ class RedisQuestions final : private SessionEvents,
 
     const RedisSession& session() const noexcept { return session_; }
     const NodeUri& uri() const noexcept { return uri_; }
+    // Two reasons for on_failed().
+    bool met_unfinished_failover() const noexcept {
+        return endpoints_ && endpoints_->met_unfinished_failover();
+    }
+    bool has_wrong_password() const noexcept { return has_wrong_password_; }
     /// When send() was last called.
     Instant sent() const noexcept { return sent_; }
 
@@ -89,6 +94,7 @@ class RedisQuestions final : private SessionEvents,
     std::size_t asked_ = 0, answered_ = 0;  ///< Of this batch.
     Instant sent_{};
     bool logging_in_ = false;
+    bool has_wrong_password_ = false;
     bool spoke_ = false;  ///< The server has replied, so its address is right.
     Cause unread_;        ///< Why the password could not be read.
 };

@@ -136,13 +136,14 @@ void RedisConnector::start_attempt() {
     env_.disarm(alarm_);
     if (!named_) {  // A stranger may get the address of a former member (N15).
         cause_ = {CauseClass::unreachable, "is no longer a primary of the cluster"};
+        blames_provider_ = false;
         return events_.on_attempt_failed(cause_);
     }
     if (cluster_met_ != nullptr && cluster_met_->armed()) return on_cluster();
     const std::optional<Cause> refusal = events_.on_connecting();
     if (!refusal) return await_password();  // The provider has not returned yet (N22).
-    if (std::exchange(awaits_password_, false) && cause_.text == kAwaitsPassword)
-        expect_first_answer();
+    awaits_password_ = false;
+    if (std::exchange(blames_provider_, false)) expect_first_answer();
     attempt_cause_ = *refusal;
     if (refusal->kind != CauseClass::none) return end_attempt();
     Cause why;
@@ -154,7 +155,10 @@ void RedisConnector::start_attempt() {
 }
 
 void RedisConnector::await_password() {
-    if (phase_ == Phase::fresh) cause_ = {CauseClass::unreachable, kAwaitsPassword};
+    if (phase_ == Phase::fresh) {
+        cause_ = {CauseClass::unreachable, kAwaitsPassword};
+        blames_provider_ = true;
+    }
     phase_ = Phase::waiting;
     awaits_password_ = true;
 }
@@ -544,6 +548,7 @@ void RedisConnector::note_failure(Cause cause) {
 
 void RedisConnector::report_failure() {
     cause_ = attempt_cause_;
+    blames_provider_ = false;
     events_.on_attempt_failed(attempt_cause_);
 }
 

@@ -266,8 +266,9 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     bool named_ = true;
     bool unconfirmed_ = false;  ///< This attempt has skipped step 1, so it asks in step 2.
     bool awaits_password_ = false;
-    std::string promotion_key_;           ///< Empty: not known.
-    std::string record_key_;              ///< Likewise.
+    bool blames_provider_ = false;  ///< `cause_` only says that the first password is awaited.
+    std::string promotion_key_;     ///< Empty: not known.
+    std::string record_key_;        ///< Likewise.
     std::optional<Instant> promoted_at_;  ///< See Candidate.
 
     FormerServer former_;

@@ -55,6 +55,7 @@ void EndpointWatch::stop() {
 void EndpointWatch::locate() {
     const bool had_primary = !std::exchange(trusted_, {}).empty();
     locating_ = true;
+    met_unfinished_failover_ = false;
     asked_at_ = env_.event_now();
     env_.disarm(decision_timer_);
     for (Link& link : links_) {
@@ -136,6 +137,7 @@ void EndpointWatch::decide() {
             if (link.cause.kind == CauseClass::rejected || all.kind == CauseClass::none)
                 all.kind = link.cause.kind;
             add_remark(all.text, link.access.label + ": " + link.cause.text);
+            if (link.replica == Link::Replica::in_failover) met_unfinished_failover_ = true;
         }
         return events_.on_no_primary({all.kind, "no endpoint is a primary: " + all.text});
     }
@@ -163,7 +165,7 @@ void EndpointWatch::decide() {
     // Rule N12: a replica may have been promoted between its reply and that of the primary.
     replicas_ = std::max<std::int64_t>(info_number(found->info, "connected_slaves", 0),
                                        std::ranges::count_if(links_, [](const Link& link) {
-                                           return link.cause.text.starts_with(kReplica);
+                                           return link.replica != Link::Replica::no;
                                        }));
     events_.on_primary({found->access.host, found->access.port});
 }
@@ -262,9 +264,11 @@ void EndpointWatch::Link::judge(bool has_slots) {
     if (std::exchange(is_new, false)) connecting_took = all.env_.event_now() - connected_at;
     late = false;
     cause = {CauseClass::not_primary, wrong_mode(info, access.label)};
+    replica = Replica::no;
     if (cause.text.empty() && !replica_now(info).empty()) {
         const bool fails_over = info_field(info, "master_failover_state") == "failover-in-progress";
         cause = {CauseClass::busy, fails_over ? kReplicaInFailover : kReplica};
+        replica = fails_over ? Replica::in_failover : Replica::yes;
     }
     claim = has_slots || is_cluster_member(info) ? std::string(kCluster)
             : !cause.text.empty()                ? ""
@@ -285,6 +289,7 @@ void EndpointWatch::Link::on_disconnected(const Cause& why) {
 void EndpointWatch::Link::on_overdue(const Cause& /*why*/) {
     session.probe();
     cause = {CauseClass::unresponsive, "no answer"};
+    replica = Replica::no;
     claim.clear();
     all.on_answer(*this);
 }
@@ -298,6 +303,7 @@ void EndpointWatch::Link::on_alarm() {
 
 void EndpointWatch::Link::fail(Cause why) {
     cause = std::move(why);
+    replica = Replica::no;
     session.pause_after(cause);
     if (session.guessed() && phase != Phase::idle) access.last_address.clear();
     stop();

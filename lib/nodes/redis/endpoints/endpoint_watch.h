@@ -32,6 +32,8 @@ class EndpointWatch final : public PrimaryWatch {
         return last_primary_ != nullptr ? last_primary_->session.pacer().refused_until()
                                         : Instant::min();
     }
+    /// The last locate() found no primary, but a server whose FAILOVER has not finished.
+    bool met_unfinished_failover() const noexcept { return met_unfinished_failover_; }
 
   private:
     /// The connection to one endpoint.
@@ -60,6 +62,8 @@ class EndpointWatch final : public PrimaryWatch {
         /// neither, and `cause` says why.
         std::string claim;
         Cause cause;
+        /// Whether that cause is its role as a replica.
+        enum class Replica : std::uint8_t { no, yes, in_failover } replica = Replica::no;
         std::string info;  ///< The replies to INFO.
         int infos_due = 0;
         Instant connected_at{};
@@ -82,6 +86,7 @@ class EndpointWatch final : public PrimaryWatch {
     std::deque<Link> links_;
     env::TimerOf<&EndpointWatch::decide> decision_timer_{*this};
     bool locating_ = false;
+    bool met_unfinished_failover_ = false;
     Instant asked_at_{};
     const Link* last_primary_ = nullptr;
     std::string trusted_;        ///< The claim of the located primary. Empty: it is deposed.
