@@ -142,7 +142,7 @@ TEST_F(ReconnectPace, a_server_whose_handshake_was_slow_gets_no_probe_for_a_whil
     insist(s(2));
     resume();
     acquire('a', 1);
-    insist(ms(3'900));
+    insist(ms(5'900));
     EXPECT_EQ(connections(), 1);
     insist(ms(200));
     EXPECT_EQ(connections(), 2);

@@ -6,8 +6,8 @@ namespace quorumlock::nodes {
 
 namespace {
 
-/// A first reply that takes this long may have waited for a proxy's next try.
-constexpr Nanos kHeldByProxy = std::chrono::milliseconds(500);
+/// A first reply that takes this long may have waited for a proxy's next try, a second later.
+constexpr Nanos kHeldByProxy = std::chrono::milliseconds(950);
 /// A reply that takes this long shows overload.
 constexpr Nanos kLateReply = std::chrono::seconds(1);
 constexpr Nanos kMaxFailurePause = std::chrono::seconds(1);
@@ -189,11 +189,11 @@ bool ReconnectPacer::pause_after(CauseClass why, Instant now) {
 
 // ---- a node's ready connection ----
 
-void ReconnectPacer::on_ready(Instant now) {
+void ReconnectPacer::on_ready() {
     unreachable_backoff_.reset();
     rejected_backoff_.reset();
     back_off_end_ = {};
-    earliest_ping_ = std::max(earliest_ping_, std::min(overloaded_until_, now + kMinProbePause));
+    earliest_ping_ = std::max(earliest_ping_, overloaded_until_);
 }
 
 /// The pings of a fleet would delay a slow server's next replies, and so cause more pings. A pause

@@ -112,7 +112,7 @@ class ReconnectPacer {
 
     // ---- a node's ready connection ----
 
-    void on_ready(Instant now);
+    void on_ready();
     /// If it falls silent, only a holder pings the server on a new connection before then (rule
     /// N8).
     Instant earliest_ping() const noexcept { return earliest_ping_; }

@@ -410,7 +410,7 @@ void RedisConnector::become_ready(Former former) {
     session_.end_wait();
     to_kill_ = 0;
     unkillable_ = false;
-    pacer().on_ready(env_.event_now());
+    pacer().on_ready();
     cause_ = {};
     uri_.last_address = session_.by_name() && !server_.run_id.empty() ? session_.address() : "";
     name_.start(session_, server_.run_id);
