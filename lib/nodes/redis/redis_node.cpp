@@ -33,7 +33,6 @@ const Cause kLostReplica{CauseClass::broken, "has lost a replica, which may have
 const Cause kWasFrozen{CauseClass::broken, "this process was paused, so it connects again"};
 const Cause kWasReplica{CauseClass::busy, "was a replica meanwhile, and may have lost its locks"};
 const Cause kOtherProcess{CauseClass::busy, "has restarted or was replaced behind a proxy"};
-const Cause kSuperseded{CauseClass::busy, "replies BUSY, and its address leads to another server"};
 constexpr std::size_t kUndosPerBacklog = 10;
 
 }  // namespace
@@ -161,7 +160,6 @@ void RedisNode::on_ready(Former former) {
         silence_.note_idle_limit(idle_for_);
     sender_.on_ready();
     silence_.start(connector_.uri().locates_primary(), connector_.round_trip());
-    if (connector_.may_miss_failover()) busy_.start();
     undos_.on_ready(now, former);
     send_undos();  // Rule N6: before any new acquire
     if (watched_) wakeups_.start(connector_.server().run_id);
@@ -211,7 +209,6 @@ void RedisNode::lose(Cause cause) {
     }
     sender_.reset();
     connector_.reconnect(cause, silence_.unresponsive() ? silence_.quiet_since() : now, reopening_);
-    busy_.stop();
     silence_.stop();
     notify();
     answer_all(cause);
@@ -240,12 +237,6 @@ void RedisNode::on_alarm() {
     drop_silent_connection();
 }
 
-void RedisNode::on_busy_alarm() {
-    const BusyWatch::Action action = busy_.on_alarm();
-    if (action == BusyWatch::Action::replace) return replace_connection(kSuperseded);
-    if (action == BusyWatch::Action::ping && pipeline_.empty()) sender_.ping();
-}
-
 void RedisNode::drop_silent_connection() {
     Cause why;
     describe(Unasked::unresponsive, why);
@@ -264,7 +255,6 @@ void RedisNode::close() {
     clock_.forget();
     reopening_ = false;
     settled_ = true;
-    busy_.stop();
     silence_.stop();
     env_.disarm(undo_alarm_);
     env_.disarm(quarantine_alarm_);
@@ -379,7 +369,6 @@ void RedisNode::on_reply_to(Request& request, const resp::Value& reply) {
 
 void RedisNode::on_reply(const resp::Value& reply) {
     if (pipeline_.empty()) return on_unasked_reply(reply);
-    busy_.on_reply(reply);
     std::visit([&](auto& request) { this->on_reply_to(request, reply); },
                pipeline_.front().request);
 }

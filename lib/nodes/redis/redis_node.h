@@ -4,7 +4,6 @@
 // Its parts:
 //  - RedisConnector: makes the connection
 //  - SilenceWatch: notices that the server does not reply
-//  - BusyWatch: notices that a server which replies BUSY has been replaced
 //  - RedisSender: chooses and writes the requests, which are the types in requests/
 //  - RedisPipeline: commands that have no reply yet
 //  - HeldVotes: replies that wait for the proof of who sent them
@@ -24,7 +23,6 @@
 
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
-#include "lib/nodes/redis/connecting/busy_watch.h"
 #include "lib/nodes/redis/connecting/redis_connector.h"
 #include "lib/nodes/redis/connecting/silence_watch.h"
 #include "lib/nodes/redis/held_votes.h"
@@ -139,12 +137,10 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void log_in();
     void lose(Cause cause);
     void on_alarm();
-    void on_busy_alarm();
     void drop_silent_connection();
     void reconnect_with(Urgency urgency) {
         if (!connector_.ready()) return connector_.skip_back_off(urgency);
         if (silence_.check_early(pipeline_.empty(), urgency, connector_.round_trip())) notify();
-        if (!silence_.unresponsive()) busy_.reconnect(urgency);
     }
     void notify();
     RedisSession& session() noexcept { return connector_.session(); }
@@ -205,7 +201,6 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     int index_ = 0;
 
     env::TimerOf<&RedisNode::on_alarm> alarm_{*this};
-    env::TimerOf<&RedisNode::on_busy_alarm> busy_alarm_{*this};
     env::TimerOf<&RedisNode::send_undos> undo_alarm_{*this};
     env::TimerOf<&RedisNode::end_quarantine> quarantine_alarm_{*this};
     env::TaskOf<&RedisNode::run_later> later_{*this};
@@ -214,7 +209,6 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     RedisConnector connector_;
     ServerClock clock_;
     SilenceWatch silence_;
-    BusyWatch busy_{connector_.uri(), limit_, env_, busy_alarm_};
     RedisPipeline pipeline_;
     HeldVotes held_;
     UnsentQuestions unsent_;

@@ -58,6 +58,10 @@ class HaProxy:
         """As after a health check, open connections stay with the former server."""
         assert b"port changed" in self._ask(f"set server locks/primary addr {HOST} port {server.port}")
 
+    def close_sessions(self) -> None:
+        """What `on-marked-down shutdown-sessions` does."""
+        self._ask("shutdown sessions server locks/primary")
+
 
 def start_waiter(stack: contextlib.ExitStack, uri: str, name: str) -> subprocess.Popen[bytes]:
     waiter = start(stack, COMMAND, "--nodes", uri, "run", name, "--wait", "5m", "--", "true")
@@ -88,7 +92,7 @@ def test_a_holder_keeps_its_lock_although_the_proxy_connects_a_waiter_first(stac
     assert waiter.wait(60) == 0
 
 
-def test_a_client_with_a_password_leaves_a_busy_former_primary(stack: contextlib.ExitStack, directory: Path) -> None:
+def test_a_client_leaves_a_busy_former_primary_if_the_proxy_closes_its_sessions(stack: contextlib.ExitStack, directory: Path) -> None:
     former, successor = (stack.enter_context(Server("--requirepass", "secret", "--lua-time-limit", "10")) for _ in range(2))
     proxy = HaProxy(stack, directory, former)
     uri = f"redis://:secret@{HOST}:{proxy.port}"
@@ -98,6 +102,7 @@ def test_a_client_with_a_password_leaves_a_busy_former_primary(stack: contextlib
     script = stack.enter_context(socket.create_connection((HOST, former.port)))
     script.sendall(b'AUTH secret\r\nEVAL "while true do end" 0\r\n')
     proxy.lead_to(successor)
+    proxy.close_sessions()
     assert waiter.wait(60) == 0
 
 

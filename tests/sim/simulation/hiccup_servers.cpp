@@ -81,7 +81,7 @@ Time HiccupServers::noticed_by(Time begin, Time end) const {
     if (mishap_ == Mishap::restart && may_see_no_refusal)
         return end + held_by_proxy() + 750 * kMilli;
     // Rule N23: the next probe comes after 4 s, or after as long as the outage has lasted.
-    if (swallows_connections() || stays_busy_) return end + std::max(4 * kSecond, end - begin);
+    if (swallows_connections()) return end + std::max(4 * kSecond, end - begin);
     // Only a failed request shows these, and then the service must find another connection.
     const bool is_silent = mishap_ == Mishap::silence || mishap_ >= Mishap::demotion;
     return std::max(end, begin + (is_silent ? 3 * kSecond : 0));
@@ -89,7 +89,7 @@ Time HiccupServers::noticed_by(Time begin, Time end) const {
 
 void HiccupServers::strike() {
     drill_.announce("mishap " + std::to_string(static_cast<int>(mishap_)) + " begins");
-    if (mishap_ >= Mishap::demotion || stays_busy_) replicate();
+    if (mishap_ >= Mishap::demotion) replicate();
     for (const int server : struck_) strike(server);
 }
 
@@ -121,7 +121,7 @@ void HiccupServers::strike(int server) {
 
 void HiccupServers::restore() {
     drill_.announce("the servers are back");
-    if (mishap_ >= Mishap::demotion || stays_busy_) return promote();
+    if (mishap_ >= Mishap::demotion) return promote();
     for (const int server : struck_) restore(server);
 }
 

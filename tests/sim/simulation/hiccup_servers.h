@@ -36,9 +36,6 @@ class HiccupServers {
     Time noticed_by(Time begin, Time end) const;
     /// Turns a stall into a proxy that accepts connections, and never answers those of that time.
     void swallow_in_stall() { swallows_ = mishap_ == Mishap::stall; }
-    /// Lets a replica take over the address of a busy server, which keeps its connections.
-    void fail_over_if_busy() { stays_busy_ = mishap_ == Mishap::busy && route_ == Route::address; }
-    bool stays_busy() const noexcept { return stays_busy_; }
     /// How long a proxy may hold a connection back after the server's return.
     Time held_by_proxy() const;
     /// A stall swallows them, or a frozen server's address moves. To a client, that looks like a
@@ -62,7 +59,6 @@ class HiccupServers {
     const Route route_;
     Mishap mishap_ = Mishap::stall;
     bool swallows_ = false;
-    bool stays_busy_ = false;
     std::vector<int> struck_{0};
     std::set<std::string> keys_;
 };

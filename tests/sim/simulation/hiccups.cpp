@@ -26,14 +26,13 @@ class Hiccup {
           drill_(plan_, telling),
           servers_(drill_, route_) {
         if (seed / 56 % 2 == 1) servers_.swallow_in_stall();
-        if (seed / 56 % 2 == 1) servers_.fail_over_if_busy();
     }
 
     Outcome run() {
         const Time length = luck_.chance(1, 4) ? luck_.between(7 * kSecond, 12 * kSecond)
                                                : luck_.between(kMilli, 3 * kSecond);
         // Only a failed request shows these, and then the service must find another connection.
-        const bool is_silent = servers_.swallows_connections() || servers_.stays_busy() ||
+        const bool is_silent = servers_.swallows_connections() ||
                                servers_.mishap() == Mishap::silence ||
                                servers_.mishap() >= Mishap::demotion;
         const Time noticing = servers_.mishap() == Mishap::freeze ? 2 * kSecond

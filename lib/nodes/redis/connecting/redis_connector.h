@@ -137,11 +137,6 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     bool behind_proxy() const noexcept {
         return server_.client_id == 0 || server_.role.empty() || outlived_a_process_;
     }
-    /// Only a new connection would show a failover. Sentinels and a cluster report theirs, and a
-    /// proxy that pools its connections follows one by itself.
-    bool may_miss_failover() const noexcept {
-        return !uri_.by_sentinel() && !uri_.in_cluster && !server_.may_be_pooled;
-    }
     /// Votes count only once a later INFO has shown the same process. Rule G9.
     bool doubts_identity() const noexcept {
         return !server_.run_id.empty() &&
