@@ -17,7 +17,7 @@ import sdk  # noqa: E402
 VERSIONS = releases.since("0.7.0")
 
 # Each assertion of a release that a later release contradicts: its version, its file, its text, and what must hold instead.
-# All three concern a connection string with several endpoints.
+# The first three concern a connection string with several endpoints.
 CONFLICTS = [
     # 0.7.0 throws in the constructor if no primary replies. Programs of 0.8.0 start before their servers, and its test
     # A_service_opens_while_no_endpoint_is_up demands that. The same error comes from the first call, so nothing is granted.
@@ -31,6 +31,10 @@ CONFLICTS = [
     # 0.7.0 names the node after the primary that its constructor found. 0.8.0 documents another result of the same call: a name that
     # exists before any server replies, and survives a failover. Its programs use that in PasswordProvider, SetPasswordAsync and metrics.
     ("0.7.0", "ConnectionStringTests.cs", "Equal(servers.Endpoint(1), (await", 'Equal($"{servers.Endpoint(0)} and 1 more", (await'),
+    # These list the methods of IDistributedLockService, so that users' implementations keep compiling. ExtendLockAsync of 0.11.0
+    # has a default body, so they do.
+    *((version, "InterfaceTests.cs", "GetMethods().Select", "GetMethods().Where(method => method.IsAbstract).Select")
+      for version in ("0.7.0", "0.8.0", "0.9.0", "0.10.0")),
 ]
 
 
