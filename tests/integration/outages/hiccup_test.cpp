@@ -79,6 +79,8 @@ TEST_F(RealHiccup, a_close_delivers_the_undo_that_a_disconnect_has_swallowed) {
 }
 
 TEST_F(RealHiccup, an_unlock_that_downgrades_waits_for_the_reconnect) {
+    // The grace period covers only a service that has been connected.
+    ASSERT_TRUE(is_ok(locks.acquire("connected").get()));
     const auto result_of = [](ql_ticket* ticket) {
         ql_wait(ticket, /*timeout=*/-1);
         ql_lock_free(ql_take_lock(ticket));  // The table gets the hold only now.
