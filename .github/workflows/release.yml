@@ -23,12 +23,13 @@ env:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The released versions come from the history.
           persist-credentials: false
+      - run: sudo rm -rf /usr/local/lib/android # The job needs about all the disk space that a runner promises.
       - run: docker build --tag quorumlock-dev .devcontainer
       # Tests make containers of their own in user namespaces, which Ubuntu and Docker both restrict.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
