@@ -30,7 +30,6 @@ bool Observations::on_start(OperationState& operation) {
 
 template <class E>
 bool Observations::report(const OperationState& operation, const Error* error, E event) {
-    event.duration = env_.event_now() - operation.started;
     if (error != nullptr) event.error = error->code();
     const Lease* const lease = operation.observed;
     add(lease != nullptr ? lease->resource() : operation.resource.view(), std::move(event));
@@ -38,16 +37,21 @@ bool Observations::report(const OperationState& operation, const Error* error, E
 }
 
 bool Observations::on_end(const OperationState& operation, const Error* error) {
+    const Nanos duration = env_.event_now() - operation.started;
+    const auto report_as = [&](auto event) {
+        event.duration = duration;
+        return report(operation, error, std::move(event));
+    };
     switch (operation.verb) {
         case Verb::acquire:
             return on_acquire_end(operation, error);
         case Verb::extend_lock:
         case Verb::extend_token:
-            return report(operation, error, ExtendEvent{{}, operation.ttl});
+            return report_as(ExtendEvent{{}, operation.ttl});
         case Verb::release_lock:
         case Verb::release_token:
-            if (operation.broken_by == nullptr) return report(operation, error, ReleaseEvent{});
-            return report(operation, error, BreakEvent{{}, *operation.broken_by});
+            if (operation.broken_by == nullptr) return report_as(ReleaseEvent{});
+            return report_as(BreakEvent{{}, *operation.broken_by});
         case Verb::downgrade:
         case Verb::adopt:
         case Verb::inspect:
@@ -67,6 +71,7 @@ bool Observations::on_end(const OperationState& operation, const Error* error) {
 bool Observations::on_acquire_end(const OperationState& operation, const Error* error) {
     const Instant now = env_.event_now();
     AcquireEvent event;
+    event.duration = now - operation.started;
     event.ttl = operation.ttl;
     event.attempts = operation.attempts;
     event.by_handoff = operation.by_handoff && error == nullptr;
@@ -84,7 +89,6 @@ bool Observations::on_acquire_end(const OperationState& operation, const Error* 
     if (error != nullptr && operation.probes && now - operation.started < operation.wait)
         return true;
     if (error == nullptr && operation.set && operation.slots == 0) {
-        event.duration = now - operation.started;
         const std::string_view prefix = operation.resource.view().substr(0, prefix_size_);
         for (std::size_t i = 0; i + 1 < operation.set->names.size(); ++i)
             add(std::string(prefix) + operation.set->names[i], event);
