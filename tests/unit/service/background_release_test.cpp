@@ -27,7 +27,9 @@ class BackgroundRelease : public ::testing::Test {
         Gauges gauges;
     };
 
+    void TearDown() override { destroy(); }
     void open(ServiceOptions options = {}) {
+        destroy();
         options.observer = seen = std::make_shared<Seen>();
         options.on_warning = [its = seen](std::string_view) { ++its->warnings; };
         world = std::make_unique<ServiceWorld>(1, options, /*fences=*/false, /*repeats=*/true);
@@ -70,7 +72,9 @@ class BackgroundRelease : public ::testing::Test {
     }
     Nanos flush(Flush how) { return time_of(detail::ServiceRef(*world->locks).flush(how)); }
     Nanos close() { return time_of(world->locks->close()); }
+    /// A service frees itself only when its close has ended, which takes virtual time.
     void destroy() {
+        if (world == nullptr) return;
         world->locks.reset();
         world->env.advance(10s);
     }
