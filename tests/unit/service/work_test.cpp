@@ -144,6 +144,20 @@ TEST(Shutdown, keeps_its_limit_while_the_process_exits) {
     EXPECT_EQ(world.holding("block"), 3);
 }
 
+TEST(Work, keeps_its_keys_if_a_close_ends_its_extension) {
+    WorkWorld world;
+    Lock block = world.take("block", detail::Use::work);
+    world.set_all(ScriptedNode::Mode::apply_and_hang);
+    auto extending = block.extend(1min);
+    world.env.run();
+    world.set_all(ScriptedNode::Mode::normal);
+    ASSERT_TRUE(world.close(WorkWorld::Kind::under_work));
+    EXPECT_EQ(extending.get().error().code(), Errc::closed);
+    for (ScriptedNode* const node : world.nodes) node->wake();
+    world.env.advance(1s);
+    EXPECT_EQ(world.holding("block"), 3);
+}
+
 TEST(Work, that_loses_its_lock_after_a_close_is_notified) {
     WorkWorld world;
     Lock block = world.take("block", detail::Use::work);
