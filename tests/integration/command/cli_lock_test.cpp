@@ -61,7 +61,7 @@ TEST_F(CliLock, a_held_lock_is_contended_with_exit_code_75_or_the_one_asked_for)
     EXPECT_EQ(end.out, "");
     EXPECT_THAT(end.err, HasSubstr("quorumlock: acquire: "));
     EXPECT_THAT(end.err, HasSubstr("refused"));
-    const CliEnd waited = with_nodes({"acquire", "a", "--wait", "50ms"});
+    const CliEnd waited = with_nodes({"acquire", "a", "--wait", "1s"});
     EXPECT_EQ(waited.how, "exit code 75");
     EXPECT_THAT(waited.err, Not(HasSubstr("--wait")));
     EXPECT_EQ(with_nodes({"--conflict-exit-code", "9", "acquire", "a"}).how, "exit code 9");
