@@ -15,8 +15,12 @@ TEST_P(ProviderTest, acquire_grants_the_lock) {
     EXPECT_EQ(lock->resource(), "r");
     EXPECT_EQ(lock->fence() != 0, !cannot().fence);
     EXPECT_EQ(lock->node_count(), provider().nodes);
-    EXPECT_GE(lock->votes(), provider().quorum());
-    EXPECT_EQ(static_cast<int>(lock->nodes().size()), lock->votes());
+    // The vote of a slower node may arrive between any two of these reads.
+    const int first_votes = lock->votes();
+    const int named = static_cast<int>(lock->nodes().size());
+    EXPECT_GE(first_votes, provider().quorum());
+    EXPECT_GE(named, first_votes);
+    EXPECT_LE(named, lock->votes());
 }
 
 // One dead node fails nothing, and contention is not taken for an outage.
