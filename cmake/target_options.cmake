@@ -5,9 +5,10 @@ if(PROJECT_IS_TOP_LEVEL)
     if(NOT CMAKE_CXX_COMPILER_LAUNCHER)
         find_program(QUORUMLOCK_CCACHE ccache)
         if(QUORUMLOCK_CCACHE)
-            # Without these settings ccache does not keep what uses a precompiled header.
+            # Without the sloppiness, ccache does not keep what uses a precompiled header. Without the
+            # depend mode, it reuses such a header after a comment has changed, which breaks `#pragma once`.
             set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
-                CCACHE_SLOPPINESS=pch_defines,time_macros ${QUORUMLOCK_CCACHE})
+                CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${QUORUMLOCK_CCACHE})
         endif()
     endif()
     if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)

@@ -1,11 +1,12 @@
 """A user's build needs little, and CTest neither loses a test nor hides a failure."""
 
 import json
+import shutil
 import subprocess
 from collections import Counter
 
 import pytest
-from project import ROOT, output_of
+from project import ROOT, lacks, output_of
 
 pytestmark = pytest.mark.ci
 PRINT_MARKS = """
@@ -20,6 +21,27 @@ def test_missing_libraries_stop_only_a_build_that_demands_them(tmp_path):
     assert "The tests are not built" in printed and "The benchmarks are not built" in printed
     demanded = subprocess.run([*configure, "-DQUORUMLOCK_TESTS=ON"], text=True, capture_output=True, check=False)
     assert demanded.returncode != 0 and "GoogleTest" in demanded.stderr and "-DQUORUMLOCK_TESTS=OFF" in demanded.stderr
+
+
+def test_ccache_notices_each_change_of_a_precompiled_header(tmp_path, monkeypatch):
+    if not shutil.which("ccache"):
+        lacks("ccache")
+    for name, value in {"CCACHE_DIR": tmp_path / "cache", "CCACHE_BASEDIR": tmp_path}.items():
+        monkeypatch.setenv(name, str(value))
+    (tmp_path / "CMakeLists.txt").write_text(f"""
+        cmake_minimum_required(VERSION 3.23)
+        project(trial CXX)
+        include("{ROOT}/cmake/target_options.cmake")
+        # Otherwise ccache ignores files that are as new as these.
+        list(TRANSFORM CMAKE_CXX_COMPILER_LAUNCHER APPEND ,include_file_ctime,include_file_mtime REGEX SLOPPINESS)
+        add_executable(trial main.cpp)
+        target_precompile_headers(trial PRIVATE header.h)""")
+    for comment, in_header, in_source in [("old", 0, 0), ("longer", 0, 1), ("longer", 2, 1)]:
+        (tmp_path / "header.h").write_text(f"#pragma once\n// {comment}\nconstexpr int kCode = {in_header};\n")
+        (tmp_path / "main.cpp").write_text(f'#include "header.h"\nint main() {{ return kCode + {in_source}; }}\n')
+        output_of("cmake", "-B", "build", "-G", "Ninja", cwd=tmp_path)
+        output_of("cmake", "--build", "build", "--clean-first", cwd=tmp_path)
+        assert subprocess.run([tmp_path / "build/bin/trial"], check=False).returncode == in_header + in_source
 
 
 def test_each_script_test_has_one_entry_at_its_level(tmp_path, monkeypatch):
