@@ -18,20 +18,27 @@ jobs:
         include:
           - name: seeds
             command: tools/seeds 200000
+            minutes: 240
           - name: mutants # tools/test installs what they need.
             command: tools/test && tools/mutants
+            minutes: 350
           - name: fuzzing
             command: tools/fuzz --seconds 600 --jobs 2
+            minutes: 120
           - name: histories
             command: tools/histories 120
+            minutes: 260
           - name: models
             command: .ci/models
+            minutes: 120
           - name: debian-11
             command: .ci/debian_11
+            minutes: 40
           - name: sources
             command: apt-get update && apt-get install -y --no-install-recommends devscripts && tools/cross/check_snapshots.py
+            minutes: 15
     runs-on: ubuntu-24.04
-    timeout-minutes: 350
+    timeout-minutes: ${{ matrix.minutes }}
     steps:
       - uses: actions/checkout@v5
         with:
