@@ -83,7 +83,11 @@ def test_real_histories_are_linearizable(check, fault, seconds):
 
 @pytest.mark.parametrize(("fault", "verdict"), [("sabotage-flushall", HOLDERS), ("sabotage-counters", TOKEN)])
 def test_sabotage_is_found(check, fault, verdict):
-    directory = recorded(fault, 4)
-    result = check(directory)
+    """Sabotage does harm only if a rival comes at the right moment, so a short history may be correct."""
+    for _ in range(10):
+        directory = recorded(fault, 4)
+        result = check(directory)
+        if verdict in result.stdout:
+            break
     assert result.returncode == 1 and verdict in result.stdout, result
     assert list(directory.glob("*.html"))
