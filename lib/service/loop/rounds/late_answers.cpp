@@ -107,7 +107,8 @@ bool LateAnswers::is_disconnected() const {
 }
 
 bool LateAnswers::has_background_releases() {
-    if (last_dropped_ && is_disconnected()) {
+    // A node reports its disconnect a moment later, and only then does the grace period begin.
+    if (last_dropped_ && !outage_.has_quorum() && is_disconnected()) {
         await_dropped(*last_dropped_);
         last_dropped_.reset();
     }
