@@ -37,8 +37,15 @@ TEST_F(ServiceFence, is_won_in_one_round_trip_where_a_quorum_agrees) {
 
 TEST_F(ServiceFence, raises_to_the_largest_and_waits_for_it) {
     open({4, 9, 6});
-    node(0).mode = Mode::normal;
+    node(1).mode = node(2).mode = Mode::hang;
     auto pending = world->locks->try_acquire("r", {.ttl = 1s});
+    world->env.run();
+    node(0).mode = Mode::hang;  // after its grant
+    node(1).wake();
+    world->env.run();
+    ASSERT_FALSE(pending.done()) << "a quorum has granted, but only one node has the number";
+    node(0).wake();
+    node(2).wake();
     world->env.run();
     auto lock = pending.get();
     ASSERT_TRUE(lock) << lock.error().message();
