@@ -20,6 +20,10 @@
 #include <quorumlock/detail/run_under_lock.h>
 #include <quorumlock/lock_service.h>
 
+// Qt defines this word as an empty macro.
+#pragma push_macro("slots")
+#undef slots
+
 namespace quorumlock {
 inline namespace QUORUMLOCK_ASIO_KIND {
 
@@ -149,3 +153,5 @@ class AsioLocks {
 
 }  // namespace QUORUMLOCK_ASIO_KIND
 }  // namespace quorumlock
+
+#pragma pop_macro("slots")

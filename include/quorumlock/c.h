@@ -38,6 +38,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Qt defines this word as an empty macro, which would remove a member from a struct. */
+#pragma push_macro("slots")
+#undef slots
+
 #ifdef __cplusplus
 extern "C" {
 #endif
@@ -763,5 +767,7 @@ void ql_lock_abandon(ql_lock *lock);
 #ifdef __cplusplus
 }
 #endif
+
+#pragma pop_macro("slots")
 
 #endif

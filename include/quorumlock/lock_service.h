@@ -33,6 +33,10 @@
 #pragma push_macro("AcquireOptions")
 #undef AcquireOptions
 
+// Qt defines this word as an empty macro.
+#pragma push_macro("slots")
+#undef slots
+
 namespace quorumlock {
 
 /// What one node knows about a resource.
@@ -420,3 +424,5 @@ class LockService {
 }  // namespace quorumlock
 
 #pragma pop_macro("AcquireOptions")
+
+#pragma pop_macro("slots")

@@ -25,6 +25,10 @@
 #include <quorumlock/time.h>
 #include <quorumlock/token.h>
 
+// Qt defines this word as an empty macro.
+#pragma push_macro("slots")
+#undef slots
+
 namespace quorumlock::nodes {
 
 using Step = NodeStep;
@@ -346,3 +350,5 @@ class Node {
 QUORUMLOCK_OLD_NAMES_END
 
 }  // namespace quorumlock::nodes
+
+#pragma pop_macro("slots")
