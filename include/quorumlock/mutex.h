@@ -46,7 +46,9 @@ class Mutex {
     /// Waits until this thread has the lock, also while the servers are down.
     /// Throws `closed` if the service stops, so join your threads before LockService::shutdown().
     void lock();
-    /// Returns false if somebody holds the lock, at once or after the given time.
+    /// Returns false if somebody holds the lock, at once or after the given time. A timed call
+    /// never gives up early, and may take 10 ms longer. Its false can also mean that the servers
+    /// have not replied yet, so use try_lock() instead of a time near one round trip.
     ///
     /// In an outage, try_lock() and a wait of zero retry for ServiceOptions::outage_grace before
     /// they throw. Any other time is a deadline. If it has passed, the servers are asked once.
@@ -57,7 +59,7 @@ class Mutex {
     }
     template <class Clock, class Duration>
     [[nodiscard]] bool try_lock_until(std::chrono::time_point<Clock, Duration> end) {
-        return try_for(/*shared=*/false, until(end));
+        return try_until(/*shared=*/false, end);
     }
     /// Releases the lock and waits for the servers' replies. If the servers are disconnected, it
     /// returns at once, and the release continues in the background.
@@ -72,7 +74,7 @@ class Mutex {
     }
     template <class Clock, class Duration>
     [[nodiscard]] bool try_lock_shared_until(std::chrono::time_point<Clock, Duration> end) {
-        return try_for(/*shared=*/true, until(end));
+        return try_until(/*shared=*/true, end);
     }
     void unlock_shared() noexcept { unlock(); }
     /// Makes the calling writer a reader; see Lock::downgrade(). Unlock as before, also after a
@@ -97,6 +99,18 @@ class Mutex {
         const Seconds left =
             Seconds(end.time_since_epoch()) - Seconds(Clock::now().time_since_epoch());
         return left > Seconds(0) ? left : Seconds(-1);  // Zero would be a try without a deadline.
+    }
+    /// Waits again if `Clock` is slow or was set back, but not after a wait in virtual time.
+    template <class Clock, class Duration>
+    bool try_until(bool shared, std::chrono::time_point<Clock, Duration> end) {
+        Seconds left = until(end);
+        do {
+            const auto start = std::chrono::steady_clock::now();
+            if (try_for(shared, left)) return true;
+            if (std::chrono::steady_clock::now() - start < left) return false;
+            left = until(end);
+        } while (left > Seconds(0));
+        return false;
     }
     bool try_for(bool shared, Seconds wait);
 
