@@ -1,20 +1,12 @@
 # The entries for script tests and long checks. CTest reads this file at each start, with `root` and `build` set.
 cmake_policy(VERSION 3.22)
 
-# The tests without a mark in these files belong to tools/test.
-set(everyday integration.test_bindings integration.test_dotnet)
 # These take minutes, so they start first.
 set(long "^upgrade[.]|^checks[.]|test_(bindings|consumer|dotnet|failovers|histories|java|procedures|site)")
-# These are slow and rarely fail, so they run in tools/test --full and in the weekly workflow, but not in .ci/run.
-string(JOIN | weekly "^upgrade[.].*[.]full$" "^checks[.]current_gcc$" "^integration[.]test_dotnet[.]full$"
-       "[.]test_(bench_outages|benchmarks|broken_nodes|gcc_12|own_libraries|thread_sanitizer)([.]ci)?$")
 
 # entry(NAME LABELS COMMAND...). An entry with the label ci or full runs only if `ctest -C` asks for that level.
 function(entry name labels)
     add_test(${name} ${ARGN})
-    if(name MATCHES "${weekly}")
-        list(APPEND labels weekly)
-    endif()
     set_tests_properties(${name} PROPERTIES LABELS "${labels}" WORKING_DIRECTORY ${root} ENVIRONMENT TEST_BUILD=${build}
                          TIMEOUT 86400)
     if(name MATCHES "${long}")
@@ -26,7 +18,8 @@ function(entry name labels)
     endif()
 endfunction()
 
-function(pytest_entry name level file marks)
+# `declared` is the file's pytestmark. tests/pytest.ini explains the marks.
+function(pytest_entry name level file marks declared)
     string(REGEX MATCH "^[a-z]+" directory ${file})
     string(REPLACE conformance integration directory ${directory})  # That label is the suite itself.
     list(JOIN marks " and " marks)
@@ -34,6 +27,13 @@ function(pytest_entry name level file marks)
         set(marks "full or not full")
     endif()
     set(labels scripts ${directory} ${level})
+    if(NOT level AND declared MATCHES "mark[.]everyday")
+        list(APPEND labels everyday)
+    endif()
+    if((level STREQUAL "full" AND declared MATCHES "mark[.]full_weekly") OR
+       (NOT level STREQUAL "full" AND declared MATCHES "mark[.]weekly"))
+        list(APPEND labels weekly)
+    endif()
     if(file MATCHES "test_(bindings|old_packages)")  # Each of their tests is a whole suite.
         set(parallel -n2)
     endif()
@@ -49,21 +49,19 @@ function(pytest_entries file)
     string(REGEX REPLACE "[.]py$" "" name ${file})
     string(REGEX REPLACE "/(.*/)?" . name ${name})  # Without the subject's directory, like the C++ tests.
     file(READ ${root}/tests/${file} text)
+    string(REGEX MATCH "\npytestmark = [^\n]*(\n +[^\n]*)*" declared "${text}")
     set(left)
     foreach(level IN ITEMS full ci)
-        if(text MATCHES "\npytestmark = .?pytest.mark.${level}")
-            pytest_entry(${name}.${level} ${level} ${file} "${left}")
+        if("${declared} " MATCHES "mark[.]${level}[^_]")
+            pytest_entry(${name}.${level} ${level} ${file} "${left}" "${declared}")
             return()
-        elseif(text MATCHES "mark[.]${level}|releases[.]each_of")
+        elseif(text MATCHES "mark[.]${level}[^_]|releases[.]each_of")
             set(marks ${level} ${left})
-            pytest_entry(${name}.${level} ${level} ${file} "${marks}")
+            pytest_entry(${name}.${level} ${level} ${file} "${marks}" "${declared}")
             list(APPEND left "not ${level}")
         endif()
     endforeach()
-    if(name IN_LIST everyday)
-        set(label everyday)
-    endif()
-    pytest_entry(${name} "${label}" ${file} "${left}")
+    pytest_entry(${name} "" ${file} "${left}" "${declared}")
 endfunction()
 
 file(GLOB_RECURSE files RELATIVE ${root}/tests ${root}/tests/test_*.py)
@@ -81,7 +79,7 @@ if(DEFINED ENV{JOBS})
     set(jobs $ENV{JOBS})
 endif()
 check(lint ci tools/lint)
-check(current_gcc full .ci/current_gcc)
+check(current_gcc "full;weekly" .ci/current_gcc)
 set_tests_properties(checks.lint checks.current_gcc PROPERTIES COST 300)
 check(lint_old_files full tools/lint --old)
 check(newest full tools/newest)

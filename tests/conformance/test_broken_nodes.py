@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from project import BIN
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.weekly]
 
 # The flaw, and the case that must find it.
 FLAWS = [

@@ -12,7 +12,7 @@ import pytest
 from linking import attempt, install_the_build
 from project import lacks
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.weekly]
 GCC_12 = os.environ.get("TEST_GCC") or shutil.which("g++-12")
 PROGRAM = """#include <utility>
 #include <asio.hpp>

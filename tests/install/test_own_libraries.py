@@ -14,7 +14,7 @@ from linking import PROGRAMS, Installed, attempt, build_and_install, cmake_proje
 from project import BUILD, ROOT, output_of
 from redis_servers import Server
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.weekly]
 REMEDY = "-DQUORUMLOCK_SELF_CONTAINED=ON"
 
 

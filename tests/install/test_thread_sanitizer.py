@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from project import BUILD, ROOT, output_of
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.weekly]
 
 
 def test_only_a_real_race_is_reported(servers, directory):

@@ -75,6 +75,22 @@ def test_each_entry_runs_at_one_level_and_the_slow_ones_run_weekly(tmp_path):
     assert slow <= set(entries("weekly")) < set(entries("full"))
 
 
+@pytest.mark.parametrize(("declared", "presets"), [
+    ("[]", ["ci", "full"]),
+    ("pytest.mark.everyday", ["everyday", "full"]),
+    ("[pytest.mark.ci,\n              pytest.mark.weekly]", ["full", "full", "weekly"]),
+    ("[pytest.mark.ci, pytest.mark.full_weekly]", ["ci", "full", "weekly"])])
+def test_a_script_declares_its_level_whatever_its_name(tmp_path, declared, presets):
+    shutil.copy(ROOT / "CMakePresets.json", tmp_path)
+    (tmp_path / "build/release").mkdir(parents=True)
+    (tmp_path / "build/release/CTestTestfile.cmake").write_text(f'set(root "{tmp_path}")\ninclude("{ROOT}/tests/scripts.cmake")\n')
+    (tmp_path / "tests/upgrade").mkdir(parents=True)
+    for name in ("test_any", "test_gcc_12"):
+        (tmp_path / f"tests/upgrade/{name}.py").write_text(f"\npytestmark = {declared}\n\n@pytest.mark." + "full\ndef test_slow(): pass\n")
+        assert [preset for preset in ("everyday", "ci", "full", "weekly")
+                for _ in re.findall(f"upgrade[.]{name}", output_of("ctest", "--preset", preset, "-N", cwd=tmp_path))] == presets
+
+
 def test_every_outcome_is_counted(tmp_path):
     (tmp_path / "CTestTestfile.cmake").write_text("""
         add_test(passes true)

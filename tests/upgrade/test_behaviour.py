@@ -17,7 +17,7 @@ import releases
 from packages import built
 from project import BUILD, COMMAND, ROOT, output_of
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
 PROGRAMS = Path(__file__).with_name("programs")
 BOTH = ["today", pytest.param("0.5.2", marks=pytest.mark.full)]
 

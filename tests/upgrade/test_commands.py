@@ -13,7 +13,7 @@ import releases
 from listing.command import help_of, shape_of_output
 from project import COMMAND as NEW
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
 
 
 class OnServers:

@@ -10,7 +10,7 @@ import pytest
 import releases
 from project import COMMAND
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
 JOB = """
 mkdir inside || echo "$0" >> doubles
 echo "$QUORUMLOCK_FENCE $0" >> fences

@@ -14,7 +14,7 @@ import releases
 from project import BUILD, COMMAND, ROOT, output_of
 from redis_servers import Servers
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
 LINES = re.search(r"^\| call \|.*?\n\n", (ROOT / "docs/reference/failures.md").read_text(), re.MULTILINE | re.DOTALL)[0]
 HEAD, _, *ROWS = ([cell.strip() for cell in line.split("|")[1:-1]] for line in LINES.strip().splitlines())
 TABLE = {event: {row[0]: row[i] for row in ROWS if row[i] != "\N{EN DASH}"} for i, event in enumerate(HEAD) if i > 0}

@@ -11,7 +11,7 @@ import pytest
 import releases
 from project import ROOT, lacks, output_of
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
 # What version 0.2.0 removed and cannot come back. The changelog says what to do instead.
 GONE = {
     "0.1.0": {"AcquireOptions::stop",  # with QUORUMLOCK_COMPAT_0_1 only

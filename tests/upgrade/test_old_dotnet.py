@@ -10,7 +10,7 @@ import releases
 from cache import cached
 from project import BUILD, ROOT, lacks, output_of
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
 sys.path.append(str(ROOT / "bindings/dotnet"))
 import sdk  # noqa: E402
 

@@ -7,7 +7,7 @@ import pytest
 import releases
 from project import COMMAND, output_of
 
-pytestmark = pytest.mark.full
+pytestmark = [pytest.mark.full, pytest.mark.full_weekly]
 
 
 def test_each_key_runs_once_and_the_old_command_runs_alone(servers, directory):

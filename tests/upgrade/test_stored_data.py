@@ -9,7 +9,8 @@ import pytest
 import releases
 from project import BUILD, COMMAND, ROOT, output_of, until
 
-pytestmark = [pytest.mark.ci, pytest.mark.parametrize(("writer", "reader"), [("old", "new"), ("new", "old")])]
+pytestmark = [pytest.mark.ci, pytest.mark.full_weekly,
+              pytest.mark.parametrize(("writer", "reader"), [("old", "new"), ("new", "old")])]
 
 
 @pytest.fixture(scope="module", params=releases.each_of("0.5.2", *releases.since("0.6.0")))

@@ -12,6 +12,8 @@ import pytest
 from project import COMMAND, lacks, output_of
 from redis_servers import Servers
 
+pytestmark = pytest.mark.weekly
+
 
 def wait_for_acquires(server, processes):
     """A process that finds no quorum at its start gives up, so a fault must wait until each one acquires."""

@@ -24,7 +24,7 @@ from fleet.workload import recovered_at
 from outages.workload import Call, Outcome, outcome
 from servers import DelayedRedis
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.weekly]
 
 
 def run(workload, directory, *options, miss=None):

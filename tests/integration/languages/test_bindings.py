@@ -6,6 +6,8 @@ import pytest
 from packages import built
 from project import ROOT, output_of
 
+pytestmark = pytest.mark.everyday
+
 MAIN_PATHS = {"python": [f"tests/test_{name}.py" for name in ("readme", "locks", "asyncio", "jobs", "shutdown")],
               "node": [r"--test-name-pattern=^(using|tryAcquire|once|close)\(\)|leads at a time|README"]}
 

@@ -14,6 +14,8 @@ from deployments import Cluster, Sentinels, running
 from project import BUILD, ROOT, lacks, output_of, until
 from redis_servers import HOST, Server, Servers, free_port
 
+pytestmark = [pytest.mark.everyday, pytest.mark.full_weekly]
+
 HERE = ROOT / "bindings/dotnet"
 
 
