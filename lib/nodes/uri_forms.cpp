@@ -42,7 +42,10 @@ constexpr std::string_view kTuningKeys =
     "max_retry_backoff maxRetriesPerRequest min_idle_conns min_retry_backoff noDelay pool_fifo "
     "pool_size pool_timeout protocol read_timeout retry_on_error retry_on_timeout "
     "socket_connect_timeout socket_keepalive socket_read_size socket_timeout timeout "
-    "write_timeout ";
+    "write_timeout "
+    // redis-plus-plus
+    "connect_timeout keep_alive pool_connection_idle_time pool_connection_lifetime "
+    "pool_wait_timeout resp ";
 
 template <class Aliases>
 std::string_view translated(const Aliases& aliases, std::string_view name) {

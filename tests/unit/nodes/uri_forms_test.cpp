@@ -97,9 +97,13 @@ TEST(UriForms, an_option_does_not_swallow_servers_or_other_options) {
 }
 
 TEST(UriForms, other_clients_schemes_and_options) {
-    for (const char* text : {"h:6379", "valkey://h", "tcp://h", "'redis://h'\n",
-                             "redis://h?socket_timeout=5&decode_responses=True&family=0",
-                             "redis://h?lib_name=x&lazyConnect=true"}) {
+    for (const char* text :
+         {"h:6379", "valkey://h", "tcp://h", "'redis://h'\n",
+          "redis://h?socket_timeout=5&decode_responses=True&family=0",
+          "redis://h?lib_name=x&lazyConnect=true",
+          "tcp://h?keep_alive=true&connect_timeout=1s&socket_timeout=50ms&resp=3",
+          "tcp://h?pool_size=3&pool_wait_timeout=1s&pool_connection_lifetime=1m",
+          "tcp://h?pool_connection_idle_time=1m"}) {
         EXPECT_EQ(parsed(text).identity(), "tcp:h:6379") << text;
         EXPECT_FALSE(parsed(text).tls) << text;
     }
