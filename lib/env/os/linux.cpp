@@ -24,6 +24,7 @@
 #include "lib/base/check.h"
 #include "lib/env/os/alarm.h"
 #include "lib/env/os/os.h"
+#include "lib/env/os/posix/descriptors.h"
 #include "lib/env/os/sentry.h"
 #include "lib/env/os/sockets.h"
 #include "lib/env/system.h"
@@ -76,7 +77,7 @@ Flag::~Flag() {
 }
 
 int Flag::open() noexcept {
-    fd_ = write_fd_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    fd_ = write_fd_ = new_descriptor([] { return eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK); });
     return fd_ < 0 ? errno : 0;
 }
 
@@ -88,7 +89,8 @@ void Flag::lower() const noexcept {
 }
 
 int Alarm::open(uv_loop_t* loop, Ring ring) noexcept {
-    const int fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
+    const int fd =
+        new_descriptor([] { return timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC); });
     if (fd < 0) return errno;
     if (const int error = uv_poll_init(loop, &handle_.poll, fd); error != 0) {
         ::close(fd);
@@ -123,8 +125,8 @@ Sentry::~Sentry() {
 bool Sentry::open(int loop_fd, Nanos limit) noexcept {
     loop_fd_ = loop_fd;
     limit_ = limit;
-    fd_ = epoll_create1(EPOLL_CLOEXEC);
-    timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+    fd_ = new_descriptor([] { return epoll_create1(EPOLL_CLOEXEC); });
+    timer_fd_ = new_descriptor([] { return timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC); });
     epoll_event readable{.events = EPOLLIN, .data = {}};
     return epoll_ctl(fd_, EPOLL_CTL_ADD, timer_fd_, &readable) == 0 &&
            epoll_ctl(fd_, EPOLL_CTL_ADD, loop_fd_, &readable) == 0;
@@ -193,7 +195,8 @@ void wipe_in_children(void* pages, std::size_t size) noexcept {
 }
 
 int open_socket(int family) noexcept {
-    const int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const int fd = new_descriptor(
+        [family] { return socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0); });
     return fd >= 0 ? fd : -errno;
 }
 

@@ -21,6 +21,7 @@
 
 #include "lib/base/check.h"
 #include "lib/env/os/os.h"
+#include "lib/env/os/posix/descriptors.h"
 #include "lib/env/os/sockets.h"
 
 quorumlock::Instant quorumlock::BootClock::now() noexcept {
@@ -110,6 +111,7 @@ Flag::~Flag() {
 
 int Flag::open() noexcept {
     std::array<int, 2> ends{};
+    fill_standard_descriptors();
     if (pipe(ends.data()) != 0) return errno;
     fd_ = ends[0];
     write_fd_ = ends[1];
@@ -134,7 +136,7 @@ ssize_t read_random(void* to, std::size_t size) noexcept {
 void wipe_in_children(void* /*pages*/, std::size_t /*size*/) noexcept {}
 
 int open_socket(int family) noexcept {
-    const int fd = socket(family, SOCK_STREAM, 0);
+    const int fd = new_descriptor([family] { return socket(family, SOCK_STREAM, 0); });
     if (fd < 0) return -errno;
     if (prepare_descriptor(fd) && suppress_sigpipe(fd)) return fd;
     const int error = errno;

@@ -5,6 +5,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include "lib/env/os/posix/descriptors.h"
+
 namespace quorumlock::env::os {
 
 std::optional<FileStatus> file_status(const std::string& path) {
@@ -18,6 +20,7 @@ std::optional<FileStatus> file_status(const std::string& path) {
 }
 
 std::optional<std::vector<std::string>> names_in_directory(const std::string& path) {
+    fill_standard_descriptors();
     std::error_code error;
     std::vector<std::string> names;
     for (std::filesystem::directory_iterator at(path, error), end; !error && at != end;

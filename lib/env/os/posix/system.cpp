@@ -18,6 +18,7 @@
 #include "lib/env/os/exit.h"
 #include "lib/env/os/os.h"
 #include "lib/env/os/plug_in.h"
+#include "lib/env/os/posix/descriptors.h"
 #include "lib/env/socket.h"
 
 namespace quorumlock::env {
@@ -61,13 +62,16 @@ std::string this_process() {
 }
 
 FileContent read_small_file(const std::string& path, std::size_t limit) {
-    FileContent content{.bytes = std::string(limit + 1, '\0'), .why = {}};
+    FileContent content;
     // Non-blocking: opening a pipe must not hold up the loop.
-    const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    const int fd = os::new_descriptor(
+        [&path] { return open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY); });
     struct stat status {};
     int error = fd < 0 || fstat(fd, &status) != 0 ? errno : 0;
     std::size_t size = 0;
+    content.bytes.resize(std::min(static_cast<std::size_t>(status.st_size), limit) + 1);
     for (ssize_t got = 1; error == 0 && got != 0 && S_ISREG(status.st_mode);) {
+        if (size == content.bytes.size()) content.bytes.resize(limit + 1);  // as in /proc
         got = read(fd, content.bytes.data() + size, content.bytes.size() - size);
         if (got < 0 && errno != EINTR) error = errno;
         if (got > 0) size += static_cast<std::size_t>(got);
@@ -108,7 +112,9 @@ void warn_on_stderr(std::string_view text) {
 }
 
 std::thread start_thread(const char* name, std::function<void()> run) {
-    const SignalsBlocked blocked;  // A new thread inherits the mask.
+    os::fill_standard_descriptors();  // A resolver's thread opens files and sockets in the C
+                                      // library.
+    const SignalsBlocked blocked;     // A new thread inherits the mask.
     std::thread thread([work = std::move(run)] {
         const OwnThreadMark mark;
         plug_in::report_end_of_this_thread();
