@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "lib/base/text.h"
+#include "lib/base/wipe.h"
 
 namespace quorumlock {
 namespace {
@@ -63,7 +64,7 @@ std::string as_utf8(std::string_view bytes) {
 
 std::string plain_pem(std::string_view bytes) {
     constexpr std::string_view kBegin = "-----BEGIN ";
-    const std::string text = as_utf8(bytes);
+    std::string text = as_utf8(bytes);
     std::string pem;
     pem.reserve(text.size() + 1);
     for (std::string_view rest = text; !rest.empty();) {
@@ -79,6 +80,7 @@ std::string plain_pem(std::string_view bytes) {
         // An empty line must follow the last header of an encrypted key.
         pem.append(line).append(line.starts_with("DEK-Info:") ? "\n\n" : "\n");
     }
+    wipe(text);
     return pem;
 }
 

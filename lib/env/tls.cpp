@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <ctime>
-#include <set>
 #include <string_view>
 
 #include <openssl/bio.h>
@@ -14,28 +13,14 @@
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 
-#include "lib/base/encoding.h"
 #include "lib/env/conflicts.h"
 #include "lib/env/openssl_use.h"
-#include "lib/env/os/files.h"
-#include "lib/env/system.h"
+#include "lib/env/tls_files.h"
 #include "lib/env/tls_filter.h"
 
 namespace quorumlock::env {
 
 namespace {
-
-/// The certificates of all public authorities take about 220 KiB.
-constexpr std::size_t kMostBytes = 4 * 1024 * 1024;
-
-/// The TLS files. Each connection reads them again, because they may have been replaced.
-struct TlsFiles {
-    ~TlsFiles() { OPENSSL_cleanse(key.data(), key.size()); }
-    std::string ca, cert, key;  ///< Contents; ca is empty for a directory or the system's.
-    bool ca_directory = false;
-    /// Changes with the files: their contents, or the list of certificates in a directory.
-    std::string fingerprint;
-};
 
 using Bio = std::unique_ptr<BIO, OpensslFree<BIO_free_all>>;
 using Certificate = std::unique_ptr<X509, OpensslFree<X509_free>>;
@@ -46,133 +31,6 @@ std::string digest(std::string_view bytes) {
     unsigned size = 0;
     if (EVP_Digest(bytes.data(), bytes.size(), hash, &size, EVP_sha256(), nullptr) != 1) return {};
     return {reinterpret_cast<const char*>(hash), size};
-}
-
-/// What changes when a file is written or replaced.
-std::string state_of(const std::string& path) {
-    const auto status = os::file_status(path);
-    return status ? status->version : "none";
-}
-
-/// The names under which OpenSSL finds certificates: eight hex digits, a dot, a number.
-bool is_hashed_name(std::string_view name) {
-    return name.size() > 9 && name[8] == '.' &&
-           name.substr(0, 8).find_first_not_of("0123456789abcdef") == name.npos &&
-           name.substr(9).find_first_not_of("0123456789") == name.npos;
-}
-
-std::string place(const char* variable, const char* standard) {
-    const FileContent set = read_variable(variable);
-    return set.ok ? set.bytes : standard;
-}
-
-bool variables_name_authorities() {
-    return !place(X509_get_default_cert_file_env(), "").empty() ||
-           !place(X509_get_default_cert_dir_env(), "").empty();
-}
-
-/// Empty if the CAs are in files, or if the user has chosen them.
-std::optional<std::vector<std::string>> stored_authorities() {
-    return variables_name_authorities() ? std::nullopt : os::certificate_store();
-}
-
-/// The distribution's file of CA certificates, if OpenSSL's default file is missing: a package has
-/// its own OpenSSL, which was built for another system. Empty if the user has chosen the CAs.
-std::string distribution_bundle() {
-    if (variables_name_authorities() || os::file_status(X509_get_default_cert_file())) return {};
-    for (const char* const path : {
-             "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Arch
-             "/etc/pki/tls/certs/ca-bundle.crt",                   // RHEL, Amazon Linux
-             "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora
-             "/etc/ssl/ca-bundle.pem",                             // SUSE
-             "/etc/ssl/cert.pem",                                  // Alpine, macOS
-         }) {
-        if (os::file_status(path)) return path;
-    }
-    return {};
-}
-
-void add_system_authorities(SSL_CTX* context) {
-    if (const auto stored = stored_authorities()) {
-        for (const std::string& der : *stored) {
-            const auto* bytes = reinterpret_cast<const unsigned char*>(der.data());
-            const Certificate one(d2i_X509(nullptr, &bytes, static_cast<long>(der.size())));
-            if (one) X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one.get());
-        }
-        return;
-    }
-    SSL_CTX_set_default_verify_paths(context);
-    const std::string bundle = distribution_bundle();
-    if (!bundle.empty()) SSL_CTX_load_verify_locations(context, bundle.c_str(), nullptr);
-}
-
-std::string system_state() {
-    if (const auto stored = stored_authorities()) {
-        std::string all;
-        for (const std::string& der : *stored) all += der;
-        return digest(all);
-    }
-    return state_of(place(X509_get_default_cert_file_env(), X509_get_default_cert_file())) + ";" +
-           state_of(place(X509_get_default_cert_dir_env(), X509_get_default_cert_dir())) + ";" +
-           state_of(distribution_bundle());
-}
-
-std::string read(const char* option, const std::string& path, std::string& bytes) {
-    FileContent content = read_small_file(path, kMostBytes);
-    if (!content.ok) return std::string(option) + ": " + content.why;
-    bytes = plain_pem(content.bytes);
-    OPENSSL_cleanse(content.bytes.data(), content.bytes.size());
-    return {};
-}
-
-/// OpenSSL splits the path of a directory at ':' or ';'. On Windows it also fails beyond ASCII.
-bool openssl_can_search(std::string_view directory) {
-    return std::ranges::none_of(directory,
-                                [](unsigned char c) { return c == ':' || c == ';' || c >= 0x80; });
-}
-
-std::string read_directory(const std::string& path, TlsFiles& files, std::string& state) {
-    const auto names = os::names_in_directory(path);
-    if (!names) return "ca: cannot read the directory " + path;
-    files.ca_directory = openssl_can_search(path);
-    for (const std::string& name : std::set(names->begin(), names->end())) {
-        if (!is_hashed_name(name)) continue;
-        state += name + "=" + state_of(path + "/" + name) + ";";
-        std::string one;
-        if (!files.ca_directory && read("ca", path + "/" + name, one).empty())
-            files.ca += one + "\n";
-    }
-    if (!state.empty()) return {};
-    return "ca: the directory " + path +
-           " has no certificate under a hashed name; run: openssl rehash " + path;
-}
-
-std::string read_authorities(const TlsOptions& options, TlsFiles& files, std::string& state) {
-    if (!options.ca_env.empty()) {
-        const FileContent variable = read_variable(options.ca_env);
-        files.ca = certificates_in_variable(variable.bytes);
-        return variable.ok ? "" : "ca_env: the variable that it names is not set";
-    }
-    if (options.ca.empty()) {
-        state = system_state();
-        return {};
-    }
-    const auto status = os::file_status(options.ca);
-    if (status && status->is_directory) return read_directory(options.ca, files, state);
-    return read("ca", options.ca, files.ca);
-}
-
-/// Returns an empty string, or one line that begins with the option at fault.
-std::string read_tls_files(const TlsOptions& options, TlsFiles& files) {
-    std::string state;
-    if (std::string why = read_authorities(options, files, state); !why.empty()) return why;
-    if (!options.cert.empty()) {
-        if (std::string why = read("cert", options.cert, files.cert); !why.empty()) return why;
-        if (std::string why = read("key", options.key, files.key); !why.empty()) return why;
-    }
-    files.fingerprint = options.ca + '\n' + options.cert + '\n' + options.key + '\n' + state +
-                        digest(files.ca) + digest(files.cert) + digest(files.key);
-    return {};
 }
 
 /// Limit for the server's certificate chain. Three certificates with 4096-bit RSA keys take 6 KiB.
@@ -211,19 +69,36 @@ Certificate next_certificate(BIO* from) {
     return Certificate(PEM_read_bio_X509(from, nullptr, refuse_passphrase, &asked));
 }
 
+/// Returns how many it has added.
+int add_certificates(X509_STORE* store, const std::string& pem) {
+    const Bio from = reader(pem);
+    int count = 0;
+    while (const Certificate one = next_certificate(from.get())) {
+        count += X509_STORE_add_cert(store, one.get()) == 1 ? 1 : 0;
+    }
+    return count;
+}
+
+bool is_empty(X509_STORE* store) {
+#if OPENSSL_VERSION_NUMBER >= 0x30000000L
+    STACK_OF(X509)* const all = X509_STORE_get1_all_certs(store);
+    const int count = sk_X509_num(all);
+    sk_X509_pop_free(all, X509_free);
+    return count <= 0;
+#else
+    return sk_X509_OBJECT_num(X509_STORE_get0_objects(store)) <= 0;
+#endif
+}
+
 std::string add_authorities(SSL_CTX* context, const TlsOptions& options, const TlsFiles& files) {
     X509_STORE* const store = SSL_CTX_get_cert_store(context);
-    if (files.ca_directory) {
+    if (files.trust == TlsFiles::Trust::directory) {
         X509_LOOKUP* const lookup = X509_STORE_add_lookup(store, X509_LOOKUP_hash_dir());
         const bool added = lookup != nullptr &&
                            X509_LOOKUP_add_dir(lookup, options.ca.c_str(), X509_FILETYPE_PEM) == 1;
         return added ? "" : "ca: cannot use the directory " + options.ca;
     }
-    const Bio from = reader(files.ca);
-    int count = 0;
-    while (const Certificate one = next_certificate(from.get())) {
-        count += X509_STORE_add_cert(store, one.get()) == 1 ? 1 : 0;
-    }
+    const int count = add_certificates(store, files.ca);
     if (count == 0 && !options.ca_env.empty())
         return "ca_env: the variable has no certificate in PEM form; for a path, write ca=";
     return count > 0 ? "" : "ca: " + options.ca + " has no certificate in PEM form";
@@ -264,7 +139,10 @@ std::string fill(SSL_CTX* context, const TlsOptions& options, const TlsFiles& fi
     if (!options.ca.empty() || !options.ca_env.empty()) {
         why = add_authorities(context, options, files);
     } else if (with_system && options.verify != TlsOptions::Verify::none) {
-        add_system_authorities(context);
+        if (files.trust == TlsFiles::Trust::system) add_system_authorities(context);
+        // The copy also serves if OpenSSL has failed to open the system's file, which it hides.
+        X509_STORE* const store = SSL_CTX_get_cert_store(context);
+        if (is_empty(store)) add_certificates(store, files.ca);
     }
     if (why.empty() && !options.cert.empty()) why = use_certificate(context, options, files);
     if (why.empty() && !options.cert.empty()) why = use_key(context, options, files);
@@ -292,6 +170,45 @@ TlsServer::Context make_tls_context(const TlsOptions& options, const TlsFiles& f
     return why.empty() ? context : nullptr;
 }
 
+/// Reads the client's certificate and key. They are remembered only as a pair that fits, because a
+/// rotation replaces one file after the other. The server decides whether an earlier pair counts.
+std::string read_identity(const TlsOptions& options, Secrets* secrets, TlsFiles& files) {
+    std::string why = read_certificate_and_key(options, files);
+    if (secrets == nullptr || options.cert.empty()) return why;
+    const std::string paths = '\n' + options.cert + '\n' + options.key;
+    const std::string* const cert = secrets->last("cert" + paths);
+    const std::string* const key = secrets->last("key" + paths);
+    const bool has_pair = cert != nullptr && key != nullptr;
+    if (why.empty() && has_pair && *cert == files.cert && *key == files.key) return {};
+    if (why.empty())
+        (void)make_tls_context({.cert = options.cert, .key = options.key}, files, false, why);
+    if (why.empty()) {
+        secrets->remember("cert" + paths, files.cert);
+        secrets->remember("key" + paths, files.key);
+    }
+    if (why.empty() || !has_pair) return why;
+    files.cert = *secrets->recall("cert" + paths, why);
+    wipe(files.key);
+    files.key = *key;
+    return {};
+}
+
+/// Returns an empty string, or one line that begins with the option at fault.
+std::string read_tls_files(const TlsOptions& options, Secrets* secrets, TlsFiles& files) {
+    const std::string why = read_authorities(options, secrets, files);
+    return why.empty() ? read_identity(options, secrets, files) : why;
+}
+
+/// Changes with the files, and with the options that say how they are used.
+std::string fingerprint_of(const TlsOptions& options, const TlsFiles& files) {
+    // With Verify::none the system's CAs are not read, so such a context is not shared with others.
+    return options.ca + '\n' + options.cert + '\n' + options.key + '\n' +
+           (options.verify == TlsOptions::Verify::none ? '-' : '+') +
+           std::to_string(static_cast<int>(files.trust)) +
+           digest(files.trust == TlsFiles::Trust::system ? files.system_state : files.ca) +
+           digest(files.cert) + digest(files.key);
+}
+
 std::chrono::seconds since_1970(const std::tm& utc) {
     using namespace std::chrono;
     const sys_days date = year(utc.tm_year + 1900) / (utc.tm_mon + 1) / utc.tm_mday;
@@ -300,12 +217,12 @@ std::chrono::seconds since_1970(const std::tm& utc) {
 
 }  // namespace
 
-std::string check_tls(const TlsOptions& options) {
+std::string check_tls(const TlsOptions& options, Secrets* secrets) {
     if (std::string conflict = openssl_conflict(); !conflict.empty()) return conflict;
     const OpensslUse use;
     if (!use) return kOpensslIsGone;
     TlsFiles files;
-    std::string why = read_tls_files(options, files);
+    std::string why = read_tls_files(options, secrets, files);
     if (why.empty()) (void)make_tls_context(options, files, false, why);
     return why;
 }
@@ -314,19 +231,18 @@ std::string TlsContexts::renew(TlsServer& server) {
     const OpensslUse use;
     if (!use) return kOpensslIsGone;
     TlsFiles files;
-    std::string why = read_tls_files(server.options(), files);
+    std::string why = read_tls_files(server.options(), server.secrets(), files);
     if (!why.empty()) return why;
-    // With Verify::none the authorities are not read, so such a context is not shared with others.
-    files.fingerprint += server.options().verify == TlsOptions::Verify::none ? "-" : "+";
+    const std::string fingerprint = fingerprint_of(server.options(), files);
     std::erase_if(known_, [](const Known& known) { return known.context.expired(); });
     for (const Known& known : known_) {
-        if (known.fingerprint != files.fingerprint) continue;
+        if (known.fingerprint != fingerprint) continue;
         server.use(known.context.lock());
         return {};
     }
     TlsServer::Context made = make_tls_context(server.options(), files, true, why);
     if (!made) return why;
-    known_.push_back({files.fingerprint, made});
+    known_.push_back({fingerprint, made});
     server.use(std::move(made));
     return {};
 }
@@ -343,7 +259,7 @@ TlsCertificate describe_certificate(const x509_st* certificate) {
 TlsFileCertificates file_certificates(const TlsOptions& options) {
     const OpensslUse use;
     TlsFiles files;
-    if (!use || !read_tls_files(options, files).empty()) return {};
+    if (!use || !read_tls_files(options, nullptr, files).empty()) return {};
     const auto in_pem = [](const std::string& bytes) {
         std::vector<TlsCertificate> all;
         const Bio from = reader(bytes);
@@ -352,7 +268,7 @@ TlsFileCertificates file_certificates(const TlsOptions& options) {
         ERR_clear_error();  // OpenSSL reports the end of the file as an error.
         return all;
     };
-    return {in_pem(files.cert), in_pem(files.ca)};
+    return {in_pem(files.cert), in_pem(files.trust == TlsFiles::Trust::text ? files.ca : "")};
 }
 
 }  // namespace quorumlock::env

@@ -14,6 +14,8 @@ struct x509_st;
 
 namespace quorumlock::env {
 
+class Secrets;
+
 struct TlsOptions {
     enum class Verify : std::uint8_t {
         full,   ///< The certificate's chain and name.
@@ -34,8 +36,9 @@ inline constexpr const char* kAnsweredInPlainText =
     "port; if it is, the connection may be intercepted";
 
 /// Reads and parses the files, as each connection will. Returns an empty string if all is well,
-/// otherwise one line that begins with the option. Blocks on file I/O; any thread.
-std::string check_tls(const TlsOptions& options);
+/// otherwise one line that begins with the option. Blocks on file I/O; any thread. `secrets`
+/// remembers the files, unless it is null.
+std::string check_tls(const TlsOptions& options, Secrets* secrets = nullptr);
 
 struct TlsCertificate {
     std::string subject;          ///< One line, as OpenSSL writes names.
@@ -60,8 +63,12 @@ class TlsServer {
     using Clock = std::chrono::seconds (*)();
     explicit TlsServer(TlsOptions options, Clock clock = wall_clock)
         : options_(std::move(options)), clock_(clock) {}
+    /// `secrets` supplies the files that cannot be read any more. It may be null.
+    TlsServer(TlsOptions options, std::shared_ptr<Secrets> secrets)
+        : options_(std::move(options)), clock_(wall_clock), secrets_(std::move(secrets)) {}
 
     const TlsOptions& options() const noexcept { return options_; }
+    Secrets* secrets() const noexcept { return secrets_.get(); }
     struct Counters {
         std::uint64_t handshakes = 0;
         std::uint64_t resumed = 0;  ///< How many of these resumed an earlier session.
@@ -113,6 +120,7 @@ class TlsServer {
 
     const TlsOptions options_;
     const Clock clock_;
+    const std::shared_ptr<Secrets> secrets_;
     Counters counters_;
     std::vector<TlsCertificate> certificates_;
     Context context_;

@@ -20,6 +20,7 @@ AnswerEvents& nobody() noexcept {
 }
 
 std::unique_ptr<Node> make_node(NodeUri uri, const NodeOptions& options, env::Env& env) {
+    if (uri.secrets) remember_passwords(uri, env);
     if (uri.kind == NodeUri::Kind::memory) {
         return std::make_unique<MemoryNode>(std::move(uri), options, env);
     }

@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "lib/base/encoding.h"
 #include "lib/base/line_end.h"
 #include "lib/env/system.h"
 #include "lib/nodes/uri_forms.h"
@@ -554,7 +553,7 @@ env::TlsOptions tls_options_for(const NodeUri& uri) {
 
 std::optional<Error> check_files(const NodeUri& uri) {
     if (!uri.tls) return std::nullopt;
-    const std::string why = env::check_tls(*uri.tls);
+    const std::string why = env::check_tls(*uri.tls, uri.secrets.get());
     if (why.empty()) return std::nullopt;
     return invalid("the node " + uri.label + ": " + why);
 }
@@ -564,76 +563,6 @@ std::string warning_about(const NodeUri& uri) {
     return "the node " + uri.label +
            ": its certificate is not checked (verify=none), so anybody on the network path can "
            "read and change the traffic";
-}
-
-namespace {
-
-bool take_secret(const NodeUri& uri, const env::FileContent& read, std::string& secret,
-                 Cause& why) {
-    const std::string text = as_utf8(read.bytes);
-    const std::size_t start = std::min(text.find_first_not_of("\r\n"), text.size());
-    if (read.ok) secret = text.substr(start, text.find_first_of("\r\n", start) - start);
-    if (!secret.empty()) return true;
-    const std::string what = uri.is_dapr() ? "token" : "password";
-    const std::string repeated = "cannot read " + uri.password_file + ": ";
-    const std::string reason =
-        read.why.substr(read.why.starts_with(repeated) ? repeated.size() : 0);
-    const std::string wrong = read.ok ? " is empty" : " cannot be read: " + reason;
-    // The variable's name is not shown, because somebody may have written the password there.
-    why = {CauseClass::rejected,
-           !uri.password_file.empty()
-               ? what + "_file " + uri.password_file + wrong + " (the node URI names it)"
-               : "the variable that " + what + "_env names" + wrong +
-                     " (write its name in the node URI, not its value)"};
-    return false;
-}
-
-bool has_secret_elsewhere(const NodeUri& uri) {
-    return uri.password.empty() && !(uri.password_file.empty() && uri.password_env.empty());
-}
-
-}  // namespace
-
-bool read_secret(const NodeUri& uri, env::Env& env, std::string& secret, Cause& why) {
-    secret = *uri.new_password;
-    if (!secret.empty()) return true;
-    secret = uri.password;
-    if (!has_secret_elsewhere(uri)) return true;
-    const bool in_file = !uri.password_file.empty();
-    return take_secret(uri, in_file ? env.file(uri.password_file) : env.variable(uri.password_env),
-                       secret, why);
-}
-
-std::optional<Error> check_secrets(const NodeUri& uri) {
-    NodeUri sentinel;
-    sentinel.password_file = uri.sentinel_password_file;
-    sentinel.password_env = uri.sentinel_password_env;
-    for (const NodeUri* each : {&uri, &std::as_const(sentinel)}) {
-        if (!has_secret_elsewhere(*each)) continue;
-        const env::FileContent read = each->password_file.empty()
-                                          ? env::read_variable(each->password_env)
-                                          : env::read_small_file(each->password_file);
-        std::string secret;
-        if (Cause why; !take_secret(*each, read, secret, why)) {
-            return invalid("the node " + uri.label + (each == &uri ? ": " : ", its Sentinels: ") +
-                           why.text);
-        }
-    }
-    return std::nullopt;
-}
-
-std::string remark_about_password(const NodeUri& uri, std::string_view password) {
-    if (!uri.other_form->empty()) return "it was tried with and without its line end";
-    if (password.find('\0') != password.npos) {
-        return "the password has NUL bytes: save its file as UTF-8";
-    }
-    if (password.find_first_of("\r\n") != password.npos) return "the password has a line break";
-    if (trimmed(password) != password) return "the password begins or ends with a space";
-    if (unwrapped(password) != password) return "the password has quotes around it";
-    if (!is_utf8(password)) return "the password is not UTF-8";
-    if (uri.user == "h") return "the user h in Heroku's URLs is a placeholder: remove it";
-    if (!uri.new_password->empty()) return "it is the password that the program has set";
-    return uri.password_file.empty() ? "" : "the whole first line of password_file is the password";
 }
 
 }  // namespace quorumlock::nodes

@@ -73,6 +73,8 @@ struct NodeUri {
     std::shared_ptr<std::string> new_password = std::make_shared<std::string>();
     /// A new password that came with a line end has two forms. This is the one that is not in use.
     std::shared_ptr<std::string> other_form = std::make_shared<std::string>();
+    /// The service's memory of the files and variables above. Null: nothing is remembered.
+    std::shared_ptr<env::Secrets> secrets;
     /// Where `host` last led to a server that can be recognized. May be empty. Rule N17.
     std::string last_address;
 
@@ -132,6 +134,8 @@ env::TlsOptions tls_options_for(const NodeUri& uri);
 /// Checks the TLS files of a node without its server. Errors are like those of parse_node_uri(). It
 /// reads the files, so it may block. Files with passwords are not checked.
 std::optional<Error> check_files(const NodeUri& uri);
+/// Reads the passwords into uri.secrets now, before the program can lose its access to them.
+void remember_passwords(const NodeUri& uri, env::Env& env);
 /// Checks that the files and variables with its passwords can be read now. It may block.
 std::optional<Error> check_secrets(const NodeUri& uri);
 /// What may be wrong with a password that the server has refused, without showing it. May be empty.
@@ -142,8 +146,8 @@ std::string warning_about(const NodeUri& uri);
 std::unique_ptr<Node> make_node(NodeUri uri, const NodeOptions& options, env::Env& env);
 
 /// Reads the secret: from the URI, else the first line of its file, else that of its environment
-/// variable. It is empty if the URI names none. Returns false if it cannot be read, and sets `why`,
-/// which never contains the secret.
+/// variable. It is empty if there is none. If it cannot be read, and uri.secrets has no earlier
+/// one, this returns false and sets `why`, which never contains the secret.
 bool read_secret(const NodeUri& uri, env::Env& env, std::string& secret, Cause& why);
 
 }  // namespace quorumlock::nodes

@@ -18,6 +18,10 @@
 #include "lib/protocol/new_names.h"
 #include "lib/protocol/timing.h"
 
+namespace quorumlock::env {
+class Secrets;
+}
+
 namespace quorumlock::detail {
 
 /// The label that turns the holders' notes off.
@@ -37,6 +41,7 @@ struct Settings {
     std::string process = "this process";  ///< In run records: "host7, pid 4711".
     bool names_process = false;            ///< Notes have `process`, because there is no label.
     protocol::CallLimits call_limits{};
+    std::shared_ptr<env::Secrets> secrets{};  ///< Null if no node has a URI.
 
     /// Rule E8: how much of this TTL a holder trusts one round for. Nodes that cannot extend a lock
     /// cannot confirm it either.

@@ -107,7 +107,6 @@ void DaprNode::start_attempt() {
     if (why.kind != CauseClass::none || !read_secret(uri_, env_, token_, why)) {
         return attempt_failed(std::move(why));
     }
-    if (token_.empty()) token_ = without_line_end(env_.variable("DAPR_API_TOKEN").bytes);
     if (has_control(token_)) {  // A line break would end the header and begin another one.
         return attempt_failed({CauseClass::rejected, "the API token contains a control character"});
     }

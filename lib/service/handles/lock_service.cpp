@@ -11,6 +11,7 @@
 #include "lib/base/line_end.h"
 #include "lib/base/text.h"
 #include "lib/env/loop_runner.h"
+#include "lib/env/secrets.h"
 #include "lib/env/system.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/redis_commands.h"
@@ -49,7 +50,8 @@ std::optional<Error> check_independence(const std::vector<nodes::NodeUri>& uris)
 }
 
 Result<std::vector<nodes::NodeUri>> parse_uris(const std::vector<std::string>& uris,
-                                               bool has_provider) {
+                                               bool has_provider,
+                                               const std::shared_ptr<env::Secrets>& secrets) {
     std::vector<nodes::NodeUri> parsed;
     std::set<std::string> seen;
     for (std::size_t i = 0; i < uris.size(); ++i) {
@@ -60,6 +62,7 @@ Result<std::vector<nodes::NodeUri>> parse_uris(const std::vector<std::string>& u
             return Error(Errc::duplicate_node,
                          "the node " + node->label + " was given twice: each server has one vote");
         }
+        node->secrets = secrets;
         if (auto error = nodes::check_files(*node)) return *std::move(error);
         parsed.push_back(std::move(*node));
     }
@@ -144,7 +147,8 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
     if (!checked) return std::move(checked).error();
     if (auto error = complete_label(options.label, holder)) return *std::move(error);
     if (auto error = check_prefix(options.prefix)) return *std::move(error);
-    auto parsed = parse_uris(uris, options.password_provider != nullptr);
+    auto secrets = std::make_shared<env::Secrets>();
+    auto parsed = parse_uris(uris, options.password_provider != nullptr, secrets);
     if (!parsed) return std::move(parsed).error();
     if (auto error = check_count(parsed->size() + options.nodes.size())) return *std::move(error);
     const auto is_sidecar = [](const nodes::NodeUri& uri) { return uri.is_dapr(); };
@@ -174,19 +178,23 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
         auto node = nodes::make_node(std::move(uri), node_options, loop.env());
         nodes.push_back(watch ? watch(std::move(node), loop.env()) : std::move(node));
     }
-    return detail::open_service(options, std::move(nodes), std::move(*runner), loop.env(), &loop);
+    return detail::open_service(
+        options, std::move(nodes), std::move(*runner), loop.env(), &loop, nullptr,
+        [](ServiceState* state) { delete state; }, std::move(secrets));
 }
 
 Result<LockService> detail::open_service(const ServiceOptions& options, ServiceState::Nodes given,
                                          std::unique_ptr<env::Runner> runner, env::Env& env,
                                          env::LoopRunner* loop_runner,
                                          std::shared_ptr<env::Env> kept,
-                                         void (*destroy)(ServiceState*)) {
+                                         void (*destroy)(ServiceState*),
+                                         std::shared_ptr<env::Secrets> secrets) {
     ServiceState::Nodes nodes = std::move(given);  // They must be destroyed before `runner`.
     auto settings = check_options(options);
     if (!settings) return std::move(settings).error();
     if (auto error = check_count(nodes.size() + options.nodes.size())) return *std::move(error);
     settings->process = env::this_process();
+    settings->secrets = std::move(secrets);
     std::shared_ptr<NodeLoop> node_loop;
     if (!options.nodes.empty()) {
         settings->options.nodes.clear();  // don't keep alive what the factories hold

@@ -165,7 +165,8 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
 Result<LockService> open_service(
     const ServiceOptions& options, ServiceState::Nodes nodes, std::unique_ptr<env::Runner> runner,
     env::Env& env, env::LoopRunner* loop_runner, std::shared_ptr<env::Env> kept = nullptr,
-    void (*destroy)(ServiceState*) = [](ServiceState* state) { delete state; });
+    void (*destroy)(ServiceState*) = [](ServiceState* state) { delete state; },
+    std::shared_ptr<env::Secrets> secrets = nullptr);
 
 /// Wraps a node in one that passes all calls on to it.
 using NodeWatch =

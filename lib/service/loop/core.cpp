@@ -6,6 +6,7 @@
 
 #include "lib/base/bounds.h"
 #include "lib/base/check.h"
+#include "lib/env/secrets.h"
 #include "lib/service/errors.h"
 #include "lib/service/first_start_notice.h"
 #include "lib/service/long_quarantine_text.h"
@@ -74,6 +75,8 @@ void Core::open() {
     connect_end_ = env_.event_now() + settings_.options.connect_timeout;
     env_.arm(connect_timer_, connect_end_);
     warn_about_nodes(context_);
+    if (settings_.secrets)
+        settings_.secrets->warn_through([this](std::string_view text) { context_.notice(text); });
     for (std::size_t i = 0; i < context_.nodes().size(); ++i)
         context_.nodes()[i]->open(static_cast<int>(i), *this);
     rounds_.outage().on_node_changed();

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "lib/base/check.h"
+#include "lib/env/secrets.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/service/handles/service_ref.h"
@@ -83,9 +84,11 @@ void SimService::open() {
         strict,
         detail::record_key_for(plan_.options, node_count()),
         strict && all_have_info};
+    settings->secrets = std::make_shared<env::Secrets>();
     detail::ServiceState::Nodes nodes;
     for (std::size_t i = 0; i < node_count(); ++i) {
         auto parsed = nodes::parse_node_uri(uri(i));
+        parsed->secrets = settings->secrets;
         nodes.push_back(nodes::make_node(std::move(*parsed), node_options, process_));
     }
     auto runner = std::make_unique<SimRunner>(process_, plan_.longest_lag);

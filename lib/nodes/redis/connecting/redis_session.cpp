@@ -78,7 +78,7 @@ void RedisSession::connect(const std::string& only) {
     pacer_.on_dialing(now);
     // With Sentinels or a cluster, the host may change from one attempt to the next.
     if (uri_.tls && (!tls_ || tls_->options().name != tls_options_for(uri_).name)) {
-        tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_));
+        tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_), uri_.secrets);
     }
     restart_wait();
     dialer_->dial(tls_, only);

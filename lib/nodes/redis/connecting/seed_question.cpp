@@ -188,6 +188,7 @@ NodeUri seed_access(const NodeUri& uri) {
     NodeUri seed;
     seed.tls = uri.tls;
     seed.map = uri.map;
+    seed.secrets = uri.secrets;
     if (uri.by_sentinel()) {
         seed.user = uri.sentinel_user;
         seed.password = uri.sentinel_password;
