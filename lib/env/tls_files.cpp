@@ -95,20 +95,19 @@ bool openssl_can_search(std::string_view directory) {
                                 [](unsigned char c) { return c == ':' || c == ';' || c >= 0x80; });
 }
 
-/// Appends the certificates that have hashed names. It fails if it can read none of those names.
-std::string read_directory(const std::string& path, std::string& all) {
+/// Joins the files that have hashed names. It fails if there are some, and it can read none.
+FileContent read_directory(const std::string& path) {
     const auto names = os::names_in_directory(path);
-    if (!names) return "ca: cannot read the directory " + path;
-    std::string why;
-    bool has_read = false;
+    if (!names) return {.ok = false, .bytes = {}, .why = "cannot read the directory " + path};
+    FileContent all;
     for (const std::string& name : std::set(names->begin(), names->end())) {
         if (!is_hashed_name(name)) continue;
-        std::string one;
-        why = read_pem("ca", std::string(path).append("/").append(name), one);
-        if (why.empty()) all.append(one).append("\n");
-        has_read = has_read || why.empty();
+        FileContent one = read_small_file(std::string(path).append("/").append(name), kMaxPemBytes);
+        if (one.ok) all.bytes.append(one.bytes).append("\n");
+        all.why = std::move(one.why);
     }
-    return has_read ? "" : why;
+    all.ok = !all.bytes.empty() || all.why.empty();
+    return all;
 }
 
 /// The option `ca` or `ca_env`.
@@ -120,47 +119,59 @@ std::string read_named_authorities(const TlsOptions& options, TlsFiles& files) {
     }
     const auto status = os::file_status(options.ca);
     if (!status || !status->is_directory) return read_pem("ca", options.ca, files.ca);
-    if (openssl_can_search(options.ca)) files.trust = TlsFiles::Trust::directory;
-    return read_directory(options.ca, files.ca);
+    const FileContent all = read_directory(options.ca);
+    const bool is_searched = openssl_can_search(options.ca);
+    if (is_searched) files.trust = TlsFiles::Trust::directory;
+    files.ca = is_searched ? all.bytes : plain_pem(all.bytes);
+    return all.ok ? "" : "ca: " + all.why;
 }
 
-/// Copies the certificates that OpenSSL would find by itself.
-std::string copy_system_authorities(const std::string& file, const std::string& directories,
-                                    std::string& all) {
-    const std::string bundle = file.empty() ? distribution_bundle() : file;
-    FileContent content =
-        read_small_file(bundle.empty() ? X509_get_default_cert_file() : bundle, kMaxPemBytes);
-    all = std::move(content.bytes);
-    if (!file.empty() || directories.empty()) return content.why;
-    bool has_read = false;
-    for (const std::string_view path : split(directories, ':'))
-        has_read = read_directory(std::string(path), all.append("\n")).empty() || has_read;
-    return has_read ? "" : "cannot read the directory " + directories;
+/// OpenSSL ignores its variables in a set-user-ID program, whose caller controls them.
+std::string chosen_place(const char* variable) {
+    return OPENSSL_issetugid() != 0 ? "" : place(variable, "");
 }
 
-/// It never fails, because OpenSSL may find CAs in a place that is not copied.
+FileContent read_directories(const std::string& list) {
+    FileContent all{.ok = false, .bytes = {}, .why = "cannot read the directory " + list};
+    for (const std::string_view path : split(list, ':')) {
+        const FileContent one = read_directory(std::string(path));
+        all.ok = all.ok || one.ok;
+        all.bytes += one.bytes;
+    }
+    return all;
+}
+
+/// Adds the certificates of one of the system's places to the copy in `files`.
+void copy_place(const std::string& source, const FileContent& read, Secrets* secrets,
+                TlsFiles& files) {
+    files.system_state += read.ok ? '+' : '-';
+    if (read.ok) files.ca.append(read.bytes).append("\n");
+    if (secrets == nullptr) return;
+    if (read.ok) return secrets->remember(source, read.bytes);
+    if (const std::string* const last = secrets->recall(source, source + ": " + read.why)) {
+        files.trust = TlsFiles::Trust::copy;
+        files.ca.append(*last).append("\n");
+    }
+}
+
+/// It never fails, because OpenSSL also has a default directory, which is not copied.
 void read_system_authorities(Secrets* secrets, TlsFiles& files) {
-    files.trust = TlsFiles::Trust::system;
     files.system_state = system_state();
     if (stored_authorities()) return;
-    // OpenSSL ignores these variables in a set-user-ID program, whose caller controls them.
-    const auto variable = [](const char* name) {
-        return OPENSSL_issetugid() != 0 ? "" : place(name, "");
-    };
-    const std::string file = variable(X509_get_default_cert_file_env());
-    const std::string directories = variable(X509_get_default_cert_dir_env());
-    std::string why = copy_system_authorities(file, directories, files.ca);
-    if (!why.empty()) files.system_state += ";unreadable";
-    if (secrets == nullptr) return;
-    const bool is_chosen = !file.empty() || !directories.empty();
-    const bool was_chosen = secrets->last("chosen system CAs") != nullptr;
-    if (was_chosen && !is_chosen) why = "neither SSL_CERT_FILE nor SSL_CERT_DIR is set any more";
-    const std::string source = is_chosen || was_chosen ? "chosen system CAs" : "system CAs";
-    if (why.empty()) return secrets->remember(source, files.ca);
-    if (const std::string* const last = secrets->recall(source, "the system's CAs: " + why)) {
-        files.trust = TlsFiles::Trust::copy;
-        files.ca = plain_pem(*last);
+    const FileContent not_set{.ok = false, .bytes = {}, .why = "it is not set any more"};
+    const char* const file_variable = X509_get_default_cert_file_env();
+    if (const std::string file = chosen_place(file_variable); !file.empty()) {
+        copy_place(file_variable, read_small_file(file, kMaxPemBytes), secrets, files);
+    } else if (secrets != nullptr && secrets->last(file_variable) != nullptr) {
+        copy_place(file_variable, not_set, secrets, files);
+    } else {
+        std::string bundle = distribution_bundle();
+        if (bundle.empty()) bundle = X509_get_default_cert_file();
+        copy_place("the system's CAs", read_small_file(bundle, kMaxPemBytes), secrets, files);
     }
+    const char* const directory_variable = X509_get_default_cert_dir_env();
+    const std::string list = chosen_place(directory_variable);
+    copy_place(directory_variable, list.empty() ? not_set : read_directories(list), secrets, files);
 }
 
 }  // namespace
@@ -184,7 +195,7 @@ std::string read_authorities(const TlsOptions& options, Secrets* secrets, TlsFil
     const std::string* const last = secrets != nullptr ? secrets->recall(source, why) : nullptr;
     if (last == nullptr) return why;
     files.trust = TlsFiles::Trust::text;
-    files.ca = *last;
+    files.ca = plain_pem(*last);
     return {};
 }
 

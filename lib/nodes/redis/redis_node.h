@@ -55,6 +55,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     ~RedisNode() override;
 
     void open(int index, NodeEvents& events) override;
+    bool is_unresponsive() const noexcept { return silence_.unresponsive(); }
     /// Also false while the server is unresponsive or quarantined.
     bool ready() const noexcept override {
         return takes_commands() && !silence_.unresponsive() && !quarantined();

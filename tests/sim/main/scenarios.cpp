@@ -13,6 +13,8 @@
 #include "tests/sim/simulation/relay.h"
 #include "tests/sim/simulation/schedule.h"
 #include "tests/sim/simulation/shifts.h"
+#include "tests/sim/simulation/tls_stall.h"
+#include "tests/sim/simulation/unreadable_secrets.h"
 
 namespace quorumlock::sim {
 
@@ -40,6 +42,8 @@ constexpr Scenario kScenarios[] = {
     {"partitions", has_partition, run_partition},
     {"hiccups", has_hiccup, run_hiccup},
     {"fleets", has_fleet, run_fleet},
+    {"stalls", has_tls_stall, run_tls_stall},
+    {"secrets", has_unreadable_secrets, run_unreadable_secrets},
 };
 
 }  // namespace

@@ -34,6 +34,11 @@ class HiccupServers {
     /// When a service must have a connection under way that can work, after an outage from `begin`
     /// to `end`.
     Time noticed_by(Time begin, Time end) const;
+    /// Replaces the mishap that was drawn. Call it before strike().
+    void choose(Mishap mishap) {
+        mishap_ = mishap;
+        struck_ = {0};
+    }
     /// Turns a stall into a proxy that accepts connections, and never answers those of that time.
     void swallow_in_stall() { swallows_ = mishap_ == Mishap::stall; }
     /// How long a proxy may hold a connection back after the server's return.

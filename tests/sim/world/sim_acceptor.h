@@ -49,7 +49,9 @@ class Acceptor {
     void schedule() {
         if (frozen_ || queue_.empty() || done_.armed()) return;
         if (left_in_turn_ == 0) left_in_turn_ = queue_.size();
-        world_.arm(done_, world_.now() + capacity_.handshake);
+        constexpr int kKnocksPerHandshake = 30;
+        const int share = queue_.front()->bypasses_tls ? kKnocksPerHandshake : 1;
+        world_.arm(done_, world_.now() + capacity_.handshake / share);
     }
     void finish() {
         Link& link = *queue_.front();

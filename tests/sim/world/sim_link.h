@@ -105,6 +105,8 @@ class Link final : public Input {
     ClientId client_id = 0;
     bool queued_at_server = false;
     bool uses_tls = false;  ///< The stream opens only after end_handshake(). Nothing is encrypted.
+    /// It goes to a TLS port, but its bytes don't pass through TLS. A knock is like this.
+    bool bypasses_tls = false;
     bool awaits_handshake = false;
     Time opened_at = 0;           ///< When the client began its handshake.
     Time first_reply_took = 0;    ///< From then until the client read a whole line. 0: not yet.

@@ -47,6 +47,8 @@ Link& Network::connect(SimProcess& process, const env::Endpoint& to, SimStream& 
                                             found != nullptr && found->unresponsive));
     Link& link = *links_.back();
     link.uses_tls = to.tls != nullptr;
+    uses_tls_ = uses_tls_ || link.uses_tls;
+    link.bypasses_tls = uses_tls_ && !link.uses_tls;
     link.service = process.service;
     world_.trace().note(process.time(), Mark::connect, number,
                         static_cast<std::uint64_t>(link.node() + 1), [&] {

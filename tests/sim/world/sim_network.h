@@ -91,6 +91,7 @@ class Network {
     std::vector<Address> addresses_;
     std::vector<std::unique_ptr<Link>> links_;
     std::string scratch_;
+    bool uses_tls_ = false;  ///< Then all servers do.
 };
 
 }  // namespace quorumlock::sim

@@ -115,6 +115,10 @@ bool SimServer::take_from_proxy(Link& link) {
 }
 
 void SimServer::readable(Link& link) {
+    // Redis answers a knock as it accepts it, and so before the commands that have piled up.
+    const bool is_running = frozen_ == 0 || traits_.middlebox == Middlebox::ends_tls;
+    if (link.bypasses_tls && !link.awaits_handshake && is_running && !process_down_)
+        return answer_knock(link);
     if (link.awaits_handshake || std::exchange(link.queued_at_server, true)) return;
     ready_.push_back(&link);
     schedule();
@@ -138,7 +142,17 @@ void SimServer::serve() {
     schedule();
 }
 
+void SimServer::answer_knock(Link& link) {
+    if (link.peer() != Link::Peer::backlog || !link.up().arrived()) return;
+    const bool is_tls =
+        link.up().front().ending == Ending::none && link.up().front_bytes().starts_with("\x16");
+    if (!is_tls && traits_.middlebox == Middlebox::inspects) return;
+    if (is_tls) link.reply("\x16\x03\x03");
+    link.server_closes(Ending::fin);
+}
+
 void SimServer::serve_link(Link& link) {
+    if (link.bypasses_tls) return answer_knock(link);
     if (link.peer() == Link::Peer::backlog) {
         link.accepted(redis_.accept(wall()));
         links_.push_back(&link);
@@ -277,7 +291,7 @@ void SimServer::lost(Link& link) {
 
 void SimServer::freeze() {
     if (frozen_++ > 0) return;
-    acceptor_.set_frozen(true);
+    acceptor_.set_frozen(traits_.middlebox != Middlebox::ends_tls);
     world_.disarm(serve_);
     world_.disarm(expire_);
 }

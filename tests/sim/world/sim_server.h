@@ -38,6 +38,13 @@ class ServerEvents {
     ~ServerEvents() = default;
 };
 
+/// What stands between the clients and a TLS server.
+enum class Middlebox : std::uint8_t {
+    none,
+    ends_tls,  ///< A proxy does the handshakes and answers the knocks, also for a frozen server.
+    inspects,  ///< A firewall swallows what is not TLS, and never closes such a connection.
+};
+
 struct ServerTraits {
     std::int64_t ppm = 0;
     WallMicros wall = 0;        ///< What its wall clock shows when the run begins.
@@ -48,6 +55,7 @@ struct ServerTraits {
     /// While the server is down, its proxy replies with errors. Otherwise it holds commands back.
     bool proxy_fails = false;
     Capacity capacity{};
+    Middlebox middlebox = Middlebox::none;
 };
 
 class SimServer final : private SimRedisEvents {
@@ -127,6 +135,7 @@ class SimServer final : private SimRedisEvents {
     void schedule();
     void serve();
     void serve_link(Link& link);
+    void answer_knock(Link& link);
     bool feed(Link& link);
     void answer(Link& link);
     void close(Link& link, Ending ending);

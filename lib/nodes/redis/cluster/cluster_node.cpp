@@ -169,6 +169,12 @@ void ClusterNode::on_no_seed(const Cause& cause) {
     events_->on_node_changed(index_);
 }
 
+bool ClusterNode::is_silent(const HostAndPort& place) const {
+    return std::ranges::any_of(members_, [&place](const Member& member) {
+        return member.place == place && member.node->is_unresponsive();
+    });
+}
+
 void ClusterNode::look_again(Nanos in) {
     if (!closed_ && !alarm_.armed()) env_.arm(alarm_, env_.event_now() + in);
 }

@@ -158,6 +158,15 @@ env::Endpoint Dialer::at(std::string address) const {
     return {std::move(address), endpoint_.port, {}, endpoint_.tls};
 }
 
+void Dialer::on_knock_answered(Attempt& attempt) {
+    knocks_first_ = false;
+    attempt.stream = env_.connect(at(attempt.address), attempt);
+    attempt.knock.reset();
+    attempt.accepted = false;
+    env_.arm(limit_timer_, env_.event_now() + limit_);
+    events_->on_knock_answered();
+}
+
 void Dialer::on_closed(const Attempt& attempt, const std::string& why) {
     if (looking_up_) {  // The guess has failed, but the name may lead elsewhere.
         endpoint_.address.clear();

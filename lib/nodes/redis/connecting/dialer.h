@@ -12,6 +12,7 @@
 
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/connecting/knock.h"
 
 namespace quorumlock::nodes {
 
@@ -22,6 +23,8 @@ class DialerEvents : public env::StreamEvents {
     virtual void on_dialing() = 0;
     /// TCP is connected to `address`. It precedes on_open(), and must not destroy the dialer.
     virtual void on_accepted_by(const std::string& address) = 0;
+    /// A knock has its answer, and the handshake follows. It must not destroy the dialer.
+    virtual void on_knock_answered() = 0;
 
   protected:
     ~DialerEvents() = default;
@@ -35,6 +38,8 @@ class Dialer final : private env::LookupEvents {
 
     /// From now on, the limit does not end a TLS handshake. The owner decides when to give up.
     void keep_accepted() noexcept { keeps_accepted_ = true; }
+    /// If true, each address gets a TLS handshake only after it has answered a knock.
+    void set_knocks_first(bool knocks) noexcept { knocks_first_ = knocks; }
     /// Changes the owner, for whom try_next() also tries the addresses that were left out.
     void pass_to(DialerEvents& events);
 
@@ -51,6 +56,8 @@ class Dialer final : private env::LookupEvents {
     env::Stream* stream() const noexcept { return stream_; }
     /// TCP is connected to one of the addresses.
     bool accepted() const noexcept;
+    /// It knocks, and no address has answered yet.
+    bool awaits_knock() const noexcept { return knocks_first_; }
     /// Says which step has not ended within the limit.
     std::string timeout_text() const;
     /// The endpoint that has won, or else that of the latest connect.
@@ -62,9 +69,17 @@ class Dialer final : private env::LookupEvents {
 
   private:
     /// A connect to one address.
-    struct Attempt final : env::StreamEvents {
-        Attempt(Dialer& owner, const env::Endpoint& to)
-            : dialer(owner), address(to.address), stream(owner.env_.connect(to, *this)) {}
+    struct Attempt final : env::StreamEvents, Knock::Events {
+        Attempt(Dialer& owner, const env::Endpoint& to) : dialer(owner), address(to.address) {
+            if (owner.knocks_first_) {
+                knock = std::make_unique<Knock>(to, owner.env_, *this);
+            } else {
+                stream = owner.env_.connect(to, *this);
+            }
+        }
+        void on_knock_accepted() override { on_accepted(); }
+        void on_knock_answered() override { dialer.on_knock_answered(*this); }
+        void on_knock_failed(std::string_view why) override { on_closed(why); }
         void on_accepted() override {
             if (!std::exchange(accepted, true)) dialer.events_->on_accepted_by(address);
         }
@@ -80,7 +95,8 @@ class Dialer final : private env::LookupEvents {
 
         Dialer& dialer;
         const std::string address;
-        const std::unique_ptr<env::Stream> stream;
+        std::unique_ptr<Knock> knock;  ///< It comes before the stream.
+        std::unique_ptr<env::Stream> stream;
         bool accepted = false;
     };
 
@@ -91,6 +107,7 @@ class Dialer final : private env::LookupEvents {
     Nanos head_start() const;
     void on_stagger_timer();
     env::Endpoint at(std::string address) const;
+    void on_knock_answered(Attempt& attempt);
     void on_closed(const Attempt& attempt, const std::string& why);
     DialerEvents& choose(const Attempt& winner);
     void on_limit();
@@ -106,6 +123,7 @@ class Dialer final : private env::LookupEvents {
     bool looking_up_ = false;
     bool may_guess_ = false;
     bool keeps_accepted_ = false;
+    bool knocks_first_ = false;
     std::vector<std::string> addresses_;
     std::vector<std::string> left_out_;
     std::list<std::string> untried_;

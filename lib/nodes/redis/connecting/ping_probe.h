@@ -55,7 +55,7 @@ class PingProbe final : private SessionEvents {
     void on_alarm() {
         has_dialed_ = true;
         pauses_ = false;
-        session_.connect();
+        session_.connect_beside_silence();
     }
     /// No password is needed, because an error is a reply too.
     void on_connected() override { session_.write(resp::command({"PING"})); }

@@ -45,6 +45,11 @@ constexpr Nanos pause_before_probe(Nanos outage, std::uint64_t random) {
     return pause - Nanos(static_cast<std::int64_t>(jitter));
 }
 
+/// A knock costs the server little, but a line in its log.
+constexpr Nanos pause_before_knock(Nanos outage) {
+    return std::clamp<Nanos>(outage / 5, std::chrono::seconds(1), kMinProbePause);
+}
+
 /// How often a service without a quorum urges its nodes to reconnect.
 constexpr Nanos urging_interval(bool holds_locks) {
     return holds_locks ? protocol::kHolderReconnects : std::chrono::milliseconds(150);

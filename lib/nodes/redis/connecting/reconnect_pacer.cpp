@@ -61,6 +61,7 @@ void ReconnectPacer::on_closed(bool by_peer) noexcept {
 
 void ReconnectPacer::on_working() noexcept {
     advance(State::working);
+    has_knock_answer_ = false;
     silence_limit_ = kLongestSilence;
     is_this_wait_late_ = false;
 }
@@ -126,6 +127,18 @@ void ReconnectPacer::spare(const std::string& address, Instant now) {
 
 void ReconnectPacer::postpone_probe(Instant now) {
     spared_until_ = now + pause_before_probe(now - waiting_since_, random_());
+}
+
+// ---- knocks ----
+
+void ReconnectPacer::on_knock_answered(Instant now) {
+    has_knock_answer_ = true;
+    postpone_probe(now);
+}
+
+void ReconnectPacer::spare_after_knock(const std::string& address, Instant now) {
+    spared_.push_back(address);
+    if (!has_knock_answer_) spared_until_ = now + pause_before_knock(now - waiting_since_);
 }
 
 // ---- after a failure ----

@@ -89,6 +89,14 @@ class ReconnectPacer {
     /// A probe was closed at no cost to the server, as by a proxy that has none.
     void stop_sparing(const std::string& address) { std::erase(spared_, address); }
 
+    // ---- knocks before TLS probes: rule N25 ----
+
+    /// Something runs there, so the probes of this wait need no more knocks.
+    void on_knock_answered(Instant now);
+    bool has_knock_answer() const noexcept { return has_knock_answer_; }
+    /// Like spare(), but the server has only a knock to work on.
+    void spare_after_knock(const std::string& address, Instant now);
+
     // ---- after a failure of a node's own connection ----
 
     /// `greeted_at`: when the last handshake was sent.
@@ -143,6 +151,7 @@ class ReconnectPacer {
     bool has_early_probe_ = false;     ///< The first one of this wait may go to any address.
     std::vector<std::string> spared_;  ///< These addresses get none before `spared_until_`.
     Instant spared_until_{};
+    bool has_knock_answer_ = false;
 
     // Failures.
     Backoff unreachable_backoff_{std::chrono::milliseconds(50), std::chrono::seconds(5)};

@@ -20,19 +20,22 @@ constexpr std::size_t kMaxPingReply = 4096;
 class ReconnectProbes::ReconnectProbe final : private DialerEvents {
   public:
     ReconnectProbe(ReconnectProbes& all, const std::shared_ptr<env::TlsServer>& tls,
-                   const std::vector<std::string>& spared)
+                   const std::vector<std::string>& spared, bool knocks_first)
         : all_(all) {
         DialerEvents& self = *this;
         dialer_ = std::make_unique<Dialer>(all.uri_, all.limit_, all.env_, self);
         dialer_->keep_accepted();
+        dialer_->set_knocks_first(knocks_first);
         dialer_->dial_except(tls, spared);
     }
     bool is_unanswered() const { return !dialer_->accepted(); }
+    bool awaits_knock() const { return dialer_->awaits_knock(); }
 
   private:
     void on_dialing() override {}
+    void on_knock_answered() override { all_.note_knock_answered(); }
     void on_accepted_by(const std::string& address) override {
-        all_.note_accepted(address);
+        all_.note_accepted(address, *dialer_);
         if (!all_.events_.silent_dialer().accepted()) overtake();
     }
     /// No password is needed, because an error is a reply too.
@@ -85,10 +88,17 @@ void ReconnectProbes::remove(const ReconnectProbe& probe) {
     probes_.remove_if([&probe](const ReconnectProbe& each) { return &each == &probe; });
 }
 
-void ReconnectProbes::note_accepted(const std::string& address) {
+void ReconnectProbes::note_accepted(const std::string& address, const Dialer& by) {
     // The kernel would send their connects again, and the server would pay for each of them.
     probes_.remove_if([](const ReconnectProbe& each) { return each.is_unanswered(); });
+    if (by.awaits_knock()) return pacer_.spare_after_knock(address, env_.event_now());
     pacer_.spare(address, env_.event_now());
+}
+
+void ReconnectProbes::note_knock_answered() {
+    // The server needs only one handshake, however many knocks it answers.
+    probes_.remove_if([](const ReconnectProbe& each) { return each.awaits_knock(); });
+    pacer_.on_knock_answered(env_.event_now());
 }
 
 void ReconnectProbes::note_progress() {
@@ -96,7 +106,7 @@ void ReconnectProbes::note_progress() {
     pacer_.postpone_probe(env_.event_now());
 }
 
-void ReconnectProbes::start(const std::shared_ptr<env::TlsServer>& tls) {
+void ReconnectProbes::start(const std::shared_ptr<env::TlsServer>& tls, bool knocks_first) {
     const std::vector<std::string>& spared =
         pacer_.begin_probe(events_.silent_dialer().accepted(), env_.event_now());
     // A numeric host has no other address, and neither has a unix socket.
@@ -104,7 +114,7 @@ void ReconnectProbes::start(const std::shared_ptr<env::TlsServer>& tls) {
     if (std::ranges::any_of(spared, is_only)) return;
     // The oldest unanswered probe keeps its time limit, because the name service may just be slow.
     if (std::ranges::count_if(probes_, &ReconnectProbe::is_unanswered) > 1) probes_.pop_back();
-    probes_.emplace_back(*this, tls, spared);
+    probes_.emplace_back(*this, tls, spared, knocks_first);
 }
 
 }  // namespace quorumlock::nodes

@@ -32,12 +32,13 @@ class ReconnectProbes {
                     Events& events);
     ~ReconnectProbes();
 
-    /// The server at `address` has a connection of ours to work on.
-    void note_accepted(const std::string& address);
+    /// The server at `address` has a connection of ours to work on, which `by` has opened.
+    void note_accepted(const std::string& address, const Dialer& by);
+    void note_knock_answered();
     /// The server works on the silent connection, so the probes are not needed.
     void note_progress();
     /// Starts a probe, if the pacer leaves an address for it. `tls` may be null.
-    void start(const std::shared_ptr<env::TlsServer>& tls);
+    void start(const std::shared_ptr<env::TlsServer>& tls, bool knocks_first);
     /// Closes all probes. No event follows.
     void stop();
 

@@ -70,8 +70,12 @@ bool RedisSession::take_other_form() {
     return true;
 }
 
-void RedisSession::connect(const std::string& only) {
+void RedisSession::connect(const std::string& only) { dial(only, /*is_beside_silence=*/false); }
+void RedisSession::connect_beside_silence() { dial({}, /*is_beside_silence=*/true); }
+
+void RedisSession::dial(const std::string& only, bool is_beside_silence) {
     drop();
+    is_beside_silence_ = is_beside_silence;
     const Instant now = env_.event_now();
     repeats_failure_ = pacer_.is_paused(now);
     if (repeats_failure_) return env_.arm(failure_timer_, now);
@@ -81,6 +85,7 @@ void RedisSession::connect(const std::string& only) {
         tls_ = std::make_shared<env::TlsServer>(tls_options_for(uri_), uri_.secrets);
     }
     restart_wait();
+    dialer_->set_knocks_first(is_beside_silence && needs_knock());
     dialer_->dial(tls_, only);
     if (!only.empty()) env_.disarm(probe_timer_);  // Nobody asks why such an attempt fails.
 }
@@ -131,7 +136,7 @@ void RedisSession::on_dialing() {
 
 void RedisSession::on_accepted_by(const std::string& address) {
     pacer_.on_accepted(env_.event_now());
-    if (keeps_slow_) reconnect_probes_.note_accepted(address);
+    if (keeps_slow_) reconnect_probes_.note_accepted(address, *dialer_);
 }
 
 void RedisSession::on_open() {
@@ -284,7 +289,9 @@ void RedisSession::on_wait_timer() {
 
 void RedisSession::probe() {
     if (!wait_timer_.armed() || explains_close()) return;
-    reconnect_probes_.start(tls_);
+    // A server that has accepted a connection and is silent may have stalled (rule N25).
+    const bool may_be_stalled = is_beside_silence_ || dialer_->accepted();
+    reconnect_probes_.start(tls_, may_be_stalled && needs_knock());
 }
 
 void RedisSession::probe_if_silent(Urgency urgency) {

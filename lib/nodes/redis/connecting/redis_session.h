@@ -48,6 +48,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     bool take_other_form();
     /// Looks up the name and connects to one of its addresses, or only to the given one.
     void connect(const std::string& only = {});
+    /// Like connect(), for a server that is silent on another connection. Over TLS it knocks first.
+    void connect_beside_silence();
     /// Connects to the next address. Returns false if there is none.
     bool try_next();
     /// Closes at once. No event follows.
@@ -116,7 +118,10 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     class PlainProbe;
 
     env::Stream* stream() const noexcept { return dialer_->stream(); }
+    void dial(const std::string& only, bool is_beside_silence);
+    bool needs_knock() const noexcept { return tls_ && !pacer_.has_knock_answer(); }
     void on_dialing() override;
+    void on_knock_answered() override { reconnect_probes_.note_knock_answered(); }
     void on_accepted_by(const std::string& address) override;
     void on_open() override;
     void on_data(const char* bytes, std::size_t size) override;
@@ -155,6 +160,7 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
 
     // The wait for the server.
     bool keeps_slow_ = false;
+    bool is_beside_silence_ = false;
     env::TimerOf<&RedisSession::on_wait_timer> wait_timer_{*this};  ///< Armed during a wait.
     ReconnectPacer pacer_{[this] { return env_.random_u64(); }};
     ReconnectProbes reconnect_probes_;
