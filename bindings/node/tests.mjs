@@ -105,6 +105,7 @@ async function play({ options = {}, steps }) {
     sleep: (step) => sleep(step.ms),
     async acquire({ name, ttl, wait, renew, slots, permits, shared, fence, as, ...step }) {
       if (step.renew_every ?? step.max_hold) renew = { every: step.renew_every, maxHold: step.max_hold }
+      if (wait === 'forever') wait = Infinity
       const signal = step.cancel_after && AbortSignal.timeout(step.cancel_after)
       try {
         keep(as, await service.acquire(name, { ttl, wait, renew, slots, permits, shared, fence, signal }))

@@ -162,11 +162,17 @@ internal sealed class Scenario
         if (opened.Count > 1) await opened[^2].DisposeAsync();
     }
 
+    private TimeSpan? WaitOption()
+    {
+        if ($"{step["wait"]}" == "forever") return null; // The default of AcquireAsync().
+        // -1 ms is Timeout.InfiniteTimeSpan, so another negative time takes its place.
+        return Time(step["wait"]) is var wait && wait == Timeout.InfiniteTimeSpan ? wait * 2 : wait ?? TimeSpan.Zero;
+    }
+
     private LockOptions Options() => new()
     {
         Ttl = Time(step["ttl"]),
-        // -1 ms is Timeout.InfiniteTimeSpan, so another negative time takes its place.
-        Wait = Time(step["wait"]) is var wait && wait == Timeout.InfiniteTimeSpan ? wait * 2 : wait ?? TimeSpan.Zero,
+        Wait = WaitOption(),
         Renew = (bool?)step["renew"] ?? step["name"] is JsonArray,
         RenewEvery = Time(step["renew_every"]),
         MaxHold = Time(step["max_hold"]),

@@ -23,8 +23,12 @@ SCENARIOS = [
 TIMES = {"ttl", "wait", "renew_every", "max_hold"}
 
 
+def seconds(time):
+    return None if time == "forever" else time / 1000
+
+
 def in_seconds(options):
-    return {name: value / 1000 if name in TIMES else value for name, value in options.items()}
+    return {name: seconds(value) if name in TIMES else value for name, value in options.items()}
 
 
 def connect(uris, options):

@@ -39,7 +39,8 @@ class CPlayer final : public ScenarioPlayer {
         return step.contains(key) ? step[key].get_ref<const std::string&>().c_str() : nullptr;
     }
     static std::int64_t time(const Json& step, const char* key) {
-        return step.contains(key) ? ql_time(step[key]) : 0;
+        if (!step.contains(key)) return 0;
+        return step[key] == "forever" ? INT64_MAX : ql_time(step[key]);
     }
     static ql_acquire_options options_of(const Json& step) {
         ql_acquire_options all = {};

@@ -90,6 +90,7 @@ class CppPlayer final : public ScenarioPlayer {
 
     static Nanos time(const Json& step, const char* key, Nanos otherwise = Nanos{0}) {
         if (!step.contains(key)) return otherwise;
+        if (step[key] == "forever") return limits::kMaxWait;
         return std::chrono::ceil<Nanos>(
             std::chrono::duration<double, std::milli>(step[key].get<double>()));
     }

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -324,6 +325,9 @@ final class Player implements AutoCloseable {
     }
 
     private static Duration time(JsonNode step, String key) {
+        if (step.path(key).asText().equals("forever")) {
+            return ChronoUnit.FOREVER.getDuration();
+        }
         return Duration.ofNanos(Math.round(step.path(key).asDouble() * 1e6));
     }
 
