@@ -1,6 +1,7 @@
 // Runs quorumlock or a plain client for the script `peers`, which describes the protocol at its
 // beginning.
 
+#include <quorumlock/c.h>
 #include <quorumlock/lock_service.h>
 
 #include <array>
@@ -32,12 +33,14 @@ struct Request {
 struct Worker {
     std::vector<std::array<long, 4>> locks;
     std::vector<std::string> errors;
+    bool awaits_release = true;
 
     /// Calls work() under the lock. Returns false if it was not granted.
     bool lock(LockService& service, const std::string& name, auto work) {
         auto held = service.acquire(name, {.ttl = 30s, .wait = 5s}).get();
         if (!held) return errors.push_back(held.error().message()), false;
         work();
+        if (!awaits_release) return true;
         if (auto released = held->release().get(); !released)
             errors.push_back(released.error().message());
         return true;
@@ -58,6 +61,7 @@ struct Worker {
         auto now = [&] { return long((Clock::now() - start) / 1us); };
         const long end = long(request.seconds * 1e6);
         const bool is_random = request.variant == "random";
+        awaits_release = request.variant != "dropped";
         std::minstd_rand random(std::hash<std::string>()(stem));
         std::uniform_int_distribution random_us(0, 2000 * request.pause_ms);
         const auto pause = [&] {
@@ -91,6 +95,7 @@ void run_workers(const Request& request, auto work) {
     std::promise<void> done;
     if (request.variant != "main") threads.emplace_back([end = done.get_future()] { end.wait(); });
     if (request.variant == "main-handler") std::signal(SIGUSR1, [](int) {});
+    if (request.variant == "main-trusted") ql_trust_signal_handlers();
     work(0);
     std::signal(SIGUSR1, SIG_DFL);
     done.set_value();

@@ -11,7 +11,7 @@ from report import OURS
 LANGUAGES = ("C++", "Java", ".NET", "Node.js", "Python")
 # Title -> the workload, and whether the column shows quorumlock.
 COLUMNS = {"one server": ("single-work", True), "five servers": ("work", True), "five servers, 1 ms away": ("delay", True),
-           "fastest other library measured, one server": ("single-work", False), "the same, five servers": ("work", False)}
+           "fastest other library measured in that language, one server": ("single-work", False), "the same, five servers": ("work", False)}
 
 
 def cell(results: Results, language: str, workload: str, ours: bool) -> str:

@@ -9,11 +9,13 @@ import tables
 from ratios import Results
 
 PLAIN = "hiredis (C++, blocking)"
-# Workload -> its title. The first is the ordinary case, for comparison.
+# Workload -> its title. The first two are good cases, for comparison.
 ROWS = {"single-work": "one worker thread",
+        "dropped": "one worker thread, with the destructor: hiredis waits for the release's reply, and quorumlock does not",
         "main": "the main thread, alone",
         "main-beside": "the main thread, beside an idle thread",
         "main-handler": "the main thread, beside an idle thread, with a signal handler",
+        "main-trusted": "the main thread, beside an idle thread, after `ql_trust_signal_handlers()`",
         "single-pool": "32 threads, random pauses",
         "single-bursts": "32 threads, equal pauses",
         "pool": "32 threads, random pauses, five servers",
@@ -33,4 +35,4 @@ def markdown(results: Results) -> str:
     rows = [[title + suffix, *cells(results, workload, name)] for workload, title in ROWS.items() for name, suffix in builds.items()
             if (workload, name) in results and (workload, PLAIN) in results]
     failures = [line for workload in list(ROWS)[1:] for line in report.failures(results, workload)]
-    return "\n".join([tables.markdown(HEAD, rows), *failures]) if rows else ""
+    return "\n".join([tables.markdown(HEAD, rows), *failures, "", f"Measured on {tables.machine()}."]) if rows else ""

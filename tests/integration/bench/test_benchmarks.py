@@ -143,14 +143,16 @@ def test_a_ratio_is_that_to_the_best_peer_of_the_language():
 def test_a_weak_case_has_the_median_of_the_ratios_within_its_rounds():
     times = {"quorumlock (C++)": [300, 400, 900], weak_cases.PLAIN: [200, 100, 900]}
     results = {("main", name): [{"p50": p50, "p99": 1000, "errors": []} for p50 in rounds] for name, rounds in times.items()}
-    assert weak_cases.markdown(results).endswith("| the main thread, alone | 400 | 200 | 1.50 | 1.00 to 4.00 | 1,000 | 1,000 |")
+    assert "| the main thread, alone | 400 | 200 | 1.50 | 1.00 to 4.00 | 1,000 | 1,000 |\n\nMeasured on " in weak_cases.markdown(results)
 
 
 @pytest.mark.full
 def test_each_weak_case_is_measured(tmp_path):
-    output_of(ROOT / "benchmarks/peers/peers", "--peer", "c++", "--workload", ",".join(weak_cases.ROWS), "--rounds", "1",
+    output_of(ROOT / "benchmarks/peers/peers", "--peer", "c++", "--workload", "weak", "--rounds", "1",
               "--folder", tmp_path, "--save", tmp_path)
     assert re.findall(r"(?m)^\| ([^|]+) \| (?:\d|none)", (tmp_path / "weak.md").read_text()) == list(weak_cases.ROWS.values())
+    # Trust cannot be withdrawn, so it would speed up the other rows of the same process.
+    assert {log.stem for log in tmp_path.glob("cpp/quorumlock-single*.log")} == {"quorumlock-single", "quorumlock-single-trusted"}
 
 
 def test_the_readme_gets_our_time_and_that_of_the_fastest_peer_in_the_language(tmp_path):
