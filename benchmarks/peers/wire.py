@@ -33,7 +33,9 @@ def count_requests(server: Any, run: Callable[[], dict[str, Any]]) -> dict[str, 
 
 def markdown(results: dict[tuple[str, str], list[dict[str, Any]]]) -> str:
     counted = {name: turns[0]["requests"] for (_, name), turns in results.items() if turns[0].get("requests")}
-    rows = [[name, f"{sum(requests.values()):.1f}",
-             ", ".join(f"{count:.1f} `{command}`" for command, count in requests.items() if count >= 0.05)]
-            for name, requests in counted.items()]
+    alike: dict[tuple[str, str], list[str]] = collections.defaultdict(list)
+    for name, requests in counted.items():
+        kinds = ", ".join(f"{count:.1f} `{command}`" for command, count in requests.items() if count >= 0.05)
+        alike[f"{sum(requests.values()):.1f}", kinds].append(name)
+    rows = [[", ".join(names), *cells] for cells, names in alike.items()]
     return tables.markdown(["", "requests", "of these"], rows) if rows else ""

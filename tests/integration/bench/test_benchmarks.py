@@ -134,6 +134,12 @@ def test_requests_are_counted_on_the_wire_without_the_commands_inside_scripts():
         assert servers.command("DBSIZE") == [18 + 1]  # Every tenth name is a known one.
 
 
+def test_libraries_with_the_same_requests_share_a_row():
+    requests = {"a": {"SET": 1, "EVAL": 1}, "b": {"EVAL": 2}, "c": {"SET": 1.01, "EVAL": 1}}
+    table = wire.markdown({("requests", name): [{"requests": each}] for name, each in requests.items()})
+    assert table.splitlines()[2:] == ["| a, c | 2.0 | 1.0 `SET`, 1.0 `EVAL` |", "| b | 2.0 | 2.0 `EVAL` |"]
+
+
 def test_a_ratio_is_that_to_the_best_peer_of_the_language():
     times = {"quorumlock (Python)": 3, "slow (Python)": 12, "fast (Python)": 6, "fast (Go)": 2, ratios.FLOOR: 1}
     results = {("work", name): [{"p50": p50}] for name, p50 in times.items()}
