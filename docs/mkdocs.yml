@@ -92,7 +92,6 @@ nav:
       - operations/choosing-servers.md
       - operations/restarts.md
       - operations/troubleshooting.md
-      - operations/starting-jobs.md
       - operations/deploy.md
       - operations/locks.md
       - operations/jobs.md
