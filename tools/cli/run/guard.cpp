@@ -24,7 +24,6 @@
 #include <vector>
 
 #include "tools/cli/common/own_arguments.h"
-#include "tools/cli/run/processes.h"
 
 namespace quorumlock::cli {
 namespace {
@@ -81,6 +80,14 @@ void close_from(int first) {
     for (const int descriptor : open) {
         if (descriptor >= first) (void)::close(descriptor);
     }
+}
+
+/// Whether this process has a child with that id (P_PID), or in that process group (P_PGID). If so,
+/// the id cannot have passed to an unrelated process.
+bool has_child(idtype_t kind, pid_t id) noexcept {
+    siginfo_t unused{};
+    return id > 0 &&
+           ::waitid(kind, static_cast<id_t>(id), &unused, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
 class Guard {
@@ -194,7 +201,10 @@ class Guard {
             if (!killing_) continue;
             // Repeat it, because they may start others meanwhile. The pause grows for those we may
             // not signal.
-            (void)signal_descendants(::getpid(), SIGKILL);
+            signal_descendants(::getpid(), SIGKILL);
+            // These two need no /proc, which may hide processes.
+            if (has_child(P_PID, child_.pid)) (void)::kill(child_.pid, SIGKILL);
+            if (has_child(P_PGID, child_.pid)) (void)::kill(-child_.pid, SIGKILL);
             pause = std::clamp(pause * 2, 1, 1000);
         }
     }
@@ -265,6 +275,15 @@ std::optional<int> GuardedCommand::take_status(
     return std::nullopt;
 }
 
+std::vector<RunningProcess> GuardedCommand::processes() const {
+    return descendants(guarded() ? guard_ : ::getpid(), ended_ ? 0 : pid_);
+}
+
+void GuardedCommand::kill_all() const {
+    for (const RunningProcess& each : processes()) (void)::kill(each.pid, SIGKILL);
+    if (pid_ > 0 && (!ended_ || has_child(P_PGID, pid_))) (void)::kill(-pid_, SIGKILL);
+}
+
 int GuardedCommand::note(int status) noexcept {
     ended_ = !WIFSTOPPED(status);
     return status;
@@ -287,6 +306,8 @@ void GuardedCommand::leave() noexcept {
 void GuardedCommand::on_guard_ended(int status) noexcept {
     killed_by_guard_ = WIFEXITED(status) && WEXITSTATUS(status) == kHasKilled;
     guard_ = -1;
+    // A program with a file capability loses its PR_SET_PDEATHSIG when it starts.
+    if (WIFSIGNALED(status) && !ended_ && has_child(P_PID, pid_)) (void)::kill(pid_, SIGKILL);
 }
 
 Instant boot_now() noexcept {

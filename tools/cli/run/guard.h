@@ -15,6 +15,7 @@
 
 #include "tools/cli/common/signals.h"
 #include "tools/cli/run/child.h"
+#include "tools/cli/run/processes.h"
 
 namespace quorumlock::cli {
 
@@ -47,9 +48,11 @@ class GuardedCommand {
     /// The command's process id and process group.
     pid_t pid() const noexcept { return pid_; }
     bool guarded() const noexcept { return guard_ > 0; }
-    /// The process that all others of the command descend from. After the guard was killed, this is
-    /// the calling process, which may have other children too.
-    pid_t ancestor() const noexcept { return guarded() ? guard_ : ::getpid(); }
+    /// The command and its descendants, as far as they still run. After the guard was killed, these
+    /// are all descendants of the calling process, which may have other children too.
+    std::vector<RunningProcess> processes() const;
+    /// Sends SIGKILL to them, and to the hidden members of the command's process group.
+    void kill_all() const;
     /// Readable when take_status() may have something to return.
     int fd() const noexcept { return socket_.get(); }
     /// The next change of the command, as waitpid() describes it: stopped or ended.

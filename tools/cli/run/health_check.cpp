@@ -67,8 +67,8 @@ void HealthCheck::on_reaped(pid_t pid, int status) {
 
 void HealthCheck::kill_running() {
     if (running_ <= 0) return;
-    (void)::kill(-running_, SIGSTOP);             // The shell must not go on to its next command.
-    (void)signal_descendants(running_, SIGKILL);  // `timeout` has a process group of its own.
+    (void)::kill(-running_, SIGSTOP);       // The shell must not go on to its next command.
+    signal_descendants(running_, SIGKILL);  // `timeout` has a process group of its own.
     (void)::kill(-std::exchange(running_, -1), SIGKILL);
 }
 

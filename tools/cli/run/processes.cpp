@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <sstream>
 #include <string_view>
 #include <system_error>
@@ -125,6 +126,56 @@ bool descends(const std::map<pid_t, Entry>& all, const Entry& entry, pid_t from)
     return parent == from;
 }
 
+RunningProcess hidden_process(pid_t pid, pid_t parent) {
+    return {.pid = pid, .parent = parent, .name = "hidden by /proc", .program = {}, .hidden = true};
+}
+
+bool process_exists(pid_t pid) { return ::kill(pid, 0) == 0 || errno == EPERM; }
+
+/// Also lists the hidden ones. Empty if `parent` is hidden, or the kernel lacks these files.
+std::vector<pid_t> children_of(pid_t parent) {
+    std::vector<pid_t> children;
+    std::error_code error;
+    const std::string threads = "/proc/" + std::to_string(parent) + "/task";
+    for (std::filesystem::directory_iterator at(threads, error), end; !error && at != end;
+         at.increment(error)) {
+        std::ifstream file(at->path() / "children");
+        for (pid_t child = 0; file >> child;) children.push_back(child);
+    }
+    return children;
+}
+
+/// Adds the descendants of `root` that the listing of /proc has left out.
+void add_hidden(std::map<pid_t, Entry>& all, pid_t root, pid_t known_child) {
+    std::set<pid_t> visited;
+    for (std::vector<pid_t> parents{root}; !parents.empty();) {
+        const pid_t parent = parents.back();
+        parents.pop_back();
+        if (!visited.insert(parent).second) continue;
+        std::vector<pid_t> children = children_of(parent);
+        if (parent == root && known_child > 0) children.push_back(known_child);
+        for (const pid_t child : children) {
+            if (all.contains(child)) continue;
+            // It may only be newer than the listing.
+            const std::optional<Entry> entry = read_entry(std::to_string(child).c_str());
+            all.emplace(child, entry.value_or(Entry{hidden_process(child, parent)}));
+        }
+        for (const auto& [shown, entry] : all) {
+            if (entry.parent == parent) parents.push_back(shown);
+        }
+    }
+}
+
+/// Returns the id in /proc of this process or of a child of it, or 0.
+pid_t id_in_proc(const std::map<pid_t, Entry>& all, const ProcIds& ids, pid_t pid) {
+    if (!ids.foreign()) return pid;
+    const auto found = std::ranges::find_if(all, [&](const auto& each) {
+        return (each.first == ids.self() || each.second.parent == ids.self()) &&
+               ids.ours(each.first) == pid;
+    });
+    return found == all.end() ? 0 : found->first;
+}
+
 }  // namespace
 
 bool can_find_processes() {
@@ -133,27 +184,29 @@ bool can_find_processes() {
     return ProcIds().ours(shown) == ::getpid();
 }
 
-std::vector<RunningProcess> descendants(pid_t ancestor) {
+std::vector<RunningProcess> descendants(pid_t ancestor, pid_t known_child) {
     const ProcIds ids;
-    const std::map<pid_t, Entry> all = all_processes();
-    pid_t root = ancestor;
-    if (ids.foreign()) {
-        const auto is_ancestor = [&](const auto& each) {
-            return (each.first == ids.self() || each.second.parent == ids.self()) &&
-                   ids.ours(each.first) == ancestor;
-        };
-        const auto shown = std::find_if(all.begin(), all.end(), is_ancestor);
-        if (shown == all.end()) return {};
-        root = shown->first;
-    }
+    std::map<pid_t, Entry> all = all_processes();
+    const pid_t root = id_in_proc(all, ids, ancestor);
+    if (root == 0) all.clear();
+    add_hidden(all, root, ids.foreign() ? 0 : known_child);
     std::vector<RunningProcess> found;
     for (const auto& [shown, entry] : all) {
         if (entry.ended || !descends(all, entry, root)) continue;
         const pid_t pid = ids.ours(shown);
         if (pid == 0) continue;
+        if (entry.hidden) {
+            if (process_exists(pid)) found.push_back(hidden_process(pid, ids.ours(entry.parent)));
+            continue;
+        }
         found.push_back({pid, ids.ours(entry.parent), entry.name, program_of(shown), entry.ignored,
                          entry.caught, is_in_sigwait(shown) ? ~std::uint64_t{0} : entry.awaited,
                          shown});
+    }
+    // The id that another namespace has for a hidden process cannot be translated.
+    if (ids.foreign() && known_child > 0 && process_exists(known_child) &&
+        std::ranges::find(found, known_child, &RunningProcess::pid) == found.end()) {
+        found.push_back(hidden_process(known_child, ancestor));
     }
     return found;
 }
@@ -183,12 +236,8 @@ std::vector<RunningProcess> family_of(
     return found;
 }
 
-std::vector<RunningProcess> signal_descendants(pid_t ancestor, int signal) {
-    std::vector<RunningProcess> denied;
-    for (RunningProcess& process : descendants(ancestor)) {
-        if (::kill(process.pid, signal) != 0 && errno == EPERM) denied.push_back(process);
-    }
-    return denied;
+void signal_descendants(pid_t ancestor, int signal) {
+    for (const RunningProcess& process : descendants(ancestor)) (void)::kill(process.pid, signal);
 }
 
 std::string names_of(const std::vector<RunningProcess>& processes) {

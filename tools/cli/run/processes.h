@@ -16,6 +16,9 @@ struct RunningProcess {
     std::string program;  ///< Its executable, without the directory. Empty if we may not read it.
     std::uint64_t ignored = 0, caught = 0, awaited = 0;  ///< One bit for each signal.
     pid_t id_in_proc = 0;  ///< Not `pid` if /proc belongs to another PID namespace.
+    /// With the mount option hidepid, /proc hides even a user's own process if it is not dumpable,
+    /// for example if it has a file capability. Only its id and its parent are known then.
+    bool hidden = false;
 
     bool ignores(int signal) const noexcept { return (ignored >> (signal - 1) & 1) != 0; }
     bool catches(int signal) const noexcept { return (caught >> (signal - 1) & 1) != 0; }
@@ -29,8 +32,9 @@ bool can_find_processes();
 
 /// The living children of `ancestor`, their children and so on. Process groups and sessions don't
 /// matter. `ancestor` is this process or a child of it. It must be a subreaper, or orphans are
-/// missed.
-std::vector<RunningProcess> descendants(pid_t ancestor);
+/// missed. The hidden children of a hidden process are missed until that process has ended.
+/// `known_child`, unless it is 0, is a child of `ancestor` that is found even if /proc lacks it.
+std::vector<RunningProcess> descendants(pid_t ancestor, pid_t known_child = 0);
 
 bool is_shell(const RunningProcess& process);
 /// Whether its parent is not among `all`.
@@ -41,8 +45,8 @@ std::vector<RunningProcess> family_of(
     const std::vector<RunningProcess>& all, pid_t root,
     const std::function<bool(const RunningProcess& parent, const RunningProcess& child)>& belongs);
 
-/// Sends `signal` to each descendant. Returns those that this user may not signal.
-std::vector<RunningProcess> signal_descendants(pid_t ancestor, int signal);
+/// Sends `signal` to each descendant.
+void signal_descendants(pid_t ancestor, int signal);
 
 /// "1234 (nginx), 1240 (sh)"; the first ten.
 std::string names_of(const std::vector<RunningProcess>& processes);

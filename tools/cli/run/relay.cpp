@@ -1,5 +1,7 @@
 #include "tools/cli/run/relay.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
 
@@ -20,16 +22,13 @@ Processes stopped_with(const Processes& all, pid_t root, int signal, SignalTo to
 }  // namespace
 
 Processes Relay::ask(int signal) {
-    Processes chosen = descendants(command_.ancestor()), denied;
-    if (to_ == SignalTo::command) chosen = stopped_with(chosen, command_.pid(), signal, to_);
-    for (const RunningProcess& each : chosen) {
-        if (!ask_one(each, signal)) denied.push_back(each);
-    }
-    return denied;
+    const Processes all = command_.processes();
+    if (to_ == SignalTo::all) return ask_each(all, signal, hidden_groups(all, all));
+    return ask_each(stopped_with(all, command_.pid(), signal, to_), signal, {});
 }
 
 void Relay::on_asked_by_terminal(int signal) {
-    for (const RunningProcess& each : descendants(command_.ancestor())) {
+    for (const RunningProcess& each : command_.processes()) {
         if (each.catches(signal) && ::getpgid(each.pid) == command_.pid()) {
             asked_[each.pid] = each.program;
         }
@@ -37,32 +36,65 @@ void Relay::on_asked_by_terminal(int signal) {
 }
 
 bool Relay::ask_heirs() {
-    const Processes all = descendants(command_.ancestor());
+    const Processes all = command_.processes();
     for (const RunningProcess& heir : all) {
         if (was_asked(heir) || !is_heir(all, heir)) continue;
-        for (const RunningProcess& each : stopped_with(all, heir.pid, SIGTERM, to_)) {
-            if (!was_asked(each)) (void)ask_one(each, SIGTERM);
-        }
+        Processes chosen = stopped_with(all, heir.pid, SIGTERM, to_);
+        std::erase_if(chosen, [this](const auto& each) { return was_asked(each); });
+        (void)ask_each(chosen, SIGTERM,
+                       to_ == SignalTo::all ? hidden_groups(all, chosen) : std::set<pid_t>());
     }
     return std::ranges::any_of(all, [this](const auto& each) { return was_asked(each); });
 }
 
 void Relay::ask_the_rest() {
-    for (const RunningProcess& each : descendants(command_.ancestor())) {
-        if (!was_asked(each)) (void)ask_one(each, SIGTERM);
-    }
+    const Processes all = command_.processes();
+    Processes chosen = all;
+    std::erase_if(chosen, [this](const auto& each) { return was_asked(each); });
+    (void)ask_each(chosen, SIGTERM, hidden_groups(all, chosen));
 }
 
 bool Relay::was_asked(const RunningProcess& process) const {
+    if (process.hidden && asked_groups_.contains(::getpgid(process.pid))) return true;
     const auto found = asked_.find(process.pid);
     return found != asked_.end() && found->second == process.program;
 }
 
-bool Relay::ask_one(const RunningProcess& process, int signal) {
-    if (::kill(process.pid, signal) != 0 && errno == EPERM) return false;
-    (void)::kill(process.pid, SIGCONT);  // A paused process must get it too.
-    if (!process.ignores(signal)) asked_[process.pid] = process.program;
-    return true;
+Processes Relay::ask_each(const Processes& chosen, int signal, const std::set<pid_t>& as_groups) {
+    Processes denied;
+    for (const RunningProcess& each : chosen) {
+        const bool with_group = as_groups.contains(::getpgid(each.pid));
+        if (::kill(each.pid, with_group ? 0 : signal) != 0 && errno == EPERM) {
+            denied.push_back(each);
+            continue;
+        }
+        if (!with_group) (void)::kill(each.pid, SIGCONT);  // A paused process must get it too.
+        if (!each.ignores(signal)) asked_[each.pid] = each.program;
+    }
+    for (const pid_t group : as_groups) {
+        (void)::kill(-group, signal);
+        (void)::kill(-group, SIGCONT);
+        asked_groups_.insert(group);
+    }
+    return denied;
+}
+
+std::set<pid_t> Relay::hidden_groups(const Processes& all, const Processes& chosen) const {
+    const auto is_chosen = [&](pid_t pid) {
+        return std::ranges::find(chosen, pid, &RunningProcess::pid) != chosen.end();
+    };
+    std::set<pid_t> groups;
+    for (const RunningProcess& each : chosen) {
+        // A process that this user may not signal, such as sudo, is left to stop its own children.
+        if (!each.hidden || ::kill(each.pid, 0) != 0) continue;
+        // Only a group that one of the command's processes has made has no other members.
+        const pid_t group = ::getpgid(each.pid);
+        if (group == command_.pid() || is_chosen(group)) groups.insert(group);
+    }
+    for (const RunningProcess& each : all) {
+        if (!groups.empty() && !is_chosen(each.pid)) groups.erase(::getpgid(each.pid));
+    }
+    return groups;
 }
 
 }  // namespace quorumlock::cli

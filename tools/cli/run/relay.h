@@ -5,6 +5,7 @@
 
 #include <csignal>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,17 +41,27 @@ class Relay {
     /// Sends SIGTERM to all processes that were not asked yet.
     void ask_the_rest();
     /// Lets every process be asked again.
-    void forget() noexcept { asked_.clear(); }
+    void forget() noexcept {
+        asked_.clear();
+        asked_groups_.clear();
+    }
 
   private:
     bool was_asked(const RunningProcess& process) const;
-    /// Returns false if this user may not signal the process.
-    bool ask_one(const RunningProcess& process, int signal);
+    /// Signals each process once. Returns those that this user may not signal.
+    std::vector<RunningProcess> ask_each(const std::vector<RunningProcess>& chosen, int signal,
+                                         const std::set<pid_t>& as_groups);
+    /// The process groups of `chosen` that have a hidden member. Its hidden children cannot be
+    /// found, so only a signal to the whole group reaches them. Leaves out a group if a process
+    /// of `all` that was not chosen would get that signal too.
+    std::set<pid_t> hidden_groups(const std::vector<RunningProcess>& all,
+                                  const std::vector<RunningProcess>& chosen) const;
 
     const GuardedCommand& command_;
     const SignalTo to_;
     /// The program that each ran then. A signal between fork and exec may have been lost.
     std::map<pid_t, std::string> asked_;
+    std::set<pid_t> asked_groups_;
 };
 
 }  // namespace quorumlock::cli

@@ -19,6 +19,8 @@ enum class Reaction : std::uint8_t {
 };
 
 Reaction reaction_of(const RunningProcess& process, int signal) {
+    // Nothing is known about it, so it gets the signal as it would without this program.
+    if (process.hidden) return Reaction::handles;
     if (process.ignores(signal) || process.name == "su" || process.name == "runuser")
         return Reaction::drops;
     // These catch it only to exit, or to send it to all workers.

@@ -146,7 +146,7 @@ void Supervisor::look_at_leftovers(Instant now) {
     look_at_ = std::min(now + kLookAgain, shutdown_end_);
     const bool overdue = now >= shutdown_end_;
     if (asked_to_end_ && !overdue && relay_.ask_heirs()) return;  // They are shutting down.
-    const std::vector<RunningProcess> left = descendants(command_.ancestor());
+    const std::vector<RunningProcess> left = command_.processes();
     terminate(std::min(now + options_.kill_after, shutdown_end_));
     if (left.empty()) return;
     if (overdue) {
@@ -188,8 +188,8 @@ void Supervisor::on_signal(int signal, Instant now) {
             return on_stop_signal(signal, now);
         case SIGHUP:
             if (!options_.is_service && terminal_.closed()) {  // This is not a reload.
-                (void)signal_all(SIGHUP);
-                (void)signal_all(SIGCONT);  // A stopped command must get it too.
+                signal_all(SIGHUP);
+                signal_all(SIGCONT);  // A stopped command must get it too.
                 return;
             }
             if (options_.check != nullptr) options_.check->on_reload(now);
@@ -212,7 +212,7 @@ void Supervisor::reload(int signal) const {
                             .is_service = options_.is_service,
                             .stops_as_one = options_.background == Background::by_result ||
                                             options_.background == Background::kill};
-    const Receivers receivers = receivers_of(signal, terms, descendants(command_.ancestor()));
+    const Receivers receivers = receivers_of(signal, terms, command_.processes());
     for (const RunningProcess& each : receivers.processes) (void)::kill(each.pid, signal);
     if (!receivers.obstacle.empty())
         options_.on_notice("the reload signal was not passed on: " + receivers.obstacle);
@@ -222,7 +222,7 @@ void Supervisor::on_stop_signal(int signal, Instant now) {
     const bool again = std::exchange(asked_to_end_, true);
     if (!status_) {
         const auto denied = relay_.ask(signal);
-        if (!ending_.lock_lost) keep_lock_for(denied);
+        if (!ending_.lock_lost) keep_lock_for(names_of(denied));
     } else if (again) {
         relay_.forget();
         terminate(std::min(now + options_.kill_after, shutdown_end_));
@@ -315,7 +315,7 @@ void Supervisor::enforce(Instant now) {
         // An explicit `wait` says that the background processes are part of the work.
         ending_.had_succeeded = ending_.exit_code == 0 && !ending_.asked_to_end &&
                                 options_.background == Background::by_result;
-        const std::vector<RunningProcess> left = descendants(command_.ancestor());
+        const std::vector<RunningProcess> left = command_.processes();
         if (!left.empty()) {  // They may have ended just now.
             options_.on_notice(
                 "the command has exited; the lock stays held until these exit too: " +
@@ -327,23 +327,23 @@ void Supervisor::enforce(Instant now) {
         give_up_at_ = now + kGiveUpAfter;
     }
     if (phase_ != Phase::killed) return;
-    (void)signal_all(SIGKILL);
+    command_.kill_all();
     if (now < give_up_at_) return;
-    const std::vector<RunningProcess> left = descendants(command_.ancestor());
+    const std::vector<RunningProcess> left = command_.processes();
+    // The last process may have ended just now. If so, the guard exits in a moment.
+    if (left.empty() && now < give_up_at_ + kGiveUpAfter) return;
+    const std::string names = left.empty() ? "a process that /proc does not show" : names_of(left);
     if (ending_.lock_lost) {
         gave_up_ = true;
-        if (left.empty()) return;
-        options_.on_notice("cannot stop " + names_of(left) +
-                           ": still running, now without the lock");
+        options_.on_notice("cannot stop " + names + ": still running, now without the lock");
     } else {
-        keep_lock_for(left);
+        keep_lock_for(names);
     }
 }
 
-void Supervisor::keep_lock_for(const std::vector<RunningProcess>& unstoppable) {
+void Supervisor::keep_lock_for(const std::string& unstoppable) {
     if (unstoppable.empty() || std::exchange(unstoppable_named_, true)) return;
-    options_.on_notice("cannot stop " + names_of(unstoppable) +
-                       ": still running, so the lock stays held");
+    options_.on_notice("cannot stop " + unstoppable + ": still running, so the lock stays held");
 }
 
 Instant Supervisor::next_deadline(Instant now) const {
@@ -384,8 +384,8 @@ void Supervisor::signal_group(int signal) const {
     if (!status_) (void)::kill(-command_.pid(), signal);
 }
 
-std::vector<RunningProcess> Supervisor::signal_all(int signal) const {
-    return signal_descendants(command_.ancestor(), signal);
+void Supervisor::signal_all(int signal) const {
+    for (const RunningProcess& each : command_.processes()) (void)::kill(each.pid, signal);
 }
 
 }  // namespace quorumlock::cli

@@ -96,12 +96,12 @@ class Supervisor {
     void lose(const std::string& why, bool ask_servers, Instant now, Instant kill_at);
     void terminate(Instant kill_at);
     void enforce(Instant now);
-    void keep_lock_for(const std::vector<RunningProcess>& unstoppable);
+    void keep_lock_for(const std::string& unstoppable);
     void sleep_until_news();
     Instant next_deadline(Instant now) const;
     bool over() const;
     void signal_group(int signal) const;
-    std::vector<RunningProcess> signal_all(int signal) const;
+    void signal_all(int signal) const;
 
     const std::vector<Lock>& locks_;
     SignalSource& signals_;
