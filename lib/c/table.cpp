@@ -10,6 +10,7 @@
 #include "lib/c/service.h"
 #include "lib/recipes/block_end.h"
 #include "lib/recipes/lock_table.h"
+#include "lib/recipes/timed_lock.h"
 #include "lib/service/errors.h"
 
 using namespace quorumlock;
@@ -64,6 +65,7 @@ Result<TableOptions> table_options(const ql_table& table, const ql_acquire_optio
     if (!all) return all.error();
     TableOptions options{c::acquire_options(*all, table.defaults), all->wait == QL_DEADLINE_PASSED};
     options.renew = c::renewal_of(*all, is_reentrant, table.defaults);
+    if (is_reentrant) options.wait = detail::timed_lock_wait(options.wait);
     return options;
 }
 

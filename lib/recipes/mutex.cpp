@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <condition_variable>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -13,6 +14,7 @@
 
 #include "lib/base/text.h"
 #include "lib/recipes/lock_table.h"
+#include "lib/recipes/timed_lock.h"
 #include "lib/service/handles/service_ref.h"
 
 namespace quorumlock {
@@ -31,6 +33,11 @@ std::optional<pthread_key_t> thread_key;
 class Mutex::State : public std::enable_shared_from_this<State> {
   public:
     using LockPtr = detail::LockTable::LockPtr;
+    enum class Outcome : std::uint8_t {
+        locked,
+        not_acquired,  ///< The servers have not granted the lock, or it was lost before its use.
+        held_here,     ///< A thread has kept this object locked for the whole wait.
+    };
 
     State(LockService& locks, std::string name, MutexOptions options, bool recursive)
         : locks_(locks),
@@ -57,19 +64,32 @@ class Mutex::State : public std::enable_shared_from_this<State> {
             const std::shared_ptr<State> twin = blocking ? blocking->state.lock() : nullptr;
             if (twin && &twin->locks_ == &locks_) throw LockException(twin_error());
         }
-        while (!lock(shared, limits::kMaxWait)) {
+        while (lock(shared, limits::kMaxWait) != Outcome::locked) {
         }
     }
 
     bool try_lock(bool shared, Nanos wait, bool has_deadline) {
-        if (lock(shared, wait, has_deadline)) return true;
-        if (wait == Nanos{0}) check_not_spinning(shared);
+        if (wait > Nanos{0}) return lock_within(shared, wait);
+        if (lock(shared, wait, has_deadline) == Outcome::locked) return true;
+        check_not_spinning(shared);
         return false;
     }
 
-    /// False if the lock is taken.
-    bool lock(bool shared, Nanos wait, bool has_deadline = false) {
-        if (own_lock() != nullptr) return lock_again(shared, wait);
+    /// Returns false only when `time` is over.
+    bool lock_within(bool shared, Nanos time) {
+        const detail::ServiceRef& service = holds_.service();
+        const Instant end = service.now() + time;
+        for (Nanos left = time; left > Nanos{0}; left = end - service.now()) {
+            const Outcome outcome =
+                lock(shared, detail::timed_lock_wait(left), /*has_deadline=*/true);
+            if (outcome != Outcome::not_acquired) return outcome == Outcome::locked;
+        }
+        return false;
+    }
+
+    Outcome lock(bool shared, Nanos wait, bool has_deadline = false) {
+        if (own_lock() != nullptr)
+            return lock_again(shared, wait) ? Outcome::locked : Outcome::held_here;
         const Instant start = BootClock::now();
         const AcquireOptions options{.ttl = options_.ttl,
                                      .wait = wait,
@@ -82,7 +102,7 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         if (!lock) {
             const Errc code = lock.error().code();
             if (code == Errc::contended || code == Errc::timed_out || code == Errc::expired)
-                return false;
+                return Outcome::not_acquired;
             throw LockException(std::move(lock).error());
         }
         const Nanos left = wait - (BootClock::now() - start);
@@ -90,12 +110,13 @@ class Mutex::State : public std::enable_shared_from_this<State> {
         // it. This comes after the distributed lock, so that the servers decide whose turn it is.
         std::unique_lock guard(mutex_);
         const auto may_enter = [&] { return admits(shared); };
-        if (!hold_ended_.wait_for(guard, left, may_enter) || !lock->held()) return false;
+        if (!hold_ended_.wait_for(guard, left, may_enter)) return Outcome::held_here;
+        if (!lock->held()) return Outcome::not_acquired;
         std::vector<Locked>& locked = this_thread().locked;
         locked.reserve(locked.size() + 1);
         enter(shared, std::make_shared<Lock>(*std::move(lock)));
         locked.push_back({weak_from_this()});
-        return true;
+        return Outcome::locked;
     }
 
     void downgrade() {

@@ -3,6 +3,7 @@
 import asyncio
 import queue
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -31,6 +32,17 @@ def test_lock_has_the_shape_of_threading_lock(locks, name):
         mutex.release()
     with pytest.raises(ValueError, match="non-blocking"):
         mutex.acquire(False, 1)
+
+
+@pytest.mark.parametrize("kind", ["lock", "rlock"])
+def test_a_timed_acquire_never_gives_up_early(locks, servers, name, kind):
+    with quorumlock.connect(servers.uris) as other, other.acquire(name, wait=30):
+        mutex = getattr(locks, kind)(name)
+        assert mutex.locked()
+        for timeout in 0.05, 0.0001, 0.005, 0.01, 0.0105, 0.05:
+            began = time.perf_counter()
+            assert mutex.acquire(timeout=timeout) is False
+            assert time.perf_counter() - began >= timeout
 
 
 def test_threads_share_a_mutex(locks, name):

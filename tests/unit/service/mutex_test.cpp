@@ -11,6 +11,9 @@
 #include <quorumlock/observer.h>
 #include <quorumlock/testing.h>
 
+#include "lib/protocol/waiting.h"
+#include "lib/recipes/timed_lock.h"
+
 namespace quorumlock::testing {
 namespace {
 
@@ -99,6 +102,83 @@ TEST_F(MutexTest, another_object_of_the_same_name_waits_for_as_long_as_it_is_tol
     EXPECT_TRUE(mine.lost().stop_requested());
     EXPECT_TRUE(std::unique_lock(other, std::chrono::hours::max()));
     EXPECT_TRUE(std::unique_lock(other, std::chrono::sys_seconds::max()));
+}
+
+static_assert(detail::kTimedLockMargin == protocol::kLastTry);
+
+TEST_F(MutexTest, a_timed_call_fails_only_after_its_time_and_at_most_10_ms_later) {
+    using Mode = ScriptedNode::Mode;
+    for (const Mode mode : {Mode::refuse, Mode::hang}) {
+        for (const Nanos limit : std::vector<Nanos>{1ns, 5ms, 10ms, 11ms, 30ms}) {
+            for (const bool shared : {false, true}) {
+                VirtualTime time;
+                ScriptedNodes scripted(3);
+                LockService service = time.open({.nodes = scripted.factories()}).value();
+                scripted.set_all(mode);
+                RecursiveMutex mutex(service, "r");
+                const Instant began = time.now();
+                EXPECT_FALSE(shared ? mutex.try_lock_shared_for(limit) : mutex.try_lock_for(limit));
+                EXPECT_GE(time.now() - began, limit);
+                EXPECT_LE(time.now() - began, limit + 10ms);
+            }
+        }
+    }
+}
+
+TEST_F(MutexTest, a_timed_call_gets_a_lock_that_is_freed_at_the_last_moment) {
+    for (const Nanos limit : std::vector<Nanos>{2ms, 10ms, 1s}) {
+        VirtualTime time;
+        ScriptedNodes scripted(3);
+        LockService service = time.open({.nodes = scripted.factories()}).value();
+        service.acquire("r", {.ttl = 10s}).get()->detach();
+        time.advance(10s - limit + 1ms);
+        Mutex mutex(service, "r");
+        EXPECT_TRUE(std::unique_lock(mutex, limit)) << limit.count();
+    }
+}
+
+TEST_F(MutexTest, a_timed_call_in_virtual_time_takes_no_real_time) {
+    VirtualTime time;
+    ScriptedNodes scripted(3);
+    LockService service = time.open({.nodes = scripted.factories()}).value();
+    scripted.set_all(ScriptedNode::Mode::refuse);
+    Mutex mutex(service, "r");
+    const Instant began = time.now();
+    EXPECT_FALSE(mutex.try_lock_for(2min));
+    EXPECT_FALSE(mutex.try_lock_until(std::chrono::steady_clock::now() + 2min));
+    EXPECT_LT(time.now() - began, 4min + 1s);
+}
+
+struct HalfSpeedClock : std::chrono::steady_clock {
+    using time_point = std::chrono::time_point<HalfSpeedClock, duration>;
+    static time_point now() { return time_point(steady_clock::now().time_since_epoch() / 2); }
+};
+
+TEST_F(MutexTest, a_deadline_is_judged_by_its_own_clock) {
+    Mutex holder(locks, "r"), waiter(locks, "r");
+    const std::lock_guard guard(holder);
+    for (const bool shared : {false, true}) {
+        const auto end = HalfSpeedClock::now() + 50ms;
+        EXPECT_FALSE(shared ? waiter.try_lock_shared_until(end) : waiter.try_lock_until(end));
+        EXPECT_TRUE(HalfSpeedClock::now() >= end);
+    }
+}
+
+TEST_F(MutexTest, a_timed_call_acquires_again_if_it_loses_the_lock_while_a_local_thread_works) {
+    Mutex mutex(locks, "r");
+    const auto break_it = [&] {
+        while (is_free("r")) std::this_thread::yield();
+        return locks.break_lock("r", locks.inspect("r").get()->holder, "a test").get().has_value();
+    };
+    std::unique_lock guard(mutex);
+    ASSERT_TRUE(break_it());
+    auto waiter = std::async(std::launch::async, [&] {
+        const std::unique_lock its(mutex, 50s);
+        return its && mutex.held();
+    });
+    EXPECT_TRUE(break_it());
+    guard.unlock();
+    EXPECT_TRUE(waiter.get());
 }
 
 TEST_F(MutexTest, a_scoped_lock_with_one_name_twice_gets_an_error) {

@@ -84,6 +84,10 @@ public class Mutex implements Lock {
     /**
      * Like {@link #tryLock()}, but waits while the lock is taken. Any time but zero is a deadline that also holds in an outage. With a
      * negative time, the servers are asked once.
+     *
+     * <p>It waits for the whole time, and may take 10 ms longer. False can also mean that the servers have not replied yet, so use
+     * {@link #tryLock()} instead of a time near one round trip. A reader that asks for the write lock gets false at once, because it
+     * would wait for itself.
      */
     @Override
     public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {

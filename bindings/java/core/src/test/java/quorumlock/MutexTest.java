@@ -72,6 +72,26 @@ class MutexTest extends WithServers {
     }
 
     @Test
+    void aTimedTryNeverGivesUpEarly() throws Exception {
+        try (LockService other = servers.open()) {
+            Mutex holder = other.mutex("m");
+            holder.lock();
+            ReadWriteLock both = locks.readWriteMutex("m");
+            for (long millis : new long[] {50, 1, 10, 11, 50}) {
+                Duration time = Duration.ofMillis(millis);
+                List<Callable<Boolean>> tries = List.of(() -> both.writeLock().tryLock(millis, TimeUnit.MILLISECONDS),
+                        () -> both.readLock().tryLock(millis, TimeUnit.MILLISECONDS), () -> locks.mutex("m").tryLockFor(time, LONG));
+                for (Callable<Boolean> each : tries) {
+                    long began = System.nanoTime();
+                    assertThat(each.call()).isFalse();
+                    assertThat(Duration.ofNanos(System.nanoTime() - began)).isGreaterThanOrEqualTo(time);
+                }
+            }
+            holder.unlock();
+        }
+    }
+
+    @Test
     void onlyTheOwnerReentersAndUnlocks() throws Exception {
         Mutex mutex = locks.mutex("m");
         mutex.lock();
