@@ -37,7 +37,7 @@ class Hold(Owner):
         self.block = block  # Lives as long as its `with` statement runs.
         self.ttl = lock.remaining
         self.ownerless = 0.0  # For how many seconds its owner has been gone.
-        self.disowned = False  # See Holds.disown().
+        self.disowned = False  # See Holds.disown() and RecursiveMutex._release_save().
 
     def has_block(self) -> bool:
         return self.block is not None or self.watch is not None
@@ -89,6 +89,14 @@ class Holds:
             hold.disowned = True
             if hold.lock is not lost[0].lock:
                 self.end(hold)
+
+    def resume(self, suspended: list[Hold], table: _c.Table) -> None:
+        """The owner has acquired these holds again, so they are the newest."""
+        name = suspended[0].lock.name
+        with self._mutex:
+            for hold in suspended:
+                hold.table, hold.disowned = table, False
+            self._by_name[name] = sorted(self._by_name.get(name, []), key=lambda each: each in suspended)
 
     def _start_sweeper(self) -> None:
         try:  # Thread.start() breaks if a signal handler raises in it.

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Callable, NoReturn, TypeVar, cast
 
 from . import _c
 from ._connection import Connection
-from ._errors import Contended, InvalidArgument, NotHeld, TimedOut
+from ._errors import Contended, InvalidArgument, LockLost, NotHeld, TimedOut
 from ._holds import Hold, holds_of
 from ._lock import Acquire, CancelOnLoss, Lock, Time, aend_block, end_block, text, typed
 from ._log import warn
@@ -95,8 +95,10 @@ class Mutex(_c.Unique):
         self._reminder: _Reminder | None = None
 
     def acquire(self, blocking: bool = True, timeout: Time = -1) -> bool:
-        """Returns True when you hold the lock, or False if another client still holds it after
-        `timeout` (-1: no limit). Raises NoQuorum if too few servers reply."""
+        """Returns True when you hold the lock, or False if you have not got it after `timeout`
+        (-1: no limit). It never gives up early, and may take 10 ms longer. False can also mean that
+        the servers have not replied yet, so use blocking=False instead of a timeout near one round
+        trip. Raises NoQuorum if too few servers reply."""
         if not typed("blocking", blocking, bool, int) and timeout != -1:
             raise InvalidArgument("can't specify a timeout for a non-blocking call")
         wait = 0 if not blocking else None if timeout == -1 else timeout
@@ -212,11 +214,14 @@ class Mutex(_c.Unique):
         return lock
 
     def _enter_again(self, outer: Hold, block: weakref.ref[Any] | None) -> Lock:
-        start = self._start(0)
-        start._table = outer.table
-        start._get()
+        self._count_in(outer.table)
         holds_of(outer.lock._connection).add(Hold(outer.lock, outer.table, self, block))
         return outer.lock
+
+    def _count_in(self, table: _c.Table) -> None:
+        start = self._start(0)
+        start._table = table
+        start._get()
 
     def _end(self, hold: Hold, error: BaseException | None) -> None:
         connection = self._connect()
@@ -283,6 +288,55 @@ class Mutex(_c.Unique):
         if hold is None:
             raise RuntimeError(f"cannot release the lock {self.name!r}: it was not acquired here")
         return hold
+
+
+class RecursiveMutex(Mutex):
+    """What LockService.rlock() returns. It adds the methods that threading.Condition needs from a
+    re-entrant lock."""
+
+    def _callers_holds(self) -> list[Hold]:
+        holds = holds_of(self._connect()).of(self.name)
+        newest = next((each for each in holds if each.is_caller() and not each.disowned), None)
+        return [each for each in holds if newest is not None and each.lock is newest.lock]
+
+    def _is_owned(self) -> bool:
+        """Reports a known loss here, because wait() has not queued its caller yet."""
+        holds = self._callers_holds()
+        if holds and not holds[0].lock.held():
+            raise LockLost(f"the lock {self.name!r} was lost: another client may hold it now")
+        return bool(holds)
+
+    def _release_save(self) -> list[Hold]:
+        """Releases the lock, but keeps its holds as lost ones. So if wait() raises, each block
+        around it still ends its own hold, and not that of another thread."""
+        holds = self._callers_holds()
+        if not holds:
+            raise RuntimeError(f"cannot release the lock {self.name!r}: it was not acquired here")
+        newest = holds[0]
+        for hold in holds:
+            hold.disowned = True
+        verdict = _c.end_block(newest.lock._lock)
+        _c.table_release(newest.table, *newest.key[:3])
+        end_block(newest.lock._connection, verdict, None)
+        return holds
+
+    def _acquire_restore(self, holds: list[Hold]) -> None:
+        start, table = self._first(None)
+        try:
+            acquired = start._get(self._deadlock_warning())
+            for _ in holds[1:]:
+                self._count_in(table)
+        except BaseException:
+            table.free()
+            raise
+        lock = holds[0].lock
+        holds_of(lock._connection).resume(holds, table)
+        # The Lock of `with condition as lock` must give the new fencing token.
+        lock._lock = acquired._lock
+        for hold in holds:
+            if hold.watch is not None:
+                hold.watch.end(None)
+                hold.watch = CancelOnLoss(lock)
 
 
 class Decorator:

@@ -22,7 +22,7 @@ from ._jobs import JobHistory, Run
 from ._lock import Acquire, Lock, Time, count, ms, positive_ms, text, typed
 from ._log import logger
 from ._mistakes import refused_message, unused_mutex_message, warn_if_discarded
-from ._mutex import Decorator, Mutex
+from ._mutex import Decorator, Mutex, RecursiveMutex
 from ._passwords import Provider
 
 if TYPE_CHECKING:
@@ -297,14 +297,15 @@ class LockService(_c.Unique):
     def rlock(self, name: str, ttl: Time | None = None, *, max_hold: Time | None = None) -> Mutex:
         """The same in the shape of threading.RLock: the thread, greenlet or task that holds it may
         acquire it again, also through another rlock() of this service. A child task may not, and
-        neither may another request on the same thread, if each has its own `contextvars`."""
+        neither may another request on the same thread, if each has its own `contextvars`.
+        It can be the lock of a threading.Condition."""
         return self._mutex(name, ttl, max_hold, reentrant=True)
 
     def _mutex(self, name: str, ttl: Time | None, max_hold: Time | None, reentrant: bool) -> Mutex:
         def start(wait: Time | None) -> Acquire:
             return self.acquire(name, ttl, wait, max_hold=max_hold)
 
-        mutex = Mutex(name, reentrant, start, self._connect)
+        mutex = (RecursiveMutex if reentrant else Mutex)(name, reentrant, start, self._connect)
         if (method := sys._getframe().f_back) and method.f_back:
             warn_if_discarded(method.f_back, unused_mutex_message, name)
         return mutex
