@@ -30,6 +30,17 @@ std::string file_of(Function* function) {
     return file_with_code(reinterpret_cast<const void*>(function));
 }
 
+template <class Function>
+std::string shown_file_of(Function* function) {
+    const std::string file = file_of(function);
+    return file.empty() ? "an unknown file" : file;
+}
+
+/// Returns false if either file is unknown.
+bool files_differ(const std::string& one, const std::string& other) {
+    return !one.empty() && !other.empty() && one != other;
+}
+
 /// A linker takes from a static library only what the program has asked for so far, and a shared
 /// one may lack some functions. We would then call two libraries with the same objects.
 std::string second_tls_library() {
@@ -43,7 +54,7 @@ std::string second_tls_library() {
              std::pair(file_of(EVP_DigestInit), file_of(EVP_Q_digest)),
              std::pair(file_of(i2d_X509_AUX), file_of(X509_new_ex)),
          }) {
-        if (common != recent) return "one in " + common + ", and OpenSSL in " + recent;
+        if (files_differ(common, recent)) return "one in " + common + ", and OpenSSL in " + recent;
     }
 #endif
     return {};
@@ -67,13 +78,13 @@ std::string openssl_conflict() {
     constexpr int kMajorShift = 28;
     if (OpenSSL_version_num() >> kMajorShift != OPENSSL_VERSION_NUMBER >> kMajorShift) {
         return std::string("quorumlock was built with " OPENSSL_VERSION_TEXT ", but gets ") +
-               OpenSSL_version(OPENSSL_VERSION) + " from " + file_of(OpenSSL_version_num) +
+               OpenSSL_version(OPENSSL_VERSION) + " from " + shown_file_of(OpenSSL_version_num) +
                "; use one major version of OpenSSL for both" + kSelfContained;
     }
     std::string both = second_tls_library();
     if (both.empty() && !libssl_uses_our_libcrypto()) {
-        both = "libssl in " + file_of(SSL_get_SSL_CTX) +
-               ", and the libcrypto of another OpenSSL in " + file_of(ERR_peek_error);
+        both = "libssl in " + shown_file_of(SSL_get_SSL_CTX) +
+               ", and the libcrypto of another OpenSSL in " + shown_file_of(ERR_peek_error);
     }
     if (both.empty()) return {};
     return "the program mixes two TLS libraries: " + both + "; link only one OpenSSL" +
@@ -83,7 +94,7 @@ std::string openssl_conflict() {
 std::string libuv_conflict(const uv_loop_s* callers_loop) {
     // All versions 1.x have the same structs. Forks may not.
     if (uv_loop_size() != sizeof(uv_loop_t) || uv_handle_size(UV_POLL) != sizeof(uv_poll_t)) {
-        return "the libuv in " + file_of(uv_loop_size) +
+        return "the libuv in " + shown_file_of(uv_loop_size) +
                " has other structs than the one that quorumlock was built with; use one for both" +
                kSelfContained;
     }
@@ -92,7 +103,7 @@ std::string libuv_conflict(const uv_loop_s* callers_loop) {
     // of libuv has created it.
     const std::string theirs = file_of(callers_loop->wq_async.async_cb);
     const std::string ours = file_of(uv_loop_size);
-    if (theirs.empty() || theirs == ours) return {};
+    if (!files_differ(theirs, ours)) return {};
     return "loop belongs to the libuv in " + theirs + ", but quorumlock uses the one in " + ours +
            "; leave loop unset, or link one libuv, without QUORUMLOCK_SELF_CONTAINED";
 }

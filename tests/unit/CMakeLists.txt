@@ -13,7 +13,13 @@ add_test(NAME unit.out_of_memory COMMAND out_of_memory)
 set_tests_properties(unit.out_of_memory PROPERTIES LABELS unit TIMEOUT 60 ENVIRONMENT ASAN_OPTIONS=detect_leaks=0)
 
 # Under the address sanitizer in the builds of both compilers: gcc 12 destroys some temporaries twice.
-if(NOT QUORUMLOCK_SANITIZE AND NOT QUORUMLOCK_COVERAGE)
+# Some systems, such as RHEL, have the sanitizer's library in a package of its own.
+include(CheckLinkerFlag)
+check_linker_flag(CXX -fsanitize=address QUORUMLOCK_HAS_ASAN)
+if(NOT QUORUMLOCK_HAS_ASAN)
+    message(STATUS "The test coroutine_forms is not built. It needs the library of the address sanitizer.")
+    unset(QUORUMLOCK_HAS_ASAN CACHE)  # It may be installed later.
+elseif(NOT QUORUMLOCK_SANITIZE AND NOT QUORUMLOCK_COVERAGE)
     quorumlock_program(coroutine_forms SOURCES service/coroutine_test.cpp LIBRARIES ${test_libraries} GTest::gmock_main)
     target_compile_options(coroutine_forms PRIVATE ${quick_to_build} -fsanitize=address)
     target_link_options(coroutine_forms PRIVATE -fsanitize=address)

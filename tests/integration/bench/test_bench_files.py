@@ -24,7 +24,7 @@ def read_log(log):
         from hdrh.histogram import HdrHistogram
         from hdrh.log import HistogramLogReader
     except ModuleNotFoundError:
-        lacks("hdrhistogram, which has no wheel for this Python")
+        lacks("hdrhistogram, which has no wheel for this Python or processor")
 
     def new():
         return HdrHistogram(1, 2**40 - 1, 2)

@@ -7,6 +7,9 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#ifdef __GLIBC__
+#include <link.h>
+#endif
 
 #include <atomic>
 #include <cerrno>
@@ -95,6 +98,15 @@ FileContent read_variable(const std::string& name) {
 std::string file_with_code(const void* address) {
     Dl_info info{};
     if (dladdr(address, &info) == 0 || info.dli_fname == nullptr) return {};
+#ifdef __GLIBC__
+    // If a program without PIE takes the address of a library's function, then all code gets the
+    // address of a stub in that program. The stub's symbol is undefined.
+    void* symbol = nullptr;
+    if (dladdr1(address, &info, &symbol, RTLD_DL_SYMENT) != 0 && symbol != nullptr &&
+        static_cast<const ElfW(Sym)*>(symbol)->st_shndx == SHN_UNDEF) {
+        return {};
+    }
+#endif
     return *info.dli_fname != '\0' ? info.dli_fname : "the program";
 }
 
