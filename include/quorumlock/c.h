@@ -539,7 +539,8 @@ ql_ticket *ql_table_extend(ql_table *table, const char *name, size_t length, uin
  * QL_WOULD_DEADLOCK: a reader cannot become a writer. QL_LOST: the owner has holds, but their lock
  * is lost. QL_CONTENDED also if the owner has the lock from ql_table_acquire(). After a lock
  * without renewal has expired, its holds end as by ql_table_release(), and this acquires anew.
- * With a `wait` of QL_DEADLINE_PASSED it asks the servers once, and does not retry in an outage. */
+ * With a `wait` of QL_DEADLINE_PASSED it asks the servers once, and does not retry in an outage.
+ * Any other `wait` but 0 lasts up to 10 ms longer, because a timed mutex must not give up early. */
 QL_NODISCARD
 ql_ticket *ql_table_enter(ql_table *table, const char *name, size_t length, uint64_t owner,
                           const ql_acquire_options *options);

@@ -85,6 +85,7 @@ void LoopRunner::run_all(TaskQueue& queue, Lock& lock) {
     TaskQueue batch;
     queue.move_to(batch);
     lock.unlock();
+    env_->new_event();  // A wait must not count from a reading of the clock that precedes its call.
     while (Task* task = batch.pop()) env_->guarded([&] { task->run(); });
     lock.lock();
 }

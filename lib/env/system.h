@@ -26,7 +26,7 @@ FileContent read_small_file(const std::string& path, std::size_t limit = kSmallF
 FileContent read_variable(const std::string& name);
 
 /// The program or shared library whose code is at this address. Empty where the system cannot say,
-/// as in a static program.
+/// as in a static program, or for a stub that a program without PIE has for a library's function.
 std::string file_with_code(const void* address);
 
 /// Writes "quorumlock: warning: " and the text as one line, unless stderr is full or closed.

@@ -3,7 +3,8 @@ namespace QuorumLock;
 /// <summary>The locks of <see cref="LockService"/>, for code whose tests replace it with a mock.</summary>
 public interface ILockService
 {
-    /// <summary>Acquires a lock, and renews it until you dispose of the handle. By default it waits forever.</summary>
+    /// <summary>Acquires a lock, and renews it until you dispose of the handle.
+    /// By default it waits forever, unless the servers have never accepted this client.</summary>
     /// <param name="name">1 to 4,096 bytes. Locks are not re-entrant.</param>
     /// <param name="options">They also make it a reader's lock or a semaphore.</param>
     /// <param name="cancellationToken">Cancels the acquire. It has no effect on a lock that you hold.</param>
@@ -24,13 +25,15 @@ public interface ILockService
     ValueTask<ILockHandle?> TryAcquireAsync(string name, TimeSpan wait, CancellationToken cancellationToken = default) =>
         TryAcquireAsync(name, new LockOptions { Wait = wait }, cancellationToken);
 
-    /// <summary>Acquires 1 to 100 locks, all or none, as one handle. By default it waits forever.</summary>
+    /// <summary>Acquires 1 to 100 locks, all or none, as one handle.
+    /// By default it waits forever, unless the servers have never accepted this client.</summary>
     ValueTask<ILockHandle> AcquireAllAsync(IEnumerable<string> names, LockOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Acquires 1 to 100 locks, or returns null if another client has one of them. By default it does not wait.</summary>
     ValueTask<ILockHandle?> TryAcquireAllAsync(IEnumerable<string> names, LockOptions? options = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Acquires a lock, calls <paramref name="work"/>, and releases the lock. By default it waits forever.</summary>
+    /// <summary>Acquires a lock, calls <paramref name="work"/>, and releases the lock.
+    /// By default it waits forever, unless the servers have never accepted this client.</summary>
     /// <exception cref="LockException">The lock was not acquired, or it was lost before the work ended.</exception>
     Task<T> RunAsync<T>(string name, Func<ILockHandle, Task<T>> work, LockOptions? options = null, CancellationToken cancellationToken = default);
 

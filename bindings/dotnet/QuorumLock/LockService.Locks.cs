@@ -10,7 +10,8 @@ public sealed partial class LockService
     private static readonly LockOptions Defaults = new();
     private static readonly Parameters Several = new("names");
 
-    /// <summary>Acquires a lock, and renews it until you dispose of the handle. By default it waits forever.</summary>
+    /// <summary>Acquires a lock, and renews it until you dispose of the handle.
+    /// By default it waits forever, unless the servers have never accepted this client.</summary>
     /// <param name="name">1 to 4,096 bytes. Locks are not re-entrant.</param>
     /// <param name="options">They also make it a reader's lock or a semaphore.</param>
     /// <param name="cancellationToken">Cancels the acquire. It has no effect on a lock that you hold.</param>
@@ -33,7 +34,8 @@ public sealed partial class LockService
     public ValueTask<LockHandle?> TryAcquireAsync(string name, TimeSpan wait, CancellationToken cancellationToken = default) =>
         TryAcquireAsync(name, new LockOptions { Wait = wait }, cancellationToken);
 
-    /// <summary>Acquires 1 to 100 locks, all or none, as one handle. Their order does not matter. By default it waits forever.</summary>
+    /// <summary>Acquires 1 to 100 locks, all or none, as one handle. Their order does not matter.
+    /// By default it waits forever, unless the servers have never accepted this client.</summary>
     public async ValueTask<LockHandle> AcquireAllAsync(IEnumerable<string> names, LockOptions? options = null, CancellationToken cancellationToken = default) =>
         (await AcquireAllAsync(names, options, tries: false, cancellationToken).ConfigureAwait(false))!;
 
@@ -50,7 +52,8 @@ public sealed partial class LockService
         return (await TakeAsync(null, ticket, tries: false, new Parameters(nameof(handover)), cancellationToken).ConfigureAwait(false))!;
     }
 
-    /// <summary>Acquires a lock, calls <paramref name="work"/>, and releases the lock. By default it waits forever.</summary>
+    /// <summary>Acquires a lock, calls <paramref name="work"/>, and releases the lock.
+    /// By default it waits forever, unless the servers have never accepted this client.</summary>
     /// <exception cref="LockException">The lock was not acquired, or it was lost before the work ended.</exception>
     public async Task<T> RunAsync<T>(string name, Func<LockHandle, Task<T>> work, LockOptions? options = null, CancellationToken cancellationToken = default)
     {
