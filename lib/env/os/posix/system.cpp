@@ -124,9 +124,9 @@ void warn_on_stderr(std::string_view text) {
 }
 
 std::thread start_thread(const char* name, std::function<void()> run) {
-    os::fill_standard_descriptors();  // A resolver's thread opens files and sockets in the C
-                                      // library.
-    const SignalsBlocked blocked;     // A new thread inherits the mask.
+    // The C library opens files and sockets on a resolver's thread.
+    os::fill_standard_descriptors();
+    const SignalsBlocked blocked;  // A new thread inherits the mask.
     std::thread thread([work = std::move(run)] {
         const OwnThreadMark mark;
         plug_in::report_end_of_this_thread();
