@@ -131,10 +131,21 @@ std::string chosen_place(const char* variable) {
     return OPENSSL_issetugid() != 0 ? "" : place(variable, "");
 }
 
-FileContent read_directories(const std::string& list) {
+/// SSL_CERT_DIR often has all public CAs, which take 3 ms to read. So each version is read once.
+FileContent read_directories(const std::string& list, Secrets* secrets) {
     FileContent all{.ok = false, .bytes = {}, .why = "cannot read the directory " + list};
-    for (const std::string_view path : split(list, ':')) {
-        const FileContent one = read_directory(std::string(path));
+    for (const std::string_view each : split(list, ':')) {
+        const std::string path(each), version = state_of(path);
+        const std::string source = "directory\n" + path, version_source = "version\n" + path;
+        const std::string* const known =
+            secrets != nullptr ? secrets->last(version_source) : nullptr;
+        const bool is_known = known != nullptr && *known == version && os::names_in_directory(path);
+        const FileContent one =
+            is_known ? FileContent{true, *secrets->last(source), {}} : read_directory(path);
+        if (one.ok && secrets != nullptr) {
+            secrets->remember(source, one.bytes);
+            secrets->remember(version_source, version);
+        }
         all.ok = all.ok || one.ok;
         all.bytes += one.bytes;
     }
@@ -171,7 +182,8 @@ void read_system_authorities(Secrets* secrets, TlsFiles& files) {
     }
     const char* const directory_variable = X509_get_default_cert_dir_env();
     const std::string list = chosen_place(directory_variable);
-    copy_place(directory_variable, list.empty() ? not_set : read_directories(list), secrets, files);
+    copy_place(directory_variable, list.empty() ? not_set : read_directories(list, secrets),
+               secrets, files);
 }
 
 }  // namespace
