@@ -178,6 +178,14 @@ void RedisNode::on_heard() {
     if (silence_.on_heard()) notify();
 }
 
+bool RedisNode::check_silence_since(Instant since) {
+    if (!connector_.ready()) return false;
+    if (silence_.unresponsive()) return true;
+    if (silence_.heard_at() >= since) return false;
+    if (pipeline_.empty()) sender_.ping();
+    return true;
+}
+
 /// The client gives the connection up, which says nothing about the server's limit for idle ones.
 void RedisNode::replace_connection(const Cause& cause) {
     replacing_ = true;

@@ -55,7 +55,12 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     ~RedisNode() override;
 
     void open(int index, NodeEvents& events) override;
-    bool is_unresponsive() const noexcept { return silence_.unresponsive(); }
+    /// Instant::max() unless it is unresponsive.
+    Instant unresponsive_since() const noexcept {
+        return silence_.unresponsive() ? silence_.unresponsive_since() : Instant::max();
+    }
+    /// Returns true if its connection has had no reply since then. If so, an idle one is pinged.
+    bool check_silence_since(Instant since);
     /// Also false while the server is unresponsive or quarantined.
     bool ready() const noexcept override {
         return takes_commands() && !silence_.unresponsive() && !quarantined();

@@ -67,6 +67,34 @@ TEST_F(ClusterMembers, members_that_the_uri_leaves_out_are_asked_too) {
     EXPECT_TRUE(cluster->ready());
 }
 
+/// Rule N25
+TEST_F(ClusterMembers, a_stall_of_one_tls_primary_makes_the_others_reply_before_their_handshakes) {
+    const std::string map = "*2\r\n*3\r\n:0\r\n:0\r\n" + member("10.0.0.2") +
+                            "*3\r\n:1\r\n:16383\r\n" + member("10.0.0.1");
+    env.on_sent = [&, server = env.on_sent](testing::FakeConnection& connection) {
+        if (silent.contains(connection.to.address)) return;
+        if (connection.received().find("SLOTS") == std::string::npos) return server(connection);
+        connection.feed(map);
+    };
+    redis.run_ids["10.0.0.2"] = "run-2";
+    cluster = std::make_unique<ClusterNode>(parse_node_uri("rediss+cluster://10.0.0.1").value(),
+                                            options, env);
+    cluster->open(3, *this);
+    env.advance(s(2));
+    ASSERT_TRUE(cluster->ready());
+    const auto handshakes = [this] {
+        return std::ranges::count_if(env.connections,
+                                     [](const auto& each) { return each->to.tls != nullptr; });
+    };
+    const auto before = handshakes();
+    silent = {"10.0.0.1", "10.0.0.2"};
+    const Token mine = token('a');
+    cluster->ask({.step = Step::acquire, .resource = "r", .token = &mine, .ttl = s(9)}, *this, 1);
+    env.advance(s(10));
+    EXPECT_FALSE(cluster->ready());
+    EXPECT_EQ(handshakes(), before);
+}
+
 TEST_F(ClusterMembers, a_sole_reader_is_extended_by_its_one_key_while_the_slot_moves) {
     const std::string again = extend_as_reader();
     EXPECT_THAT(again, ::testing::HasSubstr(std::string(kExtendSha)));

@@ -169,10 +169,15 @@ void ClusterNode::on_no_seed(const Cause& cause) {
     events_->on_node_changed(index_);
 }
 
-bool ClusterNode::is_silent(const HostAndPort& place) const {
-    return std::ranges::any_of(members_, [&place](const Member& member) {
-        return member.place == place && member.node->is_unresponsive();
-    });
+/// Members often stall together, for example on one host. So while one is unresponsive, each of the
+/// others must first reply on the connection that it has.
+bool ClusterNode::may_be_stalled(const HostAndPort& place) {
+    Instant since = Instant::max();
+    for (const Member& member : members_)
+        since = std::min(since, member.node->unresponsive_since());
+    const auto found = std::ranges::find(members_, place, &Member::place);
+    return since != Instant::max() && found != members_.end() &&
+           found->node->check_silence_since(since);
 }
 
 void ClusterNode::look_again(Nanos in) {

@@ -108,7 +108,7 @@ class ClusterNode final : public Node,
     void on_answer(std::uint32_t place, const Answer& answer) override;
     bool on_seed_reply(const resp::Value& reply, const NodeUri& seed) override;
     void on_no_seed(const Cause& cause) override;
-    bool is_silent(const HostAndPort& place) const override;
+    bool may_be_stalled(const HostAndPort& place) override;
     void on_alarm();
     void ask_for_map();
 

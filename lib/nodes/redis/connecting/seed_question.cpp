@@ -101,7 +101,7 @@ void SeedQuestion::Call::connect() {
     phase = Phase::asking;
     reused_until.reset();
     // A stalled server would pay for this handshake when it resumes, so it fails now (rule N25).
-    if (seed.tls && all.events_.is_silent(place()))
+    if (seed.tls && all.events_.may_be_stalled(place()))
         return all.env_.arm(alarm, all.env_.event_now());
     Cause why;
     // A missing password is reported only if no server replies without one.

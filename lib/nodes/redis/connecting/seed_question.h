@@ -28,8 +28,8 @@ class SeedQuestion final {
         virtual bool on_seed_reply(const resp::Value& reply, const NodeUri& seed) = 0;
         /// No reply has helped. `cause` is from the first server that could be reached, if any.
         virtual void on_no_seed(const Cause& cause) = 0;
-        /// Another connection waits for this server, and will notice its return.
-        virtual bool is_silent(const HostAndPort& /*place*/) const { return false; }
+        /// Returns true if another connection waits for this server, which may have stalled.
+        virtual bool may_be_stalled(const HostAndPort& /*place*/) { return false; }
 
       protected:
         ~Events() = default;
