@@ -16,7 +16,7 @@ bool check_acquired(const BenchRun& run, const Result<Lock>& lock, CycleTimes& t
         run.fail(lock.error());
         return false;
     }
-    run.window.outages.granted(times.granted, run.plan.idle());
+    run.window.granted(times.granted);
     if (!lock->held()) run.errors.add("a lock was acquired and is not held");
     if (run.plan.contended && !run.window.occupancy.enter(std::max(lock->slot(), 0), role)) {
         run.errors.add("two hold one lock at the same time");
@@ -74,7 +74,7 @@ class AsyncBench final : public CycleWorker::Events {
             run_.servers.stop(now);
             report_.mode = "async";
             report_.seconds = static_cast<double>(now - counted_from_) / 1e9;
-            report_.cpu_us = process_cpu_us() - cpu_from_;
+            report_.cpu_us = run_.cpu_us() - cpu_from_;
             const std::lock_guard guard(mutex_);
             done_ = true;
             ended_.notify_one();
@@ -86,7 +86,7 @@ class AsyncBench final : public CycleWorker::Events {
         run_.begin(now);
         counted_from_ = now;
         deadline_ = now + static_cast<std::int64_t>(plan_.seconds * 1e9);
-        cpu_from_ = process_cpu_us();
+        cpu_from_ = run_.cpu_us();
     }
 
     const BenchRun& run_;

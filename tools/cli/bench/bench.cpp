@@ -23,6 +23,7 @@
 #include "tools/cli/bench/ramp.h"
 #include "tools/cli/bench/recovery.h"
 #include "tools/cli/bench/renew.h"
+#include "tools/cli/bench/run_error.h"
 #include "tools/cli/bench/verdict.h"
 #include "tools/cli/common/context.h"
 #include "tools/cli/common/durations.h"
@@ -69,10 +70,8 @@ void end_at_signals(BenchWindow& window) {
     }
 }
 
-/// Opens a service and checks that a quorum of its nodes is ready. A run leaves a fencing counter
-/// for each name, so a configured `fence_retention` does not apply. `servers` may be null.
+/// Opens a service and checks that a quorum of its nodes is ready. `servers` may be null.
 Result<LockService> open(Settings settings, ServerWatch* servers) {
-    settings.service.fence_retention = Nanos{0};
     detail::NodeWatch watch;
     if (servers != nullptr) {
         watch = [servers](std::unique_ptr<nodes::Node> node, env::Env& env) {
@@ -100,8 +99,15 @@ BenchReport run_mode(const BenchRun& run) {
     return run_async(run);
 }
 
-BenchReport failed(const Context& context, const Error& error, BenchWindow& window) {
-    context.fail("bench", error);
+/// Prints an error of a service that has connected, and returns it for the record.
+RunError print_run_error(const Context& context, const Error& error, const BenchWindow& window) {
+    const bool never_allowed = error.code() == Errc::rejected_by_server && window.last_grant() == 0;
+    const std::string_view advice = never_allowed ? kPrefixAdvice : "";
+    context.fail("bench", advice.empty() ? error : with_advice(error, advice));
+    return run_error(error, advice);
+}
+
+BenchReport failed(BenchWindow& window) {
     window.end(bench_now());  // Otherwise the other processes would wait for this one.
     BenchReport report;
     report.errors = 1;
@@ -111,11 +117,18 @@ BenchReport failed(const Context& context, const Error& error, BenchWindow& wind
 BenchReport run_service(const Context& context, const Settings& settings, const BenchPlan& plan,
                         BenchWindow& window, ServerWatch& servers, BenchRecord& record) {
     auto service = open(settings, &servers);
-    if (!service) return failed(context, service.error(), window);
+    if (!service) {
+        context.fail("bench", service.error());
+        record.error = run_error(service.error());
+        return failed(window);
+    }
 
     HeldLocks held(*service, plan, window);
     if (plan.hold > 0) {
-        if (auto taken = held.take_warm(); !taken) return failed(context, taken.error(), window);
+        if (auto taken = held.take_warm(); !taken) {
+            record.error = print_run_error(context, taken.error(), window);
+            return failed(window);
+        }
     }
     // An acquire that has waited in vain for a quorum has already tried many times.
     const bool waits = plan.acquire.wait > Nanos{0} && !plan.contended;
@@ -124,8 +137,9 @@ BenchReport run_service(const Context& context, const Settings& settings, const 
     BenchReport report;
     try {
         const Progress progress(ended, "cycles");
-        window.outages.start(bench_now());
-        report = run_mode({*service, plan, errors, ended, window, servers, record});
+        const PauseMeter meter(servers.pauses, servers.counted.from);
+        servers.warmup_began = bench_now();
+        report = run_mode({*service, plan, errors, ended, window, servers, record, meter});
     } catch (const std::system_error& error) {
         window.start_error = error.code().value();
         window.end(bench_now());
@@ -137,7 +151,9 @@ BenchReport run_service(const Context& context, const Settings& settings, const 
     report.bytes_per_held_lock = held.bytes_each();
     held.give_back(errors);
     report.errors = errors.count();
-    for (const auto& error : errors.kept()) context.fail("bench", error);
+    for (const auto& error : errors.kept()) {
+        record.error.keep_worse(print_run_error(context, error, window));
+    }
     return report;
 }
 
@@ -147,7 +163,7 @@ BenchReport run_plan(const Context& context, const Settings& settings, const Ben
     ServerWatch servers;
     record.roles.resize(plan.roles());
     BenchReport report = run_service(context, settings, plan, window, servers, record);
-    for (auto& server : servers.records) record.servers.push_back(std::move(*server));
+    servers.move_to(record);
     return report;
 }
 
@@ -166,7 +182,7 @@ int run_renewed_plan(const Context& context, const Settings& settings, const Ben
     if (!service) return context.fail("bench", service.error());
     BenchErrors errors(window);
     const RenewReport report = run_renewed(*service, plan, window, errors);
-    for (const auto& error : errors.kept()) context.fail("bench", error);
+    for (const auto& error : errors.kept()) print_run_error(context, error, window);
     if (context.json) {
         report.print_json(stdout);
     } else {
@@ -187,6 +203,14 @@ Result<void> parse_rate(const std::string& text, BenchPlan& plan) {
     if (!to) return to.error();
     plan.rate_to = *to;
     return {};
+}
+
+/// For Option::transform(): turns "2m" into "120". Other texts are left to the option's check.
+std::string duration_to_seconds(std::string& text) {
+    if (const auto duration = parse_duration("--seconds", text, {})) {
+        text = std::to_string(std::chrono::duration<double>(*duration).count());
+    }
+    return "";
 }
 
 /// A file that is written at the end of the run. It is opened first, so that a wrong name does not
@@ -213,20 +237,29 @@ std::int64_t wall_clock_at(std::int64_t bench_time) {
     return wall / std::chrono::nanoseconds(1) - (bench_now() - bench_time);
 }
 
-void print_people(const BenchReport& report, BenchRecord& record, const BenchPlan& plan) {
+void print_people(const BenchReport& report, BenchRecord& record, const Conclusion& conclusion,
+                  const BenchPlan& plan) {
+    std::string lead = conclusion.headline + "\n";
+    for (std::size_t i = 1; i < conclusion.verdicts.size(); ++i) {
+        lead.append(conclusion.verdicts[i].text) += '\n';
+    }
+    std::fputs(lead.c_str(), stdout);
+    if (report.latency.count() == 0 && conclusion.outages.empty()) return;
+    std::fputs("\n", stdout);
     if (record.steps.empty()) {
         report.print_text(stdout);
     } else {
         std::fputs(ramp_text(record.steps).c_str(), stdout);
     }
     std::fputs(breakdown_text(report, record, plan).c_str(), stdout);
-    std::fputs(outages_text(record.outages).c_str(), stdout);
-    std::fputs(servers_text(record).c_str(), stdout);
+    std::fputs(outages_text(conclusion.outages).c_str(), stdout);
+    std::fputs(servers_text(record, conclusion).c_str(), stdout);
 }
 
 constexpr const char* kBenchFooter =
     "By default, one thread acquires and releases a new name in each cycle. Each name leaves a\n"
     "fencing counter on the servers for a few minutes.\n"
+    "The names begin with bench:. If your user may lock only orders:*, add --prefix orders:\n"
     "An outage does not end the run: it shows when locks were unavailable, and the recovery.\n"
     "Prints text. --json prints all numbers and the conditions of the run as one JSON object,\n"
     "which `quorumlock bench compare` reads.\n"
@@ -280,13 +313,9 @@ int run_cycles(const Context& context, const Settings& settings, const BenchPlan
                                           "limits on processes, memory and open files");
     }
     if (plan.contended && window.seconds() > 0) record.began = window.from();
-    record.warmup_outage =
-        window.outages.time_before(record.began != 0 ? record.began : bench_now(), plan.idle());
-    if (record.began != 0) {
-        const std::int64_t ended = record.began + static_cast<std::int64_t>(report.seconds * 1e9);
-        record.outages = window.outages.between(record.began, ended, plan.idle());
-        explain_outages(record);
-    }
+    record.length = record.began != 0 ? static_cast<std::int64_t>(report.seconds * 1e9) : 0;
+    if (record.began == 0) record.began = bench_now();  // All of the run was its warm-up.
+    record.cpu_us = report.cpu_us;
     report.latency = record.all_cycles();
     if (report.contended) report.wait = record.acquire.total();
     if (plan.contended) report.mode.append(" ").append(plan.contention());
@@ -295,16 +324,17 @@ int run_cycles(const Context& context, const Settings& settings, const BenchPlan
         record.max_holders = window.occupancy.max_holders();
     }
     if (report.cycles == 0 && report.errors == 0) report.errors = 1;
+    const Conclusion conclusion = conclude(record);
     nlohmann::ordered_json document;
     if (context.json || html.wanted()) {
-        document = bench_document(report, record, plan, settings);
+        document = bench_document(report, record, conclusion, plan, settings);
     }
     if (context.json) {
         (void)print_json(document);  // end_bench() checks whether it was written.
-    } else if (report.latency.count() > 0 || !record.outages.empty()) {
-        print_people(report, record, plan);
+    } else {
+        print_people(report, record, conclusion, plan);
+        std::fputs(warmup_text(conclusion.warmup_outage).c_str(), stdout);
     }
-    if (!context.json) std::fputs(warmup_text(record).c_str(), stdout);
     if (html.wanted()) html.write(bench_page(std::move(document), record));
     if (hdr.wanted()) {
         const auto length = static_cast<std::int64_t>(report.seconds * 1e9);
@@ -320,6 +350,8 @@ int run_bench(const Context& context, BenchFlags flags) {
     BenchPlan& plan = flags.plan;
     auto settings = context.settings();
     if (!settings) return context.fail("bench", settings.error());
+    // A run leaves a fencing counter for each name, so a configured retention does not apply.
+    settings->service.fence_retention = Nanos{0};
     if (!context.service_flags.contains("label")) settings->service.label.clear();
     auto ttl = parse_duration("--ttl", flags.ttl, {limits::kMinTtl, limits::kMaxTtl});
     if (!ttl) return context.fail("bench", ttl.error());
@@ -406,7 +438,7 @@ CLI::Option* add_rate(CLI::App* verb, BenchFlags& flags) {
                          "where latency breaks")
             ->type_name("N|A..B");
     verb->add_option("--max-p99", flags.max_p99,
-                     "with --rate A..B: latency breaks where 1 of 100 cycles takes longer than "
+                     "with --rate A..B: latency breaks where the p99 of the cycles is above "
                      "this [10 times that of the first step]")
         ->type_name("DURATION")
         ->needs(rate);
@@ -454,7 +486,8 @@ void add_bench(CLI::App& app, Context& context) {
     auto* cycles =
         verb->add_option("--cycles", plan.cycles, "how many cycles to count, over all processes")
             ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1'000'000'000'000}));
-    verb->add_option("--seconds", plan.seconds, "how long to count")
+    verb->add_option("--seconds", plan.seconds, "how long to count, such as 10 or 2m")
+        ->transform(CLI::Validator(duration_to_seconds, ""))
         ->check(CLI::Range(0.01, 86400.0))
         ->capture_default_str()
         ->excludes(cycles);

@@ -1,6 +1,10 @@
 #include "tools/cli/bench/breakdown.h"
 
+#include <algorithm>
 #include <cmath>
+
+#include "tools/cli/bench/words.h"
+#include "tools/cli/common/output.h"
 
 namespace quorumlock::cli {
 
@@ -43,6 +47,29 @@ std::string breakdown_text(const BenchReport& report, BenchRecord& record, const
         text += labelled_line(plan.slots > 0 ? "slots in use at once" : "readers at once",
                               std::string("up to ") + std::to_string(record.max_holders) + " of " +
                                   std::to_string(possible));
+    }
+    return text + labelled_line("this process paused",
+                                record.paused > 0
+                                    ? pauses_text(record)
+                                    : "never for " + span_text(kWorthSaying) + " or longer");
+}
+
+std::string servers_text(const BenchRecord& record, const Conclusion& conclusion) {
+    const std::vector<ServerRecord>& servers = record.servers;
+    std::size_t width = 0;
+    for (const ServerRecord& server : servers) width = std::max(width, server.name.size());
+    std::string text;
+    for (std::size_t i = 0; i < servers.size(); ++i) {
+        const LatencyHistogram latency = servers[i].answers.total();
+        text += "server " + one_line(servers[i].name) + ": ";
+        text.append(width - servers[i].name.size(), ' ');
+        text += latency.count() == 0 ? "no answers"
+                                     : "p50 " + latency_text(latency.quantile(0.5)) + ", p99 " +
+                                           latency_text(latency.quantile(0.99)) + ", max " +
+                                           latency_text(latency.max());
+        const std::string& verdict = conclusion.servers[i].text;
+        if (!verdict.empty()) text.append("\n  <- ").append(verdict);
+        text += "\n";
     }
     return text;
 }

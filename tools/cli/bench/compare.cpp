@@ -82,6 +82,15 @@ double amount(const ordered_json& value) {
     return number;
 }
 
+/// The seconds between two cycles of a run with --rate and --seconds, or else 0.
+double interval_of(const ordered_json& document) {
+    const ordered_json options = document.value("options", ordered_json());
+    if (!options.is_object() || options.value("seconds", 0.0) < 1) return 0;
+    const double rate = options.value("rate", 0.0);
+    constexpr double kRounding = 0.001;  // Of the key "seconds".
+    return rate > 0 ? 1 / rate + kRounding : 0;
+}
+
 void read_outcomes(const ordered_json& document, SavedRun& run) {
     run.throughput = amount(document.value("throughput", ordered_json(0)));
     if (document.contains("unavailable_seconds")) {
@@ -148,8 +157,12 @@ std::vector<Difference> compare_measures(const SavedRun& before, const SavedRun&
 Result<SavedRun> SavedRun::from(const std::string& name, const ordered_json& document) {
     try {
         const double length = document.at("slice_seconds").get<double>();
-        const double count = document.at("seconds").get<double>() / length;
+        double count = document.at("seconds").get<double>() / length;
         if (!(length > 0 && count < kMostSlices)) throw std::invalid_argument("slice_seconds");
+        // Before 0.13.0, a run with --rate ended with its last cycle, up to one interval early.
+        if (count < kFewestSlices && count + interval_of(document) / length >= kFewestSlices) {
+            count = kFewestSlices;
+        }
         SavedRun run{length, {}, {}};
         run.errors = static_cast<std::uint64_t>(amount(document.value("errors", ordered_json(0))));
         if (count < kFewestSlices) {

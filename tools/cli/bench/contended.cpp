@@ -69,7 +69,7 @@ class ContendedBench final : public CycleWorker::Events {
         guard.unlock();
         run_.window.wait_for_end();
         run_.servers.stop(run_.window.until());
-        const double cpu_us = process_cpu_us() - cpu_from_;
+        const double cpu_us = run_.cpu_us() - cpu_from_;
         const Commands before = commands_of(nodes_before_.get());
         const Commands after = commands_of(run_.service.nodes().get());
         guard.lock();
@@ -83,7 +83,7 @@ class ContendedBench final : public CycleWorker::Events {
         if (std::exchange(measuring_, true)) return;
         if (run_.window.seconds() > 0) run_.servers.start(run_.window.from());
         nodes_before_ = run_.service.nodes().as_future();
-        cpu_from_ = process_cpu_us();
+        cpu_from_ = run_.cpu_us();
     }
 
     void arrive(std::int64_t now) {

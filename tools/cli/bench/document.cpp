@@ -2,6 +2,7 @@
 
 #include <sys/utsname.h>
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <cstdlib>
@@ -9,6 +10,7 @@
 #include <fstream>
 #include <map>
 #include <thread>
+#include <variant>
 
 #include <nlohmann/json.hpp>
 
@@ -16,10 +18,10 @@
 
 #include "tools/cli/bench/ramp.h"
 #include "tools/cli/bench/recovery.h"
-#include "tools/cli/bench/verdict.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/own_arguments.h"
+#include "tools/cli/common/service_options.h"
 #include "tools/cli/servers/uris.h"
 
 namespace quorumlock::cli {
@@ -29,6 +31,8 @@ namespace {
 using nlohmann::ordered_json;
 
 double to_us(std::uint64_t nanos) { return std::round(static_cast<double>(nanos) / 100) / 10; }
+
+double to_seconds(std::int64_t nanos) { return std::round(static_cast<double>(nanos) / 1e3) / 1e6; }
 
 /// `exact`: with the counts, so that two runs can be compared.
 ordered_json latency_json(Timeline& timeline, std::int64_t run, bool exact) {
@@ -82,9 +86,8 @@ ordered_json role_json(BenchRecord& role, double seconds, std::int64_t run) {
             {"release", latency_json(role.release, run, /*exact=*/true)}};
 }
 
-ordered_json servers_json(BenchRecord& record, const std::vector<std::string>& uris,
-                          std::int64_t run) {
-    const std::vector<std::string> verdicts = judge_servers(record.servers, record.outages);
+ordered_json servers_json(BenchRecord& record, const Conclusion& conclusion,
+                          const std::vector<std::string>& uris, std::int64_t run) {
     ordered_json servers = ordered_json::array();
     for (std::size_t i = 0; i < record.servers.size(); ++i) {
         ServerRecord& server = record.servers[i];
@@ -95,9 +98,10 @@ ordered_json servers_json(BenchRecord& record, const std::vector<std::string>& u
         }
         object["kind"] = server.kind;
         object["version"] = server.version;
-        object["verdict"] = verdicts[i];
-        object["down_seconds"] = to_us(server.down) / 1e6;
-        object["quarantined_seconds"] = to_us(server.quarantined) / 1e6;
+        const ServerVerdict& verdict = conclusion.servers[i];
+        object["verdict"] = verdict.text;
+        object["down_seconds"] = to_seconds(verdict.down);
+        object["quarantined_seconds"] = to_seconds(verdict.quarantined);
         object["unanswered"] = server.unanswered;
         object["unanswered_at"] = ordered_json::array();  // The starts of these slices.
         for (const auto& [begin, latencies] : server.failures.even_slices(run)) {
@@ -110,38 +114,39 @@ ordered_json servers_json(BenchRecord& record, const std::vector<std::string>& u
 }
 
 ordered_json options_json(const BenchPlan& plan, const ServiceOptions& service) {
-    const char* label = std::getenv("QUORUMLOCK_LABEL");
-    constexpr const char* kGuards[] = {"auto", "strict", "off"};
-    return {{"workers", plan.workers},
-            {"threads", plan.threads},
-            {"processes", plan.processes},
-            {"contended", plan.contended},
-            {"readers", plan.readers},
-            {"writers", plan.writers},
-            {"slots", plan.slots},
-            {"names", plan.reuse_names ? "reused" : "new"},
-            {"cycles", plan.cycles},
-            {"seconds", plan.cycles > 0 ? 0 : plan.seconds},
-            {"rate", plan.rate},
-            {"rate_to", plan.rate_to},
-            {"warmup", plan.warmup},
-            {"hold", plan.hold},
-            {"hold_time", format_duration(plan.hold_time)},
-            {"pause", format_duration(plan.pause)},
-            {"ttl", format_duration(plan.acquire.ttl)},
-            {"wait", format_duration(plan.acquire.wait)},
-            {"fence", plan.acquire.fence},
-            {"max_ttl", format_duration(service.max_ttl)},
-            {"node_timeout", format_duration(service.node_timeout)},
-            {"connect_timeout", format_duration(service.connect_timeout)},
-            {"min_validity", format_duration(service.min_validity)},
-            {"drift_factor", service.drift_factor},
-            {"retry_delay", format_duration(service.retry_delay)},
-            {"retry_delay_max", format_duration(service.retry_delay_max)},
-            {"max_backlog", service.max_backlog},
-            {"label", !service.label.empty() || (label != nullptr && *label != '\0')},
-            {"prefix", service.prefix},
-            {"restart_guard", kGuards[static_cast<int>(service.restart_guard)]}};
+    ordered_json options{{"workers", plan.workers},
+                         {"threads", plan.threads},
+                         {"processes", plan.processes},
+                         {"contended", plan.contended},
+                         {"readers", plan.readers},
+                         {"writers", plan.writers},
+                         {"slots", plan.slots},
+                         {"names", plan.reuse_names ? "reused" : "new"},
+                         {"cycles", plan.cycles},
+                         {"seconds", plan.cycles > 0 ? 0 : plan.seconds},
+                         {"rate", plan.rate},
+                         {"rate_to", plan.rate_to},
+                         {"warmup", plan.warmup},
+                         {"hold", plan.hold},
+                         {"hold_time", format_duration(plan.hold_time)},
+                         {"pause", format_duration(plan.pause)},
+                         {"ttl", format_duration(plan.acquire.ttl)},
+                         {"wait", format_duration(plan.acquire.wait)},
+                         {"fence", plan.acquire.fence}};
+    for (const ServiceOption& option : service_options()) {
+        std::string key(option.flag);
+        std::ranges::replace(key, '-', '_');
+        std::visit([&](const auto& value) { options[key] = value; }, option.recorded(service));
+    }
+    return options;
+}
+
+ordered_json pauses_json(BenchRecord& record, std::int64_t run) {
+    ordered_json all = latency_json(record.pauses, run, /*exact=*/false);
+    return {{"count", all["count"]},
+            {"seconds", to_seconds(record.paused)},
+            {"max_us", all["max_us"]},
+            {"slices", std::move(all["slices"])}};
 }
 
 ordered_json machine_json() {
@@ -180,14 +185,20 @@ ordered_json totals_json(const BenchReport& report) {
 
 }  // namespace
 
-ordered_json bench_document(const BenchReport& report, BenchRecord& record, const BenchPlan& plan,
+ordered_json bench_document(const BenchReport& report, BenchRecord& record,
+                            const Conclusion& conclusion, const BenchPlan& plan,
                             const Settings& settings) {
     const auto run = static_cast<std::int64_t>(report.seconds * 1e9);
     ordered_json document = totals_json(report);
+    document["headline"] = conclusion.headline;
+    document["verdicts"] = ordered_json::array();
+    for (const RunVerdict& verdict : conclusion.verdicts) {
+        document["verdicts"].push_back({{"kind", verdict.kind}, {"text", verdict.text}});
+    }
     document["failed"] = record.failed.total().count();
     if (record.max_holders > 0) document["max_holders"] = record.max_holders;
-    put_outages(document, record.outages);
-    document["warmup_unavailable_seconds"] = in_milliseconds(Nanos(record.warmup_outage)) / 1e3;
+    put_outages(document, conclusion.outages);
+    document["warmup_unavailable_seconds"] = in_milliseconds(Nanos(conclusion.warmup_outage)) / 1e3;
     if (!record.steps.empty()) {
         document["steps"] = ramp_json(record.steps);
         document["ramp"] = ramp_verdict(record.steps);
@@ -203,7 +214,8 @@ ordered_json bench_document(const BenchReport& report, BenchRecord& record, cons
     for (std::size_t i = 0; i < record.roles.size(); ++i) {
         document[kBenchRoles[i]] = role_json(record.roles[i], report.seconds, run);
     }
-    document["servers"] = servers_json(record, settings.nodes, run);
+    document["client_pauses"] = pauses_json(record, run);
+    document["servers"] = servers_json(record, conclusion, settings.nodes, run);
     return document;
 }
 

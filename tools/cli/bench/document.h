@@ -4,11 +4,13 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "tools/cli/bench/plan.h"
+#include "tools/cli/bench/verdict.h"
 #include "tools/cli/common/context.h"
 
 namespace quorumlock::cli {
 
 nlohmann::ordered_json bench_document(const BenchReport& report, BenchRecord& record,
-                                      const BenchPlan& plan, const Settings& settings);
+                                      const Conclusion& conclusion, const BenchPlan& plan,
+                                      const Settings& settings);
 
 }  // namespace quorumlock::cli

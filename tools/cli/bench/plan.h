@@ -82,8 +82,8 @@ inline std::int64_t bench_now() noexcept {
 inline constexpr std::chrono::milliseconds kPauseAfterFailure{10};
 
 /// The first few distinct errors, for people, and the number of all errors. A run that has never
-/// got a lock has nothing to measure, and ends after `max_outages` errors of the servers. Any
-/// thread.
+/// got a lock has nothing to measure, and ends after `max_outages` errors of the servers, or at
+/// once if they reject it. Any thread.
 class BenchErrors {
   public:
     static constexpr std::size_t kKept = 5;
@@ -95,9 +95,9 @@ class BenchErrors {
     void add(const Error& error) {
         const std::lock_guard guard(mutex_);
         ++count_;
-        const bool outage =
-            error.code() == Errc::no_quorum || error.code() == Errc::rejected_by_server;
-        if (outage && window_.outages.last_grant() == 0 && ++outages_ == max_outages_) {
+        const bool outage = error.code() == Errc::no_quorum;
+        const bool rejected = error.code() == Errc::rejected_by_server;
+        if (window_.last_grant() == 0 && (rejected || (outage && ++outages_ == max_outages_))) {
             window_.end(bench_now());
         }
         // Messages differ by the lock's name, except those of our own checks.
@@ -142,6 +142,10 @@ struct BenchRun {
     BenchWindow& window;  ///< Shared between the processes. The run ends when it is over.
     ServerWatch& servers;
     BenchRecord& record;
+    const PauseMeter& meter;
+
+    /// The CPU time that the workload has used so far.
+    double cpu_us() const { return meter.cpu_us_of_others(); }
 
     /// Asks for the plan's kind of lock.
     Operation<Lock> acquire(std::string_view name, BenchRole role = BenchRole::writer) const {
@@ -161,8 +165,7 @@ struct BenchRun {
         errors.add(error);
         // For example, a read lock on Dapr. This is not an outage, and no retry can succeed.
         if (error.code() == Errc::unsupported) return window.end(bench_now());
-        window.outages.failed();
-        const std::int64_t now = bench_now(), last = window.outages.last_grant();
+        const std::int64_t now = bench_now(), last = window.last_grant();
         const auto patience = static_cast<std::int64_t>(std::max(60.0, plan.seconds) * 1e9);
         if (last != 0 && now - last - plan.idle() > patience) window.end(now);
     }

@@ -6,6 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "tools/cli/bench/thresholds.h"
+
 namespace quorumlock::cli {
 
 namespace {
@@ -49,6 +51,33 @@ BenchRecord cycles_of(const json& all) {
     return record;
 }
 
+json server_to_json(const ServerRecord& server) {
+    json absences = json::array();
+    for (const Absence& each : server.absences) {
+        absences.push_back({each.from, each.until, each.state, each.cause.kind, each.cause.text});
+    }
+    return {server.name,
+            server.kind,
+            server.version,
+            server.unanswered,
+            slices_json(server.answers.slices()),
+            slices_json(server.failures.slices()),
+            server.failure.kind,
+            server.failure.text,
+            std::move(absences)};
+}
+
+ServerRecord server_from_json(const json& all) {
+    ServerRecord server{all[0], all[1], all[2], {}, all[3]};
+    server.answers.merge(slices_of(all[4]));
+    server.failures.merge(slices_of(all[5]));
+    server.failure = {all[6], all[7]};
+    for (const json& each : all[8]) {
+        server.absences.push_back({each[0], each[1], each[2], {each[3], each[4]}});
+    }
+    return server;
+}
+
 }  // namespace
 
 void BenchRecord::add(const CycleTimes& times, bool well, BenchRole role) {
@@ -81,17 +110,35 @@ void BenchRecord::settle(std::int64_t now) {
     }
 }
 
-LatencyHistogram BenchRecord::all_cycles() {
+LatencyHistogram BenchRecord::all_cycles() const {
     LatencyHistogram all = cycle.total();
     all.merge(failed.total());
     return all;
 }
 
-double BenchRecord::throughput(double seconds) {
+double BenchRecord::throughput(double seconds) const {
     return seconds > 0 ? static_cast<double>(cycle.total().count()) / seconds : 0;
 }
 
+double BenchRecord::rate_reached(std::int64_t elapsed) const {
+    const LatencyHistogram all = all_cycles();
+    const double planned = static_cast<double>(all.count()) / pace.rate;
+    const auto needed = static_cast<double>(elapsed - static_cast<std::int64_t>(all.min()));
+    return throughput(std::max(planned, needed / 1e9));
+}
+
+bool BenchRecord::started_late() const {
+    const double planned = static_cast<double>(all_cycles().count()) / pace.rate * 1e9;
+    return pace.late >= kByChance && static_cast<double>(pace.late) >= kShareWorthSaying * planned;
+}
+
 void BenchRecord::merge(BenchRecord& other) {
+    error.keep_worse(other.error);
+    // A CPU limit pauses all processes at once, so a sum would count each pause several times.
+    if (other.paused > paused) {
+        paused = other.paused;
+        pauses = other.pauses;
+    }
     if (began == 0) began = other.began;
     cycle.merge(other.cycle.slices());
     acquire.merge(other.acquire.slices());
@@ -107,8 +154,9 @@ void BenchRecord::merge(BenchRecord& other) {
         servers[i].answers.merge(other.servers[i].answers.slices());
         servers[i].failures.merge(other.servers[i].failures.slices());
         servers[i].unanswered += other.servers[i].unanswered;
-        servers[i].down = std::max(servers[i].down, other.servers[i].down);
-        servers[i].quarantined = std::max(servers[i].quarantined, other.servers[i].quarantined);
+        if (servers[i].failure.text.empty()) servers[i].failure = other.servers[i].failure;
+        const std::vector<Absence>& more = other.servers[i].absences;
+        servers[i].absences.insert(servers[i].absences.end(), more.begin(), more.end());
     }
 }
 
@@ -117,12 +165,10 @@ std::string BenchRecord::to_bytes() {
     all["roles"] = json::array();
     for (BenchRecord& role : roles) all["roles"].push_back(cycles_json(role));
     all["servers"] = json::array();
-    for (ServerRecord& server : servers) {
-        all["servers"].push_back({server.name, server.kind, server.version, server.unanswered,
-                                  slices_json(server.answers.slices()),
-                                  slices_json(server.failures.slices()), server.down,
-                                  server.quarantined});
-    }
+    for (const ServerRecord& server : servers) all["servers"].push_back(server_to_json(server));
+    all["error"] = {error.text, error.needs_a_person};
+    all["pauses"] = slices_json(pauses.slices());
+    all["paused"] = paused;
     std::string bytes;
     json::to_msgpack(all, bytes);
     return bytes;
@@ -132,14 +178,10 @@ BenchRecord BenchRecord::from_bytes(const std::string& bytes) {
     const json all = json::from_msgpack(bytes);
     BenchRecord record = cycles_of(all);
     for (const json& role : all["roles"]) record.roles.push_back(cycles_of(role));
-    for (const json& each : all["servers"]) {
-        ServerRecord& server =
-            record.servers.emplace_back(ServerRecord{each[0], each[1], each[2], {}, each[3]});
-        server.answers.merge(slices_of(each[4]));
-        server.failures.merge(slices_of(each[5]));
-        server.down = each[6];
-        server.quarantined = each[7];
-    }
+    for (const json& each : all["servers"]) record.servers.push_back(server_from_json(each));
+    record.error = {all["error"][0], all["error"][1]};
+    record.pauses.merge(slices_of(all["pauses"]));
+    record.paused = all["paused"];
     return record;
 }
 

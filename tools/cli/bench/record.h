@@ -8,7 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "tools/cli/bench/outages.h"
+#include <quorumlock/cause.h>
+
 #include "tools/cli/bench/role.h"
 #include "tools/cli/bench/timeline.h"
 
@@ -23,12 +24,52 @@ struct CycleTimes {
     bool acquired = true;
 };
 
+enum class ServerState : std::uint8_t {
+    ready,
+    down,          ///< It cannot be reached.
+    disconnected,  ///< The connection broke, and no attempt to replace it has failed.
+    silent,        ///< It is connected, but sends nothing.
+    quarantined,
+    refusing,   ///< It grants no locks to anybody, for example without free memory.
+    rejecting,  ///< It refuses this client's password or permissions.
+};
+
+/// Whether an error of this kind stays until a person acts.
+constexpr bool needs_help(CauseClass kind) {
+    return needs_a_person(kind) || kind == CauseClass::no_space;
+}
+
+/// A time in which a server could not vote, on bench_now()'s clock.
+struct Absence {
+    std::int64_t from = 0, until = 0;
+    ServerState state = ServerState::down;
+    Cause cause{};
+};
+
 struct ServerRecord {
     std::string name, kind, version;
-    Timeline answers;                         ///< From each question to its answer.
-    std::uint64_t unanswered = 0;             ///< Questions that failed or were given up.
-    Timeline failures{};                      ///< When they did.
-    std::uint64_t down = 0, quarantined = 0;  ///< For how many nanoseconds.
+    Timeline answers;                 ///< From each question to its answer, without our own pauses.
+    std::uint64_t unanswered = 0;     ///< Questions that failed or were given up.
+    Timeline failures{};              ///< When they did.
+    Cause failure{};                  ///< Why the first did, or the first that needs a person.
+    std::vector<Absence> absences{};  ///< Including the warm-up. Those of processes may overlap.
+};
+
+/// The first error of a run, or the first that needs a person.
+struct RunError {
+    std::string text;  ///< Empty: there was none.
+    bool needs_a_person = false;
+
+    void keep_worse(const RunError& other) {
+        if (text.empty() || (other.needs_a_person && !needs_a_person)) *this = other;
+    }
+};
+
+/// How a run with one --rate kept its schedule.
+struct Pace {
+    double rate = 0;        ///< Cycles per second. 0: the run had no such rate.
+    std::int64_t late = 0;  ///< By how much the last cycle started late.
+    int busy_workers = 0;   ///< All workers, if a cycle had to wait for one. Otherwise 0.
 };
 
 /// One step of --rate A..B.
@@ -36,10 +77,11 @@ struct RampStep {
     double rate = 0, reached = 0;  ///< Cycles per second: requested, and reached.
     std::uint64_t p50 = 0, p99 = 0, max = 0;
     bool slow = false;         ///< p99 is above the limit.
-    bool behind = false;       ///< The rate was not reached.
+    bool behind = false;       ///< Its cycles started late.
     std::string error{};       ///< Why a cycle failed; empty: none failed.
     std::uint64_t failed = 0;  ///< Cycles.
     std::uint64_t limit = 0;   ///< For p99.
+    std::int64_t began = 0;    ///< Since the counting began.
     bool broke() const noexcept { return slow || behind || !error.empty(); }
 };
 
@@ -47,13 +89,17 @@ struct RampStep {
 /// until the next grant, which is when a caller that tried again would have got its lock.
 struct BenchRecord {
     std::int64_t began = 0;     ///< When the counting began, on bench_now()'s clock. 0: not yet.
+    std::int64_t length = 0;    ///< Of the counting.
     Timeline cycle, failed;     ///< The cycles that succeeded, and the others.
     Timeline acquire, release;  ///< They include those that failed.
     std::vector<ServerRecord> servers;
     std::vector<RampStep> steps;
-    std::vector<Outage> outages;     ///< Filled in after all processes have ended.
-    std::int64_t warmup_outage = 0;  ///< Likewise: the length of those before `began`.
-    int max_holders = 0;  ///< Likewise: the most readers or slots at once. 0: not measured.
+    Pace pace;
+    RunError error;
+    Timeline pauses;          ///< Those of this process, or of the one that was paused the most.
+    std::int64_t paused = 0;  ///< Their total length.
+    double cpu_us = 0;
+    int max_holders = 0;  ///< The most readers or slots at once. 0: not measured.
     /// With --readers, the same cycles again for each of kBenchRoles that takes part.
     std::vector<BenchRecord> roles;
 
@@ -76,9 +122,13 @@ struct BenchRecord {
     /// Counts the cycles that have failed until `now`: the time of a grant, or the end of the run.
     void settle(std::int64_t now);
     /// Whether they succeeded or not.
-    LatencyHistogram all_cycles();
+    LatencyHistogram all_cycles() const;
     /// Successful cycles per second, in a run of this length.
-    double throughput(double seconds);
+    double throughput(double seconds) const;
+    /// With a Pace: the same, but without the time that the last cycle needs at any rate.
+    double rate_reached(std::int64_t elapsed) const;
+    /// With a Pace: whether the starts of the cycles had fallen behind their schedule at the end.
+    bool started_late() const;
     /// Adds the record of another thread or process that began at the same time.
     void merge(BenchRecord& other);
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <cstdint>
 #include <cstdio>
@@ -30,7 +31,7 @@ inline long resident_kib() {
         if (std::fscanf(file, "%*s %ld", &pages) != 1) pages = 0;
         std::fclose(file);
     }
-    return pages * 4;
+    return pages * (sysconf(_SC_PAGESIZE) / 1024);
 }
 
 struct BenchReport {
@@ -91,11 +92,11 @@ struct BenchReport {
     /// The same for people.
     void print_text(std::FILE* out) const {
         std::fprintf(out,
-                     "%s: %llu cycles in %.2f s, %.0f cycles/s\n"
+                     "%s: %llu cycles in %.2f s, %.*f cycles/s\n"
                      "latency of one cycle: %s\n"
                      "cpu of this process:  %s per cycle; memory %ld KiB; errors %llu\n",
-                     mode.c_str(), number(cycles), seconds, throughput(),
-                     percentiles(latency).c_str(),
+                     mode.c_str(), number(cycles), seconds, throughput() < 9.95 ? 1 : 0,
+                     throughput(), percentiles(latency).c_str(),
                      latency_text(static_cast<std::uint64_t>(cpu_us_per_cycle() * 1e3)).c_str(),
                      rss_kib, number(errors));
         if (contended) {

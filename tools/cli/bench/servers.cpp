@@ -8,20 +8,38 @@
 
 namespace quorumlock::cli {
 
+namespace {
+
+/// The service's clock minus bench_now()'s. A pause between two readings makes a result too small.
+std::int64_t clock_offset(const env::Env& env) {
+    const auto read = [&env] {
+        const std::int64_t boot = env.now().time_since_epoch().count();
+        return boot - bench_now();
+    };
+    return std::max(read(), read());
+}
+
+}  // namespace
+
 /// Passes all calls on. A question that nobody waits for any more stays open until the server has
 /// answered it or its connection has ended.
-class ServerWatch::TimedNode final : public nodes::Node {
+class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEvents {
   public:
     TimedNode(std::unique_ptr<nodes::Node> node, env::Env& env, const ServerWatch& watch,
               ServerRecord& record)
-        : node_(std::move(node)), env_(env), watch_(watch), record_(record) {}
+        : node_(std::move(node)),
+          env_(env),
+          to_boot_clock_(clock_offset(env)),
+          log_(record, watch.counted, watch.pauses) {}
 
     nodes::Ticket ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) override {
         if (free_ == nullptr) return ask_with_more_room(ask, to, tag);
         Question& question = *std::exchange(free_, free_->next_free);
         question.to = &to;
         question.ticket = node_->ask(ask, question, tag);
-        question.asked = question.node.now();
+        question.asked = now();
+        question.step = ask.step;
+        log_.on_ask(question.asked);
         return reinterpret_cast<std::uintptr_t>(&question);
     }
 
@@ -31,7 +49,11 @@ class ServerWatch::TimedNode final : public nodes::Node {
         if (unresponsive) end_unanswered(question);
     }
 
-    void open(int index, nodes::NodeEvents& events) override { node_->open(index, events); }
+    void open(int index, nodes::NodeEvents& events) override {
+        events_ = &events;
+        node_->open(index, *this);
+        read_state();
+    }
     bool ready() const noexcept override { return node_->ready(); }
     bool settled() const noexcept override { return node_->settled(); }
     nodes::Abilities abilities() const noexcept override { return node_->abilities(); }
@@ -53,35 +75,19 @@ class ServerWatch::TimedNode final : public nodes::Node {
     }
     std::size_t pending_undos() const noexcept override { return node_->pending_undos(); }
     void close() override {
+        log_.finish(now());
         node_->close();
-        end_batch();
     }
     nodes::NodeStatus status() const override { return node_->status(); }
     const std::string& label() const noexcept override { return node_->label(); }
 
   private:
-    /// Questions of one write that were answered in one read. They are recorded together.
-    struct Batch {
-        std::int64_t asked = -1, answered = -1;
-        std::uint64_t count = 0;
-    };
     /// Its address is its ticket.
     struct Question final : nodes::AnswerEvents {
         explicit Question(TimedNode& owner) : node(owner) {}
         void on_answer(std::uint32_t tag, const nodes::Answer& answer) override {
             next_free = std::exchange(node.free_, this);
-            Batch& batch = node.batch_;
-            const bool joins = answer.vote < NodeVote::failed && asked == batch.asked &&
-                               node.env_.is_event_of(Instant(Nanos(batch.answered)));
-            if (!joins) return on_first_answer(tag, answer);
-            ++batch.count;
-            to->on_answer(tag, answer);
-        }
-        [[gnu::noinline]] void on_first_answer(std::uint32_t tag, const nodes::Answer& answer) {
-            // Rule F9: the server has replied, but the lock was released before it could count.
-            const bool uncounted = answer.vote == NodeVote::unknown && answer.cause != nullptr &&
-                                   answer.cause->kind == CauseClass::busy;
-            node.begin_batch(asked, uncounted ? NodeVote::granted : answer.vote, answer.cause);
+            node.log_.on_answer(asked, node.now(), step, answer.vote, answer.cause);
             to->on_answer(tag, answer);
         }
 
@@ -89,10 +95,46 @@ class ServerWatch::TimedNode final : public nodes::Node {
         nodes::AnswerEvents* to = nullptr;
         nodes::Ticket ticket = 0;
         std::int64_t asked = 0;
+        NodeStep step = NodeStep::acquire;
         Question* next_free = nullptr;
     };
 
-    std::int64_t now() const noexcept { return env_.event_now().time_since_epoch().count(); }
+    void on_node_changed(int index) override {
+        read_state();
+        events_->on_node_changed(index);
+    }
+    void on_late_reply(int index, Nanos round_trip) override {
+        log_.on_reply(now(), round_trip.count());
+        events_->on_late_reply(index, round_trip);
+    }
+    std::optional<Cause> on_connecting(int index) override { return events_->on_connecting(index); }
+    nodes::Admission on_handshake(int index, const nodes::ServerIdentity& server) override {
+        return events_->on_handshake(index, server);
+    }
+    void on_wake(int index, std::string_view resource) override {
+        events_->on_wake(index, resource);
+    }
+    void on_wake_refused(int index, const Cause& why) override {
+        events_->on_wake_refused(index, why);
+    }
+    void on_record(int index, std::span<const nodes::RecordEntry> record) override {
+        events_->on_record(index, record);
+    }
+    void on_late_answer(int index, NodeStep step, const Token& token, NodeVote vote) override {
+        events_->on_late_answer(index, step, token, vote);
+    }
+
+    void read_state() {
+        const nodes::NodeStatus status = node_->status();
+        if (status.round_trip && !std::exchange(knows_distance_, true))
+            log_.on_round_trip(status.round_trip->count());
+        log_.on_state(now(), node_->ready(), node_->settled(), status.cause);
+    }
+
+    /// On bench_now()'s clock.
+    std::int64_t now() const noexcept {
+        return env_.event_now().time_since_epoch().count() - to_boot_clock_;
+    }
 
     [[gnu::noinline]] nodes::Ticket ask_with_more_room(const nodes::Ask& question,
                                                        nodes::AnswerEvents& to, std::uint32_t tag) {
@@ -100,58 +142,37 @@ class ServerWatch::TimedNode final : public nodes::Node {
         return ask(question, to, tag);
     }
 
-    /// The time so far counts.
     [[gnu::noinline]] void end_unanswered(Question& question) {
         node_->give_up(question.ticket, true);
-        question.on_answer(0, {.vote = NodeVote::unknown});
-    }
-
-    void begin_batch(std::int64_t asked, NodeVote vote, const Cause* cause) {
-        end_batch();
-        const std::int64_t from = watch_.from_.load(std::memory_order_relaxed);
-        if (asked < from || asked >= watch_.until_.load(std::memory_order_relaxed)) return;
-        if (vote >= NodeVote::failed) {
-            ++record_.unanswered;
-            record_.failures.add(now() - from, 0);
-            count_absence(asked, cause != nullptr ? cause->kind : CauseClass::unresponsive);
-        }
-        failing_ = vote >= NodeVote::failed;
-        if (vote != NodeVote::failed) batch_ = {asked, now(), 1};
-    }
-
-    /// A server is away from one failed question to the next.
-    void count_absence(std::int64_t asked, CauseClass why) {
-        const std::int64_t since = failing_ ? failed_at_ : std::max(asked, failed_at_);
-        failed_at_ = now();
-        const auto time = static_cast<std::uint64_t>(failed_at_ - since);
-        if (why == CauseClass::quarantined) record_.quarantined += time;
-        if (why == CauseClass::unreachable || why == CauseClass::unresponsive ||
-            why == CauseClass::broken)
-            record_.down += time;
-    }
-
-    void end_batch() {
-        const auto [asked, answered, count] = std::exchange(batch_, {});
-        if (count > 0) record_.answers.add(answered - watch_.from_, answered - asked, count);
+        question.next_free = std::exchange(free_, &question);
+        log_.on_timeout(question.asked, now());
     }
 
     const std::unique_ptr<nodes::Node> node_;
     env::Env& env_;
-    const ServerWatch& watch_;
-    ServerRecord& record_;
+    const std::int64_t to_boot_clock_;
+    ServerLog log_;
+    nodes::NodeEvents* events_ = nullptr;
     nodes::AnswerEvents& nobody_ = nodes::nobody();
     std::deque<Question> questions_;
     Question* free_ = nullptr;
-    Batch batch_;
-    bool failing_ = false;  ///< The last question has failed.
-    std::int64_t failed_at_ = 0;
+    bool knows_distance_ = false;
 };
 
 std::unique_ptr<nodes::Node> ServerWatch::watch(std::unique_ptr<nodes::Node> node, env::Env& env) {
-    to_boot_clock_ = env.now().time_since_epoch().count() - bench_now();
     records.push_back(std::make_unique<ServerRecord>());
     records.back()->name = node->label();
     return std::make_unique<TimedNode>(std::move(node), env, *this, *records.back());
+}
+
+void ServerWatch::move_to(BenchRecord& record) {
+    pauses.move_to(record, counted.from, counted.until);
+    for (const auto& server : records) {
+        for (Absence& absence : server->absences)
+            absence.from = std::max(absence.from, warmup_began);
+        std::erase_if(server->absences, [](const Absence& it) { return it.from >= it.until; });
+        record.servers.push_back(std::move(*server));
+    }
 }
 
 }  // namespace quorumlock::cli

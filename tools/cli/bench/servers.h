@@ -1,19 +1,16 @@
 // Measures how long each server takes to answer. Answers that come after a majority has decided
 // count too. The service's observer does not get those, and they show a server that stalls now and
-// then.
+// then. It also follows the state of each node.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
-#include <functional>
-#include <limits>
 #include <memory>
 #include <vector>
 
 #include <quorumlock/node.h>
 
 #include "lib/env/env.h"
-#include "tools/cli/bench/record.h"
+#include "tools/cli/bench/server_log.h"
 
 namespace quorumlock::cli {
 
@@ -26,21 +23,24 @@ class ServerWatch {
     /// Counts the questions that are asked from now on. `now` is on bench_now()'s clock. Times are
     /// relative to the first start. Any thread.
     void start(std::int64_t now) noexcept {
-        if (from_ == kNever) from_ = now + to_boot_clock_;
-        until_ = kNever;
+        if (counted.from == kNeverYet) counted.from = now;
+        counted.until = kNeverYet;
     }
     /// Questions that are asked from now on do not count.
-    void stop(std::int64_t now) noexcept { until_ = now + to_boot_clock_; }
+    void stop(std::int64_t now) noexcept { counted.until = now; }
 
-    /// One for each node, in order. Read them after the service has ended.
+    /// Call it once, after the service has ended.
+    void move_to(BenchRecord& record);
+
+    /// What the nodes reported before this time belongs to the service's start.
+    std::int64_t warmup_began = kNeverYet;
+    /// One for each node, in order.
     std::vector<std::unique_ptr<ServerRecord>> records;
+    CountedTime counted;
+    PauseLog pauses;
 
   private:
     class TimedNode;
-
-    static constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max();
-    std::int64_t to_boot_clock_ = 0;
-    std::atomic<std::int64_t> from_ = kNever, until_ = kNever;  ///< On the service's clock.
 };
 
 }  // namespace quorumlock::cli

@@ -20,7 +20,7 @@ class ThreadsBench {
         run_.servers.stop(bench_now());
         report_.mode = "threads";
         report_.seconds = static_cast<double>(bench_now() - counted_from_) / 1e9;
-        report_.cpu_us = process_cpu_us() - cpu_from_;
+        report_.cpu_us = run_.cpu_us() - cpu_from_;
         return std::move(report_);
     }
 
@@ -33,7 +33,7 @@ class ThreadsBench {
     void begin_counting() noexcept {
         counted_from_ = bench_now();
         deadline_ = counted_from_ + static_cast<std::int64_t>(plan_.seconds * 1e9);
-        cpu_from_ = process_cpu_us();
+        cpu_from_ = run_.cpu_us();
         warm_begun_ = begun_.load();
         run_.begin(counted_from_);
     }

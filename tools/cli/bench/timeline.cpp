@@ -32,7 +32,7 @@ void Timeline::begin_slice(std::int64_t at) {
     end_ = begin_ + length;
 }
 
-void Timeline::end_slice() {
+void Timeline::end_slice() const {
     if (open_.count() == 0) return;
     merge_into(slices_, begin_, open_.pack());
     open_.clear();
@@ -42,12 +42,12 @@ void Timeline::merge(const Slices& slices) {
     for (const auto& [begin, latencies] : slices) merge_into(slices_, begin, latencies);
 }
 
-const Timeline::Slices& Timeline::slices() {
+const Timeline::Slices& Timeline::slices() const {
     end_slice();
     return slices_;
 }
 
-Timeline::Slices Timeline::even_slices(std::int64_t run) {
+Timeline::Slices Timeline::even_slices(std::int64_t run) const {
     const std::int64_t length = length_at(run);
     Slices even;
     for (const auto& [begin, latencies] : slices()) {
@@ -56,10 +56,16 @@ Timeline::Slices Timeline::even_slices(std::int64_t run) {
     return even;
 }
 
-LatencyHistogram Timeline::total() {
+LatencyHistogram Timeline::total() const {
     LatencyHistogram all;
     for (const auto& [begin, latencies] : slices()) (void)all.merge(latencies);
     return all;
+}
+
+LatencyHistogram unpacked(const PackedLatencies& slice) {
+    LatencyHistogram latencies;
+    (void)latencies.merge(slice);
+    return latencies;
 }
 
 }  // namespace quorumlock::cli

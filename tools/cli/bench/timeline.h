@@ -22,21 +22,25 @@ class Timeline {
     /// Adds the slices of another thread or process that began at the same time.
     void merge(const Slices& slices);
 
-    const Slices& slices();
+    const Slices& slices() const;
     /// The same, with all slices as long as the last one in a run of this length.
-    Slices even_slices(std::int64_t run);
-    LatencyHistogram total();
+    Slices even_slices(std::int64_t run) const;
+    LatencyHistogram total() const;
 
     /// The length of the slice that contains this time.
     static std::int64_t length_at(std::int64_t at) noexcept;
+    /// The start of that slice.
+    static std::int64_t begin_at(std::int64_t at) noexcept { return at - at % length_at(at); }
 
   private:
     void begin_slice(std::int64_t at);
-    void end_slice();
+    void end_slice() const;
 
-    Slices slices_;  ///< All except `open_`.
-    LatencyHistogram open_;
+    mutable Slices slices_;  ///< All except `open_`, which a reader adds first.
+    mutable LatencyHistogram open_;
     std::int64_t begin_ = 0, end_ = 0;
 };
+
+LatencyHistogram unpacked(const PackedLatencies& slice);
 
 }  // namespace quorumlock::cli

@@ -11,9 +11,9 @@
 #include <nlohmann/json.hpp>
 
 #include "tools/cli/bench/compare.h"
+#include "tools/cli/bench/latency_text.h"
 #include "tools/cli/bench/page.h"
 #include "tools/cli/bench/setup.h"
-#include "tools/cli/bench/verdict.h"
 #include "tools/cli/common/context.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/json_file.h"

@@ -1,125 +1,179 @@
 #include "tools/cli/bench/verdict.h"
 
 #include <algorithm>
-#include <map>
+#include <cctype>
+#include <cmath>
+#include <optional>
 
+#include "tools/cli/bench/ramp.h"
+#include "tools/cli/bench/stalls.h"
+#include "tools/cli/bench/thresholds.h"
+#include "tools/cli/bench/words.h"
 #include "tools/cli/common/output.h"
 
 namespace quorumlock::cli {
 
 namespace {
 
-/// Schedulers delay any process by less than this now and then.
-constexpr std::uint64_t kWorthSaying = 5'000'000;
-/// On a busy machine, a server is the only slow one for less than this, now and then.
-constexpr std::uint64_t kByChance = 40'000'000;
-constexpr std::uint64_t kTimesTheOthers = 4;
+// Each of these functions returns an empty text if it has nothing to say.
 
-/// What most servers do not exceed.
-std::uint64_t usual(std::vector<std::uint64_t> all) {
-    const auto middle = all.begin() + static_cast<std::ptrdiff_t>((all.size() - 1) / 2);
-    std::nth_element(all.begin(), middle, all.end());
-    return *middle;
+std::string failure_sentence(const BenchRecord& record) {
+    const std::uint64_t good = record.cycle.total().count(), bad = record.failed.total().count();
+    const std::string why = record.error.text.empty() ? "" : ": " + record.error.text;
+    if (good == 0) return "No cycle was completed" + why;
+    if (bad == 0) return why.empty() ? "" : "The run had an error" + why;
+    return grouped_text(static_cast<double>(bad)) + " of " + count_text(good + bad, "cycle") +
+           " failed" + why;
 }
 
-bool much_more(std::uint64_t own, std::uint64_t others, std::uint64_t at_least) {
-    return own >= others + at_least && own >= others * kTimesTheOthers;
+std::string outage_sentence(const std::vector<Outage>& outages) {
+    if (outages.empty()) return "";
+    const std::string length = span_text(total_length(outages));
+    if (outages.size() > 1) {
+        return "Locks were unavailable " + times_text(outages.size()) + ", for " + length +
+               " in all";
+    }
+    return std::string("Locks were unavailable for ") + (outages[0].ended ? "" : "the last ") +
+           length;
 }
 
-/// How often, and how long, a server was slow while the others were not.
-struct Stalls {
-    int count = 0;
-    std::uint64_t longest = 0, sum = 0;
-};
-
-/// Compares the slowest answers of each moment. A pause of this machine or of the network delays
-/// all servers, so it does not count.
-std::vector<Stalls> find_stalls(std::vector<ServerRecord>& servers,
-                                const std::vector<Outage>& outages) {
-    std::map<std::int64_t, std::vector<std::uint64_t>> slowest;  // by slice; 0: no answer
-    for (std::size_t i = 0; i < servers.size(); ++i) {
-        for (const auto& [begin, latencies] : servers[i].answers.slices()) {
-            std::vector<std::uint64_t>& all = slowest[begin];
-            all.resize(servers.size());
-            all[i] = latencies.max;
-        }
-    }
-    for (const Outage& outage : outages) {
-        slowest.erase(slowest.upper_bound(outage.from - Timeline::length_at(outage.from)),
-                      slowest.upper_bound(outage.until + Timeline::length_at(outage.until)));
-    }
-    std::vector<Stalls> stalls(servers.size());
-    for (const auto& [begin, all] : slowest) {
-        const std::uint64_t others = usual(all);
-        for (std::size_t i = 0; i < all.size(); ++i) {
-            if (!much_more(all[i], others, kWorthSaying)) continue;
-            ++stalls[i].count;
-            stalls[i].longest = std::max(stalls[i].longest, all[i]);
-            stalls[i].sum += all[i] - others;
-        }
-    }
-    return stalls;
+std::string warmup_sentence(std::int64_t outage) {
+    return outage == 0 ? "" : "Locks were unavailable for " + span_text(outage) + " in the warm-up";
 }
 
-/// "was down for 1.0 s and quarantined for 4.9 s". Empty if it answered all requests.
-std::string absence_text(const ServerRecord& server) {
+double throughput_of(const BenchRecord& record) {
+    return record.throughput(static_cast<double>(record.length) / 1e9);
+}
+
+/// "reached 2,400 of 40,000 cycles a second"
+std::string missed_rate(const BenchRecord& record) {
+    const Pace& pace = record.pace;
+    const LatencyHistogram good = record.cycle.total();
+    if (pace.rate == 0 || good.count() == 0) return "";
+    if (record.rate_reached(record.length) >= (1 - kShareWorthSaying) * pace.rate) return "";
+    // If only the last cycles were slow, the rate was kept.
+    const bool queued = static_cast<std::int64_t>(good.quantile(0.5) - good.min()) >= kByChance;
+    if (!queued && !record.started_late() && record.failed.slices().empty()) return "";
+    return "reached " + grouped_text(throughput_of(record)) + " of " + grouped_text(pace.rate) +
+           " cycles a second";
+}
+
+/// Gives the figures that show whether the client or the servers were the limit.
+std::string rate_sentence(const BenchRecord& record, const Stalls& stalls) {
+    std::string text = missed_rate(record);
+    if (text.empty()) return text;
+    text.insert(0, "This run ").append(": ");
+    if (record.pace.busy_workers > 0 && record.started_late()) {
+        text += "cycles waited for a free worker (--workers " +
+                std::to_string(record.pace.busy_workers) + "), ";
+    }
+    std::vector<std::int64_t> p50s;
+    for (const ServerStalls& server : stalls.servers) {
+        if (server.p50 > 0) p50s.push_back(server.p50);
+    }
+    if (!p50s.empty()) text += "the servers' p50 was " + span_text(median_of(p50s)) + ", and ";
+    const double percent = record.cpu_us * 1e5 / static_cast<double>(record.length);
+    return text + "this process used " + std::to_string(std::llround(percent)) + " % of a core";
+}
+
+std::string ramp_sentence(const BenchRecord& record) {
+    if (record.steps.empty()) return "";
+    std::string text = ramp_verdict(record.steps);
+    text[0] = static_cast<char>(std::toupper(static_cast<unsigned char>(text[0])));
+    return text;
+}
+
+std::string pause_sentence(const BenchRecord& record) {
+    const bool matters =
+        static_cast<std::int64_t>(record.pauses.total().max()) >= kLongStall ||
+        (record.paused >= kByChance && static_cast<double>(record.paused) >=
+                                           kShareWorthSaying * static_cast<double>(record.length));
+    return matters ? "This process was paused " + pauses_text(record) : "";
+}
+
+std::string stall_sentence(const BenchRecord& record, const Stalls& stalls) {
+    if (stalls.of_all.empty()) return "";
+    return (record.servers.size() == 1 ? "The server or the network stalled "
+                                       : "All servers or the network stalled ") +
+           how_often(stalls.of_all);
+}
+
+std::string servers_sentence(const BenchRecord& record, const std::vector<ServerVerdict>& servers,
+                             ServerFault fault) {
     std::string text;
-    for (const auto& [state, nanos] :
-         {std::pair{"down", server.down}, {"quarantined", server.quarantined}}) {
-        if (nanos == 0) continue;
-        text.append(text.empty() ? "was " : " and ").append(state).append(" for ");
-        text += latency_text(nanos);
-    }
-    if (!text.empty() || server.unanswered == 0) return text;
-    return "failed " + std::to_string(server.unanswered) +
-           (server.unanswered == 1 ? " request" : " requests");
-}
-
-}  // namespace
-
-std::string servers_text(BenchRecord& record) {
-    std::vector<ServerRecord>& servers = record.servers;
-    const std::vector<std::string> verdicts = judge_servers(servers, record.outages);
-    std::size_t width = 0;
-    for (const ServerRecord& server : servers) width = std::max(width, server.name.size());
-    std::string text;
     for (std::size_t i = 0; i < servers.size(); ++i) {
-        const LatencyHistogram latency = servers[i].answers.total();
-        text += "server " + one_line(servers[i].name) + ": ";
-        text.append(width - servers[i].name.size(), ' ');
-        text += latency.count() == 0 ? "no answers"
-                                     : "p50 " + latency_text(latency.quantile(0.5)) + ", p99 " +
-                                           latency_text(latency.quantile(0.99)) + ", max " +
-                                           latency_text(latency.max());
-        if (!verdicts[i].empty()) text.append("\n  <- ").append(verdicts[i]);
-        text += "\n";
+        if (servers[i].fault != fault) continue;
+        text.append(text.empty() ? "" : ". ").append(one_line(record.servers[i].name));
+        text.append(fault == ServerFault::slow ? " is " : " ").append(servers[i].text);
     }
     return text;
 }
 
-std::vector<std::string> judge_servers(std::vector<ServerRecord>& servers,
-                                       const std::vector<Outage>& outages) {
-    std::vector<std::string> verdicts;
-    if (servers.empty()) return verdicts;
-    std::vector<std::uint64_t> halves, sums;
-    const std::vector<Stalls> stalls = find_stalls(servers, outages);
-    for (const Stalls& each : stalls) sums.push_back(each.sum);
-    for (ServerRecord& server : servers) halves.push_back(server.answers.total().quantile(0.5));
-    for (std::size_t i = 0; i < servers.size(); ++i) {
-        std::string text;
-        if (much_more(halves[i], usual(halves), kWorthSaying)) {
-            text = "slow: half of its answers took over " + latency_text(halves[i]);
-        } else if (much_more(sums[i], usual(sums), kByChance)) {
-            text = "stalls: it alone was slow " +
-                   (stalls[i].count == 1 ? "once, for " + latency_text(stalls[i].longest)
-                                         : std::to_string(stalls[i].count) + " times, for up to " +
-                                               latency_text(stalls[i].longest));
-        }
-        const std::string absence = absence_text(servers[i]);
-        if (!absence.empty()) text.insert(0, text.empty() ? absence : absence + "; ");
-        verdicts.push_back(std::move(text));
+std::string figures_sentence(const BenchRecord& record) {
+    const LatencyHistogram all = record.all_cycles();
+    return grouped_text(throughput_of(record)) + " cycles a second: p50 " +
+           latency_text(all.quantile(0.5)) + ", p99 " + latency_text(all.quantile(0.99)) +
+           ", max " + latency_text(all.max());
+}
+
+/// A ramp's last step overloads the servers on purpose, so it says nothing about any one of them.
+std::optional<std::int64_t> judged_until(const BenchRecord& record) {
+    const bool overloaded = record.steps.size() > 1 && record.steps.back().broke();
+    return overloaded ? std::optional(record.steps.back().began) : std::nullopt;
+}
+
+}  // namespace
+
+Conclusion conclude(const BenchRecord& record) {
+    Conclusion result;
+    result.outages = find_outages(record);
+    result.warmup_outage = warmup_outage_time(record);
+    const Stalls stalls = find_stalls(record, result.outages, judged_until(record));
+    result.servers = judge_servers(record, stalls, judged_until(record));
+
+    const auto say = [&result](const char* kind, std::string text) {
+        if (!text.empty()) result.verdicts.push_back({kind, std::move(text)});
+    };
+    const auto say_of_servers = [&](const char* kind, ServerFault fault) {
+        say(kind, servers_sentence(record, result.servers, fault));
+    };
+    std::int64_t longest_stall = slowest_reply(stalls.of_all);
+    for (const ServerStalls& server : stalls.servers) {
+        longest_stall = std::max(longest_stall, slowest_reply(server.own));
     }
-    return verdicts;
+    const bool pause_is_worse =
+        static_cast<std::int64_t>(record.pauses.total().max()) >= longest_stall;
+
+    if (record.error.needs_a_person) say("error", failure_sentence(record));
+    say_of_servers("server_error", ServerFault::error);
+    say("outage", outage_sentence(result.outages));
+    say("rate_missed", rate_sentence(record, stalls));
+    say("ramp", ramp_sentence(record));
+    if (!record.error.needs_a_person) say("failed_cycles", failure_sentence(record));
+    say("warmup_outage", warmup_sentence(result.warmup_outage));
+    say_of_servers("server_unavailable", ServerFault::unavailable);
+    say_of_servers("server_slow", ServerFault::slow);
+    if (pause_is_worse) say("client_paused", pause_sentence(record));
+    const auto say_stall_of_all = [&] { say("all_stalled", stall_sentence(record, stalls)); };
+    const bool all_is_worse = slowest_reply(stalls.of_all) == longest_stall;
+    if (all_is_worse) say_stall_of_all();
+    say_of_servers("server_stalled", ServerFault::stalls);
+    if (!all_is_worse) say_stall_of_all();
+    if (!pause_is_worse) say("client_paused", pause_sentence(record));
+    say_of_servers("server_failed_requests", ServerFault::failed_requests);
+
+    result.headline = result.verdicts.empty() ? figures_sentence(record) : result.verdicts[0].text;
+    const std::string missed = missed_rate(record);
+    if (!missed.empty() && result.verdicts[0].kind != "rate_missed") {
+        result.headline += "; this run " + missed;
+    }
+    return result;
+}
+
+std::string pauses_text(const BenchRecord& record) {
+    const LatencyHistogram pauses = record.pauses.total();
+    const std::string text = times_text(pauses.count()) + ", for " + span_text(record.paused);
+    return pauses.count() == 1 ? text : text + " in all, max " + latency_text(pauses.max());
 }
 
 }  // namespace quorumlock::cli

@@ -6,7 +6,6 @@
 #include <cstdint>
 
 #include "tools/cli/bench/occupancy.h"
-#include "tools/cli/bench/outages.h"
 
 namespace quorumlock::cli {
 
@@ -40,9 +39,17 @@ class BenchWindow {
     /// Sleeps until `when`, or until the window is over.
     void wait_until(std::int64_t when) const;
 
+    /// Any process has got a lock.
+    void granted(std::int64_t now) noexcept {
+        // Most grants only read, so that fast threads don't compete for this memory.
+        constexpr std::int64_t kPrecision = 1'000'000;
+        if (now >= last_grant() + kPrecision) last_grant_.store(now, std::memory_order_relaxed);
+    }
+    /// 0 before the first grant.
+    std::int64_t last_grant() const noexcept { return last_grant_.load(std::memory_order_relaxed); }
+
     Occupancy occupancy;
     std::atomic<int> start_error{0};  ///< The errno, if a thread or a process could not start.
-    OutageWatch outages;
 
   private:
     BenchWindow(int processes, double seconds, std::uint64_t cycles);
@@ -52,6 +59,7 @@ class BenchWindow {
     std::atomic<int> missing_;
     std::atomic<std::uint64_t> counted_{0};
     std::atomic<std::int64_t> from_, until_;
+    std::atomic<std::int64_t> last_grant_{0};
 };
 
 }  // namespace quorumlock::cli

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <string>
 
 #include "lib/base/option_ranges.h"
@@ -80,32 +81,65 @@ Result<void> restart_guard(ServiceOptions& o, std::string_view shown, std::strin
     return {};
 }
 
+template <auto Field>
+RecordedOption recorded_field(const ServiceOptions& o) {
+    return o.*Field;
+}
+
+template <auto Field>
+RecordedOption recorded_time(const ServiceOptions& o) {
+    return format_duration(o.*Field);
+}
+
+/// The default selects a mode, so its value would mislead.
+RecordedOption recorded_drain_timeout(const ServiceOptions& o) {
+    return o.drain_timeout == ServiceOptions{}.drain_timeout ? "auto"
+                                                             : format_duration(o.drain_timeout);
+}
+
+RecordedOption recorded_guard(const ServiceOptions& o) {
+    constexpr std::array kGuards{"auto", "strict", "off"};
+    return std::string(kGuards.at(static_cast<std::size_t>(o.restart_guard)));
+}
+
+/// Any label has the same cost, and its text does not belong in a result.
+RecordedOption recorded_label(const ServiceOptions& o) {
+    const char* inherited = std::getenv("QUORUMLOCK_LABEL");
+    return !o.label.empty() || (inherited != nullptr && *inherited != '\0');
+}
+
 constexpr std::array<ServiceOption, 15> kOptions{{
-    {"prefix", "all keys on the servers begin with this, such as app: [none]", prefix},
+    {"prefix", "all keys on the servers begin with this, such as app: [none]", prefix,
+     recorded_field<&ServiceOptions::prefix>},
     {"max-ttl", "the length of the quarantine after a restart, 10ms..24h [60s]",
-     time_flag<&ServiceOptions::max_ttl>},
+     time_flag<&ServiceOptions::max_ttl>, recorded_time<&ServiceOptions::max_ttl>},
     {"fence-retention",
-     "how long an unused fencing counter is kept; 0: 1m, or max-ttl if longer [0]",
-     fence_retention},
-    {"restart-guard", "quarantine restarted servers: auto, strict, off [auto]", restart_guard},
+     "how long an unused fencing counter is kept; 0: 1m, or max-ttl if longer [0]", fence_retention,
+     recorded_time<&ServiceOptions::fence_retention>},
+    {"restart-guard", "quarantine restarted servers: auto, strict, off [auto]", restart_guard,
+     recorded_guard},
     {"node-timeout", "how long to wait for a server's reply; 0: about TTL/20 [0]",
-     time_flag<&ServiceOptions::node_timeout>},
+     time_flag<&ServiceOptions::node_timeout>, recorded_time<&ServiceOptions::node_timeout>},
     {"connect-timeout", "how long to wait for the first connections [1s]",
-     time_flag<&ServiceOptions::connect_timeout>},
+     time_flag<&ServiceOptions::connect_timeout>, recorded_time<&ServiceOptions::connect_timeout>},
     {"min-validity", "fail an acquire that leaves less time than this [0]",
-     time_flag<&ServiceOptions::min_validity>},
-    {"drift-factor", "how much clocks may differ in speed, 0..0.5 [0.01]", drift_factor},
+     time_flag<&ServiceOptions::min_validity>, recorded_time<&ServiceOptions::min_validity>},
+    {"drift-factor", "how much clocks may differ in speed, 0..0.5 [0.01]", drift_factor,
+     recorded_field<&ServiceOptions::drift_factor>},
     {"retry-delay", "first pause between two attempts [10ms]",
-     time_flag<&ServiceOptions::retry_delay>},
+     time_flag<&ServiceOptions::retry_delay>, recorded_time<&ServiceOptions::retry_delay>},
     {"retry-delay-max", "the longest pause between two attempts [200ms]",
-     time_flag<&ServiceOptions::retry_delay_max>},
+     time_flag<&ServiceOptions::retry_delay_max>, recorded_time<&ServiceOptions::retry_delay_max>},
     {"drain-timeout", "how long to wait at exit for releases [while servers reply]",
-     time_flag<&ServiceOptions::drain_timeout>},
+     time_flag<&ServiceOptions::drain_timeout>, recorded_drain_timeout},
     {"outage-grace", "how long calls keep trying in an outage; above 5s, also at the start [5s]",
-     time_flag<&ServiceOptions::outage_grace>},
-    {"max-backlog", "commands that may wait for an unresponsive node [1024]", max_backlog},
-    {"client-name", "shown by CLIENT LIST on the servers [quorumlock]", client_name},
-    {"label", "shown to others who want the lock, with host and process id [quorumlock]", label},
+     time_flag<&ServiceOptions::outage_grace>, recorded_time<&ServiceOptions::outage_grace>},
+    {"max-backlog", "commands that may wait for an unresponsive node [1024]", max_backlog,
+     recorded_field<&ServiceOptions::max_backlog>},
+    {"client-name", "shown by CLIENT LIST on the servers [quorumlock]", client_name,
+     recorded_field<&ServiceOptions::client_name>},
+    {"label", "shown to others who want the lock, with host and process id [quorumlock]", label,
+     recorded_label},
 }};
 
 }  // namespace

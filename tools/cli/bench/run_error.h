@@ -1,0 +1,39 @@
+// What the record of a run keeps of an error.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include <quorumlock/error.h>
+
+#include "tools/cli/bench/record.h"
+#include "tools/cli/common/output.h"
+
+namespace quorumlock::cli {
+
+inline constexpr std::string_view kPrefixAdvice =
+    "bench locks names that begin with bench:, so if this user may lock only names such as "
+    "orders:*, add --prefix orders:";
+
+/// Quotes the server that explains the error best, if there is one. `advice` may be empty.
+inline RunError run_error(const Error& error, std::string_view advice = "") {
+    const Errc code = error.code();
+    // `lost` is also the code of the run's own checks, such as two holders at once.
+    RunError kept{error.message(), code == Errc::rejected_by_server || code == Errc::unsupported ||
+                                       code == Errc::invalid_argument ||
+                                       code == Errc::duplicate_node || code == Errc::lost};
+    const auto& nodes = error.nodes();
+    const auto helpless = std::ranges::find_if(nodes, needs_help, &NodeReport::kind);
+    const auto failed = std::ranges::find(nodes, NodeVote::failed, &NodeReport::vote);
+    if (code != Errc::contended && helpless != nodes.end()) {
+        kept = {helpless->node + ": " + helpless->cause, true};
+    } else if (code == Errc::no_quorum && failed != nodes.end()) {
+        kept.text.append("; ").append(failed->node).append(": ").append(failed->cause);
+    }
+    kept.text = one_line(kept.text);
+    if (!advice.empty()) kept.text.append("; ").append(advice);
+    return kept;
+}
+
+}  // namespace quorumlock::cli

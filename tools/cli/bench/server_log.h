@@ -1,0 +1,85 @@
+// Writes the record of one server: how long its replies took, and when it could not vote.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include <quorumlock/error.h>
+
+#include "tools/cli/bench/pauses.h"
+#include "tools/cli/bench/record.h"
+
+namespace quorumlock::cli {
+
+/// The requests that are sent between these times count. Any thread.
+struct CountedTime {
+    std::atomic<std::int64_t> from = kNeverYet, until = kNeverYet;
+};
+
+/// Reads no clock. Times are on bench_now()'s clock. The pauses of this process are never charged
+/// to the server.
+class ServerLog {
+  public:
+    /// The arguments must outlive this.
+    ServerLog(ServerRecord& record, const CountedTime& counted, const PauseLog& pauses)
+        : record_(record), counted_(counted), pauses_(pauses) {}
+
+    void on_ask(std::int64_t now) noexcept {
+        if (owed_++ == 0) quiet_since_ = now;
+    }
+    /// The node has answered a request. `cause` may be null.
+    void on_answer(std::int64_t asked, std::int64_t now, NodeStep step, NodeVote vote,
+                   const Cause* cause) {
+        const bool joins = vote < NodeVote::failed && asked == batch_.asked &&
+                           now == batch_.answered && state_ == ServerState::ready;
+        if (joins) {
+            ++batch_.count;
+        } else {
+            on_first_answer(asked, now, step, vote, cause);
+        }
+        --owed_;
+    }
+    /// A request has reached its time limit, and gets no answer.
+    void on_timeout(std::int64_t asked, std::int64_t now);
+    /// The server has replied, perhaps to a request that on_ask() did not see.
+    void on_reply(std::int64_t now, std::int64_t round_trip);
+    /// A handshake or a reply has shown the distance to the server.
+    void on_round_trip(std::int64_t round_trip) noexcept;
+    /// The node has reported its state. `settled`: its first attempt to connect has ended.
+    void on_state(std::int64_t now, bool ready, bool settled, const Cause& cause);
+    /// Completes the record. Later calls of any method change nothing in it.
+    void finish(std::int64_t now);
+
+  private:
+    /// Requests of one write that were answered in one read. They are recorded together.
+    struct Batch {
+        std::int64_t asked = -1, answered = -1;
+        std::uint64_t count = 0;
+    };
+
+    void on_first_answer(std::int64_t asked, std::int64_t now, NodeStep step, NodeVote vote,
+                         const Cause* cause);
+    bool counts(std::int64_t asked) const noexcept;
+    void count_failure(std::int64_t asked, std::int64_t now, const Cause& cause);
+    void end_batch();
+    void enter(ServerState state, std::int64_t now, const Cause& cause);
+    void end_silence(std::int64_t now);
+    bool mostly_paused(std::int64_t from, std::int64_t until) const;
+    void keep(Absence absence);
+
+    ServerRecord& record_;
+    const CountedTime& counted_;
+    const PauseLog& pauses_;
+    Batch batch_;
+    ServerState state_ = ServerState::ready;
+    Absence open_;            ///< Unless the state is `ready`.
+    bool node_ready_ = true;  ///< A ready node's server may still reply with errors.
+    bool connecting_ = false, finished_ = false;
+    std::uint64_t owed_ = 0;
+    std::int64_t quiet_since_ = 0;                  ///< While requests are owed.
+    std::int64_t overdue_since_ = kNeverYet;        ///< The same, for those that have timed out.
+    std::int64_t fastest_ = kNeverYet;              ///< Of all round trips.
+    std::int64_t last_trip_ = 0, trip_before_ = 0;  ///< The second is that before `open_` began.
+};
+
+}  // namespace quorumlock::cli

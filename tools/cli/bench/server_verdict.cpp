@@ -1,0 +1,127 @@
+#include "tools/cli/bench/server_verdict.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <set>
+#include <utility>
+
+#include "tools/cli/bench/thresholds.h"
+#include "tools/cli/bench/words.h"
+#include "tools/cli/common/output.h"
+
+namespace quorumlock::cli {
+
+namespace {
+
+/// For how long, after the warm-up, any process saw the server in one of these states.
+std::int64_t time_in(const BenchRecord& record, const ServerRecord& server,
+                     std::initializer_list<ServerState> states) {
+    std::vector<std::pair<std::int64_t, std::int64_t>> spans;
+    for (const Absence& absence : server.absences) {
+        if (std::ranges::find(states, absence.state) != states.end())
+            spans.emplace_back(absence.from - record.began, absence.until - record.began);
+    }
+    std::ranges::sort(spans);
+    std::int64_t sum = 0, counted_until = 0;
+    for (const auto& [from, until] : spans) {
+        const std::int64_t end = std::min(until, record.length);
+        sum += std::max<std::int64_t>(end - std::max(from, counted_until), 0);
+        counted_until = std::max(counted_until, end);
+    }
+    return sum;
+}
+
+/// Why the server refused requests. An error that needs a person takes precedence.
+Cause refusal_of(const BenchRecord& record, const ServerRecord& server) {
+    Cause cause;
+    for (const Absence& absence : server.absences) {
+        const bool refused =
+            absence.state == ServerState::refusing || absence.state == ServerState::rejecting;
+        if (refused && absence.until > record.began && !needs_help(cause.kind))
+            cause = absence.cause;
+    }
+    return cause;
+}
+
+void add_fault(ServerVerdict& verdict, ServerFault fault, const std::string& text) {
+    verdict.fault = std::max(verdict.fault, fault);
+    verdict.text.append(verdict.text.empty() ? "" : "; ").append(text);
+}
+
+/// "was down for 1.0 s and quarantined for 4.9 s"
+void judge_states(const BenchRecord& record, const ServerRecord& server, ServerVerdict& verdict) {
+    using enum ServerState;
+    verdict.down = time_in(record, server, {down, disconnected, silent});
+    verdict.quarantined = time_in(record, server, {quarantined});
+    const bool was_down = time_in(record, server, {down}) > 0;
+    std::string text;
+    for (const auto& [state, time] : {std::pair{was_down ? "down" : "disconnected",
+                                                time_in(record, server, {down, disconnected})},
+                                      {"unresponsive", time_in(record, server, {silent})},
+                                      {"quarantined", verdict.quarantined}}) {
+        if (time == 0) continue;
+        text.append(text.empty() ? "was " : " and ").append(state).append(" for ");
+        text += span_text(time);
+    }
+    if (!text.empty()) add_fault(verdict, ServerFault::unavailable, text);
+    if (const std::int64_t time = time_in(record, server, {refusing, rejecting}); time > 0) {
+        const Cause cause = refusal_of(record, server);
+        add_fault(verdict, needs_help(cause.kind) ? ServerFault::error : ServerFault::unavailable,
+                  "refused locks for " + span_text(time) + ": " + one_line(cause.text));
+    }
+}
+
+std::string stalls_text(const BenchRecord& record, const std::vector<Stall>& stalls) {
+    std::set<std::size_t> others;
+    bool always = true;
+    for (const Stall& stall : stalls) {
+        others.insert(stall.with.begin(), stall.with.end());
+        always = always && !stall.with.empty();
+    }
+    if (others.empty()) return "stalls: it alone was slow " + how_often(stalls);
+    std::string text = "stalls: it was slow " + how_often(stalls);
+    const char* between = always ? ", together with " : ", at times together with ";
+    for (const std::size_t other : others) {
+        text.append(std::exchange(between, " and ")).append(one_line(record.servers[other].name));
+    }
+    return text;
+}
+
+void judge_failures(const ServerRecord& server, std::optional<std::int64_t> until,
+                    ServerVerdict& verdict) {
+    const Timeline::Slices& failures = server.failures.slices();
+    if (failures.empty() || (until && failures.begin()->first >= Timeline::begin_at(*until)))
+        return;
+    const std::string why = server.failure.text.empty() ? "" : ": " + one_line(server.failure.text);
+    add_fault(verdict,
+              needs_help(server.failure.kind) ? ServerFault::error : ServerFault::failed_requests,
+              "failed " + count_text(server.unanswered, "request") + why);
+}
+
+}  // namespace
+
+std::vector<ServerVerdict> judge_servers(const BenchRecord& record, const Stalls& stalls,
+                                         std::optional<std::int64_t> until) {
+    std::int64_t fastest = 0;
+    for (const ServerStalls& server : stalls.servers) {
+        if (server.p50 > 0 && (fastest == 0 || server.p50 < fastest)) fastest = server.p50;
+    }
+    std::vector<ServerVerdict> verdicts(record.servers.size());
+    for (std::size_t i = 0; i < verdicts.size(); ++i) {
+        ServerVerdict& verdict = verdicts[i];
+        const ServerStalls& replies = stalls.servers[i];
+        judge_states(record, record.servers[i], verdict);
+        const bool was_absent = verdict.fault != ServerFault::none;
+        if (much_more(replies.p50, fastest, kWorthSaying)) {
+            add_fault(verdict, ServerFault::slow,
+                      "slow: its p50 is " + span_text(replies.p50) + ", against " +
+                          span_text(fastest) + " for the fastest server");
+        } else if (!replies.own.empty()) {
+            add_fault(verdict, ServerFault::stalls, stalls_text(record, replies.own));
+        }
+        if (!was_absent) judge_failures(record.servers[i], until, verdict);
+    }
+    return verdicts;
+}
+
+}  // namespace quorumlock::cli
