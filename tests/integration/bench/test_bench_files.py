@@ -53,7 +53,7 @@ def test_the_page_draws_its_charts(run, tmp_path):
         lacks("Node.js")
     page = tmp_path / "page.html"
     shown = json.loads(output_of("node", str(pathlib.Path(__file__).with_name("show_page.mjs")), page))
-    assert shown["headline"].startswith(("All 2 servers answer alike", "one ", "two ")), shown
+    assert shown["headline"] == run["headline"]
     assert " locks a second" in shown["lead"], shown
     assert shown["charts"] == 2, shown
 

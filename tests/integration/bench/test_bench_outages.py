@@ -4,28 +4,15 @@ import json
 import pathlib
 import re
 import shutil
-import socket
 import subprocess
 import time
 
 import pytest
+from bench_faults import wait_for_acquires
 from project import COMMAND, lacks, output_of
 from redis_servers import Servers
 
 pytestmark = pytest.mark.weekly
-
-
-def wait_for_acquires(server, processes):
-    """A process that finds no quorum at its start gives up, so a fault must wait until each one acquires."""
-    with socket.socket(socket.AF_UNIX) as connection:
-        connection.settimeout(60)
-        connection.connect(server.socket)
-        connection.sendall(b"MONITOR\r\n")
-        clients = set()
-        with connection.makefile("rb") as lines:
-            while len(clients) < processes:
-                assert (line := lines.readline()), "the server has closed the connection"
-                clients.update(re.findall(rb' (\S+:\d+)\] "(?:SET|EVAL|EVALSHA)" .*bench:', line, re.IGNORECASE))
 
 
 def bench_with_fault(servers, options, fault):

@@ -7,9 +7,7 @@
 #include "tools/cli/bench/compare.h"
 #include "tools/cli/bench/page.h"
 #include "tools/cli/bench/ramp.h"
-#include "tools/cli/bench/recovery.h"
 #include "tools/cli/bench/timeline.h"
-#include "tools/cli/bench/verdict.h"
 #include "tools/cli/common/output.h"
 
 namespace quorumlock::cli {
@@ -113,77 +111,6 @@ TEST(Timeline, adds_up_with_that_of_another_thread) {
     EXPECT_THAT(largest, ElementsAre(Slice{0, 1}, Slice{100, 30}, Slice{900, 4}));
 }
 
-/// Answers within 1 ms for 10 s, and in each of the given seconds one that took `stall`.
-ServerRecord record_of(const std::string& name, const std::vector<int>& seconds = {},
-                       std::int64_t stall = 0, std::int64_t normal = kMs) {
-    ServerRecord record;
-    record.name = name;
-    for (std::int64_t at = 0; at < 10'000 * kMs; at += 10 * kMs) record.answers.add(at, normal);
-    for (const int second : seconds) {
-        ServerRecord more;
-        more.answers.add(second * 1000 * kMs, stall);
-        record.answers.merge(more.answers.slices());
-    }
-    return record;
-}
-
-TEST(Verdict, names_the_server_that_is_clearly_worse) {
-    std::vector servers{record_of("a"), record_of("b", {2, 5, 7}, 48 * kMs), record_of("c")};
-    servers[0].unanswered = 7;
-    EXPECT_THAT(
-        judge_servers(servers),
-        ElementsAre("failed 7 requests", "stalls: it alone was slow 3 times, for up to 48 ms", ""));
-    servers[0].down = 1000 * kMs;
-    servers[0].quarantined = 62'000 * kMs;
-    EXPECT_EQ(judge_servers(servers)[0], "was down for 1.0 s and quarantined for 62 s");
-    servers[1] = record_of("b", {8}, 51 * kMs);
-    EXPECT_EQ(judge_servers(servers)[1], "stalls: it alone was slow once, for 51 ms");
-    servers[1] = record_of("b", {}, 0, 60 * kMs);
-    EXPECT_EQ(judge_servers(servers)[1], "slow: half of its answers took over 60 ms");
-}
-
-TEST(Verdict, leaves_alone_what_all_do_and_what_happens_to_any_server) {
-    const std::vector<int> often{1, 2, 3, 4, 5};
-    for (std::vector<ServerRecord> servers :
-         {std::vector{record_of("a", often, 48 * kMs), record_of("b", often, 50 * kMs),
-                      record_of("c")},
-          std::vector{record_of("a"), record_of("b", {3}, 30 * kMs), record_of("c")},
-          std::vector{record_of("a", {1, 2, 3}, 20 * kMs),
-                      record_of("b", {4, 5, 6, 7, 8}, 30 * kMs), record_of("c", {9}, 40 * kMs)},
-          std::vector{record_of("a", often, 48 * kMs)}, std::vector<ServerRecord>{}}) {
-        EXPECT_THAT(judge_servers(servers), ::testing::Each(IsEmpty()));
-    }
-}
-
-TEST(Verdict, blames_no_single_server_for_an_outage) {
-    std::vector servers{record_of("a"), record_of("b", {3}, 1500 * kMs), record_of("c")};
-    EXPECT_THAT(judge_servers(servers)[1], HasSubstr("it alone"));
-    EXPECT_THAT(judge_servers(servers, {{1500 * kMs, 3500 * kMs}}), ::testing::Each(IsEmpty()));
-}
-
-TEST(Outages, are_long_gaps_between_grants_and_gaps_with_failures) {
-    const auto watch = std::make_unique<OutageWatch>();
-    for (const int ms : {1000, 1400, 3400, 3450}) watch->granted(ms * kMs, 0);
-    watch->failed();
-    watch->failed();
-    watch->granted(3500 * kMs, 0);
-    watch->failed();
-    const auto outages = watch->between(1000 * kMs, 3600 * kMs, 0);
-    std::vector<std::string> texts;
-    texts.reserve(outages.size());
-    for (const Outage& each : outages) {
-        texts.push_back(std::to_string(each.from / kMs) + ".." + std::to_string(each.until / kMs) +
-                        (each.ended ? " " : "+ ") + std::to_string(each.failed));
-    }
-    EXPECT_THAT(texts, ElementsAre("400..2400 0", "2450..2500 2", "2500..2600+ 1"));
-}
-
-TEST(Outages, leave_out_the_warm_up_and_the_pauses_of_a_low_rate) {
-    const auto watch = std::make_unique<OutageWatch>();
-    for (const int ms : {1000, 9000, 11'000, 13'000}) watch->granted(ms * kMs, 2000 * kMs);
-    EXPECT_THAT(watch->between(9000 * kMs, 14'000 * kMs, 2000 * kMs), IsEmpty());
-}
-
 TEST(Outages, an_acquire_that_fails_at_once_counts_until_the_next_grant) {
     BenchRecord record;
     for (const std::int64_t at : {100 * kMs, 1100 * kMs})
@@ -193,21 +120,6 @@ TEST(Outages, an_acquire_that_fails_at_once_counts_until_the_next_grant) {
     EXPECT_EQ(record.acquire.total().max(), 2000 * kMs);
     EXPECT_EQ(record.all_cycles().count(), 3);
     EXPECT_EQ(record.release.total().count(), 1);
-}
-
-TEST(Outages, recovery_lasts_until_nothing_fails_and_latency_is_normal) {
-    BenchRecord record;
-    for (std::int64_t ms = 0; ms < 10'000; ms += 10) {
-        if (ms >= 2000 && ms < 4000) continue;
-        const std::int64_t took = (ms >= 4000 && ms < 4300 ? 50 : 1) * kMs, end = ms * kMs;
-        record.add({end - took, end, end, end}, ms != 4350);
-    }
-    record.servers = {record_of("up"), record_of("frozen", {4}, 1900 * kMs), record_of("dead")};
-    record.servers[2].failures.add(2500 * kMs, 0);
-    record.outages = {{2000 * kMs, 4000 * kMs}};
-    explain_outages(record);
-    EXPECT_EQ(record.outages[0].recovery, 400 * kMs);
-    EXPECT_THAT(record.outages[0].servers, ElementsAre("frozen", "dead"));
 }
 
 TEST(Verdict, writes_latencies_with_two_digits) {
@@ -224,9 +136,8 @@ TEST(Ramp, says_where_latency_breaks) {
     const RampStep behind{.rate = 700, .reached = 510, .p99 = 90 * kMs, .behind = true};
     const RampStep failed{.rate = 700, .behind = true, .error = "no quorum"};
     const std::string breaks = "latency breaks between 500 and 700 cycles a second: ";
-    EXPECT_EQ(ramp_verdict({good}),
-              "latency holds up to 500 cycles a second: 99 of 100 took up to 4.0 ms");
-    EXPECT_EQ(ramp_verdict({good, slow}), breaks + "99 of 100 took up to 90 ms, at first 4.0 ms");
+    EXPECT_EQ(ramp_verdict({good}), "latency holds up to 500 cycles a second: p99 was 4.0 ms");
+    EXPECT_EQ(ramp_verdict({good, slow}), breaks + "p99 was 90 ms, at first 4.0 ms");
     EXPECT_EQ(ramp_verdict({good, behind}), breaks + "only 510 were reached");
     EXPECT_EQ(ramp_verdict({good, failed}), breaks + "no quorum");
     EXPECT_THAT(ramp_verdict({slow}), HasSubstr("breaks at 700 cycles a second"));
@@ -272,6 +183,14 @@ TEST(Compare, refuses_what_is_not_a_run) {
         ASSERT_FALSE(run.has_value()) << text;
         EXPECT_THAT(run.error().message(), HasSubstr("old.json: this is not the output of"));
     }
+}
+
+TEST(Compare, accepts_a_paced_second_that_ended_with_its_last_cycle) {
+    auto run = nlohmann::ordered_json::parse(R"({"slice_seconds":0.1,"seconds":0.5,
+        "options":{"seconds":1,"rate":2},"acquire":{"slices":[]},"release":{"slices":[]}})");
+    EXPECT_TRUE(SavedRun::from("old.json", run).has_value());
+    run["options"]["rate"] = 100;  // This run was interrupted.
+    EXPECT_FALSE(SavedRun::from("old.json", run).has_value());
 }
 
 TEST(Page, no_name_ends_the_script) {

@@ -154,7 +154,8 @@ void BenchRecord::merge(BenchRecord& other) {
         servers[i].answers.merge(other.servers[i].answers.slices());
         servers[i].failures.merge(other.servers[i].failures.slices());
         servers[i].unanswered += other.servers[i].unanswered;
-        if (servers[i].failure.text.empty()) servers[i].failure = other.servers[i].failure;
+        if (servers[i].failure.text.empty() || needs_help(other.servers[i].failure.kind))
+            servers[i].failure = other.servers[i].failure;
         const std::vector<Absence>& more = other.servers[i].absences;
         servers[i].absences.insert(servers[i].absences.end(), more.begin(), more.end());
     }

@@ -39,13 +39,14 @@ void ServerLog::on_first_answer(std::int64_t asked, std::int64_t now, NodeStep s
     const bool shows_state = step == NodeStep::acquire && node_ready_;
     if (vote < NodeVote::failed || uncounted) {
         on_reply(now, now - asked);
-        if (shows_state && state_ != ServerState::ready) enter(ServerState::ready, now, {});
+        if (shows_state || is_busy()) enter(ServerState::ready, now, {});
     } else if (cause != nullptr) {
         if (cause->kind == CauseClass::closed) return;
         const ServerState state = state_for(cause->kind);
         if (node_ready_ && (state == ServerState::refusing || state == ServerState::rejecting)) {
             on_reply(now, now - asked);
-            if (shows_state) enter(state, now, *cause);
+            if (shows_state && (state_ == ServerState::ready || cause->kind != CauseClass::busy))
+                enter(state, now, *cause);
         }
         count_failure(asked, now, *cause);
     } else {
@@ -68,13 +69,21 @@ void ServerLog::on_reply(std::int64_t now, std::int64_t round_trip) {
     on_round_trip(round_trip);
 }
 
+void ServerLog::on_undone(std::int64_t now) {
+    if (is_busy()) enter(ServerState::ready, now, {});
+}
+
+/// A busy server refuses every command. A healthy one may give that cause for a single acquire.
+bool ServerLog::is_busy() const noexcept {
+    return node_ready_ && state_ == ServerState::refusing && open_.cause.kind == CauseClass::busy;
+}
+
 void ServerLog::on_round_trip(std::int64_t round_trip) noexcept {
     fastest_ = std::min(fastest_, round_trip);
     last_trip_ = round_trip;
 }
 
 void ServerLog::on_state(std::int64_t now, bool ready, bool settled, const Cause& cause) {
-    node_ready_ = ready;
     // A server is not down just because its first handshake takes longer than those of the others.
     if (std::exchange(connecting_, !ready && !settled) &&
         (ready || cause.kind == CauseClass::quarantined)) {
@@ -82,6 +91,7 @@ void ServerLog::on_state(std::int64_t now, bool ready, bool settled, const Cause
     }
     const ServerState state = ready ? ServerState::ready : state_for(cause.kind);
     enter(connecting_ ? ServerState::down : state, now, cause);
+    node_ready_ = ready;
 }
 
 void ServerLog::finish(std::int64_t now) {
@@ -124,7 +134,7 @@ void ServerLog::end_batch() {
 
 void ServerLog::enter(ServerState state, std::int64_t now, const Cause& cause) {
     if (state == state_) {
-        if (open_.cause.kind == CauseClass::none) open_.cause = cause;
+        if (needs_help(cause.kind) && !needs_help(open_.cause.kind)) open_.cause = cause;
         return;
     }
     std::int64_t from = now;
@@ -136,7 +146,7 @@ void ServerLog::enter(ServerState state, std::int64_t now, const Cause& cause) {
     // The connection broke because the server went down.
     if (state_ == ServerState::disconnected && state == ServerState::down) {
         from = open_.from;
-    } else if (state_ != ServerState::ready) {
+    } else if (state_ != ServerState::ready && !(is_busy() && now - open_.from < kLongSilence)) {
         keep(std::move(open_));
     }
     state_ = state;

@@ -43,6 +43,8 @@ class ServerLog {
     void on_timeout(std::int64_t asked, std::int64_t now);
     /// The server has replied, perhaps to a request that on_ask() did not see.
     void on_reply(std::int64_t now, std::int64_t round_trip);
+    /// The server has executed a release that on_ask() did not see.
+    void on_undone(std::int64_t now);
     /// A handshake or a reply has shown the distance to the server.
     void on_round_trip(std::int64_t round_trip) noexcept;
     /// The node has reported its state. `settled`: its first attempt to connect has ended.
@@ -59,6 +61,7 @@ class ServerLog {
 
     void on_first_answer(std::int64_t asked, std::int64_t now, NodeStep step, NodeVote vote,
                          const Cause* cause);
+    bool is_busy() const noexcept;
     bool counts(std::int64_t asked) const noexcept;
     void count_failure(std::int64_t asked, std::int64_t now, const Cause& cause);
     void end_batch();

@@ -79,12 +79,11 @@ std::string stalls_text(const BenchRecord& record, const std::vector<Stall>& sta
         always = always && !stall.with.empty();
     }
     if (others.empty()) return "stalls: it alone was slow " + how_often(stalls);
-    std::string text = "stalls: it was slow " + how_often(stalls);
-    const char* between = always ? ", together with " : ", at times together with ";
-    for (const std::size_t other : others) {
-        text.append(std::exchange(between, " and ")).append(one_line(record.servers[other].name));
-    }
-    return text;
+    std::vector<std::string> names;
+    names.reserve(others.size());
+    for (const std::size_t other : others) names.push_back(one_line(record.servers[other].name));
+    return "stalls: it was slow " + how_often(stalls) +
+           (always ? ", together with " : ", at times together with ") + list_text(names);
 }
 
 void judge_failures(const ServerRecord& server, std::optional<std::int64_t> until,
@@ -92,6 +91,8 @@ void judge_failures(const ServerRecord& server, std::optional<std::int64_t> unti
     const Timeline::Slices& failures = server.failures.slices();
     if (failures.empty() || (until && failures.begin()->first >= Timeline::begin_at(*until)))
         return;
+    // Rule F9: when a name is first contended, a late server may miss its turn to vote.
+    if (server.failure.kind == CauseClass::busy && failures.size() == 1) return;
     const std::string why = server.failure.text.empty() ? "" : ": " + one_line(server.failure.text);
     add_fault(verdict,
               needs_help(server.failure.kind) ? ServerFault::error : ServerFault::failed_requests,

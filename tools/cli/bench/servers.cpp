@@ -121,6 +121,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         events_->on_record(index, record);
     }
     void on_late_answer(int index, NodeStep step, const Token& token, NodeVote vote) override {
+        if (vote < NodeVote::failed) log_.on_undone(now());
         events_->on_late_answer(index, step, token, vote);
     }
 

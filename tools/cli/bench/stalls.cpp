@@ -62,54 +62,69 @@ void add_slice(std::vector<Stall>& stalls, Stall slice, bool continues) {
     if (!continues) return stalls.push_back(std::move(slice));
     Stall& last = stalls.back();
     last.until = slice.until;
+    last.lost += slice.lost;
     if (slice.slowest <= last.slowest) return;
     last.slowest = slice.slowest;
     last.with = std::move(slice.with);
+    last.witnessed = slice.witnessed;
 }
 
-/// What the slices of one server show.
+/// The stalls of one server.
 struct LateSlices {
-    std::vector<Stall> own, of_all;
-    std::int64_t lost = 0;  ///< The sum of the delays in `own`.
+    std::vector<Stall> of_few;   ///< Most servers replied in time.
+    std::vector<Stall> of_most;  ///< They did not.
 };
 
 LateSlices late_slices(const std::vector<Delays>& servers, std::size_t index) {
     LateSlices late;
     const Delays& own = servers[index];
     const std::int64_t usual = own.usual();
-    bool in_own = false, in_all = false;
+    const std::vector<Stall>* last = nullptr;
     for (const auto& [begin, delay] : own.by_slice) {
-        Stall slice{begin, begin, own.p50 + delay};
-        bool witnessed = false;
+        Stall slice{.from = begin, .until = begin, .slowest = own.p50 + delay, .lost = delay};
         for (std::size_t i = 0; i < servers.size(); ++i) {
             const std::optional<std::int64_t> other = servers[i].around(begin);
             if (i == index || !other) continue;
             if (much_more(delay, *other, kWorthSaying)) {
-                witnessed = true;
+                slice.witnessed = true;
             } else {
                 slice.with.push_back(i);
             }
         }
-        // If most servers are late, a short delay is that of a busy machine.
-        const bool minority = 2 * (slice.with.size() + 1) <= servers.size();
-        const bool is_own = witnessed && (minority || delay >= kByChance);
-        const bool is_all = !witnessed && much_more(delay, usual, kLongStall);
-        if (is_own) late.lost += delay;
-        if (is_own) add_slice(late.own, slice, in_own);
-        if (is_all) add_slice(late.of_all, slice, in_all);
-        in_own = is_own;
-        in_all = is_all;
+        std::vector<Stall>* stalls = nullptr;
+        if (slice.witnessed && 2 * (slice.with.size() + 1) <= servers.size()) {
+            stalls = &late.of_few;
+        } else if (slice.witnessed ? delay >= kByChance : much_more(delay, usual, kLongStall)) {
+            stalls = &late.of_most;
+        }
+        if (stalls != nullptr) add_slice(*stalls, std::move(slice), stalls == last);
+        last = stalls;
     }
     return late;
 }
 
-/// Keeps the stalls that are of the same kind as the worst one.
+/// While a majority stalls, the workers wait, so a server that had already replied is not asked
+/// again and seems healthy. It is known to be healthy only if it misses most of these stalls.
+bool some_server_is_spared(const std::vector<LateSlices>& late, const std::vector<Delays>& delays) {
+    std::size_t most = 0;
+    for (const LateSlices& server : late) most = std::max(most, server.of_most.size());
+    for (std::size_t i = 0; i < late.size(); ++i) {
+        if (!delays[i].by_slice.empty() && 2 * late[i].of_most.size() < most) return true;
+    }
+    return false;
+}
+
+std::int64_t time_lost(const std::vector<Stall>& stalls) {
+    std::int64_t sum = 0;
+    for (const Stall& stall : stalls) sum += stall.lost;
+    return sum;
+}
+
+/// Leaves out the noise beside the worst stall, so that it does not add to the count.
 std::vector<Stall> like_the_worst(std::vector<Stall> stalls, std::int64_t p50) {
-    const Stall worst = std::ranges::max(stalls, {}, &Stall::slowest);
+    const std::int64_t worst = slowest_reply(stalls) - p50;
     std::erase_if(stalls, [&](const Stall& each) {
-        const std::int64_t delay = each.slowest - p50;
-        const bool noise = delay < kByChance && much_more(worst.slowest - p50, delay, 0);
-        return noise || (worst.with.empty() != each.with.empty() && delay < kByChance);
+        return each.slowest - p50 < kByChance && much_more(worst, each.slowest - p50, 0);
     });
     return stalls;
 }
@@ -124,22 +139,31 @@ Stalls find_stalls(const BenchRecord& record, const std::vector<Outage>& outages
         delays.push_back(delays_of(server, record.began, outages, until));
     }
     std::vector<LateSlices> late;
+    late.reserve(delays.size());
+    for (std::size_t i = 0; i < delays.size(); ++i) late.push_back(late_slices(delays, i));
+    const bool spared = some_server_is_spared(late, delays);
+    Stalls stalls;
     std::vector<std::int64_t> lost;
     for (std::size_t i = 0; i < delays.size(); ++i) {
-        late.push_back(late_slices(delays, i));
-        if (!delays[i].by_slice.empty()) lost.push_back(late.back().lost);
-    }
-    Stalls stalls;
-    for (std::size_t i = 0; i < delays.size(); ++i) {
-        ServerStalls& server = stalls.servers.emplace_back(ServerStalls{delays[i].p50, {}});
-        if (late[i].of_all.size() > stalls.of_all.size()) stalls.of_all = late[i].of_all;
-        if (late[i].own.empty()) continue;
-        // Short stalls must stand out against most servers, and longer ones against the best.
-        const std::int64_t longest = slowest_reply(late[i].own) - server.p50;
-        const std::int64_t others = longest < kByChance ? median_of(lost) : std::ranges::min(lost);
-        if (longest >= kLongStall || much_more(late[i].lost, others, kByChance)) {
-            server.own = like_the_worst(std::move(late[i].own), server.p50);
+        std::vector<Stall> own = std::move(late[i].of_few), of_all;
+        for (const Stall& stall : late[i].of_most) {
+            if (spared && stall.witnessed) {
+                own.push_back(stall);
+            } else if (stall.slowest - delays[i].p50 >= kLongStall) {
+                of_all.push_back(stall);
+            }
         }
+        if (of_all.size() > stalls.of_all.size()) stalls.of_all = std::move(of_all);
+        if (!delays[i].by_slice.empty()) lost.push_back(time_lost(own));
+        stalls.servers.push_back({delays[i].p50, like_the_worst(std::move(own), delays[i].p50)});
+    }
+    for (ServerStalls& server : stalls.servers) {
+        if (server.own.empty()) continue;
+        // Short stalls must stand out against most servers, and longer ones against the best.
+        const std::int64_t longest = slowest_reply(server.own) - server.p50;
+        const std::int64_t others = longest < kByChance ? median_of(lost) : std::ranges::min(lost);
+        if (longest < kLongStall && !much_more(time_lost(server.own), others, kByChance))
+            server.own.clear();
     }
     return stalls;
 }

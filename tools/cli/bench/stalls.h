@@ -17,6 +17,8 @@ struct Stall {
     std::int64_t from = 0, until = 0;  ///< The starts of its first and its last slice.
     std::int64_t slowest = 0;          ///< The time of its slowest reply.
     std::vector<std::size_t> with{};   ///< The other servers that were as late as that reply.
+    bool witnessed = false;            ///< Another server replied in time beside that reply.
+    std::int64_t lost = 0;             ///< The sum of its slices' delays.
 };
 
 struct ServerStalls {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cmath>
+#include <map>
 #include <optional>
 
 #include "tools/cli/bench/ramp.h"
@@ -100,11 +101,19 @@ std::string stall_sentence(const BenchRecord& record, const Stalls& stalls) {
 
 std::string servers_sentence(const BenchRecord& record, const std::vector<ServerVerdict>& servers,
                              ServerFault fault) {
-    std::string text;
+    std::map<std::string, std::vector<std::string>> names_by_verdict;
+    std::vector<std::string> in_order;
     for (std::size_t i = 0; i < servers.size(); ++i) {
         if (servers[i].fault != fault) continue;
-        text.append(text.empty() ? "" : ". ").append(one_line(record.servers[i].name));
-        text.append(fault == ServerFault::slow ? " is " : " ").append(servers[i].text);
+        std::vector<std::string>& names = names_by_verdict[servers[i].text];
+        if (names.empty()) in_order.push_back(servers[i].text);
+        names.push_back(one_line(record.servers[i].name));
+    }
+    std::string text;
+    for (const std::string& verdict : in_order) {
+        const std::vector<std::string>& names = names_by_verdict[verdict];
+        text.append(text.empty() ? "" : ". ").append(names.size() > 1 ? "Each of " : "");
+        text.append(list_text(names)).append(fault == ServerFault::slow ? " is " : " ") += verdict;
     }
     return text;
 }

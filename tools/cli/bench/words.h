@@ -1,10 +1,10 @@
 // Numbers as the sentences of `bench` write them.
 #pragma once
 
-#include <cmath>
 #include <cstdint>
 #include <cstdio>
 #include <string>
+#include <vector>
 
 #include "tools/cli/bench/latency_text.h"
 
@@ -31,6 +31,15 @@ inline std::string grouped_text(double number) {
 /// "1 request" or "7 requests".
 inline std::string count_text(std::uint64_t count, const char* noun) {
     return grouped_text(static_cast<double>(count)) + " " + noun + (count == 1 ? "" : "s");
+}
+
+/// "a, b and c"
+inline std::string list_text(const std::vector<std::string>& names) {
+    std::string text;
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        text.append(i == 0 ? "" : i + 1 == names.size() ? " and " : ", ").append(names[i]);
+    }
+    return text;
 }
 
 inline std::string times_text(std::uint64_t count) {

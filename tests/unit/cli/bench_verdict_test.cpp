@@ -1,0 +1,334 @@
+// What `bench` concludes from runs whose cause is known.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/cli/bench_model.h"
+#include "tools/cli/bench/run_error.h"
+#include "tools/cli/bench/verdict.h"
+
+namespace quorumlock::cli::bench_model {
+namespace {
+
+using ::testing::ContainsRegex;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::StartsWith;
+
+constexpr Workload kOneThread{"one thread"};
+constexpr Workload kWorkloads[] = {
+    kOneThread,
+    {.name = "workers", .workers = 4},
+    {.name = "rate", .workers = 1024, .rate = 100},
+    {.name = "pause", .hold = 3},
+    {.name = "contended", .workers = 4, .hold = 5, .contended = true}};
+
+struct Situation {
+    const char* name;
+    World world;
+    const char* headline;  ///< A regular expression.
+    const char* flagged;   ///< The servers that get a verdict.
+    std::size_t outages = 0;
+};
+
+std::vector<Situation> situations() {
+    const char* const figures = "^[0-9.,]+ cycles a second: p50 .*, p99 .*, max ";
+    const Server far{250}, often{.frozen = repeated(5, 1500, 300)}, once{.frozen = {{3017, 4017}}};
+    const Server killed{.not_ready = {{3000, kLength + 1000, CauseClass::unreachable}}};
+    const Server gone{.not_ready = {{3000, 3400, CauseClass::unreachable}}};
+    const Server full{.erring = {{3000, 5000, CauseClass::no_space}}};
+    const Server forbidden{.erring = {{0, 2 * kLength, CauseClass::rejected}}};
+    const std::vector<Period> throttled = repeated(95, 100, 60);
+    return {
+        {"nothing wrong", {}, figures, ""},
+        {"a busy client", {.client_paused = repeated(20, 400, 12)}, figures, ""},
+        {"one is slower", {.c = {20}}, "^c is slow: its p50 is 20 ms", "c"},
+        {"two are slower", {.b = {30}, .c = {30}}, "b.* c is slow: its p50 is 30 ms", "bc"},
+        {"all are far", {far, far, far}, figures, ""},
+        {"all are very far", {{700}, {700}, {700}}, figures, ""},
+        {"one stalls once",
+         {.b = {.frozen = {{3017, 3217}}}},
+         "^b stalls: it alone was slow once",
+         "b"},
+        {"one stalls often",
+         {.b = {.frozen = repeated(7, 1300, 50)}},
+         "^b stalls: it alone was slow 7 times",
+         "b"},
+        {"one lags for a while",
+         {.b = {.lagging = {{3000, 4500}}}},
+         "^b stalls: .* once, for 1.. s, with replies of up to 8. ms",
+         "b"},
+        {"one is frozen", {.b = once}, "^b was unresponsive for (1.0 s|99. ms)$", "b"},
+        {"two stall together",
+         {.b = often, .c = often},
+         "^b stalls: it was slow 5 times.* with c",
+         "bc"},
+        {"two stall in turns",
+         {.b = often, .c = {.frozen = repeated(3, 2300, 200)}},
+         "^b stalls: .* 5 times.*c stalls: .* 3 times",
+         "bc"},
+        {"all stall for 1 s",
+         {once, once, once},
+         "^Locks were unavailable for (1.0 s|99. ms)$",
+         "abc",
+         1},
+        {"all stall often",
+         {often, often, often},
+         "^All servers or the network stalled 5 times",
+         ""},
+        {"one is killed", {.c = killed}, "^c was down for 8.0 s$", "c"},
+        {"two are away", {.b = gone, .c = gone}, "^Locks were unavailable for 400 ms", "bc", 1},
+        {"one is restarted",
+         {.c = {.not_ready = {{2000, 2500, CauseClass::unreachable},
+                              {2500, 8500, CauseClass::quarantined}}}},
+         "^c was down for 500 ms and quarantined for 6.0 s$",
+         "c"},
+        {"one has no memory", {.a = full}, "^a refused locks for 2.0 s: why$", "a"},
+        {"all have no memory", {full, full, full}, "^Each of a, b and c refused locks", "abc", 1},
+        {"all reject the user", {forbidden, forbidden, forbidden}, "refused locks .*: why", "abc"},
+        {"the client is paused",
+         {.client_paused = {{3017, 4017}}},
+         "^This process was paused once",
+         ""},
+        {"the client is throttled",
+         {.client_paused = throttled},
+         "^This process was paused 95 times",
+         ""},
+        {"it is throttled, and all are far",
+         {far, far, far, throttled},
+         "^This process was paused",
+         ""},
+        {"it is throttled, and one is killed",
+         {.c = killed, .client_paused = throttled},
+         "^c was down",
+         "c"},
+    };
+}
+
+std::string flagged(const Conclusion& conclusion) {
+    std::string names;
+    for (std::size_t i = 0; i < conclusion.servers.size(); ++i) {
+        if (!conclusion.servers[i].text.empty()) names += static_cast<char>('a' + i);
+    }
+    return names;
+}
+
+TEST(BenchVerdict, names_the_cause_in_each_workload) {
+    for (const Situation& situation : situations()) {
+        for (const Workload& workload : kWorkloads) {
+            SCOPED_TRACE(std::string(situation.name) + ", " + workload.name);
+            const Conclusion said = conclude(bench_model::Run(situation.world, workload).record());
+            EXPECT_THAT(said.headline, ContainsRegex(situation.headline));
+            EXPECT_EQ(flagged(said), situation.flagged);
+            EXPECT_EQ(said.outages.size(), situation.outages);
+        }
+    }
+}
+
+BenchRecord record_of(const World& world, const Workload& workload = kOneThread) {
+    return Run(world, workload).record();
+}
+
+TEST(BenchVerdict, long_holds_and_low_rates_are_no_outage) {
+    for (const Workload& workload : {Workload{.workers = 3, .hold = 900, .contended = true},
+                                     Workload{.workers = 1024, .rate = 0.2}}) {
+        EXPECT_THAT(conclude(record_of({}, workload)).verdicts, IsEmpty());
+    }
+}
+
+TEST(BenchVerdict, a_missed_rate_comes_first) {
+    const Conclusion said = conclude(record_of({{5}, {5}, {5}}, {.workers = 2, .rate = 1000}));
+    EXPECT_THAT(said.headline, StartsWith("This run reached 200 of 1,000 cycles a second: cycles "
+                                          "waited for a free worker (--workers 2)"));
+    EXPECT_EQ(flagged(said), "");
+    EXPECT_THAT(said.outages, IsEmpty());
+}
+
+TEST(BenchVerdict, a_rate_is_missed_if_the_servers_queue_its_cycles) {
+    BenchRecord record;
+    for (int i = 0; i < 1000; ++i) record.add({ms(i), ms(4 * i), ms(4 * i), ms(4 * i + 1)}, true);
+    record.pace.rate = 1000;
+    record.length = ms(4000);
+    EXPECT_THAT(conclude(record).headline, StartsWith("This run reached 250 of 1,000 cycles"));
+}
+
+TEST(BenchVerdict, the_headline_of_an_outage_also_names_a_missed_rate) {
+    const Server gone{.not_ready = {{3000, 7000, CauseClass::unreachable}}};
+    const Conclusion said = conclude(record_of({gone, gone}, {.workers = 1024, .rate = 100}));
+    EXPECT_EQ(said.headline,
+              "Locks were unavailable for 4.0 s; this run reached 60 of 100 cycles a second");
+    EXPECT_EQ(said.outages.at(0).failed, 400);
+    EXPECT_THAT(said.outages.at(0).servers, ElementsAre("a", "b"));
+}
+
+TEST(BenchVerdict, distance_does_not_put_a_step_behind) {
+    const BenchRecord record = record_of({{400}, {400}, {400}}, {.workers = 1024, .rate = 20});
+    EXPECT_FALSE(record.started_late());
+    EXPECT_NEAR(record.rate_reached(record.length), 20, 0.1);
+    EXPECT_TRUE(record_of({{400}, {400}, {400}}, {.workers = 4, .rate = 20}).started_late());
+}
+
+TEST(BenchVerdict, the_overload_of_a_ramp_blames_no_server) {
+    BenchRecord record = record_of({.b = {.frozen = {{8017, 8317}}}});
+    record.servers[0].unanswered = 1;
+    record.servers[0].failures.add(ms(9000), 0);
+    record.steps = {{.rate = 500}, {.rate = 700, .slow = true, .began = ms(7000)}};
+    EXPECT_THAT(conclude(record).headline, StartsWith("Latency breaks between 500 and 700"));
+    EXPECT_EQ(flagged(conclude(record)), "");
+    record.steps.back().slow = false;
+    EXPECT_EQ(flagged(conclude(record)), "ab");
+}
+
+TEST(BenchVerdict, an_error_that_needs_a_person_is_the_headline) {
+    const Server once{.frozen = {{3000, 4000}}};
+    BenchRecord record = record_of({once, once});
+    record.error = run_error(Error(Errc::contended, "another client has it"));
+    EXPECT_THAT(conclude(record).headline, StartsWith("Locks were unavailable"));
+    record.error.keep_worse(
+        run_error(Error(Errc::no_quorum, "no quorum",
+                        {{"b", NodeVote::failed, "disk full", CauseClass::no_space}})));
+    EXPECT_EQ(conclude(record).headline, "The run had an error: b: disk full");
+}
+
+TEST(BenchVerdict, the_noise_of_a_busy_machine_blames_no_server) {
+    EXPECT_EQ(flagged(conclude(record_of({.b = {.frozen = {{3017, 3047}}}}))), "");
+    EXPECT_EQ(flagged(conclude(record_of({{.frozen = repeated(3, 1100, 20)},
+                                          {.frozen = repeated(5, 1700, 30)},
+                                          {.frozen = repeated(2, 4700, 35)}}))),
+              "");
+}
+
+TEST(BenchVerdict, a_server_that_was_not_asked_in_one_stall_is_not_spared) {
+    const Server often{.frozen = repeated(3, 2000, 300)};
+    const Conclusion said = conclude(record_of({often, often, {.frozen = repeated(2, 2000, 300)}}));
+    EXPECT_THAT(said.headline, StartsWith("All servers or the network stalled 3 times"));
+    EXPECT_EQ(flagged(said), "");
+}
+
+/// Has a cycle of 1 ms every 10 ms, except in `gaps`. The cycle after a gap has waited through it.
+BenchRecord with_gaps(const std::vector<Period>& gaps, const std::vector<Period>& absences) {
+    BenchRecord record;
+    record.length = ms(kLength);
+    std::int64_t last = 0;
+    for (std::int64_t now = 0; now < record.length; now += ms(10)) {
+        if (std::ranges::any_of(gaps, [now](const Period& gap) { return gap.has(now); })) continue;
+        record.add({std::exchange(last, now) + ms(9), now, now, now}, true);
+    }
+    record.servers.resize(1);
+    for (const Period& each : absences)
+        record.servers[0].absences.push_back({ms(each.from), ms(each.until)});
+    return record;
+}
+
+TEST(BenchOutages, the_pause_of_a_contended_lock_belongs_to_the_recovery) {
+    const Conclusion said = conclude(with_gaps({{2000, 4000}, {4200, 6000}}, {{2000, 4000}}));
+    ASSERT_EQ(said.outages.size(), 1);
+    EXPECT_EQ(said.outages[0].length(), ms(2000));
+    EXPECT_EQ(said.outages[0].recovery, ms(2000));
+    EXPECT_EQ(
+        conclude(with_gaps({{2000, 4000}, {7000, 9000}}, {{2000, 4000}})).outages.at(0).recovery,
+        0);
+}
+
+TEST(BenchOutages, parts_without_a_grant_between_them_are_one_outage) {
+    const std::vector<Period> parts{{2000, 2900}, {3100, 4000}};
+    EXPECT_EQ(conclude(with_gaps({{2000, 4000}}, parts)).outages.size(), 1);
+    EXPECT_EQ(conclude(with_gaps(parts, parts)).outages.size(), 2);
+}
+
+TEST(BenchOutages, are_cut_at_both_ends_of_the_counting) {
+    const Conclusion said =
+        conclude(with_gaps({{9000, kLength}}, {{-900, -200}, {9000, 2 * kLength}}));
+    EXPECT_EQ(said.warmup_outage, ms(700));
+    EXPECT_EQ(said.headline, "Locks were unavailable for the last 1.0 s");
+    EXPECT_EQ(said.outages.at(0).recovery, std::nullopt);
+}
+
+TEST(BenchOutages, what_several_processes_see_counts_once) {
+    const World world{.b = {.not_ready = {{1000, 3000, CauseClass::unreachable}}},
+                      .c = {.not_ready = {{2000, 3000, CauseClass::quarantined}}},
+                      .client_paused = {{5000, 5500}}};
+    BenchRecord all;
+    for (int i = 0; i < 3; ++i) {
+        BenchRecord of_child = BenchRecord::from_bytes(record_of(world).to_bytes());
+        all.merge(of_child);
+    }
+    all.length = ms(kLength);
+    const Conclusion said = conclude(all);
+    EXPECT_EQ(said.headline, "Locks were unavailable for 1.0 s");
+    EXPECT_EQ(said.servers[1].down, ms(2000));
+    EXPECT_EQ(said.servers[2].quarantined, ms(1000));
+    EXPECT_EQ(pauses_text(all), "once, for 500 ms");
+}
+
+class BenchServerLog : public ::testing::Test {
+  protected:
+    BenchServerLog() {
+        counted_.from = 0;
+        log_.on_round_trip(ms(1));
+    }
+    /// A request at 100 ms times out at `noticed`, and the server's reply is read at `heard`.
+    void time_out(double noticed, double heard) {
+        log_.on_ask(ms(100));
+        log_.on_timeout(ms(100), ms(noticed));
+        log_.on_state(ms(noticed), false, true, {CauseClass::unresponsive, ""});
+        log_.on_reply(ms(heard), ms(heard - 100));
+        log_.on_state(ms(heard), true, true, {});
+        log_.finish(ms(5000));
+    }
+    void fail(double now, CauseClass why) {
+        const Cause cause{why, "why"};
+        log_.on_ask(ms(now));
+        log_.on_answer(ms(now), ms(now), NodeStep::acquire, NodeVote::failed, &cause);
+    }
+
+    ServerRecord record_;
+    CountedTime counted_;
+    PauseLog pauses_;
+    ServerLog log_{record_, counted_, pauses_};
+};
+
+TEST_F(BenchServerLog, a_silence_begins_with_its_request) {
+    time_out(150, 400);
+    ASSERT_EQ(record_.absences.size(), 1);
+    EXPECT_EQ(record_.absences[0].from, ms(100));
+    EXPECT_EQ(record_.absences[0].until, ms(400));
+    EXPECT_EQ(record_.unanswered, 1);
+}
+
+TEST_F(BenchServerLog, a_timeout_in_a_pause_of_this_process_is_not_the_servers) {
+    pauses_.tick(ms(98), 0);  // The thread has not woken up again when the loop does.
+    time_out(1100, 1101);
+    EXPECT_THAT(record_.absences, IsEmpty());
+    EXPECT_EQ(record_.unanswered, 0);
+    EXPECT_EQ(record_.answers.total().max(), ms(1));
+}
+
+TEST_F(BenchServerLog, a_server_beyond_the_timeout_is_not_down) {
+    log_.on_round_trip(ms(250));
+    time_out(200, 350);
+    EXPECT_THAT(record_.absences, IsEmpty());
+    EXPECT_THAT(record_.failure.text, HasSubstr("--node-timeout"));
+}
+
+TEST_F(BenchServerLog, a_full_backlog_or_a_slow_first_handshake_is_no_absence) {
+    log_.on_state(0, false, /*settled=*/false, {CauseClass::unreachable, ""});
+    log_.on_state(ms(900), true, true, {});
+    fail(1000, CauseClass::unresponsive);
+    log_.finish(ms(5000));
+    EXPECT_THAT(record_.absences, IsEmpty());
+    EXPECT_EQ(record_.unanswered, 1);
+}
+
+TEST_F(BenchServerLog, a_server_is_busy_only_while_it_executes_nothing) {
+    fail(100, CauseClass::busy);
+    log_.on_undone(ms(101));
+    fail(1000, CauseClass::busy);
+    log_.on_undone(ms(3000));
+    log_.finish(ms(5000));
+    ASSERT_EQ(record_.absences.size(), 1);
+    EXPECT_EQ(record_.absences[0].until - record_.absences[0].from, ms(2000));
+}
+
+}  // namespace
+}  // namespace quorumlock::cli::bench_model
