@@ -100,7 +100,7 @@ def test_a_wait_that_runs_out_is_no_outage(three):
     assert "failed_cycles" in verdicts(run)
 
 
-@pytest.mark.parametrize("options", ["", "--rate 50", "--contended --processes 2", "--hold 2"])
+@pytest.mark.parametrize("options", ["", "--rate 50", "--contended --processes 2 --wait 2s", "--hold 2"])
 def test_a_user_with_limited_names_is_told_about_the_prefix(options):
     with Servers(1) as servers:
         servers[0].command("ACL", "SETUSER", "orders", "on", ">secret", "~*orders:*", "~quorumlock:restarts*", "allchannels", "+@all")

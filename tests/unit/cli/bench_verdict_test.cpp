@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <iterator>
+
 #include "tests/unit/cli/bench_model.h"
 #include "tools/cli/bench/run_error.h"
 #include "tools/cli/bench/verdict.h"
@@ -31,14 +33,9 @@ struct Situation {
     std::size_t outages = 0;
 };
 
-std::vector<Situation> situations() {
+std::vector<Situation> delays() {
     const char* const figures = "^[0-9.,]+ cycles a second: p50 .*, p99 .*, max ";
     const Server far{250}, often{.frozen = repeated(5, 1500, 300)}, once{.frozen = {{3017, 4017}}};
-    const Server killed{.not_ready = {{3000, kLength + 1000, CauseClass::unreachable}}};
-    const Server gone{.not_ready = {{3000, 3400, CauseClass::unreachable}}};
-    const Server full{.erring = {{3000, 5000, CauseClass::no_space}}};
-    const Server forbidden{.erring = {{0, 2 * kLength, CauseClass::rejected}}};
-    const std::vector<Period> throttled = repeated(95, 100, 60);
     return {
         {"nothing wrong", {}, figures, ""},
         {"a busy client", {.client_paused = repeated(20, 400, 12)}, figures, ""},
@@ -76,6 +73,16 @@ std::vector<Situation> situations() {
          {often, often, often},
          "^All servers or the network stalled 5 times",
          ""},
+    };
+}
+
+std::vector<Situation> faults() {
+    const Server far{250}, killed{.not_ready = {{3000, kLength + 1000, CauseClass::unreachable}}};
+    const Server gone{.not_ready = {{3000, 3400, CauseClass::unreachable}}};
+    const Server full{.erring = {{3000, 5000, CauseClass::no_space}}};
+    const Server forbidden{.erring = {{0, 2 * kLength, CauseClass::rejected}}};
+    const std::vector<Period> throttled = repeated(95, 100, 60);
+    return {
         {"one is killed", {.c = killed}, "^c was down for 8.0 s$", "c"},
         {"two are away", {.b = gone, .c = gone}, "^Locks were unavailable for 400 ms", "bc", 1},
         {"one is restarted",
@@ -114,7 +121,9 @@ std::string flagged(const Conclusion& conclusion) {
 }
 
 TEST(BenchVerdict, names_the_cause_in_each_workload) {
-    for (const Situation& situation : situations()) {
+    std::vector<Situation> situations = delays();
+    std::ranges::copy(faults(), std::back_inserter(situations));
+    for (const Situation& situation : situations) {
         for (const Workload& workload : kWorkloads) {
             SCOPED_TRACE(std::string(situation.name) + ", " + workload.name);
             const Conclusion said = conclude(bench_model::Run(situation.world, workload).record());
@@ -196,6 +205,26 @@ TEST(BenchVerdict, the_noise_of_a_busy_machine_blames_no_server) {
                                           {.frozen = repeated(5, 1700, 30)},
                                           {.frozen = repeated(2, 4700, 35)}}))),
               "");
+}
+
+TEST(BenchVerdict, a_server_that_misses_a_few_votes_is_named_only_if_that_goes_on) {
+    BenchRecord record = record_of({});
+    record.servers[0].failure = {CauseClass::busy, "why"};
+    for (int second = 0; second < 5; ++second) {
+        EXPECT_EQ(flagged(conclude(record)), "");
+        record.servers[0].failures.add(ms(1000 * second), 0);
+        ++record.servers[0].unanswered;
+    }
+    EXPECT_EQ(conclude(record).headline, "a failed 5 requests: why");
+}
+
+TEST(BenchVerdict, the_burst_after_a_pause_of_this_process_blames_no_server) {
+    const Server queueing{.frozen = {{4017, 4317}}};
+    const Conclusion said =
+        conclude(record_of({.b = queueing, .c = queueing, .client_paused = {{3017, 4017}}},
+                           {.workers = 1024, .rate = 100}));
+    ASSERT_EQ(said.verdicts.size(), 1);
+    EXPECT_EQ(said.verdicts[0].kind, "client_paused");
 }
 
 TEST(BenchVerdict, a_server_that_was_not_asked_in_one_stall_is_not_spared) {
@@ -302,6 +331,13 @@ TEST_F(BenchServerLog, a_timeout_in_a_pause_of_this_process_is_not_the_servers) 
     EXPECT_THAT(record_.absences, IsEmpty());
     EXPECT_EQ(record_.unanswered, 0);
     EXPECT_EQ(record_.answers.total().max(), ms(1));
+}
+
+TEST_F(BenchServerLog, neither_are_the_requests_that_fail_just_after_that_pause) {
+    pauses_.tick(ms(98), 0);
+    pauses_.tick(ms(1100), 0);
+    fail(1102, CauseClass::unresponsive);
+    EXPECT_EQ(record_.unanswered, 0);
 }
 
 TEST_F(BenchServerLog, a_server_beyond_the_timeout_is_not_down) {

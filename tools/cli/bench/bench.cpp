@@ -207,7 +207,7 @@ Result<void> parse_rate(const std::string& text, BenchPlan& plan) {
 
 /// For Option::transform(): turns "2m" into "120". Other texts are left to the option's check.
 std::string duration_to_seconds(std::string& text) {
-    if (const auto duration = parse_duration("--seconds", text, {})) {
+    if (const auto duration = parse_duration("--seconds", text, {Nanos{1}})) {
         text = std::to_string(std::chrono::duration<double>(*duration).count());
     }
     return "";

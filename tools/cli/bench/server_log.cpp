@@ -112,6 +112,8 @@ void ServerLog::count_failure(std::int64_t asked, std::int64_t now, const Cause&
         // After a pause of this process, time limits run out before the replies are read.
         const std::int64_t since = state_ == ServerState::silent ? open_.from : overdue_since_;
         if (mostly_paused(std::min({since, quiet_since_, asked}), now)) return;
+        // The node may be ready again by the time that it answers the requests of that moment.
+        if (state_ == ServerState::ready && mostly_paused(now - kLongSilence, now)) return;
     }
     ++record_.unanswered;
     record_.failures.add(now - counted_.from, 0);

@@ -71,7 +71,8 @@ void judge_states(const BenchRecord& record, const ServerRecord& server, ServerV
     }
 }
 
-std::string stalls_text(const BenchRecord& record, const std::vector<Stall>& stalls) {
+std::string stalls_text(const BenchRecord& record, const Stalls& all,
+                        const std::vector<Stall>& stalls) {
     std::set<std::size_t> others;
     bool always = true;
     for (const Stall& stall : stalls) {
@@ -79,6 +80,9 @@ std::string stalls_text(const BenchRecord& record, const std::vector<Stall>& sta
         always = always && !stall.with.empty();
     }
     if (others.empty()) return "stalls: it alone was slow " + how_often(stalls);
+    // The delays of the others may be noise, unless they have this verdict too.
+    std::erase_if(others, [&all](std::size_t other) { return all.servers[other].own.empty(); });
+    if (others.empty()) return "stalls: it was slow " + how_often(stalls);
     std::vector<std::string> names;
     names.reserve(others.size());
     for (const std::size_t other : others) names.push_back(one_line(record.servers[other].name));
@@ -91,8 +95,11 @@ void judge_failures(const ServerRecord& server, std::optional<std::int64_t> unti
     const Timeline::Slices& failures = server.failures.slices();
     if (failures.empty() || (until && failures.begin()->first >= Timeline::begin_at(*until)))
         return;
-    // Rule F9: when a name is first contended, a late server may miss its turn to vote.
-    if (server.failure.kind == CauseClass::busy && failures.size() == 1) return;
+    // A healthy server gives this cause too, if it is late with the first use of a name or a
+    // script.
+    const std::int64_t failing =
+        std::ssize(failures) * Timeline::length_at(failures.begin()->first);
+    if (server.failure.kind == CauseClass::busy && failing < kLongSilence) return;
     const std::string why = server.failure.text.empty() ? "" : ": " + one_line(server.failure.text);
     add_fault(verdict,
               needs_help(server.failure.kind) ? ServerFault::error : ServerFault::failed_requests,
@@ -118,7 +125,7 @@ std::vector<ServerVerdict> judge_servers(const BenchRecord& record, const Stalls
                       "slow: its p50 is " + span_text(replies.p50) + ", against " +
                           span_text(fastest) + " for the fastest server");
         } else if (!replies.own.empty()) {
-            add_fault(verdict, ServerFault::stalls, stalls_text(record, replies.own));
+            add_fault(verdict, ServerFault::stalls, stalls_text(record, stalls, replies.own));
         }
         if (!was_absent) judge_failures(record.servers[i], until, verdict);
     }

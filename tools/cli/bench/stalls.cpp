@@ -34,18 +34,42 @@ struct Delays {
     }
 };
 
-Delays delays_of(const ServerRecord& server, std::int64_t began, const std::vector<Outage>& outages,
-                 std::optional<std::int64_t> until) {
+struct Disturbance {
+    std::int64_t from = 0, until = 0;
+};
+
+/// The times in which the late replies of any server have another cause.
+std::vector<Disturbance> disturbances_of(const BenchRecord& record,
+                                         const std::vector<Outage>& outages) {
+    std::vector<Disturbance> all;
+    all.reserve(outages.size());
+    for (const Outage& outage : outages) {
+        all.push_back({outage.from, outage.until + outage.recovery.value_or(0)});
+    }
+    if (record.pace.rate == 0 && record.steps.empty()) return all;
+    // After a pause, the cycles that were due in it start at once, and queue in the servers.
+    for (const auto& [begin, pauses] : record.pauses.slices()) {
+        const auto longest = static_cast<std::int64_t>(pauses.max);
+        if (longest >= kLongStall)
+            all.push_back({begin, begin + Timeline::length_at(begin) + longest});
+    }
+    return all;
+}
+
+Delays delays_of(const ServerRecord& server, std::int64_t began,
+                 const std::vector<Disturbance>& disturbances, std::optional<std::int64_t> until) {
     Delays delays;
     LatencyHistogram judged;
     for (const auto& [begin, latencies] : server.answers.slices()) {
         const auto slowest = static_cast<std::int64_t>(latencies.max);
         const std::int64_t asked = begin - slowest, end = begin + Timeline::length_at(begin);
-        const auto in_outage = [&](const Outage& it) { return it.from < end && it.until > asked; };
+        const auto disturbed = [&](const Disturbance& it) {
+            return it.from < end && it.until > asked;
+        };
         const auto absent = [&](const Absence& it) {
             return it.from - began < end && it.until - began > asked;
         };
-        if ((until && end > *until) || std::ranges::any_of(outages, in_outage) ||
+        if ((until && end > *until) || std::ranges::any_of(disturbances, disturbed) ||
             std::ranges::any_of(server.absences, absent)) {
             continue;
         }
@@ -133,10 +157,11 @@ std::vector<Stall> like_the_worst(std::vector<Stall> stalls, std::int64_t p50) {
 
 Stalls find_stalls(const BenchRecord& record, const std::vector<Outage>& outages,
                    std::optional<std::int64_t> until) {
+    const std::vector<Disturbance> disturbances = disturbances_of(record, outages);
     std::vector<Delays> delays;
     delays.reserve(record.servers.size());
     for (const ServerRecord& server : record.servers) {
-        delays.push_back(delays_of(server, record.began, outages, until));
+        delays.push_back(delays_of(server, record.began, disturbances, until));
     }
     std::vector<LateSlices> late;
     late.reserve(delays.size());

@@ -31,8 +31,8 @@ struct Stalls {
     std::vector<Stall> of_all;  ///< No server replied in time, so the network may be the cause.
 };
 
-/// Judges the slices before `until`, or all. Leaves out what an outage or a server's absence
-/// explains.
+/// Judges the slices before `until`, or all. Leaves out what an outage, a server's absence or a
+/// pause of this process explains.
 Stalls find_stalls(const BenchRecord& record, const std::vector<Outage>& outages,
                    std::optional<std::int64_t> until);
 

@@ -46,15 +46,19 @@ double throughput_of(const BenchRecord& record) {
     return record.throughput(static_cast<double>(record.length) / 1e9);
 }
 
+/// Whether cycles queued, in the client or in the servers. Slow cycles at the end don't show that.
+bool fell_behind(const BenchRecord& record) {
+    const LatencyHistogram good = record.cycle.total();
+    return record.started_late() ||
+           static_cast<std::int64_t>(good.quantile(0.5) - good.min()) >= kByChance;
+}
+
 /// "reached 2,400 of 40,000 cycles a second"
 std::string missed_rate(const BenchRecord& record) {
     const Pace& pace = record.pace;
-    const LatencyHistogram good = record.cycle.total();
-    if (pace.rate == 0 || good.count() == 0) return "";
+    if (pace.rate == 0 || record.cycle.slices().empty()) return "";
     if (record.rate_reached(record.length) >= (1 - kShareWorthSaying) * pace.rate) return "";
-    // If only the last cycles were slow, the rate was kept.
-    const bool queued = static_cast<std::int64_t>(good.quantile(0.5) - good.min()) >= kByChance;
-    if (!queued && !record.started_late() && record.failed.slices().empty()) return "";
+    if (!fell_behind(record) && record.failed.slices().empty()) return "";
     return "reached " + grouped_text(throughput_of(record)) + " of " + grouped_text(pace.rate) +
            " cycles a second";
 }
@@ -62,7 +66,7 @@ std::string missed_rate(const BenchRecord& record) {
 /// Gives the figures that show whether the client or the servers were the limit.
 std::string rate_sentence(const BenchRecord& record, const Stalls& stalls) {
     std::string text = missed_rate(record);
-    if (text.empty()) return text;
+    if (text.empty() || !fell_behind(record)) return "";
     text.insert(0, "This run ").append(": ");
     if (record.pace.busy_workers > 0 && record.started_late()) {
         text += "cycles waited for a free worker (--workers " +
@@ -78,7 +82,7 @@ std::string rate_sentence(const BenchRecord& record, const Stalls& stalls) {
 }
 
 std::string ramp_sentence(const BenchRecord& record) {
-    if (record.steps.empty()) return "";
+    if (record.steps.empty() || record.error.needs_a_person) return "";
     std::string text = ramp_verdict(record.steps);
     text[0] = static_cast<char>(std::toupper(static_cast<unsigned char>(text[0])));
     return text;
@@ -120,9 +124,11 @@ std::string servers_sentence(const BenchRecord& record, const std::vector<Server
 
 std::string figures_sentence(const BenchRecord& record) {
     const LatencyHistogram all = record.all_cycles();
-    return grouped_text(throughput_of(record)) + " cycles a second: p50 " +
-           latency_text(all.quantile(0.5)) + ", p99 " + latency_text(all.quantile(0.99)) +
-           ", max " + latency_text(all.max());
+    // The time of the last cycle would make a rate that was kept seem missed.
+    const double rate =
+        record.pace.rate > 0 ? record.rate_reached(record.length) : throughput_of(record);
+    return grouped_text(rate) + " cycles a second: p50 " + latency_text(all.quantile(0.5)) +
+           ", p99 " + latency_text(all.quantile(0.99)) + ", max " + latency_text(all.max());
 }
 
 /// A ramp's last step overloads the servers on purpose, so it says nothing about any one of them.
