@@ -114,7 +114,9 @@ TEST_F(CliBench, a_server_that_stalls_is_seen) {
     const auto servers = end.json()["servers"];
     ASSERT_EQ(servers.size(), 5);
     EXPECT_EQ(servers[3]["node"], server(3).label());
-    EXPECT_GT(servers[3]["max_us"], 400'000);
+    // A server's latency leaves out each pause of the client, and the sleep that preceded it.
+    const double paused_us = 2e6 * end.json()["client_pauses"]["seconds"].get<double>();
+    EXPECT_GT(servers[3]["max_us"].get<double>() + paused_us, 400'000);
     EXPECT_GT(servers[3]["slices"].size(), 3);
 }
 
