@@ -39,7 +39,7 @@ bench --readers 2 --hold-time 1ms --cycles 10 --warmup 0
 cluster --dir servers status
 """
 # These are there only while there is news.
-OCCASIONAL = r"\.notices?\b"
+OCCASIONAL = r"\.notices?\b|\.verdicts\[\]"
 
 
 def help_of(program: Path, words: list[str]) -> tuple[set[str], set[str]]:
