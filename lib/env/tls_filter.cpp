@@ -52,27 +52,40 @@ std::string names_of(const X509* certificate) {
     return text.empty() ? "it has no alternative names (SAN)" : "it is for " + text;
 }
 
-/// Advice for a server's alert. Empty if the name of the alert says it all.
-std::string_view advice_for(int alert) {
+struct AlertText {
+    std::string_view meaning = "the server ended TLS";
+    std::string_view advice{};
+};
+
+AlertText text_of_alert(int alert) {
     switch (alert) {
         case SSL_AD_CERTIFICATE_REQUIRED:
-            return "the server wants a client certificate (cert= and key=)";
+            return {"the server wants a client certificate (cert= and key=)",
+                    "give the URI cert=FILE and key=FILE"};
         case SSL_AD_HANDSHAKE_FAILURE:
-            return "the server wants a client certificate (cert= and key=), or has no ECDHE "
-                   "cipher, which quorumlock needs";
+            return {
+                "the server wants a client certificate (cert= and key=), or has no ECDHE "
+                "cipher, which quorumlock needs",
+                "give the URI cert=FILE and key=FILE, or check the server's tls-ciphers"};
         case SSL_AD_BAD_CERTIFICATE:
         case SSL_AD_UNSUPPORTED_CERTIFICATE:
         case SSL_AD_CERTIFICATE_REVOKED:
         case SSL_AD_CERTIFICATE_UNKNOWN:
-            return "the server does not accept our certificate (cert=)";
+            return {"the server does not accept our certificate (cert=)",
+                    "use a certificate that is valid now, is meant for clients and is not revoked"};
         case SSL_AD_CERTIFICATE_EXPIRED:
-            return "the server says that our certificate (cert=) has expired";
+            return {"the server says that our certificate (cert=) has expired",
+                    "renew it, or correct the server's clock"};
         case SSL_AD_UNKNOWN_CA:
-            return "the server does not know the CA of our certificate (cert=)";
+            return {"the server does not know the CA of our certificate (cert=)",
+                    "use a certificate from a CA in the server's tls-ca-cert-file, followed by its "
+                    "intermediate certificates"};
         case SSL_AD_PROTOCOL_VERSION:
-            return "the server supports no TLS version that quorumlock does (1.2 or newer)";
+            return {"the server supports no TLS version that quorumlock does (1.2 or newer)",
+                    "check the server's tls-protocols"};
         case SSL_AD_UNRECOGNIZED_NAME:
-            return "the server does not know the name that it was asked for (sni=)";
+            return {"the server does not know the name that it was asked for (sni=)",
+                    "check the host and sni= in the URI"};
         default:
             return {};
     }
@@ -84,6 +97,36 @@ bool passes_by_itself(int alert) {
            alert == SSL_AD_BAD_RECORD_MAC || alert == SSL_AD_DECRYPT_ERROR;
 }
 
+/// For an X509_V_ERR_* code.
+std::string_view certificate_advice(int error) {
+    switch (error) {
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:  // A trusted certificate has an unknown issuer.
+            return "the trusted certificates have an intermediate CA, but not its root: add the "
+                   "root certificate to those in ca= or ca_env=";
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+        case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+            return "give the URI its root CA with ca=FILE or ca_env=VARIABLE. If it has that "
+                   "already, add the intermediate certificates to the server's tls-cert-file. If "
+                   "the provider publishes no CA, verify=none connects, but to anybody";
+        case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+        case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+            return "give the URI this root certificate with ca=FILE or ca_env=VARIABLE. If the "
+                   "provider publishes none, verify=none connects, but to anybody";
+        case X509_V_ERR_CERT_HAS_EXPIRED:
+            return "renew that certificate, or correct this machine's clock";
+        case X509_V_ERR_CERT_NOT_YET_VALID:
+            return "correct this machine's clock, or use a certificate that is valid now";
+        case X509_V_ERR_INVALID_PURPOSE:
+            return "give the server a certificate that is meant for servers";
+        default:
+            return {};
+    }
+}
+
+std::string in_parentheses(std::string_view advice) {
+    return advice.empty() ? "" : " (" + std::string(advice) + ")";
+}
+
 /// Describes an X509_V_ERR_* code: "certificate has expired (CN=node1)". `wanted` is the expected
 /// name.
 std::string certificate_error(int error, const x509_st* certificate, std::string_view wanted) {
@@ -92,18 +135,11 @@ std::string certificate_error(int error, const x509_st* certificate, std::string
     if (error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
         return "the server's certificate is not for " + std::string(wanted) + ": " +
                names_of(certificate) +
-               "; give the URI sni= with one of its host names, or verify=ca to accept any name";
+               " (give the URI sni= with one of its host names, or verify=ca to accept any name)";
     }
-    const bool unknown_ca = error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
-                            error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
-                            error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT ||
-                            error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
-                            error == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE;
     return "the server's certificate is not accepted: " + said + " (" +
            describe_certificate(certificate).subject + ")" +
-           (unknown_ca ? "; give the URI its CA with ca=FILE or ca_env=VARIABLE. If the provider "
-                         "publishes none, verify=none connects, but to anybody"
-                       : "");
+           in_parentheses(certificate_advice(error));
 }
 
 /// Returns an error if the answer to a ClientHello cannot be TLS, otherwise an empty string.
@@ -312,10 +348,9 @@ void TlsFilter::take_error(int result) {
     const int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
     // OpenSSL adds this offset to the alerts that it receives.
     if (const int alert = reason - SSL_AD_REASON_OFFSET; alert >= 0 && alert < 256) {
-        const std::string_view advice = advice_for(alert);
-        return fail(
-            advice.empty() ? "the server ended TLS: " + said : std::string(advice) + ": " + said,
-            !passes_by_itself(alert));
+        const AlertText alerted = text_of_alert(alert);
+        return fail(std::string(alerted.meaning) + ": " + said + in_parentheses(alerted.advice),
+                    !passes_by_itself(alert));
     }
     if (reason == SSL_R_UNSUPPORTED_PROTOCOL || reason == SSL_R_WRONG_SSL_VERSION) {
         return fail("the server supports no TLS version that quorumlock does (1.2 or newer)", true);

@@ -170,12 +170,12 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
                 short_duration(*report.quorum_in);
     }
     if (rejected_by_too_many(report)) {
-        return {Errc::rejected_by_server, text + "; the servers' set-up is at fault",
-                lines(report)};
+        return {Errc::rejected_by_server, text + "; retrying will not help", lines(report)};
     }
     if (met_time_limit(report)) {
         text +=
-            "; if the servers are only slow or far away, raise node_timeout (--node-timeout), "
+            "; if the servers are only slow or far away, or this process was paused, raise "
+            "node_timeout (--node-timeout), "
             "now " +
             short_duration(report.time_limit);
     }

@@ -55,7 +55,7 @@ constexpr Row kRows[] = {
      {E::busy, C::busy, true, "another client's script blocks it; SCRIPT KILL stops the script"}},
     {"UNKILLABLE", {E::busy, C::busy, true, "another client's script blocks it"}},
     {"ERR max number of clients",
-     {E::max_clients, C::busy, true, "raise maxclients of the server"}},
+     {E::max_clients, C::busy, true, "raise maxclients of the server, or close idle connections"}},
     {"MASTERDOWN", {E::masterdown, C::busy, true, "name a primary: replicas never vote"}},
     {"OOM", {E::no_space, C::no_space, true, "raise maxmemory or free memory of the server"}},
     {"MISCONF",

@@ -2,7 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <string>
+
+#include "lib/nodes/redis/cause_advice.h"
 
 namespace quorumlock::nodes {
 namespace {
@@ -159,6 +162,29 @@ TEST(RedisErrors, keep_the_servers_words_in_one_line_without_echoed_arguments) {
         "ERR unknown command 'AUTH' (the server, and any proxy before it, must have the command)");
     EXPECT_EQ(cause_of("ERR a\nb\tc\x1b[0m").text, "ERR a\\x0ab\\x09c\\x1b[0m");
     EXPECT_EQ(cause_of("ERR " + std::string(5000, 'x')).text.size(), 500u);
+}
+
+TEST(CauseAdvice, is_told_apart_from_addresses_and_names) {
+    const auto parts = [](const std::string& text) {
+        const Diagnosis found = diagnosis_of(text, std::chrono::seconds(1));
+        return found.facts + "|" + found.advice;
+    };
+    EXPECT_EQ(parts("OOM (raise it)"), "OOM|raise it");
+    EXPECT_EQ(parts("bad (/CN=a b) (renew it (or not)) (db:1, ::1)"),
+              "bad (/CN=a b) (db:1, ::1)|renew it (or not)");
+    EXPECT_EQ(parts("connection refused (db:1, ::1)"),
+              "connection refused (db:1, ::1)|start the server, or check its host and port");
+    for (const std::string text : {"", "(", ")(", "ERR a (b c) d", "ERR (a b))"})
+        EXPECT_EQ(parts(text), text + "|");
+}
+
+TEST(CauseAdvice, a_timeout_names_its_limit_once) {
+    std::string text = "has not answered yet";
+    add_likely_causes(text, std::chrono::milliseconds(700));
+    EXPECT_TRUE(text.ends_with("raise connect_timeout (--connect-timeout), now 700 ms)")) << text;
+    const std::string once = text;
+    add_likely_causes(text, std::chrono::milliseconds(700));
+    EXPECT_EQ(text, once);
 }
 
 }  // namespace

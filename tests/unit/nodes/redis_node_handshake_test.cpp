@@ -197,6 +197,16 @@ TEST_F(RedisNodeHandshake, an_unresponsive_handshake_is_reported_at_its_own_limi
     EXPECT_TRUE(env.connections[0]->dropped_by_client());
 }
 
+TEST_F(RedisNodeHandshake, a_late_timer_blames_this_process_and_not_the_server) {
+    redis.answers = false;
+    open();
+    env.skip(ms(1500));
+    env.advance(ms(0));
+    EXPECT_THAT(cause(), HasSubstr("this process was paused for at least 500 ms"));
+    env.advance(s(20));
+    EXPECT_THAT(cause(), HasSubstr("handshake was not answered in time"));
+}
+
 TEST_F(RedisNodeHandshake, a_connection_closed_without_a_word_hints_at_tls) {
     redis.auto_pings = false;
     redis.answers = false;
@@ -433,7 +443,8 @@ TEST_F(RedisNodeHandshake, a_name_without_address_and_an_unresponsive_name_servi
     EXPECT_EQ(cause(), "name not found (nowhere:6379)");
     env.hold_lookups = true;
     env.advance(ms(63) + s(1));
-    EXPECT_EQ(cause(), "no answer from the name service within 1000 ms (nowhere:6379)");
+    EXPECT_THAT(cause(), HasSubstr("no answer from the name service within 1000 ms (nowhere:6379) "
+                                   "(check this machine's DNS"));
     EXPECT_THAT(env.connections, IsEmpty());
 }
 

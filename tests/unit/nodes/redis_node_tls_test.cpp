@@ -65,7 +65,9 @@ TEST_F(RedisNodeTls, a_server_that_says_nothing_to_either_is_unresponsive) {
     env.advance(ms(499));
     EXPECT_FALSE(node->settled());
     env.advance(ms(1));
-    EXPECT_EQ(cause(), "no answer to the connect or the TLS handshake within 1000 ms");
+    EXPECT_THAT(cause(), ::testing::StartsWith(
+                             "no answer to the connect or the TLS handshake within 1000 ms ("));
+    EXPECT_THAT(cause(), ::testing::HasSubstr("--connect-timeout"));
     EXPECT_EQ(cause_kind(), CauseClass::unreachable);
 }
 

@@ -8,6 +8,7 @@
 #include "lib/base/bounds.h"
 #include "lib/base/check.h"
 #include "lib/base/text.h"
+#include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/connecting/address_advice.h"
 #include "lib/nodes/redis/endpoints/endpoint_watch.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -57,10 +58,11 @@ void RedisConnector::expect_first_answer() {
         cause_ = {CauseClass::unreachable, uri_.by_sentinel()
                                                ? "no Sentinel has answered yet"
                                                : "no endpoint has answered as the primary yet"};
-        return;
+    } else {
+        cause_ = {CauseClass::unreachable, "has not answered yet" + session_.place()};
+        add_remark(cause_.text, address_advice(uri_));
     }
-    cause_ = {CauseClass::unreachable, "has not answered yet" + session_.place()};
-    add_remark(cause_.text, address_advice(uri_));
+    add_likely_causes(cause_.text, options_.connect_timeout);
 }
 
 void RedisConnector::open() {
@@ -431,7 +433,10 @@ void RedisConnector::on_overdue(const Cause& cause) {
         if (!confirm_silent_primary() && uri_.by_sentinel()) unconfirmed_ = true;
         session_.probe();
     }
-    note_failure(cause);
+    // Only the first time limit of a handshake ends at fresh_until_.
+    const bool is_first = phase_ == Phase::handshaking && attempt_cause_.kind == CauseClass::none;
+    const std::string paused = is_first ? own_pause_text(env_.event_now() - fresh_until_) : "";
+    note_failure(paused.empty() ? cause : Cause{cause.kind, paused});
     report_failure();
 }
 
@@ -547,6 +552,7 @@ void RedisConnector::note_failure(Cause cause) {
 }
 
 void RedisConnector::report_failure() {
+    add_likely_causes(attempt_cause_.text, options_.connect_timeout);
     cause_ = attempt_cause_;
     blames_provider_ = false;
     events_.on_attempt_failed(attempt_cause_);
