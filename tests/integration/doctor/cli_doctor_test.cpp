@@ -53,7 +53,7 @@ TEST_F(CliDoctor, a_table_for_people) {
     EXPECT_EQ(end.err, "");
     EXPECT_THAT(end.out, HasSubstr("NODE"));
     EXPECT_THAT(end.out, HasSubstr("error: " + server(4).label() + ": reach: has no vote: "));
-    EXPECT_THAT(end.out, HasSubstr("\n  -> start it, or fix the network"));
+    EXPECT_THAT(end.out, HasSubstr("\n  -> start the server, or check its host and port"));
     EXPECT_THAT(end.out, HasSubstr("\n1 error, 0 warnings, "));
 }
 

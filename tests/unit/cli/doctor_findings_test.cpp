@@ -312,7 +312,7 @@ TEST(DoctorFindings, advice_for_a_server_out_of_reach_rests_on_facts_and_not_on_
     const auto findings = judge(nodes, {});
     EXPECT_THAT(findings.at(0).advice, HasSubstr("ulimit -n"));
     EXPECT_THAT(findings.at(1).advice, HasSubstr("cluster up"));
-    EXPECT_THAT(findings.at(2).advice, HasSubstr("fix the network"));
+    EXPECT_EQ(findings.at(2).advice, nodes[2].redis->failed.text) << "doctor adds nothing";
 }
 
 TEST(DoctorFindings, whatever_is_not_in_order_says_what_to_do) {

@@ -168,6 +168,44 @@ TEST_F(Checkup, logs_in_as_the_user_of_the_uri) {
                 ::testing::StartsWith("*3\r\n$4\r\nAUTH\r\n$3\r\njoe\r\n$4\r\nhush\r\n"));
 }
 
+TEST_F(Checkup, sends_one_command_at_a_time_until_the_server_has_accepted_one) {
+    start();
+    env_.last().open();
+    env_.run();
+    EXPECT_EQ(env_.last().received(), "*2\r\n$4\r\nAUTH\r\n$4\r\nhush\r\n");
+    start("redis://127.0.0.1");
+    env_.last().open();
+    env_.run();
+    EXPECT_THAT(env_.last().received(), Not(HasSubstr("INFO")));
+    answer(1, "-ERR unknown command 'CLIENT'\r\n");
+    EXPECT_THAT(env_.last().received(), ::testing::EndsWith("INFO\r\n"));
+    answer(1);
+    EXPECT_THAT(env_.last().received(), HasSubstr("EVALSHA"));
+}
+
+TEST_F(Checkup, waits_again_after_its_own_pause_and_at_last_names_it) {
+    start();
+    env_.last().open();
+    env_.run();
+    for (int pauses = 0; pauses < 3; ++pauses) {
+        EXPECT_EQ(reported_, 0);
+        env_.skip(1s);
+        env_.advance(0s);
+    }
+    EXPECT_EQ(reported_, 1);
+    EXPECT_THAT(facts().failed.text, HasSubstr("this process was paused for at least 900 ms"));
+}
+
+TEST_F(Checkup, a_server_that_refuses_everything_is_asked_nothing_more) {
+    start("redis://127.0.0.1");
+    env_.last().open();
+    env_.run();
+    for (int i = 0; i < 2 * kFirst && reported_ == 0; ++i) answer(1, "-ERR over the quota\r\n");
+    EXPECT_TRUE(facts().refuses_all);
+    EXPECT_EQ(facts().writes_refused.text, "ERR over the quota");
+    EXPECT_EQ(facts().round_trip, Nanos{0});
+}
+
 TEST_F(Checkup, a_password_file_that_is_not_there) {
     start("redis://127.0.0.1?password_file=/nowhere");
     EXPECT_EQ(reported_, 1);

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdio>
 
+#include "lib/base/text.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/doctor/findings.h"
 
@@ -130,17 +131,7 @@ std::int64_t days_left(const DoctorCertificate& certificate, const DoctorNode& n
 }
 
 const char* whose_name(Whose whose) noexcept {
-    switch (whose) {
-        case Whose::server:
-            return "server";
-        case Whose::authority:
-            return "authority";
-        case Whose::client:
-            return "client";
-        case Whose::ca:
-            break;
-    }
-    return "ca";
+    return enum_name(whose, {"server", "authority", "client", "ca"});
 }
 
 void judge_certificates(int index, const DoctorNode& node, const DoctorTerms& terms,

@@ -28,7 +28,7 @@ class FailoverJudge {
           findings_(findings) {}
 
     void judge() {
-        if (is_replica(facts_)) return;
+        if (is_replica(facts_) || facts_.refuses_all) return;
         judge_min_replicas(facts_, findings_);
         if (node_.kind == "redis") sentinels();
         const std::vector<Finding> known = findings_;
@@ -117,13 +117,13 @@ class FailoverJudge {
         if (!server.answered()) {
             // A cluster may give its clients other addresses than those that replication uses.
             const bool unsure = node_.kind == "cluster" && !its.wrong_password;
-            return {{index_, "endpoint", unsure ? Severity::note : Severity::warning,
-                     (unsure ? "was not checked: " : "clients cannot follow a failover to it: ") +
-                         its.failed.text,
-                     its.failed.kind == CauseClass::rejected
-                         ? "give it the primary's users, passwords and TLS settings, which Redis "
-                           "does not replicate"
-                         : "start it, or fix the network or the node URI"}};
+            const char* const lead =
+                unsure ? "was not checked: " : "clients cannot follow a failover to it: ";
+            Finding failure = diagnosed(index_, "endpoint", lead, its.failed.text, terms_);
+            if (unsure) failure.severity = Severity::note;
+            if (its.wrong_password)
+                failure.advice += "; Redis does not replicate users and passwords";
+            return {failure};
         }
         if (auto wrong = its.wrong_mode(server.label); !wrong.empty() && server.kind != "cluster")
             return {{index_, "endpoint", Severity::warning, std::move(wrong), ""}};
@@ -171,8 +171,8 @@ void judge_failover(int index, const DoctorNode& node, const DoctorTerms& terms,
                     std::vector<Finding>& findings) {
     if (!node.answered()) return;
     for (const std::string& failure : node.failed_seeds) {
-        findings.push_back({index, "endpoint", Severity::warning, failure,
-                            "repair it or fix the node URI, before the others fail"});
+        findings.push_back(diagnosed(index, "endpoint", "", failure, terms));
+        findings.back().severity = Severity::warning;
     }
     if (node.redis) FailoverJudge(index, node, *node.redis, terms, alone, findings).judge();
 }

@@ -2,53 +2,11 @@
 
 #include <algorithm>
 
+#include "lib/base/text.h"
 #include "tools/cli/cluster/server.h"
 
 namespace quorumlock::cli {
 namespace {
-
-/// Names the part of the URI that the cause is about. Null if it is about none.
-const char* uri_advice(std::string_view cause) {
-    const auto has = [cause](std::string_view part) { return cause.find(part) != cause.npos; };
-    if (has("neither has the vote"))
-        return "unless a failover is under way, leave only one primary in the list";
-    if (has("map="))
-        return "start it, make it announce a reachable address, or use map= in the node URI";
-    if (has("sentinel_password"))
-        return "fix sentinel_password_file, sentinel_password_env or sentinel_user in the node URI";
-    if (has("SENTINEL MASTERS")) return "fix the name of the primary in the node URI";
-    if (has("sni=")) return "fix the host or sni= in the node URI";
-    if (has("ca=")) return "fix ca= or ca_env= in the node URI";
-    if (has("cert=")) return "fix cert= and key= in the node URI";
-    if (has("server's certificate")) return "renew the certificate, or set this machine's clock";
-    if (has("forwarded port"))
-        return "use rediss://, or check the forwarding and the server's bind setting";
-    if (has("rediss://") || has("redis://")) return "fix the scheme or the port in the node URI";
-    if (has("DENIED"))
-        return "give the server and all its clients a password, and put that into the node URI";
-    if (has(" password") || has("password_") || has("database number"))
-        return "fix the user, the password or the database in the node URI";
-    return nullptr;
-}
-
-std::string advice_for(const Cause& cause) {
-    if (const char* const advice = uri_advice(cause.text)) return advice;
-    switch (cause.kind) {
-        case CauseClass::unreachable:
-            return "start it, or fix the network or the node URI";
-        case CauseClass::unresponsive:
-            return "the server is frozen or blocked, or the network drops its replies: see the "
-                   "server's log";
-        case CauseClass::rejected:
-            return "fix the node URI or the server's configuration";
-        case CauseClass::broken:
-            return "check that this is the port of a Redis server";
-        case CauseClass::busy:
-            return "wait";
-        default:
-            return "see the server's log";
-    }
-}
 
 /// A primary that cannot replicate never finishes its FAILOVER, and pauses all writes meanwhile.
 bool is_in_failover(const nodes::RedisFacts& facts) {
@@ -61,26 +19,27 @@ void judge_unreached(int index, const DoctorNode& node, const DoctorTerms& terms
     const Cause& cause = node.redis->failed;
     const bool login = cause.kind == CauseClass::rejected;
     const bool for_trials = terms.for_trials || node.label.find(kClusterName) != std::string::npos;
-    std::string advice = advice_for(cause);
+    findings.push_back(
+        diagnosed(index, login ? "login" : "reach", "has no vote: ", cause.text, terms));
+    std::string& advice = findings.back().advice;
     if (node.redis->out_of_files) {
         advice = "this process may not open more files: raise its limit (ulimit -n)";
     } else if (is_in_failover(*node.redis)) {
         advice =
             "if the FAILOVER does not finish, see the old primary's log; if ROLE shows that no "
             "server is a primary, run FAILOVER ABORT on the old one";
-    } else if (for_trials) {
+    } else if (for_trials && cause.kind == CauseClass::unreachable) {
         advice = "start it again: quorumlock cluster up (with your --dir, if you gave one)";
     }
-    findings.push_back({index, login ? "login" : "reach", Severity::error,
-                        "has no vote: " + cause.text, std::move(advice)});
 }
 
-void judge_other(int index, const DoctorNode& node, std::vector<Finding>& findings) {
+void judge_other(int index, const DoctorNode& node, const DoctorTerms& terms,
+                 std::vector<Finding>& findings) {
     const NodeInfo& reported = node.reported;
     if (!reported.ready) {
-        findings.push_back(
-            {index, "reach", Severity::error, "has no vote: " + reported.cause,
-             node.kind == "dapr" ? "see the sidecar's log and its lock component" : ""});
+        findings.push_back(diagnosed(index, "reach", "has no vote: ", reported.cause, terms));
+        if (node.kind == "dapr")
+            findings.back().advice = "see the sidecar's log and its lock component";
         return;
     }
     if (node.members.empty()) findings.push_back({index, "reach", Severity::ok, "answers", ""});
@@ -101,6 +60,10 @@ void judge_redis(int index, const DoctorNode& node, const DoctorTerms& terms, bo
                  std::vector<Finding>& findings) {
     if (node.redis->failed.kind != CauseClass::none) {
         return judge_unreached(index, node, terms, findings);
+    }
+    if (const nodes::RedisFacts& facts = *node.redis; facts.refuses_all) {
+        return findings.push_back(
+            diagnosed(index, "writes", "grants nothing: ", facts.writes_refused.text, terms));
     }
     judge_server(index, node, terms, alone, findings);
     if (node.kind == "cluster" || node.redis->wrong_mode(node.label).empty()) {
@@ -128,18 +91,15 @@ void judge_cluster(int index, const DoctorNode& node, const DoctorTerms& terms, 
 
 }  // namespace
 
+Finding diagnosed(int node, const char* check, const std::string& lead, const std::string& cause,
+                  const DoctorTerms& terms) {
+    const auto [facts, advice] = nodes::facts_and_advice(cause, terms.service.connect_timeout);
+    // Some causes give their advice in mid-sentence.
+    return {node, check, Severity::error, lead + facts, advice.empty() ? facts : advice};
+}
+
 const char* severity_name(Severity severity) noexcept {
-    switch (severity) {
-        case Severity::ok:
-            return "ok";
-        case Severity::note:
-            return "note";
-        case Severity::warning:
-            return "warning";
-        case Severity::error:
-            break;
-    }
-    return "error";
+    return enum_name(severity, {"ok", "note", "warning", "error"});
 }
 
 std::vector<Finding> judge(const std::vector<DoctorNode>& nodes, const DoctorTerms& terms) {
@@ -149,7 +109,7 @@ std::vector<Finding> judge(const std::vector<DoctorNode>& nodes, const DoctorTer
         const int index = static_cast<int>(i);
         const DoctorNode& node = nodes[i];
         if (!node.redis) {
-            judge_other(index, node, findings);
+            judge_other(index, node, terms, findings);
             judge_cluster(index, node, terms, alone, findings);
         } else {
             judge_redis(index, node, terms, alone, findings);

@@ -29,10 +29,6 @@ inline constexpr std::string_view kAppendOnlyAdvice =
 inline constexpr std::string_view kAskForAppendOnly =
     "ask the provider or an administrator to turn on appendonly while the server runs (if they "
     "only edit redis.conf, the next restart loses all data)";
-/// For a server whose scripts may not call TIME.
-inline constexpr std::string_view kNoFenceAdvice =
-    "use --no-fence, and turn off the fence option of your programs' locks; if you need "
-    "fencing tokens or readers, use another kind of server";
 
 /// What the findings depend on besides the answers.
 struct DoctorTerms {
@@ -42,6 +38,10 @@ struct DoctorTerms {
     bool for_trials = false;   ///< The servers were started by `cluster up`.
     bool has_records = false;  ///< A server has the record of a job.
 };
+
+/// An error whose cause and advice come from the library: `lead`, and then the text of the cause.
+Finding diagnosed(int node, const char* check, const std::string& lead, const std::string& cause,
+                  const DoctorTerms& terms);
 
 /// The findings of all checks, including those that are ok. The nodes come first, in order, then
 /// the set.

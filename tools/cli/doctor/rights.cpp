@@ -22,7 +22,9 @@ constexpr const char* kNoVote = "no lock can be taken here";
 constexpr const char* kNoWake =
     "waiting acquires get no notifications, and poll instead (--retry-delay)";
 constexpr const char* kNoFence = "no fencing tokens: only locks with --no-fence work";
-
+constexpr const char* kNoFenceAdvice =
+    "use --no-fence, and turn off the fence option of your programs' locks; if you need "
+    "fencing tokens or readers, use another kind of server";
 constexpr const char* kNoReaders = "readers cannot share a lock (--shared)";
 constexpr const char* kNoOrder =
     "waiters are not served in order, and readers cannot share a lock (--shared)";
@@ -62,10 +64,6 @@ constexpr std::array<Need, nodes::kRights> kNeeds{{
     {Right::zremrangebyscore, false, Severity::note, kNoReaders},
 }};
 
-Severity weight(const Need& need, const DoctorTerms& terms) {
-    return need.fence_only && !terms.fence ? Severity::note : need.severity;
-}
-
 /// The pattern for this key. A byte that an ACL or a quoted word cannot have becomes a wildcard.
 std::string key_rule(std::string_view key) {
     std::string rule = "~";
@@ -103,13 +101,18 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
     for (const Need& need : kNeeds) {
         const std::string& said = facts.refused[static_cast<std::size_t>(need.right)];
         if (said.empty()) continue;
-        lacks(weight(need, terms), nodes::right_name(need.right), need.follows, said);
+        const bool loads_nothing =
+            need.right == Right::eval &&
+            !facts.refused[static_cast<std::size_t>(Right::script_load)].empty();
+        const Severity usual = need.fence_only && !terms.fence ? Severity::note : need.severity;
+        lacks(loads_nothing ? Severity::error : usual, nodes::right_name(need.right),
+              loads_nothing ? "no script can be loaded" : need.follows, said);
     }
     if (facts.scripts_lack_time) {
         findings.push_back({index, "rights", terms.fence ? Severity::error : Severity::note,
                             "scripts may not call TIME: there are no fencing tokens, and " +
                                 std::string(kNoReaders),
-                            std::string(terms.fence ? kNoFenceAdvice : "")});
+                            terms.fence ? kNoFenceAdvice : ""});
     }
     if (!facts.select_refused.empty()) {
         lacks(Severity::error, "+select", "the database in the URI cannot be selected",

@@ -187,8 +187,8 @@ class ServerJudge {
             return say("writes", Severity::ok, "are accepted");
         }
         if (facts_.writes_refused.kind == CauseClass::not_primary) return;  // role() reports that
-        say("writes", Severity::error, "grants nothing: " + facts_.writes_refused.text,
-            facts_.writes_refused.kind == CauseClass::busy ? "wait" : "see the server's log");
+        findings_.push_back(
+            diagnosed(index_, "writes", "grants nothing: ", facts_.writes_refused.text, terms_));
     }
 
     void persistence() {

@@ -66,9 +66,8 @@ class SetJudge {
         const std::string is = std::to_string(here) + " of " + std::to_string(nodes_.size()) +
                                " nodes answer, " + std::to_string(needed) + " are needed";
         if (here < needed) {
-            return say(
-                -1, "quorum", Severity::error, is + ": no lock can be taken",
-                nodes_.size() == 1 ? "follow the advice for the node" : "bring the others back");
+            return say(-1, "quorum", Severity::error, is + ": no lock can be taken",
+                       "follow the advice for each node");
         }
         say(-1, "quorum", Severity::ok, is);
     }
@@ -180,7 +179,7 @@ class SetJudge {
         std::size_t seen = 0, off = 0;
         Nanos least = Nanos::max(), most = Nanos::min();
         for (std::size_t i = 0; i < nodes_.size(); ++i) {
-            if (facts(i) == nullptr) continue;
+            if (facts(i) == nullptr || facts(i)->refuses_all) continue;
             if (!facts(i)->last_clock) {
                 report_unchecked_clock(i);
                 continue;

@@ -80,7 +80,8 @@ std::string trial_name(const std::string& resource) {
 }
 
 /// `explained`: other findings say that this node lacks a command or a key.
-Finding trial_failure(int node, const TrialKind& kind, const Error& error, bool explained) {
+Finding trial_failure(int node, const TrialKind& kind, const Error& error, const DoctorTerms& terms,
+                      bool explained) {
     const std::string cause = error.nodes().empty() ? error.message() : error.nodes()[0].cause;
     const bool is_plain = kind.run == &LockTrial::plain;
     // The checkup cannot see this if the user may only use the keys of its own locks.
@@ -89,9 +90,7 @@ Finding trial_failure(int node, const TrialKind& kind, const Error& error, bool 
         return {node, "locks", Severity::note, std::string(kind.name) + " was not tried: " + cause,
                 is_plain ? "name one of your locks with --resource" : ""};
     }
-    return {node, "locks", Severity::error, std::string(kind.name) + " does not work: " + cause,
-            std::string(lacks_time ? kNoFenceAdvice
-                                   : "see the server's log, or use another kind of server")};
+    return diagnosed(node, "locks", std::string(kind.name) + " does not work: ", cause, terms);
 }
 
 std::vector<Finding> try_on_node(int node, const std::string& uri, const DoctorTerms& terms,
@@ -118,7 +117,7 @@ std::vector<Finding> try_on_node(int node, const std::string& uri, const DoctorT
         if (result) {
             working += (working.empty() ? "" : ", ") + std::string(kind.name);
         } else if (result.error().code() != Errc::unsupported) {
-            findings.push_back(trial_failure(node, kind, result.error(), explained));
+            findings.push_back(trial_failure(node, kind, result.error(), terms, explained));
         }
         if (working.empty()) return findings;  // The other kinds would fail for the same reason.
     }

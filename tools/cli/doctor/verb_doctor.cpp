@@ -2,17 +2,19 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-#include <cstdio>
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "lib/base/text.h"
 #include "tools/cli/cluster/server.h"
 #include "tools/cli/common/number_option.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/doctor/text.h"
 #include "tools/cli/doctor/trial_locks.h"
 #include "tools/cli/jobs/records.h"
+#include "tools/cli/servers/pause_watch.h"
 #include "tools/cli/verbs.h"
 
 namespace quorumlock::cli {
@@ -32,6 +34,58 @@ int exit_code_of(const std::vector<DoctorNode>& nodes, const std::vector<Finding
     return kErrors;
 }
 
+struct Examination {
+    std::vector<DoctorNode> nodes;
+    std::vector<Finding> findings;
+};
+
+Result<Examination> examine(const Settings& settings, bool fence,
+                            const DoctorQuestions& questions) {
+    auto nodes = ask_all(settings, questions);
+    if (!nodes) return std::move(nodes).error();
+    Settings reached = settings;  // Don't wait for the others again.
+    reached.nodes.clear();
+    for (std::size_t i = 0; i < nodes->size(); ++i) {
+        if ((*nodes)[i].answered()) reached.nodes.push_back(settings.nodes[i]);
+    }
+    const bool has_records = may_lose_records(*nodes) && has_job_records(reached);
+    const DoctorTerms terms{settings.service, fence, questions, are_for_trials(settings.nodes),
+                            has_records};
+    auto findings = judge(*nodes, terms);
+    try_locks(settings, terms, findings);
+    return Examination{*std::move(nodes), std::move(findings)};
+}
+
+/// A pause of this process makes healthy servers miss their time limits, so they are asked again.
+Result<Examination> examine_despite_pauses(const Settings& settings, bool fence,
+                                           const DoctorQuestions& questions) {
+    constexpr const char* kMoreCpu = "give this process more CPU time, and run doctor again";
+    const auto may_be_late = [](const Finding& each) {
+        return each.severity >= Severity::warning &&
+               (each.check == "reach" || each.check == "locks" || each.check == "endpoint");
+    };
+    for (int tries_left = 2;; --tries_left) {
+        PauseWatch watch;
+        auto result = examine(settings, fence, questions);
+        const Nanos paused = watch.stop();
+        if (!result || paused < settings.service.connect_timeout / 2) return result;
+        if (tries_left > 0 && std::ranges::any_of(result->findings, may_be_late)) continue;
+        for (Finding& each : result->findings) {
+            if (may_be_late(each) &&
+                (each.means + each.advice).find("-timeout") != std::string::npos)
+                each.advice =
+                    std::string("this process was paused, so the server may be healthy: ") +
+                    kMoreCpu;
+        }
+        result->findings.push_back(
+            {-1, "pause", Severity::note,
+             "this process was paused for " + short_duration(paused) +
+                 " of the check; a holder that is paused for its TTL loses its lock",
+             kMoreCpu});
+        return result;
+    }
+}
+
 int run_doctor(const Context& context, const DoctorQuestions& questions) {
     if (!questions.resource.empty()) {
         auto checked = check_resource(questions.resource, "--resource");
@@ -39,21 +93,12 @@ int run_doctor(const Context& context, const DoctorQuestions& questions) {
     }
     auto settings = context.settings();
     if (!settings) return context.fail("doctor", settings.error());
-    auto nodes = ask_all(*settings, questions);
-    if (!nodes) return context.fail("doctor", nodes.error());
-    Settings reached = *settings;  // Don't wait for the others again.
-    reached.nodes.clear();
-    for (std::size_t i = 0; i < nodes->size(); ++i) {
-        if ((*nodes)[i].answered()) reached.nodes.push_back(settings->nodes[i]);
-    }
-    const bool has_records = may_lose_records(*nodes) && has_job_records(reached);
-    const DoctorTerms terms{settings->service, context.fence, questions,
-                            are_for_trials(settings->nodes), has_records};
-    auto findings = judge(*nodes, terms);
-    try_locks(*settings, terms, findings);
-    const int code = exit_code_of(*nodes, findings);
-    const bool printed = context.json ? print_json(doctor_json(*nodes, findings, code))
-                                      : print_text(doctor_text(*nodes, findings));
+    const auto examined = examine_despite_pauses(*settings, context.fence, questions);
+    if (!examined) return context.fail("doctor", examined.error());
+    const auto& [nodes, findings] = *examined;
+    const int code = exit_code_of(nodes, findings);
+    const bool printed = context.json ? print_json(doctor_json(nodes, findings, code))
+                                      : print_text(doctor_text(nodes, findings));
     if (!printed) return context.not_written("doctor");
     return code;
 }

@@ -51,9 +51,11 @@ struct AllPrefixes {
     std::string omitted;  ///< The prefix that the names lack.
 };
 
-AllPrefixes search_all_prefixes(const Settings& settings, nodes::FoundLocks& found) {
+AllPrefixes search_all_prefixes(const Settings& settings, nodes::FoundLocks& found, int& searches) {
+    ++searches;
     auto servers = search_every_server(settings, true, found);
     if (!servers.empty()) return {std::move(servers), ""};
+    ++searches;
     // This user may read only the locks of its own prefix.
     return {search_every_server(settings, false, found), settings.service.prefix};
 }
@@ -91,7 +93,8 @@ bool may_be_added(const nodes::FoundLocks& found, const nodes::FoundLock& lock, 
 void MissingLocks::look_early(const Settings& settings) {
     if (std::exchange(looked_early_, true)) return;
     nodes::FoundLocks found;
-    if (!survives_no_restart(settings) && !search_all_prefixes(settings, found).servers.empty())
+    if (!survives_no_restart(settings) &&
+        !search_all_prefixes(settings, found, searches_).servers.empty())
         note_locks(found);
 }
 
@@ -122,7 +125,7 @@ std::optional<std::vector<NodeReport>> MissingLocks::look(const Settings& settin
     std::vector<NodeReport> obstacles;
     if (survives_no_restart(settings)) return obstacles;
     nodes::FoundLocks found;
-    const AllPrefixes searched = search_all_prefixes(settings, found);
+    const AllPrefixes searched = search_all_prefixes(settings, found, searches_);
     const auto& servers = searched.servers;
     if (servers.empty()) return std::nullopt;
     note_locks(found);

@@ -24,6 +24,8 @@ class MissingLocks {
     /// Returns the servers to wait for, or nullopt if they cannot be searched. Call it again after
     /// a pause: a lock that is just being acquired or released is reported only by the first call.
     std::optional<std::vector<NodeReport>> look(const Settings& settings);
+    /// Returns how often each server was searched since the last call. Each search connects anew.
+    int take_searches() noexcept { return std::exchange(searches_, 0); }
 
   private:
     using Gap = std::pair<std::size_t, std::string>;  ///< A node, and a lock's token and name.
@@ -32,6 +34,7 @@ class MissingLocks {
     bool is_leftover(const std::string& name, const nodes::FoundLock& lock, std::size_t node,
                      Instant long_after);
 
+    int searches_ = 0;
     bool looked_early_ = false;
     std::optional<std::set<Gap>> before_;
     std::set<std::string> known_locks_;  ///< Another program's key may look like a lock.

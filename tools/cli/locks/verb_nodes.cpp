@@ -1,6 +1,4 @@
 // nodes: which nodes can be reached, and what they are.
-#include <unistd.h>
-
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
@@ -8,6 +6,7 @@
 #include <chrono>
 #include <cstdio>
 #include <memory>
+#include <set>
 #include <string>
 #include <thread>
 #include <utility>
@@ -15,17 +14,18 @@
 
 #include <quorumlock/observer.h>
 
+#include "lib/base/text.h"
 #include "lib/service/first_start_notice.h"
 #include "lib/service/handles/service_state.h"
 #include "tools/cli/cluster/server.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/table.h"
-#include "tools/cli/doctor/findings.h"
 #include "tools/cli/jobs/records.h"
 #include "tools/cli/locks/missing_locks.h"
 #include "tools/cli/locks/node_text.h"
 #include "tools/cli/servers/uris.h"
+#include "tools/cli/servers/write_checks.h"
 #include "tools/cli/verbs.h"
 
 namespace quorumlock::cli {
@@ -93,6 +93,8 @@ std::size_t count_ready(const std::vector<NodeInfo>& nodes) {
         std::count_if(nodes.begin(), nodes.end(), [](const NodeInfo& info) { return info.ready; }));
 }
 
+bool is_connected(const NodeInfo& node) { return node.ready || node.quarantined > Nanos{0}; }
+
 /// Makes the quarantine longer. A server is then ready only if it has been up for one normal
 /// quarantine (until it votes again), 7 s (until every client has reached it again) and max_ttl
 /// (until every renewed lock has its vote).
@@ -109,7 +111,7 @@ class RestartWait {
     explicit RestartWait(Settings settings)
         : settings_(std::move(settings)), repair_(settings_.service.max_ttl + seconds(8)) {}
 
-    Result<std::vector<NodeReport>> not_yet(const std::vector<NodeInfo>& nodes) {
+    std::vector<NodeReport> not_yet(const std::vector<NodeInfo>& nodes) {
         std::vector<NodeReport> young, broken;
         for (const NodeInfo& info : nodes) {
             if (info.ready) continue;
@@ -122,14 +124,15 @@ class RestartWait {
             }
         }
         // A server without memory, disk space or replicas is ready, but has no new lock.
-        const auto asked = ask_all(settings_, {});
-        if (!asked) return asked.error();
-        for (const Finding& finding : judge(*asked, {settings_.service, true, {}, false})) {
-            const bool refuses = finding.check == "writes" || finding.check == "reach";
-            if (!refuses || finding.severity != Severity::error) continue;
-            const NodeInfo& node = nodes[static_cast<std::size_t>(finding.node)];
-            const bool is_listed = !node.ready && node.quarantined == Nanos{0};
-            if (!is_listed) broken.push_back({node.node, NodeVote::failed, finding.means});
+        std::vector<bool> connected;
+        for (const NodeInfo& info : nodes) connected.push_back(is_connected(info));
+        const std::vector<Cause> refusals =
+            WriteChecks(settings_, /*fence=*/false, connected).wait();
+        ++connections_;
+        for (std::size_t i = 0; i < nodes.size(); ++i) {
+            // A user that may only read can still wait for the servers.
+            if (refusals[i].kind == CauseClass::none || needs_a_person(refusals[i].kind)) continue;
+            broken.push_back({nodes[i].node, NodeVote::failed, refusals[i].text});
         }
         const auto now = steady_clock::now();
         if (!broken.empty()) {
@@ -155,7 +158,8 @@ class RestartWait {
     }
 
     /// Restores the records of jobs, which no client renews. Returns the nodes to wait for.
-    std::vector<NodeReport> restore(const Context& context, LockService& service) const {
+    std::vector<NodeReport> restore(const Context& context, LockService& service) {
+        ++connections_;
         std::vector<NodeReport> obstacles = restore_records(settings_, service);
         // Waiting does not give this user a permission.
         if (!obstacles.empty() &&
@@ -170,37 +174,57 @@ class RestartWait {
         return obstacles;
     }
 
+    /// A second for each connection to a server since the last call, because TLS handshakes are
+    /// expensive.
+    seconds take_pause() {
+        return seconds(std::exchange(connections_, 0) + missing_locks_.take_searches());
+    }
+
   private:
     const Settings settings_;
     /// Within this time every client reaches a node again, and renews its locks there.
     const Nanos repair_;
     const steady_clock::time_point began_ = steady_clock::now();
     MissingLocks missing_locks_;
+    int connections_ = 0;
     std::string last_broken_;
     steady_clock::time_point repaired_{};
 };
 
+/// Prints the reasons that are not among those `before`, and returns all reasons.
+std::set<std::string> print_new_reasons(const Context& context,
+                                        const std::vector<NodeReport>& missing,
+                                        const std::set<std::string>& before) {
+    std::set<std::string> reasons;
+    for (const NodeReport& node : missing) {
+        // A time that counts down is not a new reason.
+        const std::string reason =
+            node.node + node.cause.substr(0, node.cause.find_first_of("0123456789"));
+        if (reasons.insert(reason).second && !before.contains(reason))
+            context.notice("waiting: " + node.node + " " + node.cause);
+    }
+    return reasons;
+}
+
 Result<std::vector<NodeInfo>> wait_ready(const Context& context, LockService& service,
                                          RestartWait restart, Nanos timeout) {
     const auto last = steady_clock::now() + timeout;
-    for (bool first = true;; first = false) {
+    for (std::set<std::string> reasons;;) {
         auto nodes = service.nodes().get();
         if (!nodes) return nodes;
-        auto missing = restart.not_yet(*nodes);
-        if (!missing) return std::move(missing).error();
-        if (missing->empty()) *missing = restart.lack_locks(last);
-        if (missing->empty()) *missing = restart.restore(context, service);
-        if (missing->empty()) return nodes;
+        std::vector<NodeReport> missing = restart.not_yet(*nodes);
+        if (missing.empty()) missing = restart.lack_locks(last);
+        if (missing.empty()) missing = restart.restore(context, service);
+        if (missing.empty()) return nodes;
         const auto now = steady_clock::now();
         if (now >= last) {
             return Error(Errc::timed_out,
                          "no server may be restarted yet; waited " + format_duration(timeout),
-                         *std::move(missing));
+                         std::move(missing));
         }
-        if (first && ::isatty(STDERR_FILENO) != 0) {
-            context.notice("waiting: " + missing->front().node + " " + missing->front().cause);
-        }
-        std::this_thread::sleep_until(std::min<steady_clock::time_point>(last, now + seconds(1)));
+        reasons = print_new_reasons(context, missing, reasons);
+        std::this_thread::sleep_until(
+            std::min<steady_clock::time_point>(last, now + restart.take_pause()));
     }
 }
 
@@ -209,13 +233,31 @@ Result<std::vector<NodeInfo>> wait_ready(const Context& context, LockService& se
 Result<std::vector<NodeInfo>> await_distant_nodes(LockService& service, Nanos connect_timeout) {
     using namespace std::chrono_literals;
     const auto last = steady_clock::now() + std::min<Nanos>(connect_timeout, 500ms);
-    const auto is_known = [](const NodeInfo& node) { return node.ready || node.quarantined > 0s; };
     for (;; std::this_thread::sleep_for(10ms)) {
         auto nodes = service.nodes().get();
-        if (!nodes || !need_quorum(*nodes) || std::ranges::all_of(*nodes, is_known) ||
+        if (!nodes || !need_quorum(*nodes) || std::ranges::all_of(*nodes, is_connected) ||
             steady_clock::now() >= last)
             return nodes;
     }
+}
+
+/// A ready server may still refuse every lock. That shows in `cause` only, because probes rely on
+/// `ready`. The checks run while the service connects, so they seldom make the command slower.
+Result<std::vector<NodeInfo>> check_nodes(LockService& service, const Settings& settings,
+                                          bool fence) {
+    WriteChecks checks(settings, fence, std::vector<bool>(settings.nodes.size(), true));
+    auto nodes = await_distant_nodes(service, settings.service.connect_timeout);
+    if (!nodes) return nodes;
+    Nanos slowest{0};
+    for (std::size_t i = 0; i < nodes->size(); ++i) {
+        if (!(*nodes)[i].ready) checks.cancel(i);
+        slowest = std::max(slowest, (*nodes)[i].round_trip.value_or(Nanos{0}));
+    }
+    const std::vector<Cause> refusals = checks.wait(std::chrono::milliseconds(300) + 3 * slowest);
+    for (std::size_t i = 0; i < nodes->size(); ++i) {
+        if ((*nodes)[i].ready) add_remark((*nodes)[i].cause, refusals[i].text);
+    }
+    return nodes;
 }
 
 Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags& flags,
@@ -224,9 +266,8 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
     if (!timeout) return timeout.error();
     auto settings = context.settings();
     if (!settings) return std::move(settings).error();
-    RestartWait restart(*settings);
+    const Settings given = *settings;
     const bool is_strict = settings->service.restart_guard == RestartGuard::strict;
-    const Nanos connect_timeout = settings->service.connect_timeout;
     if (flags.wait_ready) allow_no_recent_start(settings->service);
     notices->omitted = warnings_about(settings->nodes);  // Every subcommand prints these.
     // Nobody had locks on the servers of `cluster up` before.
@@ -235,8 +276,8 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
     auto service = detail::open_watched(std::move(settings->nodes), std::move(settings->service),
                                         nullptr, !is_strict);
     if (!service) return std::move(service).error();
-    return flags.wait_ready ? wait_ready(context, *service, std::move(restart), *timeout)
-                            : await_distant_nodes(*service, connect_timeout);
+    return flags.wait_ready ? wait_ready(context, *service, RestartWait(given), *timeout)
+                            : check_nodes(*service, given, context.fence);
 }
 
 int run_nodes(const Context& context, const NodesFlags& flags) {
@@ -292,6 +333,8 @@ void add_nodes(CLI::App& app, Context& context) {
         ->needs(wait);
     verb->footer(
         "Prints a table, or one JSON object with --json.\n"
+        "A node is ready if it is connected, is a primary and is not quarantined. If it still\n"
+        "refuses locks, only CAUSE shows that. To monitor whether locks work, use doctor.\n"
         "--wait-ready also copies the records of jobs to servers that have lost them.\n"
         "It also waits while a minority has the key of a long lock that nobody holds.\n"
         "Exit codes: 0 all nodes are ready; 1 some are not; 69 no quorum is ready.");

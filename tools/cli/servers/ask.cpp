@@ -165,7 +165,9 @@ class Checkups final : private nodes::CheckupEvents {
         if (open_ > 0) return;
         nodes::CheckupEvents& events = *this;
         for (std::size_t i = 0; i < all_.size(); ++i) {
-            if (all_[i]->facts().failed.kind != CauseClass::none || counts_.contains(i)) continue;
+            const nodes::RedisFacts& facts = all_[i]->facts();
+            if (facts.failed.kind != CauseClass::none || facts.refuses_all) continue;
+            if (counts_.contains(i)) continue;
             counts_.try_emplace(i, *all_[i], loop_.env(), events);
             ++open_;
             return;

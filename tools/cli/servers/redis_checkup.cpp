@@ -11,6 +11,7 @@
 #include <quorumlock/node.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/text.h"
 #include "lib/nodes/redis/record_text.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -83,7 +84,18 @@ void RedisCheckup::on_failed(const Cause& cause) {
         facts_.out_of_files = spare < 0 && errno == EMFILE;
         if (spare >= 0) ::close(spare);
     }
-    end(cause);
+    const std::optional<std::size_t> index = questions_.unanswered();
+    if (!index || *index >= open_.size() || clock_looks_ > 0) return end(cause);
+    const std::string limit = short_duration(options_.time_limit) + ", the --connect-timeout";
+    const Question stalled = open_[*index];
+    if (stalled.part == Part::select_in_script || stalled.right == Right::set)
+        return end({cause.kind, writes_stall_text(limit)});
+    if (!facts_.info.empty()) return end(cause);
+    // The reply to INFO is the first one that fills a packet.
+    end({cause.kind,
+         "has answered a short request, but not a long one within " + limit +
+             " (the network may drop large packets, so check its MTU; or the server has just "
+             "stalled)"});
 }
 
 void RedisCheckup::on_connected() {
@@ -108,11 +120,9 @@ void RedisCheckup::ask(Question question, std::initializer_list<std::string_view
 }
 
 void RedisCheckup::ask_first() {
-    if (const int database = questions_.uri().database; database != 0) {
-        ask({Part::select}, {"SELECT", resp::Decimal(database).view()});
-        ask({Part::select_in_script},
-            {"EVAL", kSelectScript, "0", "-", resp::Decimal(database).view()});
-    }
+    const resp::Decimal database(questions_.uri().database);
+    const bool selects = questions_.uri().database != 0;
+    if (selects) ask({Part::select}, {"SELECT", database.view()});
     ask({Part::right, Right::client_setname}, {"CLIENT", "SETNAME", options_.client_name});
     ask({Part::right, Right::info}, {"INFO"});
     ask({Part::appendfsync}, {"CONFIG", "GET", "appendfsync"});
@@ -123,6 +133,8 @@ void RedisCheckup::ask_first() {
     ask({Part::sentinels}, {"PUBSUB", "NUMSUB", "__sentinel__:hello"});
     if (options_.tag.empty())
         ask({Part::record}, {"GET", options_.prefix + std::string(kRecordPrefix)});
+    // Scripts come after the reads, because a pause of writes stops them too.
+    if (selects) ask({Part::select_in_script}, {"EVAL", kSelectScript, "0", "-", database.view()});
 }
 
 /// A server checks the user's rights before it executes the command.
@@ -293,6 +305,11 @@ void RedisCheckup::take_right(Right right, const resp::Value& reply) {
     }
     if (right == Right::getex && is_before_6_2(facts_.field("redis_version"))) return;
     const ErrorMeaning& meaning = classify(reply.text);
+    if (is_unavailable(reply.text) ||
+        (right == Right::ping && meaning.what == ServerError::other)) {
+        if (!std::exchange(facts_.refuses_all, true)) facts_.writes_refused = cause_of(reply.text);
+        return;
+    }
     // These two cannot fail in any other way, and each server has its own words for a refusal.
     const bool cannot_fail = right == Right::client_tracking || right == Right::script_load;
     const bool unknown = cannot_fail && meaning.what == ServerError::other;
@@ -313,8 +330,6 @@ void RedisCheckup::take_right(Right right, const resp::Value& reply) {
             facts_.refused[static_cast<std::size_t>(right)] =
                 one_line(reply.text.substr(0, reply.text.find(", with args")));
             break;
-        case ServerError::loading:
-        case ServerError::busy:
         case ServerError::masterdown:
         case ServerError::no_space:
         case ServerError::no_replicas:
@@ -384,6 +399,7 @@ void RedisCheckup::take_keys(const resp::Value& reply) {
 
 void RedisCheckup::on_batch_answered() {
     open_.clear();
+    if (facts_.refuses_all) return end({});
     if (clock_looks_ < 2 * kLooks) {
         if (clock_looks_++ == kLooks && options_.clock_span > Nanos{0}) {
             env_.arm(second_look_, env_.event_now() + options_.clock_span);

@@ -1,5 +1,6 @@
 #include "tools/cli/servers/redis_facts.h"
 
+#include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_commands.h"
 
@@ -29,6 +30,11 @@ std::string RedisFacts::wrong_mode(std::string_view place) const {
 }
 
 bool RedisFacts::too_old() const { return !new_enough(field("redis_version")); }
+
+std::pair<std::string, std::string> facts_and_advice(const std::string& cause, Nanos limit) {
+    Diagnosis found = diagnosis_of(cause, limit);
+    return {std::move(found.facts), std::move(found.advice)};
+}
 
 std::string counter_of(std::string_view resource) { return counter_key(resource); }
 

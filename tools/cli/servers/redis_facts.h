@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <quorumlock/cause.h>
@@ -90,12 +91,14 @@ struct RedisFacts {
     std::array<std::string, kRights> refused;
     /// Why the counters' keys are refused. With CheckupOptions::resource: the key of its counter.
     std::string counter_refused;
-    std::string channel_refused;    ///< The same for the channel of the wake-ups.
-    std::string resource_refused;   ///< The same for CheckupOptions::resource.
-    std::string place_refused;      ///< The same for the places of a semaphore of that name.
-    std::string line_refused;       ///< The same for the line of its waiters, or of any lock.
-    std::string select_refused;     ///< The same for the URI's database.
-    Cause writes_refused;           ///< OOM, MISCONF and the like: no lock is granted.
+    std::string channel_refused;   ///< The same for the channel of the wake-ups.
+    std::string resource_refused;  ///< The same for CheckupOptions::resource.
+    std::string place_refused;     ///< The same for the places of a semaphore of that name.
+    std::string line_refused;      ///< The same for the line of its waiters, or of any lock.
+    std::string select_refused;    ///< The same for the URI's database.
+    Cause writes_refused;          ///< OOM, MISCONF and the like: no lock is granted.
+    /// writes_refused applies to reads too, as LOADING does, so the other facts are incomplete.
+    bool refuses_all = false;
     bool resource_foreign = false;  ///< Another program uses the key of CheckupOptions::resource.
     /// Whether a script may select the URI's database. nullopt: that is database 0.
     std::optional<bool> scripts_select;
@@ -121,6 +124,9 @@ struct RedisFacts {
     std::string wrong_mode(std::string_view place) const;
     bool too_old() const;
 };
+
+/// The two parts of the text of a cause. The advice may be empty. `limit` is connect_timeout.
+std::pair<std::string, std::string> facts_and_advice(const std::string& cause, Nanos limit);
 
 /// The key of the fencing counter of `resource`.
 std::string counter_of(std::string_view resource);

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -12,6 +13,8 @@
 namespace quorumlock::nodes {
 
 namespace {
+
+constexpr int kMaxPauses = 3;
 
 /// Errors that make every further question pointless.
 bool refuses_all(std::string_view error) {
@@ -28,6 +31,12 @@ bool refuses_all(std::string_view error) {
 }
 
 }  // namespace
+
+std::string writes_stall_text(const std::string& limit) {
+    return "answers reads, but has not answered a write within " + limit +
+           " (writes may be paused by CLIENT PAUSE, which CLIENT UNPAUSE ends, or by a FAILOVER; "
+           "or the server has just stalled)";
+}
 
 std::vector<ClusterPrimary> primaries_in(const resp::Value& reply, const NodeUri& seed,
                                          const NodeUri& cluster) {
@@ -60,7 +69,8 @@ RedisQuestions::RedisQuestions(NodeUri uri, Nanos time_limit, env::Env& env, Que
 
 void RedisQuestions::start() {
     stop();
-    spoke_ = has_wrong_password_ = false;
+    spoke_ = has_wrong_password_ = met_cluster_ = false;
+    unanswered_.reset();
     if (!session_.read_password(unread_)) {
         env_.arm(alarm_, env_.event_now());
     } else if (sentinels_) {
@@ -80,15 +90,25 @@ void RedisQuestions::stop() {
 }
 
 void RedisQuestions::ask(std::initializer_list<std::string_view> words) {
-    resp::append_command(out_, words);
+    unsent_.push_back(resp::command(words));
     ++asked_;
 }
 
 void RedisQuestions::send() {
     sent_ = env_.now();
+    write_unsent();
+}
+
+/// Redis drops a client without a login once 1 KB of replies waits for it, and the refusals of a
+/// whole batch are longer. So commands go one at a time until the server has accepted one.
+void RedisQuestions::write_unsent() {
+    std::string out;
+    while (!unsent_.empty() && (admitted_ || out.empty())) {
+        out += unsent_.front();
+        unsent_.pop_front();
+    }
     env_.arm(alarm_, env_.event_now() + limit_);
-    session_.greet(out_);
-    out_.clear();
+    session_.greet(out);
 }
 
 bool RedisQuestions::on_seed_reply(const resp::Value& reply, const NodeUri&) {
@@ -105,13 +125,18 @@ void RedisQuestions::on_primary(const HostAndPort& place) {
 }
 
 void RedisQuestions::on_cluster() {
+    met_cluster_ = true;
     fail({CauseClass::busy, "is a cluster that did not reply at first; run the command again"});
 }
 
 void RedisQuestions::on_connected() {
-    out_.clear();
+    unsent_.clear();
     asked_ = answered_ = 0;
-    logging_in_ = append_auth(out_, uri_, session_.password());
+    admitted_ = false;
+    pauses_ = 0;
+    std::string auth;
+    logging_in_ = append_auth(auth, uri_, session_.password());
+    if (logging_in_) unsent_.push_back(std::move(auth));
     events_.on_connected();
 }
 
@@ -122,6 +147,13 @@ void RedisQuestions::on_reply(const resp::Value& reply) {
     if (reply.type == resp::Type::error && (logging_in_ || refuses_all(reply.text))) {
         has_wrong_password_ = reply.text.starts_with("WRONGPASS");
         return fail(cause_of(reply.text));
+    }
+    pauses_ = 0;
+    if (!admitted_) {
+        // The server looks a command up before it checks the login.
+        admitted_ = reply.type != resp::Type::error ||
+                    classify(reply.text).what != ServerError::unknown_command;
+        if (!unsent_.empty()) write_unsent();
     }
     if (std::exchange(logging_in_, false)) return;
     if (answered_ == asked_) {
@@ -142,14 +174,20 @@ void RedisQuestions::on_disconnected(const Cause& cause) {
 
 void RedisQuestions::on_alarm() {
     if (unread_.kind != CauseClass::none) return fail(std::exchange(unread_, {}));
+    if (std::string paused = own_pause_text(env_.now() - alarm_.when()); !paused.empty()) {
+        if (++pauses_ < kMaxPauses) return env_.arm(alarm_, env_.now() + limit_);
+        return fail({CauseClass::unresponsive, std::move(paused)});
+    }
+    if (admitted_) unanswered_ = answered_;
     const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(limit_);
     fail({CauseClass::unresponsive, "connected, but no answer within " +
                                         std::to_string(limit.count()) + " ms (" + session_.where() +
                                         ")"});
 }
 
-void RedisQuestions::fail(const Cause& cause) {
+void RedisQuestions::fail(Cause cause) {
     stop();
+    add_likely_causes(cause.text, limit_);
     events_.on_failed(cause);
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -18,6 +19,9 @@
 #include "lib/nodes/redis/endpoints/endpoint_watch.h"
 
 namespace quorumlock::nodes {
+
+/// The text of a cause, for a server that has answered all questions before the first write.
+std::string writes_stall_text(const std::string& limit);
 
 struct ClusterPrimary {
     NodeUri uri;
@@ -61,11 +65,15 @@ class RedisQuestions final : private SessionEvents,
 
     const RedisSession& session() const noexcept { return session_; }
     const NodeUri& uri() const noexcept { return uri_; }
-    // Two reasons for on_failed().
+    // Reasons for on_failed().
+    bool met_cluster() const noexcept { return met_cluster_; }
     bool met_unfinished_failover() const noexcept {
         return endpoints_ && endpoints_->met_unfinished_failover();
     }
     bool has_wrong_password() const noexcept { return has_wrong_password_; }
+    /// After a timeout: the index of the question that got no answer. nullopt: the server has not
+    /// replied at all, or this process was paused.
+    std::optional<std::size_t> unanswered() const noexcept { return unanswered_; }
     /// When send() was last called.
     Instant sent() const noexcept { return sent_; }
 
@@ -79,8 +87,9 @@ class RedisQuestions final : private SessionEvents,
     void on_primary(const HostAndPort& place) override;
     void on_no_primary(const Cause& cause) override { fail(cause); }
     void on_cluster() override;
+    void write_unsent();
     void on_alarm();
-    void fail(const Cause& cause);
+    void fail(Cause cause);
 
     NodeUri uri_;
     const Nanos limit_;
@@ -90,11 +99,15 @@ class RedisQuestions final : private SessionEvents,
     std::optional<SeedQuestion> sentinels_;
     std::optional<EndpointWatch> endpoints_;
     env::TimerOf<&RedisQuestions::on_alarm> alarm_{*this};
-    std::string out_;
+    std::deque<std::string> unsent_;
     std::size_t asked_ = 0, answered_ = 0;  ///< Of this batch.
     Instant sent_{};
     bool logging_in_ = false;
+    bool admitted_ = false;  ///< A reply has shown that the server wants no further login.
+    int pauses_ = 0;         ///< Of this process, since the last reply.
+    std::optional<std::size_t> unanswered_;
     bool has_wrong_password_ = false;
+    bool met_cluster_ = false;
     bool spoke_ = false;  ///< The server has replied, so its address is right.
     Cause unread_;        ///< Why the password could not be read.
 };
