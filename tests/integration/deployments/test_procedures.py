@@ -179,7 +179,7 @@ def test_a_rolling_restart(site):
 
 @pytest.mark.full
 def test_change_the_password_of_the_deployment(site):
-    add, _, _, remove = steps("deploy", "Change the password")
+    add, _, _, remove = steps("deploy", "Change the containers' password")
     old = site.password
     type_everywhere(site, add, NEW="second")
     site.password = "second"
