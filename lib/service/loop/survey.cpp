@@ -35,6 +35,9 @@ namespace quorumlock::detail {
 
 namespace {
 
+constexpr const char* kNoSurveyAnswer =
+    "no answer within the time limit; to wait longer, raise node_timeout (--node-timeout)";
+
 /// A reader's key has its own token where it is alone, and kReaders where another has joined it.
 /// Returns the reader that has a majority only if both forms count, or else kReaders.
 std::string_view partly_joined_reader(const std::vector<NodeInspection>& nodes) {
@@ -100,7 +103,7 @@ class Inspector final : public Survey {
         for (const std::string& label : context.labels()) {
             NodeInspection& node = found_.nodes.emplace_back();
             node.node = label;
-            node.cause = "no answer within the time limit";
+            node.cause = kNoSurveyAnswer;
             node.kind = CauseClass::unresponsive;
         }
         const nodes::Ask ask{.step = nodes::Step::inspect, .resource = operation.resource.view()};
@@ -221,7 +224,7 @@ class MarkSurvey final : public Survey {
             if (open_[static_cast<std::size_t>(node)] > 0) {
                 replies_.silent.add(node);
                 report.vote = NodeVote::unknown;
-                report.cause = "no answer within the time limit";
+                report.cause = kNoSurveyAnswer;
             }
             if (report.vote == NodeVote::granted)
                 replies_.complete.add(node);  // Also if not asked.

@@ -70,7 +70,9 @@ TEST(service_inspect, a_node_that_is_never_reached_costs_the_time_limit_and_no_m
     world.env.advance(1ms);
     const auto seen = world.after(Nanos{0}, std::move(inspection));
     ASSERT_TRUE(seen);
-    EXPECT_EQ(seen->nodes[2].cause, "no answer within the time limit");
+    EXPECT_EQ(
+        seen->nodes[2].cause,
+        "no answer within the time limit; to wait longer, raise node_timeout (--node-timeout)");
     EXPECT_TRUE(seen->nodes[0].answered && seen->nodes[1].answered);
     world.nodes[2]->change(true, true);  // nobody waits for the answer any more
     world.env.run();

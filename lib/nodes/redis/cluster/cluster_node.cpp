@@ -1,4 +1,5 @@
 #include "lib/nodes/redis/cluster/cluster_node.h"
+#include "lib/nodes/redis/cause_advice.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,9 +15,14 @@ namespace {
 
 constexpr std::size_t kSlots = 16384;
 constexpr int kMostMoves = 5;
-constexpr const char* kNoMemberYet = "no member of the cluster has answered yet";
 /// While a primary is missing, another server may take over its slots at any time.
 constexpr Nanos kLookAgain = kBetweenLogins;
+
+std::string no_member_yet(Nanos connect_timeout) {
+    std::string text = "no member of the cluster has answered yet";
+    add_likely_causes(text, connect_timeout);
+    return text;
+}
 
 std::uint16_t crc16(std::string_view text) noexcept {
     std::uint16_t crc = 0;
@@ -95,7 +101,7 @@ ClusterNode::ClusterNode(NodeUri uri, const NodeOptions& options, env::Env& env)
       map_question_(uri_, slots_question(), options.connect_timeout, env, *this) {
     map_question_.keep_connections();
     owners_.fill(-1);
-    cause_ = {CauseClass::unreachable, kNoMemberYet};
+    cause_ = {CauseClass::unreachable, no_member_yet(options_.connect_timeout)};
 }
 
 // ---- which server has which slots ----
@@ -115,7 +121,7 @@ void ClusterNode::ask_for_map() {
     } else if (refusal->kind != CauseClass::none) {
         on_no_seed(*refusal);
     } else {
-        if (!mapped_ && !settled_) cause_.text = kNoMemberYet;
+        if (!mapped_ && !settled_) cause_.text = no_member_yet(options_.connect_timeout);
         map_question_.ask();
     }
 }
@@ -163,6 +169,7 @@ bool ClusterNode::on_seed_reply(const resp::Value& reply, const NodeUri& seed) {
 
 void ClusterNode::on_no_seed(const Cause& cause) {
     cause_ = cause;
+    add_likely_causes(cause_.text, options_.connect_timeout);
     settled_ = true;
     look_again(kLookAgain);
     if (!mapped_) send_waiting();
@@ -459,7 +466,7 @@ void ClusterNode::set_password(std::string_view password) {
     for (const Member& member : members_) member.node->set_password(password);
     if (mapped_) return;
     awaits_password_ = false;
-    if (!settled_) cause_.text = kNoMemberYet;
+    if (!settled_) cause_.text = no_member_yet(options_.connect_timeout);
     map_question_.stop();  // Its connections have the former password.
     map_question_.ask();
 }
