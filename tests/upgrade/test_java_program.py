@@ -13,7 +13,7 @@ from maven import JAVA, compiled, jars
 from project import BUILD, ROOT, lacks, output_of
 from redis_servers import Servers
 
-pytestmark = pytest.mark.ci
+pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
 # What all four artifacts need. Of Spring Boot 4, that is only the health package.
 FRAMEWORKS = ("net.javacrumbs.shedlock:shedlock-core:6.6.1", "org.springframework.boot:spring-boot-starter-actuator:3.5.16",
               "org.springframework.boot:spring-boot-starter-data-redis:3.5.16", "org.springframework.boot:spring-boot:3.5.16",
@@ -68,7 +68,7 @@ def japicmp(old, new):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
 
 
-@pytest.mark.parametrize("version", releases.since("0.7.0"))
+@pytest.mark.parametrize("version", releases.each_of(*releases.since("0.7.0")))
 def test_japicmp_finds_no_break_of_a_released_interface(today, version):
     result = japicmp(released(version), today)
     assert result.returncode == 0, result.stdout

@@ -55,9 +55,9 @@ def validate(root: Path, version: str, work: Path) -> None:
     pack(root, work, f"-p:ReleasedPackages={released}", f"-p:ReleasedVersion={version}")
 
 
-def test_the_sdk_finds_no_break_of_a_released_interface(directory: Path) -> None:
-    for version in VERSIONS:
-        validate(ROOT, version, directory)
+@pytest.mark.parametrize("version", releases.each_of(*VERSIONS))
+def test_the_sdk_finds_no_break_of_a_released_interface(version: str, directory: Path) -> None:
+    validate(ROOT, version, directory)
 
 
 @pytest.mark.full
