@@ -117,8 +117,10 @@ bool SimServer::take_from_proxy(Link& link) {
 void SimServer::readable(Link& link) {
     // Redis answers a knock as it accepts it, and so before the commands that have piled up.
     const bool is_running = frozen_ == 0 || traits_.middlebox == Middlebox::ends_tls;
-    if (link.bypasses_tls && !link.awaits_handshake && is_running && !process_down_)
-        return answer_knock(link);
+    if (link.bypasses_tls && !link.awaits_handshake && is_running && !process_down_) {
+        answer_knock(link);
+        return schedule();  // Commands may have waited for this connection.
+    }
     if (link.awaits_handshake || std::exchange(link.queued_at_server, true)) return;
     ready_.push_back(&link);
     schedule();

@@ -20,7 +20,7 @@ class NodePasswords : public ::testing::Test {
     NodeUri open(const std::string& text) {
         NodeUri uri = parse_node_uri(text).value();
         uri.secrets = std::make_shared<env::Secrets>();
-        remember_passwords(uri, env);
+        (void)make_node(uri, NodeOptions{}, env);
         return uri;
     }
     std::string read(const NodeUri& uri) {
