@@ -30,6 +30,8 @@
  * Open a new service in the child. Freeing the old objects there is possible and changes nothing on
  * the servers.
  *
+ * Compiling. Do not use -fshort-enums, because it changes the layout of the structs.
+ *
  * Times are in milliseconds. An object may be NULL only where a comment allows that. */
 /* clang-format on */
 #ifndef QUORUMLOCK_C_H

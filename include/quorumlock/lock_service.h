@@ -3,7 +3,7 @@
 //   using namespace quorumlock;
 //   auto locks = LockService::open({"redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"});
 //   if (!locks) return fail(locks.error());
-//   auto lock = locks->acquire("orders:42", {.ttl = 30s, .wait = 5s}).get();
+//   auto lock = locks->acquire("orders:42", {.ttl = 30s, .wait = 5s, .renew = true}).get();
 //   if (!lock) return fail(lock.error());
 #pragma once
 

@@ -33,9 +33,10 @@ struct MutexOptions {
 /// the mistake and aborts. The threads of one object exclude each other even after a loss. If a
 /// thread exits without unlocking, its lock is released, with a warning.
 ///
-/// The functions that lock throw a LockException for every error but a lock that is taken. Its code
-/// is `would_deadlock` if the thread has locked this name already, or is the service's callback
-/// thread. The LockService must outlive the mutex, and must not be moved.
+/// The functions that lock throw a LockException for every error but `contended`, `timed_out` and
+/// `expired`. After those three, lock() keeps waiting, and a try returns false when its time is
+/// over. The code is `would_deadlock` if the thread has locked this name already, or is the
+/// service's callback thread. The LockService must outlive the mutex, and must not be moved.
 class Mutex {
   public:
     Mutex(LockService& locks, std::string name, MutexOptions options = {});
