@@ -63,9 +63,8 @@ class FakeConnection {
     const std::string& received() const noexcept { return received_; }
     /// From now on, only the first `bytes` bytes of the connection are sent.
     void limit_sends_to(std::uint64_t bytes);
-    /// Sends no more bytes until let_all_leave().
+    /// Sends no more bytes until limit_sends_to() allows more.
     void hold_sends() { limit_sends_to(received_.size()); }
-    void let_all_leave() { limit_sends_to(kNoLimit); }
     bool opened() const noexcept { return opened_; }
     /// Whether the client still has its Stream, and close() was not called.
     bool alive() const noexcept { return stream_ != nullptr; }
