@@ -170,7 +170,8 @@ struct ServiceOptions {
     /// limit. Others try for at most node_timeout if you set that, or else for half of a TTL above
     /// 2 s. With more than the default, they also wait for servers that are down when the service
     /// opens. A restart behind a proxy adds 0.75 s for a try, a downgrade and a delayed release. It
-    /// does so for an adoption only if this option is above 1 s. 0 .. 60 s. Zero: calls fail at once.
+    /// does so for an adoption only if this option is above 1 s. 0 .. 60 s. Zero: calls fail at
+    /// once.
     Nanos outage_grace = std::chrono::seconds(5);
     /// For integrations with a framework: node_timeout is copied from the application's other Redis
     /// settings. It then limits each request, but does not shorten outage_grace.
