@@ -66,7 +66,7 @@ int refuse_passphrase(char*, int, int, void* asked) {
 
 Certificate next_certificate(BIO* from) {
     bool asked = false;
-    return Certificate(PEM_read_bio_X509(from, nullptr, refuse_passphrase, &asked));
+    return Certificate(PEM_read_bio_X509_AUX(from, nullptr, refuse_passphrase, &asked));
 }
 
 /// Returns how many it has added.
@@ -77,17 +77,6 @@ int add_certificates(X509_STORE* store, const std::string& pem) {
         count += X509_STORE_add_cert(store, one.get()) == 1 ? 1 : 0;
     }
     return count;
-}
-
-bool is_empty(X509_STORE* store) {
-#if OPENSSL_VERSION_NUMBER >= 0x30000000L
-    STACK_OF(X509)* const all = X509_STORE_get1_all_certs(store);
-    const int count = sk_X509_num(all);
-    sk_X509_pop_free(all, X509_free);
-    return count <= 0;
-#else
-    return sk_X509_OBJECT_num(X509_STORE_get0_objects(store)) <= 0;
-#endif
 }
 
 std::string add_authorities(SSL_CTX* context, const TlsOptions& options, const TlsFiles& files) {
@@ -139,10 +128,7 @@ std::string fill(SSL_CTX* context, const TlsOptions& options, const TlsFiles& fi
     if (!options.ca.empty() || !options.ca_env.empty()) {
         why = add_authorities(context, options, files);
     } else if (with_system && options.verify != TlsOptions::Verify::none) {
-        if (files.trust == TlsFiles::Trust::system) add_system_authorities(context);
-        // The copy also serves if OpenSSL has failed to open the system's file, which it hides.
-        X509_STORE* const store = SSL_CTX_get_cert_store(context);
-        if (is_empty(store)) add_certificates(store, files.ca);
+        add_certificates(SSL_CTX_get_cert_store(context), add_system_authorities(context, files));
     }
     if (why.empty() && !options.cert.empty()) why = use_certificate(context, options, files);
     if (why.empty() && !options.cert.empty()) why = use_key(context, options, files);
@@ -170,17 +156,21 @@ TlsServer::Context make_tls_context(const TlsOptions& options, const TlsFiles& f
     return why.empty() ? context : nullptr;
 }
 
+std::string paths_of_pair(const TlsOptions& options) {
+    return '\n' + options.cert + '\n' + options.key;
+}
+
 /// Reads the client's certificate and key. They are remembered only as a pair that fits, because a
 /// rotation replaces one file after the other. The server decides whether an earlier pair counts.
 std::string read_identity(const TlsOptions& options, Secrets* secrets, TlsFiles& files) {
     std::string why = read_certificate_and_key(options, files);
     if (secrets == nullptr || options.cert.empty()) return why;
-    const std::string paths = '\n' + options.cert + '\n' + options.key;
+    const std::string paths = paths_of_pair(options);
     const std::string* const cert = secrets->last("cert" + paths);
     const std::string* const key = secrets->last("key" + paths);
     const bool has_pair = cert != nullptr && key != nullptr;
-    if (why.empty() && has_pair && *cert == files.cert && *key == files.key) return {};
-    if (why.empty())
+    const bool is_known = has_pair && *cert == files.cert && *key == files.key;
+    if (why.empty() && !is_known)
         (void)make_tls_context({.cert = options.cert, .key = options.key}, files, false, why);
     if (why.empty()) {
         secrets->remember("cert" + paths, files.cert);
@@ -225,6 +215,10 @@ std::string check_tls(const TlsOptions& options, Secrets* secrets) {
     std::string why = read_tls_files(options, secrets, files);
     if (why.empty()) (void)make_tls_context(options, files, false, why);
     return why;
+}
+
+std::string_view TlsServer::why_certificate_is_stale() const {
+    return secrets_ ? secrets_->why_stale("cert" + paths_of_pair(options_)) : std::string_view();
 }
 
 std::string TlsContexts::renew(TlsServer& server) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -93,6 +94,8 @@ class TlsServer {
         ++counters_.handshakes;
         if (resumed) ++counters_.resumed;
     }
+    /// Why the client's certificate is a remembered one. Empty if it is not.
+    std::string_view why_certificate_is_stale() const;
     void on_certificates(std::vector<TlsCertificate> shown) { certificates_ = std::move(shown); }
     const Context& context() const noexcept { return context_; }
     /// Sets the context for the current files. A session from another context is dropped, because

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 
@@ -39,9 +41,10 @@ bool is_hashed_name(std::string_view name) {
            name.substr(9).find_first_not_of("0123456789") == name.npos;
 }
 
+/// OpenSSL ignores its variables in a set-user-ID program, whose caller controls them.
 std::string place(const char* variable, const char* standard) {
     const FileContent set = read_variable(variable);
-    return set.ok ? set.bytes : standard;
+    return set.ok && OPENSSL_issetugid() == 0 ? set.bytes : standard;
 }
 
 bool variables_name_authorities() {
@@ -57,7 +60,9 @@ std::optional<std::vector<std::string>> stored_authorities() {
 /// The distribution's file of CA certificates, if OpenSSL's default file is missing: a package has
 /// its own OpenSSL, which was built for another system. Empty if the user has chosen the CAs.
 std::string distribution_bundle() {
-    if (variables_name_authorities() || os::file_status(X509_get_default_cert_file())) return {};
+    // For OpenSSL, an empty variable means that there is no file.
+    const std::string file = place(X509_get_default_cert_file_env(), X509_get_default_cert_file());
+    if (variables_name_authorities() || file.empty() || os::file_status(file)) return {};
     for (const char* const path : {
              "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Arch
              "/etc/pki/tls/certs/ca-bundle.crt",                   // RHEL, Amazon Linux
@@ -95,14 +100,18 @@ bool openssl_can_search(std::string_view directory) {
                                 [](unsigned char c) { return c == ':' || c == ';' || c >= 0x80; });
 }
 
+using AfterRead = std::function<void(const std::string& file, FileContent& read)>;
+
 /// Joins the files that have hashed names. It fails if there are some, and it can read none.
-FileContent read_directory(const std::string& path) {
+FileContent read_directory(const std::string& path, const AfterRead& after_read = {}) {
     const auto names = os::names_in_directory(path);
     if (!names) return {.ok = false, .bytes = {}, .why = "cannot read the directory " + path};
     FileContent all;
     for (const std::string& name : std::set(names->begin(), names->end())) {
         if (!is_hashed_name(name)) continue;
-        FileContent one = read_small_file(std::string(path).append("/").append(name), kMaxPemBytes);
+        const std::string file = std::string(path).append("/").append(name);
+        FileContent one = read_small_file(file, kMaxPemBytes);
+        if (after_read) after_read(file, one);
         if (one.ok) all.bytes.append(one.bytes).append("\n");
         all.why = std::move(one.why);
     }
@@ -126,64 +135,61 @@ std::string read_named_authorities(const TlsOptions& options, TlsFiles& files) {
     return all.ok ? "" : "ca: " + all.why;
 }
 
-/// OpenSSL ignores its variables in a set-user-ID program, whose caller controls them.
-std::string chosen_place(const char* variable) {
-    return OPENSSL_issetugid() != 0 ? "" : place(variable, "");
-}
-
-/// SSL_CERT_DIR often has all public CAs, which take 3 ms to read. So each version is read once.
-FileContent read_directories(const std::string& list, Secrets* secrets) {
+FileContent read_directories(const std::string& list, const AfterRead& after_read) {
     FileContent all{.ok = false, .bytes = {}, .why = "cannot read the directory " + list};
-    for (const std::string_view each : split(list, ':')) {
-        const std::string path(each), version = state_of(path);
-        const std::string source = "directory\n" + path, version_source = "version\n" + path;
-        const std::string* const known =
-            secrets != nullptr ? secrets->last(version_source) : nullptr;
-        const bool is_known = known != nullptr && *known == version && os::names_in_directory(path);
-        const FileContent one =
-            is_known ? FileContent{true, *secrets->last(source), {}} : read_directory(path);
-        if (one.ok && secrets != nullptr) {
-            secrets->remember(source, one.bytes);
-            secrets->remember(version_source, version);
-        }
+    for (const std::string_view each : split(list, os::kPathListSeparator)) {
+        const FileContent one = read_directory(std::string(each), after_read);
         all.ok = all.ok || one.ok;
         all.bytes += one.bytes;
     }
     return all;
 }
 
-/// Adds the certificates of one of the system's places to the copy in `files`.
-void copy_place(const std::string& source, const FileContent& read, Secrets* secrets,
-                TlsFiles& files) {
-    files.system_state += read.ok ? '+' : '-';
-    if (read.ok) files.ca.append(read.bytes).append("\n");
-    if (secrets == nullptr) return;
-    if (read.ok) return secrets->remember(source, read.bytes);
-    if (const std::string* const last = secrets->recall(source, source + ": " + read.why)) {
-        files.trust = TlsFiles::Trust::copy;
-        files.ca.append(*last).append("\n");
-    }
+TlsFiles::Copy copy_of(const std::string& source, const FileContent& read, Secrets* secrets) {
+    if (secrets != nullptr && read.ok) secrets->remember(source, read.bytes);
+    if (secrets == nullptr || read.ok) return {read.bytes, false};
+    const std::string* const last = secrets->recall(source, source + ": " + read.why);
+    return {last != nullptr ? *last : "", last != nullptr};
 }
 
 /// It never fails, because OpenSSL also has a default directory, which is not copied.
 void read_system_authorities(Secrets* secrets, TlsFiles& files) {
     files.system_state = system_state();
     if (stored_authorities()) return;
-    const FileContent not_set{.ok = false, .bytes = {}, .why = "it is not set any more"};
-    const char* const file_variable = X509_get_default_cert_file_env();
-    if (const std::string file = chosen_place(file_variable); !file.empty()) {
-        copy_place(file_variable, read_small_file(file, kMaxPemBytes), secrets, files);
-    } else if (secrets != nullptr && secrets->last(file_variable) != nullptr) {
-        copy_place(file_variable, not_set, secrets, files);
-    } else {
-        std::string bundle = distribution_bundle();
-        if (bundle.empty()) bundle = X509_get_default_cert_file();
-        copy_place("the system's CAs", read_small_file(bundle, kMaxPemBytes), secrets, files);
+    const FileContent unset{.ok = false, .bytes = {}, .why = "it is not set any more"};
+    const char* name = X509_get_default_cert_file_env();
+    std::string path = place(name, "");
+    if (path.empty() && (secrets == nullptr || secrets->last(name) == nullptr)) {
+        path = distribution_bundle();
+        if (path.empty()) path = place(name, X509_get_default_cert_file());
+        name = "the system's CAs";
     }
-    const char* const directory_variable = X509_get_default_cert_dir_env();
-    const std::string list = chosen_place(directory_variable);
-    copy_place(directory_variable, list.empty() ? not_set : read_directories(list, secrets),
-               secrets, files);
+    files.file = copy_of(name, path.empty() ? unset : read_small_file(path, kMaxPemBytes), secrets);
+    name = X509_get_default_cert_dir_env();
+    path = place(name, "");
+    bool lacks_a_file = false;
+    const auto mend = [&](const std::string& file, FileContent& read) {
+        if (!read.ok && !os::file_status(file)) return;  // Deleting it withdraws its CA.
+        const TlsFiles::Copy copy = copy_of(file, read, secrets);
+        if (copy.is_needed) read = {.ok = true, .bytes = copy.pem, .why = {}};
+        lacks_a_file |= copy.is_needed;
+    };
+    files.directories = copy_of(name, path.empty() ? unset : read_directories(path, mend), secrets);
+    files.directories.is_needed |= lacks_a_file;
+    // A context keeps each CA that it has loaded, so it must not outlast a change of one. It reads
+    // directories on demand, so it cannot outlast their loss either.
+    files.system_state.append(files.file.pem).append(files.directories.pem);
+    files.system_state += files.directories.is_needed ? '-' : '+';
+}
+
+/// Returns false if OpenSSL cannot open the file, which its usual functions would hide.
+bool load_system_file(X509_STORE* store) {
+    const std::string bundle = distribution_bundle();
+    X509_LOOKUP* const lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
+    const long type = bundle.empty() ? X509_FILETYPE_DEFAULT : X509_FILETYPE_PEM;
+    ERR_clear_error();
+    return lookup != nullptr && (X509_LOOKUP_load_file(lookup, bundle.c_str(), type) == 1 ||
+                                 ERR_GET_LIB(ERR_peek_error()) != ERR_LIB_SYS);
 }
 
 }  // namespace
@@ -217,7 +223,7 @@ std::string read_certificate_and_key(const TlsOptions& options, TlsFiles& files)
     return why.empty() ? read_pem("key", options.key, files.key) : why;
 }
 
-void add_system_authorities(SSL_CTX* context) {
+std::string add_system_authorities(SSL_CTX* context, const TlsFiles& files) {
     if (const auto stored = stored_authorities()) {
         for (const std::string& der : *stored) {
             const auto* bytes = reinterpret_cast<const unsigned char*>(der.data());
@@ -225,11 +231,16 @@ void add_system_authorities(SSL_CTX* context) {
                 d2i_X509(nullptr, &bytes, static_cast<long>(der.size())));
             if (one) X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one.get());
         }
-        return;
+        return {};
     }
-    SSL_CTX_set_default_verify_paths(context);
-    const std::string bundle = distribution_bundle();
-    if (!bundle.empty()) SSL_CTX_load_verify_locations(context, bundle.c_str(), nullptr);
+    const bool loaded = !files.file.is_needed && load_system_file(SSL_CTX_get_cert_store(context));
+    std::string copies = loaded ? "" : files.file.pem;
+    if (files.directories.is_needed) return copies + '\n' + files.directories.pem;
+    SSL_CTX_set_default_verify_dir(context);
+#if OPENSSL_VERSION_NUMBER >= 0x30000000L
+    SSL_CTX_set_default_verify_store(context);
+#endif
+    return copies;
 }
 
 }  // namespace quorumlock::env

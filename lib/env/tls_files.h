@@ -17,13 +17,18 @@ struct TlsFiles {
         text,       ///< `ca`
         directory,  ///< It looks them up in TlsOptions::ca as it needs them.
         system,     ///< Its default places.
-        copy,       ///< `ca`, which is a copy of the system's CAs.
+    };
+    /// A copy of one of OpenSSL's places. It is never trusted while OpenSSL can read that place.
+    struct Copy {
+        std::string pem;
+        bool is_needed = false;  ///< The place was readable once, and is not now.
     };
 
     ~TlsFiles() { wipe(key); }
     Trust trust = Trust::text;
     std::string ca, cert, key;  ///< PEM text
     std::string system_state;   ///< Changes with the system's CAs.
+    Copy file, directories;     ///< The two places of the system's CAs.
 };
 
 // These return an empty string, or one line that begins with the option at fault.
@@ -33,7 +38,8 @@ struct TlsFiles {
 std::string read_authorities(const TlsOptions& options, Secrets* secrets, TlsFiles& files);
 std::string read_certificate_and_key(const TlsOptions& options, TlsFiles& files);
 
-/// Makes the context trust the system's CAs, from wherever this system keeps them.
-void add_system_authorities(ssl_ctx_st* context);
+/// Makes the context trust the system's CAs, from wherever this system keeps them. Returns the PEM
+/// text that must stand in for places that cannot be read any more.
+std::string add_system_authorities(ssl_ctx_st* context, const TlsFiles& files);
 
 }  // namespace quorumlock::env

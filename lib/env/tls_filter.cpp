@@ -349,7 +349,12 @@ void TlsFilter::take_error(int result) {
     // OpenSSL adds this offset to the alerts that it receives.
     if (const int alert = reason - SSL_AD_REASON_OFFSET; alert >= 0 && alert < 256) {
         const AlertText alerted = text_of_alert(alert);
-        return fail(std::string(alerted.meaning) + ": " + said + in_parentheses(alerted.advice),
+        std::string advice(alerted.advice);
+        const std::string stale(server_.why_certificate_is_stale());
+        // Servers refuse a certificate with many different alerts, but never with these two.
+        if (!stale.empty() && alert != SSL_AD_PROTOCOL_VERSION && alert != SSL_AD_UNRECOGNIZED_NAME)
+            advice = "our certificate is the one that was last read, because of " + stale;
+        return fail(std::string(alerted.meaning) + ": " + said + in_parentheses(advice),
                     !passes_by_itself(alert));
     }
     if (reason == SSL_R_UNSUPPORTED_PROTOCOL || reason == SSL_R_WRONG_SSL_VERSION) {

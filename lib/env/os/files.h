@@ -7,6 +7,12 @@
 
 namespace quorumlock::env::os {
 
+#ifdef _WIN32
+inline constexpr char kPathListSeparator = ';';
+#else
+inline constexpr char kPathListSeparator = ':';
+#endif
+
 struct FileStatus {
     bool is_directory = false;
     std::string version;  ///< Changes when the file is written or replaced.

@@ -80,3 +80,7 @@ def test_a_variable_replaces_the_system_cas(trusts, certificates, tmp_path, vari
 
     assert trusts(BUNDLES["suse"], certificates / "other.pem", **naming("ca"))
     assert not trusts(BUNDLES["suse"], certificates / "ca.pem", **naming("other"))
+
+
+def test_an_empty_variable_means_that_there_is_no_bundle(trusts, certificates):
+    assert not trusts(BUNDLES["suse"], certificates / "ca.pem", SSL_CERT_FILE="")

@@ -238,6 +238,13 @@ def test_a_root_counts_only_for_its_purposes(trusts, stored, last_number, truste
         assert trusts() == trusted
 
 
+def test_a_list_of_directories_is_not_split_after_a_drive_letter(trusts, certificates, tmp_path):
+    hashed = run("openssl", "x509", "-hash", "-noout", "-in", certificates / "ca.pem").strip() + ".0"
+    (tmp_path / hashed).write_bytes((certificates / "ca.pem").read_bytes())
+    assert trusts(SSL_CERT_DIR=f"Q:/none;Z:{tmp_path}")
+    assert not trusts(SSL_CERT_DIR=f"Q:{tmp_path}")
+
+
 def test_cas_in_a_directory_whose_name_is_not_ascii(trusts, certificates, tmp_path):
     for ca, trusted in (("ca", True), ("other", False)):
         directory = tmp_path / f"证书 {ca}"

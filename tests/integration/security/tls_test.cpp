@@ -243,6 +243,30 @@ TEST_F(TlsTest, client_certificates_and_passwords_are_exchanged_too) {
     EXPECT_TRUE(eventually([&] { return service.try_acquire("r").get().has_value(); }, 30s));
 }
 
+TEST_F(TlsTest, a_refusal_after_a_rotation_to_an_unusable_key_names_that_key) {
+    // The server's alert depends on whether its new CA has the subject of the former one.
+    for (const char* const subject : {"clients", "other"}) {
+        const Authority former(dir_, "clients");
+        const auto own = former.issue("client");
+        RedisTls set_up = tls(files_, ca() + "&cert=" + own.cert + "&key=" + own.key);
+        set_up.ca = former.file();
+        set_up.auth_clients = true;
+        RedisServer& server = add(set_up);
+        LockService service = service_on({server.uri()}, unguarded());
+        ASSERT_TRUE(is_ok(service.try_acquire("r").get()));
+        const TempDir next_dir;
+        const Authority next(next_dir, subject);
+        dir_.write("client-key.pem", "not a key");
+        ASSERT_EQ(server.command({"CONFIG", "SET", "tls-ca-cert-file", next.file()}), "OK");
+        server.command({"CLIENT", "KILL", "TYPE", "normal"});
+        std::string said;
+        EXPECT_TRUE(eventually([&] {
+            said = text_of(service.try_acquire("r").get());
+            return said.find(own.key + " has no private key") != std::string::npos;
+        })) << said;
+    }
+}
+
 TEST_F(TlsTest, an_authority_that_comes_late_is_found) {
     const Authority renewed(dir_, "next");
     const CertificateFiles fresh = renewed.issue("fresh");
