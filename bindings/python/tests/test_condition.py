@@ -8,6 +8,7 @@ import pytest
 from conftest import eventually
 
 import quorumlock
+from quorumlock._holds import holds_of
 
 
 @pytest.fixture
@@ -51,6 +52,35 @@ def test_a_wait_that_times_out_restores_the_holds_of_every_rlock_of_the_name(loc
             assert outer.owned() and inner.owned()
         assert outer.owned() and not inner.owned()
     assert not outer.locked()
+
+
+def test_the_sweeper_spares_a_waiters_hold_whose_mutex_is_gone(locks, name, pool):
+    mutex, sent = locks.rlock(name), []
+    condition = threading.Condition(mutex)
+
+    def sweep_and_notify():
+        with condition:
+            holds_of(mutex._connect())._check_owners(name)
+            notify(condition, sent)
+
+    assert locks.rlock(name).acquire()
+    with condition:
+        pool.submit(sweep_and_notify)
+        assert condition.wait_for(lambda: sent, 30)
+    assert mutex.held() and pool.submit(mutex.acquire, False).result() is False
+    locks.rlock(name).release()
+    assert not mutex.locked()
+
+
+def test_the_sweeper_ends_such_a_hold_after_wait_has_failed(locks, servers, name):
+    mutex = locks.rlock(name)
+    condition = threading.Condition(mutex)
+    assert locks.rlock(name).acquire()
+    with pytest.raises(quorumlock.LockLost), condition as lock:
+        eventually(lambda: lock.votes == 3)
+        servers.forget(name)
+        condition.wait()
+    eventually(lambda: not holds_of(mutex._connect()).of(name))
 
 
 def test_waiters_take_turns(locks, name, pool):

@@ -38,6 +38,7 @@ class Hold(Owner):
         self.ttl = lock.remaining
         self.ownerless = 0.0  # For how many seconds its owner has been gone.
         self.disowned = False  # See Holds.disown() and RecursiveMutex._release_save().
+        self.suspended = False  # A Condition.wait() will restore it.
 
     def has_block(self) -> bool:
         return self.block is not None or self.watch is not None
@@ -90,6 +91,17 @@ class Holds:
             if hold.lock is not lost[0].lock:
                 self.end(hold)
 
+    def suspend(self, holds: list[Hold]) -> None:
+        with self._mutex:
+            for hold in holds:
+                hold.suspended = hold.disowned = True
+
+    def end_suspension(self, holds: list[Hold]) -> None:
+        """Unless they were resumed, they are ordinary lost holds from now on."""
+        with self._mutex:
+            for hold in holds:
+                hold.suspended = False
+
     def resume(self, suspended: list[Hold], table: _c.Table) -> None:
         """The owner has acquired these holds again, so they are the newest."""
         name = suspended[0].lock.name
@@ -120,9 +132,13 @@ class Holds:
         """The program reaches a hold through its Mutex. The thread or task that acquired it also
         reaches it through a new Mutex of that name, even in another context."""
         for hold in self.of(name):
+            with self._mutex:  # A wait() may be beginning or ending.
+                if hold.suspended:
+                    continue
+                disowned = hold.disowned
             ended = hold.runner_has_ended() or (hold.receiver is not None and hold.receiver.has_left)
             has_mutex = hold.mutex() is not None
-            if hold.disowned and not has_mutex:
+            if disowned and not has_mutex:
                 self.end(hold)
             elif ended and not has_mutex and _c.table_count(hold.table, *hold.key) > 1:
                 self.end(hold)

@@ -313,14 +313,24 @@ class RecursiveMutex(Mutex):
         if not holds:
             raise RuntimeError(f"cannot release the lock {self.name!r}: it was not acquired here")
         newest = holds[0]
-        for hold in holds:
-            hold.disowned = True
-        verdict = _c.end_block(newest.lock._lock)
-        _c.table_release(newest.table, *newest.key[:3])
-        end_block(newest.lock._connection, verdict, None)
+        connection = newest.lock._connection
+        try:
+            holds_of(connection).suspend(holds)
+            verdict = _c.end_block(newest.lock._lock)
+            _c.table_release(newest.table, *newest.key[:3])
+            end_block(connection, verdict, None)
+        except BaseException:
+            holds_of(connection).end_suspension(holds)
+            raise
         return holds
 
     def _acquire_restore(self, holds: list[Hold]) -> None:
+        try:
+            self._resume(holds)
+        finally:
+            holds_of(holds[0].lock._connection).end_suspension(holds)
+
+    def _resume(self, holds: list[Hold]) -> None:
         start, table = self._first(None)
         try:
             acquired = start._get(self._deadlock_warning())
