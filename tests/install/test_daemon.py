@@ -97,3 +97,8 @@ def test_no_descriptor_of_ours_takes_the_place_of_a_closed_one(program, five, di
         tell(f"{closed}oa?012")
         kill_connections(five)
         tell("nh?")
+
+
+def test_nor_does_one_in_a_child(program, five, directory):
+    with daemon(program, five, directory, "password_file=password&ca=cert.pem") as tell:
+        tell("oan012f0f12fh")

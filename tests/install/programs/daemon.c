@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 enum { kNobody = 65534 };
@@ -36,6 +37,14 @@ static int has_harmless_descriptors(void) {
     return 1;
 }
 
+/* The child never uses the library, but exit() runs libuv's destructor. */
+static int has_healthy_child(void) {
+    int status = -1;
+    const pid_t child = fork();
+    if (child == 0) exit(has_harmless_descriptors() ? 0 : 1);
+    return waitpid(child, &status, 0) == child && status == 0;
+}
+
 int main(int count, char **words) {
     const int control = count == 3 ? (int)strtol(words[1], NULL, 10) : -1;
     ql_service *locks = NULL;
@@ -52,6 +61,7 @@ int main(int count, char **words) {
         if (letter >= '0' && letter <= '2') close(letter - '0');
         if (letter == 'd') ok = chdir("/") == 0;
         if (letter == 'e') ok = clearenv() == 0;
+        if (letter == 'f') ok = has_healthy_child();
         if (letter == 'j') ok = chroot("jail") == 0 && chdir("/") == 0;
         if (letter == 'u') ok = setuid(kNobody) == 0;
         dprintf(control, "%s\n", ok ? "ok" : "failed");

@@ -36,7 +36,10 @@ std::atomic<char*> process_mark{nullptr};
 // Not every kernel or emulator wipes pages. This is registered at load time, so it runs before the
 // handlers that the program registers later.
 [[maybe_unused]] const int mark_handler = pthread_atfork(nullptr, nullptr, []() noexcept {
-    if (char* const mark = process_mark.load()) *mark = 0;
+    char* const mark = process_mark.load();
+    if (mark == nullptr) return;
+    *mark = 0;
+    os::fill_standard_descriptors();  // libuv's handler is about to open a pipe.
 });
 
 const char* mark_of_this_process() noexcept {
