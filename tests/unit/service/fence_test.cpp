@@ -259,6 +259,38 @@ TEST_F(ServiceRepair, another_s_key_is_left_alone) {
     EXPECT_EQ(lock->votes(), 2);
 }
 
+TEST_F(ServiceRepair, a_repair_that_meets_the_locks_own_key_regains_the_vote) {
+    node(2).keys.clear();
+    node(1).mode = Mode::hang;
+    auto extending = lock->extend(30s);
+    world->env.run();
+    ASSERT_FALSE(node(2).holds("r"));
+    node(2).keys["r"] = node(0).keys["r"];  // Another repair comes before the round is decided.
+    node(1).wake();
+    world->env.advance(1s);
+    ASSERT_TRUE(extending.get());
+    ASSERT_EQ(node(2).count("heal"), 1u);
+    EXPECT_EQ(lock->votes(), 3);
+    node(0).mode = Mode::fail;
+    EXPECT_TRUE(extend());
+}
+
+TEST_F(ServiceRepair, a_repair_that_meets_a_strangers_key_costs_one_more_request) {
+    ASSERT_TRUE(extend(30s));
+    world->env.advance(1s);
+    node(2).keys.clear();
+    node(1).mode = Mode::hang;
+    auto extending = lock->extend(30s);
+    world->env.run();
+    node(2).keys["r"] = {"another", world->env.now() + 1h};
+    node(2).log.clear();
+    node(1).wake();
+    world->env.advance(8s);
+    ASSERT_TRUE(extending.get());
+    EXPECT_THAT(node(2).log, ElementsAre("heal", "extend"));
+    EXPECT_EQ(lock->votes(), 2);
+}
+
 TEST_F(ServiceRepair, a_failed_extension_repairs_nothing) {
     node(1).mode = Mode::fail;
     node(2).keys.clear();

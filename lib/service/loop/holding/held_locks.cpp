@@ -120,6 +120,11 @@ void HeldLocks::on_key_returned(Lease& lease) {
     watch(lease);
 }
 
+/// The Restorer may have put the key back since the node answered `absent` (rule H1).
+void HeldLocks::on_repair_refused(Lease& lease, int node) {
+    if (lease.hold() == Hold::held) restarts_.restorer().check_owner(lease, node);
+}
+
 void HeldLocks::watch(Lease& lease) {
     Instant at = std::min({lease.renew_at, lease.confirm_at, lease.note_at, lease.validity_end()});
     if (lease.lacks_votes) {

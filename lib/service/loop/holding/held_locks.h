@@ -62,6 +62,7 @@ class HeldLocks final : private LeaseEvents,
     void retry_renewal(Lease& lease);
     void plan_proof(Lease& lease);
     void on_key_returned(Lease& lease) override;
+    void on_repair_refused(Lease& lease, int node) override;
     void on_repaired(Lease& lease) override { on_lease_timer(lease); }
     void watch(Lease& lease);
     void on_lease_timer(Lease& lease) override;

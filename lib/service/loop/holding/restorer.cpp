@@ -30,6 +30,12 @@ void Restorer::restore(Lease& lease, NodeSet nodes) {
     });
 }
 
+void Restorer::check_owner(Lease& lease, int node) {
+    const Job job{.lease = &lease, .token = lease.token(), .node = node, .ends_at_refusal = true};
+    lane(node).waiting.emplace(env_.event_now(), job);
+    env_.arm(timer_, env_.event_now());
+}
+
 void Restorer::restore_all(int node) {
     lane(node).waiting.clear();
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
@@ -132,6 +138,7 @@ void Restorer::on_extended(Job job, const nodes::Answer& answer) {
     if ((vote == NodeVote::refused || vote == NodeVote::absent) && context_.node_count() == 1) {
         return events_->on_taken_over(*job.lease);
     }
+    if (vote == NodeVote::refused && job.ends_at_refusal) return;
     // Rule G1: a quarantined server answers `failed` where it lacks the key.
     const bool lost = answer.cause != nullptr && answer.cause->kind == CauseClass::quarantined;
     if (vote != NodeVote::absent && !lost) return try_later(job);

@@ -36,6 +36,8 @@ class Restorer final : private nodes::AnswerEvents {
     void report_to(Events& events) noexcept { events_ = &events; }
 
     void restore(Lease& lease, NodeSet nodes);
+    /// Like restore(), but it gives up if the node has another client's key.
+    void check_owner(Lease& lease, int node);
     /// The node's server may have lost all keys.
     void restore_all(int node);
     /// The node is back. It may lack the keys of the locks that were extended without it.
@@ -53,6 +55,7 @@ class Restorer final : private nodes::AnswerEvents {
         Nanos pause{0};  ///< The pause before its last try.
         /// The node was in Lease::obstacles before the REPAIR was sent.
         bool was_obstacle = false;
+        bool ends_at_refusal = false;
     };
     /// Each node has its own queue of jobs, so that a frozen node does not hold up the others.
     struct Lane {

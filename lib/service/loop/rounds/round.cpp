@@ -479,6 +479,9 @@ void Extension::on_repair_answer(int node, const nodes::Answer& answer) {
     if (answer.vote == NodeVote::granted && lease_->returned.on_present(node)) {
         events_->on_key_returned(*lease_);
     }
+    if (answer.vote == NodeVote::refused && lease_->returned.unproven(node)) {
+        events_->on_repair_refused(*lease_, node);
+    }
     if (voters_.observations != nullptr) observe(node, Step::repair, answer, env_.event_now());
     if (repairing_.empty()) events_->on_repaired(*lease_);
 }

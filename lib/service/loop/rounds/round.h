@@ -161,6 +161,8 @@ class Extension final : public Round {
         virtual void on_extended(Extension& extension) = 0;
         /// A key that was put back needs a round to become a vote.
         virtual void on_key_returned(Lease& lease) = 0;
+        /// A REPAIR has met a key, which may be the lock's own.
+        virtual void on_repair_refused(Lease& lease, int node) = 0;
         /// No REPAIR is open any more. The listener may start that round.
         virtual void on_repaired(Lease& lease) = 0;
 
