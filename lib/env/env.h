@@ -194,6 +194,9 @@ class Stream {
     /// Checks an idle connection without TLS. True if the server has closed it or has sent
     /// something.
     virtual bool ended() const noexcept { return false; }
+    /// Without TLS, makes the close a TCP reset, which may discard what was written. After an
+    /// ordinary close, a proxy keeps the connection until its server closes too.
+    virtual void reset_at_close() noexcept {}
 };
 
 /// The result of a name look-up: numeric addresses in the resolver's order, or why there are none.

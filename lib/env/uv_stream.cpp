@@ -136,6 +136,12 @@ bool UvStream::ended() const noexcept {
     return state_ != State::open || os::receive_bytes(fd_, &byte, 1, MSG_PEEK) != UV_EAGAIN;
 }
 
+void UvStream::reset_at_close() noexcept {
+    if (fd_ < 0) return;
+    const linger none{.l_onoff = 1, .l_linger = 0};
+    (void)setsockopt(fd_, SOL_SOCKET, SO_LINGER, reinterpret_cast<const char*>(&none), sizeof none);
+}
+
 void UvStream::flush_now() {
     if (dirty_ && env_ != nullptr) std::erase(env_->dirty, this);
     flush();

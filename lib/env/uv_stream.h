@@ -22,6 +22,7 @@ class UvStream final : public LoopStream {
     std::uint64_t accepted() const noexcept override { return accepted_; }
     std::uint64_t sent() const noexcept override { return sent_; }
     bool ended() const noexcept override;
+    void reset_at_close() noexcept override;
 
     /// Sends as much of the buffer as the kernel takes, in one call.
     void flush() override;

@@ -24,6 +24,9 @@ class FakeStream final : public env::Stream {
     }
     std::uint64_t accepted() const noexcept override { return accepted_; }
     std::uint64_t sent() const noexcept override { return accepted_ - buffer_.size(); }
+    void reset_at_close() noexcept override {
+        if (connection_ != nullptr) connection_->resets_ = true;
+    }
 
     env::StreamEvents* events_;
     std::shared_ptr<FakeConnection> connection_;  ///< Null once the server has closed it.

@@ -70,6 +70,7 @@ class FakeConnection {
     bool alive() const noexcept { return stream_ != nullptr; }
     /// Whether the client has destroyed its Stream while the connection was open.
     bool dropped_by_client() const noexcept { return dropped_; }
+    bool reset_by_client() const noexcept { return dropped_ && resets_; }
 
   private:
     friend class FakeStream;
@@ -82,6 +83,7 @@ class FakeConnection {
     std::uint64_t limit_ = kNoLimit;
     bool opened_ = false;
     bool dropped_ = false;
+    bool resets_ = false;
 };
 
 /// run() also answers look-ups, calls on_connect, and flushes streams.

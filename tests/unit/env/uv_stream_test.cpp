@@ -1,6 +1,7 @@
 #include "lib/env/uv_stream.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <csignal>
 #include <cstdlib>
 #include <thread>
@@ -38,6 +39,18 @@ class UvStreamTest : public UvEnvTest {
 };
 
 TEST_F(UvStreamTest, speaks_tcp_over_ipv4) { echo_once(Listener()); }
+
+TEST_F(UvStreamTest, closes_with_a_reset_only_on_request) {
+    for (const bool resets : {false, true}) {
+        User user;
+        const Descriptor server = connected(user, Listener());
+        if (resets) user.stream->reset_at_close();
+        user.stream.reset();
+        drain();
+        char byte = 0;
+        EXPECT_EQ(::read(server.get(), &byte, 1) < 0 ? errno : 0, resets ? ECONNRESET : 0);
+    }
+}
 
 TEST_F(UvStreamTest, speaks_tcp_over_ipv6) {
     if (access("/proc/sys/net/ipv6", F_OK) != 0) GTEST_SKIP() << "no IPv6 here";

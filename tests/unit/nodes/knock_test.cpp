@@ -49,6 +49,21 @@ TEST_F(Knocking, unanswered_knocks_are_a_second_apart_and_get_rarer) {
     }
 }
 
+TEST_F(Knocking, a_service_with_a_quorum_resets_all_probes_but_the_newest) {
+    env.advance(s(25));
+    ASSERT_GT(knocks.size(), 4U);
+    EXPECT_TRUE(knocks.back()->alive());
+    // The first knock is the silent connection, beside which the others probe.
+    for (std::size_t i = 1; i + 1 < knocks.size(); ++i)
+        EXPECT_TRUE(knocks[i]->reset_by_client()) << i;
+}
+
+TEST_F(Knocking, a_service_without_a_quorum_waits_for_late_answers) {
+    insist(s(25));
+    ASSERT_GT(knocks.size(), 4U);
+    EXPECT_TRUE(std::ranges::all_of(knocks, &testing::FakeConnection::alive));
+}
+
 TEST_F(Knocking, a_lock_that_expires_gets_a_knock_at_once) {
     node->reconnect_before_expiry();
     env.run();

@@ -82,6 +82,17 @@ class ReconnectPace : public RedisNodeTest {
     std::size_t counted = 0;
 };
 
+TEST_F(ReconnectPace, a_service_with_a_quorum_resets_all_probes_but_the_newest) {
+    open_at("redis://10.0.0.1");
+    disconnect_and_stall();
+    env.advance(s(28));
+    ASSERT_GE(connections(), 4);
+    EXPECT_TRUE(env.connections[counted]->alive()) << "the silent connection";
+    EXPECT_TRUE(env.last().alive());
+    for (std::size_t i = counted + 1; i + 1 < env.connections.size(); ++i)
+        EXPECT_TRUE(env.connections[i]->reset_by_client()) << i;
+}
+
 TEST_F(ReconnectPace, a_slow_handshake_is_kept_but_a_call_fails_in_time) {
     open_at("redis://10.0.0.1");
     disconnect_and_stall();

@@ -72,6 +72,7 @@ Knock::Knock(const env::Endpoint& to, env::Env& env, Events& events)
 
 void Knock::on_open() {
     sent_at_ = env_.event_now();
+    stream_->reset_at_close();
     stream_->write(hello_without_key(tls_->options().sni, env_));
     events_.on_knock_accepted();
 }

@@ -101,6 +101,7 @@ bool ReconnectPacer::on_overdue(Instant now) {
 // ---- probes beside it ----
 
 bool ReconnectPacer::on_urged(Urgency urgency, Instant now) {
+    urged_until_ = now + kMinProbePause;
     // If the server is working on this very connection, a holder's probe would queue up behind it.
     // Those of a fleet would delay the renewals until the locks expire.
     if (urgency.lock_expires && !(is_this_wait_late_ && is_overloaded(now))) {

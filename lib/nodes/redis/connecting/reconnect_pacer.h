@@ -79,6 +79,7 @@ class ReconnectPacer {
 
     /// The service needs the server. Returns true if it is time for begin_probe().
     [[nodiscard]] bool on_urged(Urgency urgency, Instant now);
+    bool is_urged(Instant now) const noexcept { return now < urged_until_; }
     /// Returns the addresses that this probe must leave out. `is_accepted`: the silent connection
     /// is.
     const std::vector<std::string>& begin_probe(bool is_accepted, Instant now);
@@ -148,6 +149,7 @@ class ReconnectPacer {
     // Probes.
     Instant waiting_since_{};  ///< The start of the outage, or the question on an idle connection.
     Instant probed_at_{};
+    Instant urged_until_ = Instant::min();
     bool has_early_probe_ = false;     ///< The first one of this wait may go to any address.
     std::vector<std::string> spared_;  ///< These addresses get none before `spared_until_`.
     Instant spared_until_{};

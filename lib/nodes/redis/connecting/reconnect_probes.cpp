@@ -28,8 +28,14 @@ class ReconnectProbes::ReconnectProbe final : private DialerEvents {
         dialer_->set_knocks_first(knocks_first);
         dialer_->dial_except(tls, spared);
     }
+    ~ReconnectProbe() {
+        if (dialer_ && dialer_->stream() != nullptr) dialer_->stream()->reset_at_close();
+    }
     bool is_unanswered() const { return !dialer_->accepted(); }
     bool awaits_knock() const { return dialer_->awaits_knock(); }
+    /// The server computes no TLS handshake for it.
+    bool is_cheap() const { return awaits_knock() || !all_.uri_.tls; }
+    bool uses(const Dialer& dialer) const { return dialer_.get() == &dialer; }
 
   private:
     void on_dialing() override {}
@@ -91,6 +97,9 @@ void ReconnectProbes::remove(const ReconnectProbe& probe) {
 void ReconnectProbes::note_accepted(const std::string& address, const Dialer& by) {
     // The kernel would send their connects again, and the server would pay for each of them.
     probes_.remove_if([](const ReconnectProbe& each) { return each.is_unanswered(); });
+    // Each fills a place in a proxy. Only a service that needs this server waits for late answers.
+    if (!pacer_.is_urged(env_.event_now()))
+        probes_.remove_if([&](const ReconnectProbe& it) { return it.is_cheap() && !it.uses(by); });
     if (by.awaits_knock()) return pacer_.spare_after_knock(address, env_.event_now());
     pacer_.spare(address, env_.event_now());
 }
