@@ -2,6 +2,9 @@ include(CMakePackageConfigHelpers)
 
 # What belongs to no component is for developers.
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
+if(NOT PROJECT_IS_TOP_LEVEL)  # In the parent's directory, our LICENSE would replace the parent's.
+    set(CMAKE_INSTALL_DOCDIR ${CMAKE_INSTALL_DATAROOTDIR}/doc/quorumlock)
+endif()
 set(libraries quorumlock quorumlock_testing quorumlock_c ${c_library})
 list(REMOVE_DUPLICATES libraries)
 install(TARGETS ${libraries} EXPORT quorumlockTargets
@@ -95,6 +98,18 @@ endif()
 # From where the file lies: the prefix may be chosen, or moved, after configuring.
 file(RELATIVE_PATH pc_way_to_prefix
      ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
+set(pc_prefix "\${pcfiledir}/${pc_way_to_prefix}")
+if(IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")  # Then the file does not move with the prefix.
+    set(pc_prefix "${CMAKE_INSTALL_PREFIX}")
+endif()
+set(pc_includedir "\${prefix}")
+set(pc_libdir "\${prefix}")
+# Appending an absolute directory replaces the prefix.
+cmake_path(APPEND pc_includedir "${CMAKE_INSTALL_INCLUDEDIR}")
+cmake_path(APPEND pc_libdir "${CMAKE_INSTALL_LIBDIR}")
+foreach(path IN ITEMS pc_prefix pc_includedir pc_libdir)
+    string(REPLACE " " "\\ " ${path} "${${path}}")
+endforeach()
 foreach(pc_name IN ITEMS quorumlock quorumlock-c)
     set(pc_library ${pc_name})
     if(c_library STREQUAL "quorumlock")
