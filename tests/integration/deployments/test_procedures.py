@@ -5,6 +5,7 @@ A small max_ttl shortens the quarantines. test_failovers.py has the procedures f
 
 import contextlib
 import re
+import ssl
 import threading
 import time
 
@@ -12,6 +13,7 @@ import pytest
 import yaml
 from example_servers import DEPLOY, JOB, LEADER, QUARANTINE, START, ExampleServer, Site
 from project import ROOT, until
+from redis_servers import HOST
 
 pytestmark = pytest.mark.ci
 
@@ -264,6 +266,9 @@ def test_rotate_certificates(empty):
         empty.succeed("openssl req -x509 -CA ca -CAkey ca.key -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=s "
                       "-addext subjectAltName=IP:127.0.0.1 -keyout key -out cert")
 
+    def served():
+        return {ssl.get_server_certificate((HOST, server.port)) for server in empty.servers}
+
     here = empty.directory
     empty.succeed("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca -keyout ca.key -out ca")
     sign()
@@ -271,6 +276,8 @@ def test_rotate_certificates(empty):
     empty.form = f"rediss://{{}}?password_env=LOCKS_PASSWORD&ca={here}/ca"
     site = open_site(empty, 3)
     _, [load], [disconnect] = steps("tls", "Rotate certificates")
+    old = served()
     with same_holders(site):
         sign()
-        type_everywhere(site, [load.replace("FILE", f"{here}/cert", 1).replace("FILE", f"{here}/key"), disconnect])
+        type_everywhere(site, [load.replace("FILE", f"{here}/cert"), disconnect])
+        assert served() == {(here / "cert").read_text()} != old

@@ -129,14 +129,18 @@ class Scenarios : public ::testing::TestWithParam<const char*> {
     static void play_all(const char* list, const std::string& feature = "") {
         if (!Scenario(GetParam()).has(feature)) GTEST_SKIP() << GetParam() << " lacks " << feature;
         const json file = json::parse(std::ifstream(QUORUMLOCK_SCENARIOS));
+        int played = 0;
         for (const json& scenario_json : file[list]) {
             SCOPED_TRACE(scenario_json["name"].get<std::string>());
             const std::string need = scenario_json.value("needs", json::array({""}))[0];
             EXPECT_THAT(need, ::testing::AnyOf("", "names", "mutex", "read_write_mutex", "lease",
                                                "failing_leader"))
                 << "add a test for this feature";
-            if (need == feature) Scenario(GetParam()).play(scenario_json);
+            if (need != feature) continue;
+            Scenario(GetParam()).play(scenario_json);
+            ++played;
         }
+        EXPECT_GT(played, 0) << "no scenario in " << list << " needs '" << feature << "'";
     }
 };
 
