@@ -127,7 +127,7 @@ class Workload:
 ORDER = "rate passing mean_ms spread commands_each"
 WORKLOADS: dict[str, Callable[[str, argparse.Namespace], bool]] = {
     "order": Workload({f"{count} processes": partial(contend, processes=count, hold_ms=1) for count in (8, 64, 256)},
-                      ORDER, peers_in=""),
+                      ORDER, peers_in="", peers=(etcd,)),
     "fair": Workload({f"{count} processes": partial(contend, processes=count, hold_ms=1) for count in (8, 64, 256)},
                      ORDER, peers_in="", servers=1, peers=(redisson,)),
     "arrivals": Workload({f"{count} processes": partial(contend, processes=count, hold_ms=5, rest_ms=10) for count in (8, 64, 256)},

@@ -1,4 +1,4 @@
-// Runs a java.util.concurrent lock as `peers` asks; its beginning says how.
+// Runs a lock library for Java as `peers` asks; its beginning says how.
 
 import java.util.ArrayList;
 import java.util.List;
@@ -7,26 +7,29 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.locks.Lock;
-import java.util.function.Function;
 import java.util.function.IntFunction;
 
 class Driver {
+    interface Library {
+        // Closing the result releases the lock.
+        AutoCloseable acquire(String name) throws InterruptedException;
+    }
+
     static class Worker {
         final List<long[]> times = new ArrayList<>();
         final List<Exception> errors = new ArrayList<>();
         long wanted;
 
-        Worker run(IntFunction<Lock> locks, long start, double seconds, int hold, int pause) throws InterruptedException {
-            for (int cycle = 0; now(start) < seconds * 1e6; cycle++) cycle(locks, cycle, start, hold, pause);
+        Worker run(Library library, IntFunction<String> names, long start, double seconds, int hold, int pause) throws InterruptedException {
+            for (int cycle = 0; now(start) < seconds * 1e6; cycle++) cycle(library, names.apply(cycle), start, hold, pause);
             return this;
         }
 
         // A method of its own: the JVM would interpret the loop of each short turn anew.
-        void cycle(IntFunction<Lock> locks, int cycle, long start, int hold, int pause) throws InterruptedException {
-            Lock lock = locks.apply(cycle);
+        void cycle(Library library, String name, long start, int hold, int pause) throws InterruptedException {
+            AutoCloseable lock;
             try {
-                lock.lock();
+                lock = library.acquire(name);
             } catch (RuntimeException error) {
                 errors.add(error);
                 return;
@@ -35,8 +38,8 @@ class Driver {
             if (hold + pause > 0) Thread.sleep(hold + pause);
             long left = now(start);
             try {
-                lock.unlock();
-            } catch (RuntimeException error) {
+                lock.close();
+            } catch (Exception error) {
                 errors.add(error);
             }
             long ended = now(start);
@@ -61,7 +64,7 @@ class Driver {
         return String.valueOf(error.getMessage()).split("\n")[0] + "\n";
     }
 
-    static void serve(Function<String, Lock> named) throws Exception {
+    static void serve(Library library) throws Exception {
         ExecutorService threads = Executors.newCachedThreadPool();
         System.out.println("ready");
         Scanner requests = new Scanner(System.in);
@@ -76,8 +79,8 @@ class Driver {
             long start = System.nanoTime();
             for (int i = 0; i < workers; i++) {
                 String own = hold > 0 ? name : name + i;
-                IntFunction<Lock> locks = cycle -> named.apply(newNames && (pause == 0 || cycle % 10 != 9) ? own + ":" + cycle : own);
-                work.add(() -> new Worker().run(locks, start, seconds, hold, pause));
+                IntFunction<String> names = cycle -> newNames && (pause == 0 || cycle % 10 != 9) ? own + ":" + cycle : own;
+                work.add(() -> new Worker().run(library, names, start, seconds, hold, pause));
             }
             List<Future<Worker>> done = threads.invokeAll(work);
             for (int i = 0; i < workers; i++) done.get(i).get().print(i);

@@ -27,7 +27,11 @@ class RedissonDriver {
     public static void main(String[] arguments) throws Exception {
         int limit = Integer.parseInt(arguments[1]);
         List<RedissonClient> clients = Stream.of(arguments).skip(2).map(uri -> connect(uri, limit)).toList();
-        Driver.serve(name -> clients.size() == 1 ? clients.get(0).getLock(name)
-                : new RedissonRedLock(clients.stream().map(client -> client.getLock(name)).toArray(RLock[]::new)));
+        Driver.serve(name -> {
+            RLock lock = clients.size() == 1 ? clients.get(0).getLock(name)
+                    : new RedissonRedLock(clients.stream().map(client -> client.getLock(name)).toArray(RLock[]::new));
+            lock.lock();
+            return lock::unlock;
+        });
     }
 }

@@ -37,7 +37,7 @@ struct Worker {
 
     /// Calls work() under the lock. Returns false if it was not granted.
     bool lock(LockService& service, const std::string& name, auto work) {
-        auto held = service.acquire(name, {.ttl = 30s, .wait = 5s}).get();
+        auto held = service.acquire(name, {.wait = 5s, .renew = true}).get();
         if (!held) return errors.push_back(held.error().message()), false;
         work();
         if (!awaits_release) return true;
@@ -61,7 +61,7 @@ struct Worker {
         auto now = [&] { return long((Clock::now() - start) / 1us); };
         const long end = long(request.seconds * 1e6);
         const bool is_random = request.variant == "random";
-        awaits_release = request.variant != "dropped";
+        awaits_release = !request.variant.ends_with("dropped");
         std::minstd_rand random(std::hash<std::string>()(stem));
         std::uniform_int_distribution random_us(0, 2000 * request.pause_ms);
         const auto pause = [&] {
@@ -93,7 +93,8 @@ void run_workers(const Request& request, auto work) {
         return;
     }
     std::promise<void> done;
-    if (request.variant != "main") threads.emplace_back([end = done.get_future()] { end.wait(); });
+    const bool is_alone = request.variant == "main" || request.variant == "main-dropped";
+    if (!is_alone) threads.emplace_back([end = done.get_future()] { end.wait(); });
     if (request.variant == "main-handler") std::signal(SIGUSR1, [](int) {});
     if (request.variant == "main-trusted") ql_trust_signal_handlers();
     work(0);

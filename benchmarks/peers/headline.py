@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import re
 import statistics
 
 import tables
+from measuring import ROOT
 from ratios import Results
 from report import OURS
 
+VERSION = re.findall(r'VERSION_STRING "(.*)"', (ROOT / "include/quorumlock/version.h").read_text())[0]
 LANGUAGES = ("C++", "Java", ".NET", "Node.js", "Python")
 # Title -> the workload, and whether the column shows quorumlock.
 COLUMNS = {"one server": ("single-work", True), "five servers": ("work", True), "five servers, 1 ms away": ("delay", True),
@@ -26,4 +29,4 @@ def cell(results: Results, language: str, workload: str, ours: bool) -> str:
 def markdown(results: Results) -> str:
     rows = [[language, *(cell(results, language, *column) for column in COLUMNS.values())] for language in LANGUAGES]
     rows = [row for row in rows if any(row[1:])]
-    return f"{tables.markdown(['language', *COLUMNS], rows)}\n\nMeasured on {tables.machine()}." if rows else ""
+    return f"{tables.markdown(['language', *COLUMNS], rows)}\n\nMeasured on {tables.machine()}, quorumlock {VERSION}." if rows else ""

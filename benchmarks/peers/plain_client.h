@@ -1,5 +1,5 @@
 // The least that a lock library does: one blocking hiredis connection to each server, a SET to
-// acquire and a script to release. RedMutex of redis-plus-plus sends the same requests.
+// acquire and a script to release.
 #pragma once
 
 #include <hiredis/hiredis.h>

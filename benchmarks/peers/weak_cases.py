@@ -11,8 +11,9 @@ from ratios import Results
 PLAIN = "hiredis (C++, blocking)"
 # Workload -> its title. The first two are good cases, for comparison.
 ROWS = {"single-work": "one worker thread",
-        "dropped": "one worker thread, with the destructor: hiredis waits for the release's reply, and quorumlock does not",
+        "dropped": "one worker thread, with the destructor",
         "main": "the main thread, alone",
+        "main-dropped": "the main thread, alone, with the destructor",
         "main-beside": "the main thread, beside an idle thread",
         "main-handler": "the main thread, beside an idle thread, with a signal handler",
         "main-trusted": "the main thread, beside an idle thread, after `ql_trust_signal_handlers()`",
