@@ -12,6 +12,7 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: true
 
+# Each time limit is at least twice the expected time on two cores without a cache, because machines differ in speed.
 jobs:
   test:
     strategy:
@@ -19,6 +20,7 @@ jobs:
       matrix:
         script: [run, sanitizers]
     runs-on: ubuntu-24.04
+    # .ci/run needs up to about 80 CPU minutes, and 13 GB of disk space. .ci/sanitizers needs less.
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
@@ -33,6 +35,7 @@ jobs:
 
   ubuntu:
     runs-on: ubuntu-24.04
+    # The two commands need 22 CPU minutes.
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
@@ -43,6 +46,7 @@ jobs:
 
   debian-13:
     runs-on: ubuntu-24.04
+    # It installs a system, and runs the same commands as the job above.
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
@@ -55,6 +59,7 @@ jobs:
 
   other-systems:
     runs-on: ubuntu-24.04
+    # The cross builds need 15 CPU minutes.
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
@@ -77,6 +82,7 @@ jobs:
   macos:
     needs: other-systems
     runs-on: macos-15
+    # It only tests ready packages.
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v5
@@ -121,6 +127,7 @@ jobs:
   windows:
     needs: other-systems
     runs-on: windows-2022
+    # It only tests ready packages.
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v5

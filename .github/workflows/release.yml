@@ -20,12 +20,14 @@ env:
   MAVEN_GROUP: ${{ vars.MAVEN_GROUP }}
   GH_REPO: ${{ github.repository }}
 
+# Each time limit is at least twice the expected time on two cores without a cache, because machines differ in speed.
 jobs:
   test:
     strategy:
       matrix:
         script: [run, sanitizers]
     runs-on: ubuntu-24.04
+    # .ci/run needs up to about 80 CPU minutes, and 13 GB of disk space. .ci/sanitizers needs less.
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
@@ -40,6 +42,7 @@ jobs:
 
   build:
     runs-on: ubuntu-24.04
+    # All packages need 92 CPU minutes, and 5 GB of disk space.
     timeout-minutes: 240
     steps:
       - uses: actions/checkout@v5

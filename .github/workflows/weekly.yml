@@ -9,6 +9,7 @@ on:
 permissions:
   contents: read
 
+# Each time limit is at least twice the expected time on two cores without a cache, because machines differ in speed.
 jobs:
   check:
     name: ${{ matrix.name }}
@@ -18,9 +19,11 @@ jobs:
         include:
           - name: seeds
             command: tools/seeds 200000
+            # The build needs 14 CPU minutes, and each 1,000 seeds one more.
             minutes: 240
           - name: mutants-1 # tools/test installs what they need.
             command: tools/test && tools/mutants --part 1/4
+            # With mold, each part needs about 20 CPU minutes after its build. Each survivor adds up to 30 minutes.
             minutes: 240
           - name: mutants-2
             command: tools/test && tools/mutants --part 2/4
@@ -33,21 +36,27 @@ jobs:
             minutes: 240
           - name: fuzzing
             command: tools/fuzz --seconds 600 --jobs 2
+            # After a build, each target runs for 10 minutes.
             minutes: 120
           - name: histories
             command: tools/histories 120
+            # After a build, it records for 120 minutes.
             minutes: 260
           - name: models
             command: .ci/models
+            # The smaller worlds need 6 CPU minutes, and the rest is for the larger ones.
             minutes: 120
           - name: slow # .ci/run installs and builds what they need.
             command: .ci/run && tools/daprd/build && ctest --preset weekly -j 3
+            # It also builds the earlier releases, and all code with a current gcc.
             minutes: 350
           - name: oldest
             command: .ci/oldest
+            # It runs the README's two commands, and three more builds of the library.
             minutes: 120
           - name: debian-11
             command: .ci/debian_11
+            # Its build and tests need 12 CPU minutes.
             minutes: 40
           - name: sources
             command: apt-get update && apt-get install -y --no-install-recommends devscripts && tools/cross/check_snapshots.py
