@@ -112,4 +112,3 @@ nav:
       - internals/performance.md
       - internals/contention.md
       - internals/peers.md
-      - internals/dapr.md

@@ -1,4 +1,4 @@
-// The rows of docs/internals/dapr.md that no other test of the real sidecar covers.
+// The rows of this directory's README.md that no other test of the real sidecar covers.
 #include <gtest/gtest.h>
 
 #include <memory>
