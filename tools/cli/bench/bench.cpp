@@ -54,15 +54,20 @@ struct BenchFlags {
 /// process.
 BenchWindow* interrupted_window = nullptr;
 volatile std::sig_atomic_t interrupted_by = 0;
+SignalDebouncer interruptions;
 
 void end_at_signals(BenchWindow& window) {
     interrupted_window = &window;
     struct sigaction action {};
     action.sa_handler = [](int signal) {
+        if (interruptions.record(signal) == SignalDebouncer::Arrival::later) {
+            (void)std::signal(signal, SIG_DFL);
+            (void)std::raise(signal);
+        }
         interrupted_by = signal;
         interrupted_window->end(bench_now());
     };
-    action.sa_flags = static_cast<int>(SA_RESTART | SA_RESETHAND);
+    action.sa_flags = SA_RESTART;
     for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
         struct sigaction before {};
         (void)::sigaction(signal, nullptr, &before);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <chrono>
 #include <cstdint>
 #include <cstdio>
 #include <cstring>
@@ -36,6 +37,18 @@ void Descriptor::reset() noexcept {
     fd_ = -1;
 }
 
+SignalDebouncer::Arrival SignalDebouncer::record(int signal) noexcept {
+    constexpr std::int64_t kWindowMs = 100;
+    const std::int64_t now =
+        std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+    std::atomic<std::int64_t>& counted_at = counted_at_[static_cast<std::size_t>(signal)];
+    std::int64_t before = 0;
+    if (counted_at.compare_exchange_strong(before, now)) return Arrival::first;
+    if (now - before <= kWindowMs) return Arrival::duplicate;
+    counted_at = now;
+    return Arrival::later;
+}
+
 SignalSource::SignalSource(std::initializer_list<int> signals)
     : timer_(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK)) {
     sigset_t wanted;
@@ -47,10 +60,11 @@ SignalSource::SignalSource(std::initializer_list<int> signals)
         if (!ignored) sigaddset(&wanted, signal);
     }
     QL_CHECK(::pthread_sigmask(SIG_BLOCK, &wanted, &previous_) == 0);
+    final_mask_ = previous_;
     fd_ = Descriptor(::signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK));
 }
 
-SignalSource::~SignalSource() { (void)::pthread_sigmask(SIG_SETMASK, &previous_, nullptr); }
+SignalSource::~SignalSource() { (void)::pthread_sigmask(SIG_SETMASK, &final_mask_, nullptr); }
 
 Result<void> SignalSource::check() const {
     if (fd_.get() >= 0 && timer_.get() >= 0 && wake_.fd() >= 0) return {};
@@ -60,8 +74,21 @@ Result<void> SignalSource::check() const {
 
 std::optional<int> SignalSource::take() noexcept {
     signalfd_siginfo info{};
-    if (::read(fd_.get(), &info, sizeof info) != sizeof info) return std::nullopt;
-    return static_cast<int>(info.ssi_signo);
+    while (::read(fd_.get(), &info, sizeof info) == sizeof info) {
+        const int signal = static_cast<int>(info.ssi_signo);
+        if (!is_stop_signal(signal)) return signal;
+        sigaddset(&final_mask_, signal);
+        if (debouncer_.record(signal) != SignalDebouncer::Arrival::duplicate) return signal;
+    }
+    return std::nullopt;
+}
+
+void discard_pending(int signal) noexcept {
+    sigset_t one;
+    sigemptyset(&one);
+    sigaddset(&one, signal);
+    const timespec no_wait{};
+    (void)::sigtimedwait(&one, nullptr, &no_wait);
 }
 
 bool stop_self(bool whole_group) noexcept {

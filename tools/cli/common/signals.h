@@ -1,7 +1,10 @@
 // What a waiting thread polls for: signals, other threads, and times.
 #pragma once
 
+#include <array>
+#include <atomic>
 #include <csignal>
+#include <cstdint>
 #include <initializer_list>
 #include <optional>
 
@@ -35,9 +38,26 @@ class Wake {
     Descriptor fd_;
 };
 
+constexpr bool is_stop_signal(int signal) noexcept {
+    return signal == SIGTERM || signal == SIGINT || signal == SIGQUIT;
+}
+
+/// Counts the same signal once within 100 ms. timeout(1) signals its child and then its process
+/// group, and a second signal would cut the clean-up short.
+class SignalDebouncer {
+  public:
+    enum class Arrival { first, duplicate, later };
+    /// Records a signal. Signal handlers may call this, on several threads at once.
+    Arrival record(int signal) noexcept;
+
+  private:
+    std::array<std::atomic<std::int64_t>, NSIG> counted_at_{};  ///< In milliseconds; 0: never.
+};
+
 /// Blocks signals for this thread and for all threads that it starts from now on, and returns them
 /// one by one. Signals that are ignored stay ignored. Create this before the service is opened, so
 /// that no thread of the service gets the signals. The destructor restores the previous mask.
+/// But a stop signal that was taken stays blocked, so that its duplicate cannot disturb the exit.
 ///
 /// It also opens the other descriptors that a program polls while it holds a lock. Opening them
 /// later could fail, and leave the lock behind.
@@ -52,7 +72,7 @@ class SignalSource {
     Result<void> check() const;
     /// Readable while a signal is pending.
     int fd() const noexcept { return fd_.get(); }
-    /// The next signal; nullopt if none is pending.
+    /// The next signal; nullopt if none is pending. Skips the duplicates of a stop signal.
     std::optional<int> take() noexcept;
     /// The mask from before. A child restores it before it becomes another program.
     const sigset_t& previous_mask() const noexcept { return previous_; }
@@ -61,10 +81,14 @@ class SignalSource {
     int timer() const noexcept { return timer_.get(); }
 
   private:
-    sigset_t previous_{};
+    sigset_t previous_{}, final_mask_{};
+    SignalDebouncer debouncer_;
     Descriptor fd_, timer_;
     Wake wake_;
 };
+
+/// Discards a blocked signal if it is pending.
+void discard_pending(int signal) noexcept;
 
 /// Stops this process as Ctrl-Z does; with `whole_group`, its whole process group. SIGTSTP must be
 /// blocked, and is blocked again afterwards. Returns true after a SIGCONT, which is left for the

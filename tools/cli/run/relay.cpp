@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "tools/cli/common/signals.h"
+
 namespace quorumlock::cli {
 namespace {
 
@@ -23,6 +25,8 @@ Processes stopped_with(const Processes& all, pid_t root, int signal, SignalTo to
 
 Processes Relay::ask(int signal) {
     const Processes all = command_.processes();
+    // A signal has no timestamp. After a slow search, its duplicate would look like a later one.
+    discard_pending(signal);
     if (to_ == SignalTo::all) return ask_each(all, signal, hidden_groups(all, all));
     return ask_each(stopped_with(all, command_.pid(), signal, to_), signal, {});
 }

@@ -20,10 +20,6 @@ enum class SignalTo {
     command,  ///< It stops its workers itself.
 };
 
-constexpr bool is_stop_signal(int signal) noexcept {
-    return signal == SIGTERM || signal == SIGINT || signal == SIGQUIT;
-}
-
 /// Remembers which processes were asked to stop, because a second signal often means "stop at
 /// once". An heir is a process of the command whose parent has exited.
 class Relay {
