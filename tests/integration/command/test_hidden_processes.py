@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -39,6 +40,7 @@ int main(int count, char **words) {
     }
 }
 """
+CHILDREN = "task/{}/children"
 FAMILIES = ["h", "hi", "v h", "vi hsi", "h h h", "hi hi hi", "hi hsi hsi", "hi vsi hi"]
 
 
@@ -81,11 +83,22 @@ class Host:
     def exit_code(self):
         return int(until(lambda: self.lines("exited"), 30)[0].split()[1])
 
+    def replace_in_proc(self, pid, name, replacement):
+        inside = next(line for line in Path(f"/proc/{pid}/status").read_text().splitlines() if line.startswith("NSpid")).split()[-1]
+        output_of("nsenter", "-m", "-p", "-t", str(pid), "mount", "--bind", replacement, f"/proc/{inside}/{name.format(inside)}")
+
     def hide_the_lists_of_children(self):
         """As a kernel without CONFIG_PROC_CHILDREN."""
         for pid in self.living("lock-guard") + self.living("worker"):
-            inside = next(line for line in Path(f"/proc/{pid}/status").read_text().splitlines() if line.startswith("NSpid")).split()[-1]
-            output_of("nsenter", "-m", "-p", "-t", str(pid), "mount", "--bind", "/dev/null", f"/proc/{inside}/task/{inside}/children")
+            self.replace_in_proc(pid, CHILDREN, "/dev/null")
+
+    def stall_the_search(self, process, name):
+        """As with a huge job: a search that opens this file of /proc gets no further. Returns the FIFO that replaces it."""
+        fifo = self.log.with_name("fifo")
+        os.mkfifo(fifo)
+        fifo.chmod(0o644)
+        self.replace_in_proc(self.living(process)[0], name, fifo)
+        return fifo
 
 
 @pytest.fixture(scope="module")
@@ -198,3 +211,37 @@ def test_a_process_that_cannot_be_found_is_reported(start):
     host.lose_the_lock()
     assert host.exit_code() == 74
     assert "cannot stop a process that /proc does not show: still running" in host.log.read_text()
+
+
+@pytest.mark.parametrize(("verb", "number"), [("run", signal.SIGKILL), ("lead", signal.SIGSTOP)], ids=["killed", "expired"])
+def test_the_process_group_is_killed_before_any_search(start, verb, number):
+    host = start("vi hi", verb=verb)
+    host.stall_the_search("lock-guard", "stat")
+    host.signal("quorumlock", number)
+    until(lambda: not host.living("worker"), 30)
+
+
+def test_visible_processes_are_killed_before_the_search_for_hidden_ones(start):
+    host = start("vi vsi vsi")
+    host.stall_the_search("lock-guard", CHILDREN)
+    host.signal("quorumlock", signal.SIGKILL)
+    until(lambda: not host.living("worker"), 30)
+
+
+def test_without_hidepid_the_threads_of_a_job_are_not_searched(start):
+    host = start("vi vsi", mode=0)
+    host.stall_the_search("worker", CHILDREN)
+    host.signal("quorumlock", signal.SIGTERM)
+    until(lambda: len(host.lines("term")) == 2, 30)
+
+
+def test_a_duplicate_signal_counts_once_although_the_search_is_slow(start):
+    host = start("vi", mode=0)
+    fifo = host.stall_the_search("lock-guard", CHILDREN)
+    host.signal("quorumlock", signal.SIGTERM)
+    with fifo.open("w"):  # The search lasts as long as this block. A second search would never end.
+        host.signal("quorumlock", signal.SIGTERM)
+        time.sleep(0.15)
+    until(lambda: host.lines("term"), 30)
+    host.signal("worker", signal.SIGKILL)
+    assert host.exit_code() == 128 + signal.SIGKILL

@@ -199,12 +199,12 @@ class Guard {
                 timer = -1;
             }
             if (!killing_) continue;
+            // These two come first, because /proc is slow to search and may hide processes.
+            if (has_child(P_PGID, child_.pid)) (void)::kill(-child_.pid, SIGKILL);
+            if (has_child(P_PID, child_.pid)) (void)::kill(child_.pid, SIGKILL);
             // Repeat it, because they may start others meanwhile. The pause grows for those we may
             // not signal.
-            signal_descendants(::getpid(), SIGKILL);
-            // These two need no /proc, which may hide processes.
-            if (has_child(P_PID, child_.pid)) (void)::kill(child_.pid, SIGKILL);
-            if (has_child(P_PGID, child_.pid)) (void)::kill(-child_.pid, SIGKILL);
+            kill_descendants(::getpid());
             pause = std::clamp(pause * 2, 1, 1000);
         }
     }
@@ -280,8 +280,8 @@ std::vector<RunningProcess> GuardedCommand::processes() const {
 }
 
 void GuardedCommand::kill_all() const {
-    for (const RunningProcess& each : processes()) (void)::kill(each.pid, SIGKILL);
     if (pid_ > 0 && (!ended_ || has_child(P_PGID, pid_))) (void)::kill(-pid_, SIGKILL);
+    kill_descendants(guarded() ? guard_ : ::getpid(), ended_ ? 0 : pid_);
 }
 
 int GuardedCommand::note(int status) noexcept {

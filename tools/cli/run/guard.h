@@ -51,7 +51,7 @@ class GuardedCommand {
     /// The command and its descendants, as far as they still run. After the guard was killed, these
     /// are all descendants of the calling process, which may have other children too.
     std::vector<RunningProcess> processes() const;
-    /// Sends SIGKILL to them, and to the hidden members of the command's process group.
+    /// Sends SIGKILL to the command's process group, which needs no search, and then to the rest.
     void kill_all() const;
     /// Readable when take_status() may have something to return.
     int fd() const noexcept { return socket_.get(); }

@@ -115,15 +115,25 @@ std::map<pid_t, Entry> all_processes() {
     return all;
 }
 
-bool descends(const std::map<pid_t, Entry>& all, const Entry& entry, pid_t from) {
-    pid_t parent = entry.parent;
-    // Bounded, because pids that are reused while we read could form a circle.
-    for (std::size_t i = 0; i < all.size() && parent != from; ++i) {
-        const auto next = all.find(parent);
-        if (next == all.end()) return false;
-        parent = next->second.parent;
+using Children = std::map<pid_t, std::vector<pid_t>>;
+
+Children by_parent(const std::map<pid_t, Entry>& all) {
+    Children children;
+    for (const auto& [shown, entry] : all) children[entry.parent].push_back(shown);
+    return children;
+}
+
+/// The descendants of `root` among `all`, parents first.
+std::vector<pid_t> ids_below(const std::map<pid_t, Entry>& all, pid_t root) {
+    Children children = by_parent(all);
+    // Pids that are reused while we read could form a circle.
+    if (all.contains(root)) std::erase(children[all.at(root).parent], root);
+    std::vector<pid_t> found = children[root];
+    for (std::size_t i = 0; i < found.size(); ++i) {
+        const std::vector<pid_t>& next = children[found[i]];
+        found.insert(found.end(), next.begin(), next.end());
     }
-    return parent == from;
+    return found;
 }
 
 RunningProcess hidden_process(pid_t pid, pid_t parent) {
@@ -145,8 +155,17 @@ std::vector<pid_t> children_of(pid_t parent) {
     return children;
 }
 
-/// Adds the descendants of `root` that the listing of /proc has left out.
+bool proc_may_hide() {
+    std::string mounts;
+    std::getline(std::ifstream("/proc/self/mounts"), mounts, '\0');
+    return mounts.empty() || mounts.find("hidepid=") != mounts.npos;
+}
+
+/// Adds the descendants of `root` that the listing of /proc has left out. That reads a file for
+/// each thread, so without hidepid it looks only for the children of `root`.
 void add_hidden(std::map<pid_t, Entry>& all, pid_t root, pid_t known_child) {
+    const bool goes_deep = proc_may_hide();
+    Children below = by_parent(all);
     std::set<pid_t> visited;
     for (std::vector<pid_t> parents{root}; !parents.empty();) {
         const pid_t parent = parents.back();
@@ -159,10 +178,9 @@ void add_hidden(std::map<pid_t, Entry>& all, pid_t root, pid_t known_child) {
             // It may only be newer than the listing.
             const std::optional<Entry> entry = read_entry(std::to_string(child).c_str());
             all.emplace(child, entry.value_or(Entry{hidden_process(child, parent)}));
+            below[parent].push_back(child);
         }
-        for (const auto& [shown, entry] : all) {
-            if (entry.parent == parent) parents.push_back(shown);
-        }
+        if (goes_deep) parents.insert(parents.end(), below[parent].begin(), below[parent].end());
     }
 }
 
@@ -191,8 +209,9 @@ std::vector<RunningProcess> descendants(pid_t ancestor, pid_t known_child) {
     if (root == 0) all.clear();
     add_hidden(all, root, ids.foreign() ? 0 : known_child);
     std::vector<RunningProcess> found;
-    for (const auto& [shown, entry] : all) {
-        if (entry.ended || !descends(all, entry, root)) continue;
+    for (const pid_t shown : ids_below(all, root)) {
+        const Entry& entry = all.at(shown);
+        if (entry.ended) continue;
         const pid_t pid = ids.ours(shown);
         if (pid == 0) continue;
         if (entry.hidden) {
@@ -238,6 +257,24 @@ std::vector<RunningProcess> family_of(
 
 void signal_descendants(pid_t ancestor, int signal) {
     for (const RunningProcess& process : descendants(ancestor)) (void)::kill(process.pid, signal);
+}
+
+void kill_descendants(pid_t ancestor, pid_t known_child) {
+    if (known_child > 0) (void)::kill(known_child, SIGKILL);
+    const ProcIds ids;
+    std::map<pid_t, Entry> all = all_processes();
+    const pid_t root = id_in_proc(all, ids, ancestor);
+    if (root == 0) return;
+    std::set<pid_t> killed;
+    const auto kill_found = [&] {
+        for (const pid_t shown : ids_below(all, root)) {
+            if (all.at(shown).ended || !killed.insert(shown).second) continue;
+            if (const pid_t pid = ids.ours(shown); pid > 0) (void)::kill(pid, SIGKILL);
+        }
+    };
+    kill_found();
+    add_hidden(all, root, ids.foreign() ? 0 : known_child);
+    kill_found();
 }
 
 std::string names_of(const std::vector<RunningProcess>& processes) {
