@@ -138,6 +138,18 @@ TEST(CliTerminal, ctrl_c_ends_the_whole_script_that_runs_us) {
     bash.type("exit\n");
 }
 
+// git and rsync show their progress only in the foreground, and never ask for the terminal.
+TEST(CliTerminal, a_step_of_a_script_is_in_the_foreground_and_reports_ctrl_c_by_its_exit_code) {
+    std::string line = run_line(
+        "trap \"exit 20\" INT; set -- $(cat /proc/$$/stat); [ $5 = $8 ] && echo foreground; "
+        "while :; do sleep 0.1; done");
+    line.pop_back();
+    OnTerminal script({"sh", "-c", line + " || exit; true"});
+    ASSERT_TRUE(script.shows("foreground"));
+    script.type("\x03");
+    EXPECT_EQ(script.exit_code(), 20);
+}
+
 TEST(CliTerminal, is_as_before_when_a_signal_has_ended_the_command) {
     OnTerminal shell({"sh", "-c",
                       "modes=$(stty -g); " + cli_word() +
