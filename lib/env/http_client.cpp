@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 
 namespace quorumlock::env {
@@ -302,7 +303,8 @@ void HttpClient::Call::end() noexcept {
 
 void HttpClient::Call::fire() {
     const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(limit);
-    const std::string why = "no answer within " + std::to_string(ms.count()) + " ms";
+    const std::string why =
+        std::string(phrase::kNoAnswer) + " within " + std::to_string(ms.count()) + " ms";
     const bool sent = connection != nullptr && connection->has_sent();
     end();
     events.on_answer({.why = why, .timed_out = true, .may_be_sent = sent});  // May destroy this.

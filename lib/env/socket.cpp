@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "lib/base/phrases.h"
 #include "lib/env/os/sockets.h"
 
 namespace quorumlock::env {
@@ -69,9 +70,10 @@ Connecting start_connect(const Endpoint& to) {
     if (status >= 0) return {.fd = fd, .open = status == 0, .why = {}};
     os::close_socket(fd);
     // A unix socket has no connecting state. EAGAIN means that the listener's queue is full.
-    result.why = status == UV_EAGAIN   ? "the server's queue of connections is full"
-                 : status == UV_ENOENT ? "no server runs there"
-                                       : error_text(-status);
+    result.why = status == UV_EAGAIN            ? "the server's queue of connections is full"
+                 : status == UV_ENOENT          ? phrase::kNoSocket
+                 : local && status == UV_EACCES ? phrase::kSocketDenied
+                                                : error_text(-status);
     return result;
 }
 
@@ -90,9 +92,12 @@ bool connected_to_itself(int fd) noexcept {
 
 std::string error_text(int error_number) {
     const int code = -error_number;
-    if (code == UV_ECONNRESET || code == UV_EPIPE) return "connection reset";
-    if (code == UV_EHOSTUNREACH || code == UV_ENETUNREACH) return "no route to host";
-    if (code == UV_ETIMEDOUT) return "timed out";
+    if (code == UV_ECONNRESET || code == UV_EPIPE) return phrase::kReset;
+    if (code == UV_ECONNREFUSED) return phrase::kRefused;
+    if (code == UV_ECONNABORTED) return phrase::kAborted;
+    if (code == UV_EHOSTDOWN) return phrase::kHostDown;
+    if (code == UV_EHOSTUNREACH || code == UV_ENETUNREACH) return phrase::kNoRoute;
+    if (code == UV_ETIMEDOUT) return phrase::kTimedOut;
     char text[128];
     return uv_strerror_r(code, text, sizeof text);
 }

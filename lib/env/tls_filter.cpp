@@ -30,7 +30,7 @@ std::string address_text(const ASN1_OCTET_STRING* address) {
     return text;
 }
 
-/// The first few of its alternative names.
+/// The first few of its alternative names. Empty if it has none.
 std::string names_of(const X509* certificate) {
     const std::unique_ptr<GENERAL_NAMES, void (*)(GENERAL_NAMES*)> names(
         static_cast<GENERAL_NAMES*>(
@@ -49,7 +49,7 @@ std::string names_of(const X509* certificate) {
                         static_cast<std::size_t>(ASN1_STRING_length(name->d.dNSName)));
         }
     }
-    return text.empty() ? "it has no alternative names (SAN)" : "it is for " + text;
+    return text;
 }
 
 struct AlertText {
@@ -133,8 +133,14 @@ std::string certificate_error(int error, const x509_st* certificate, std::string
     const std::string said = X509_verify_cert_error_string(error);
     if (certificate == nullptr) return "the server's certificate is not accepted: " + said;
     if (error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
-        return "the server's certificate is not for " + std::string(wanted) + ": " +
-               names_of(certificate) +
+        const std::string lead = "the server's certificate is not for " + std::string(wanted);
+        const std::string names = names_of(certificate);
+        if (names.empty()) {
+            return lead +
+                   ": it has no alternative names (SAN) (give the server a certificate with this "
+                   "host as a subjectAltName, or give the URI verify=ca to accept any name)";
+        }
+        return lead + ": it is for " + names +
                " (give the URI sni= with one of its host names, or verify=ca to accept any name)";
     }
     return "the server's certificate is not accepted: " + said + " (" +

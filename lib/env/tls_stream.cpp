@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/phrases.h"
 
 namespace quorumlock::env {
 
@@ -121,7 +122,8 @@ void TlsStream::step() {
         return;
     }
     if (cut_off_ || now == TlsFilter::State::ended) {
-        return close("closed during the TLS handshake: " + (why_.empty() ? "by the server" : why_),
+        return close(std::string(phrase::kClosedInTlsHandshake) + ": " +
+                         (why_.empty() ? "by the server" : why_),
                      false);
     }
     if (arrived_.size() >= kMostArrived) {
@@ -184,7 +186,7 @@ void TlsStream::decrypt(std::string_view wire) {
     if (filter_->state() == TlsFilter::State::failed) {
         close(filter_->why(), filter_->rejected());
     } else if (filter_->state() == TlsFilter::State::ended) {
-        close("closed by the server", false);
+        close(phrase::kClosedByServer, false);
     }
 }
 

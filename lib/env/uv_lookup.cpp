@@ -6,6 +6,7 @@
 #include <system_error>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/env/socket.h"
 #include "lib/env/system.h"
 
@@ -46,10 +47,10 @@ void NameQuestion::resolve() {
         }
         const bool unknown = status == 0 || status == EAI_NONAME || status == EAI_NODATA;
         if (addresses.empty()) {
-            why = unknown ? "name not found"
+            why = unknown ? phrase::kNameNotFound
                   : status == EAI_AGAIN
-                      ? "the name look-up failed for now"
-                      : std::string("the name look-up failed: ") + gai_strerror(status);
+                      ? std::string(phrase::kLookupFailed) + " for now"
+                      : std::string(phrase::kLookupFailed) + ": " + gai_strerror(status);
         }
     } catch (const std::bad_alloc&) {
         addresses.clear();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/phrases.h"
 #include "lib/env/os/sockets.h"
 #include "lib/env/socket.h"
 
@@ -151,7 +152,7 @@ long UvStream::receive() noexcept {
 void UvStream::read_ready() {
     const long got = receive();
     if (got == UV_EAGAIN || got == UV_EINTR) return;
-    if (got == 0) return close_now("closed by the server");
+    if (got == 0) return close_now(phrase::kClosedByServer);
     if (got < 0) return close_now(error_text(static_cast<int>(-got)));
     events_.on_data(env_->read_buffer(), static_cast<std::size_t>(got));
 }
@@ -164,7 +165,7 @@ bool UvStream::read_rest() {
         const long got = receive();
         if (got == UV_EINTR) continue;
         if (got <= 0) {
-            if (why_.empty() && got == 0) why_ = "closed by the server";
+            if (why_.empty() && got == 0) why_ = phrase::kClosedByServer;
             if (why_.empty() && got != UV_EAGAIN) why_ = error_text(static_cast<int>(-got));
             return true;
         }

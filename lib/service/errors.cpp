@@ -7,6 +7,7 @@
 #include <quorumlock/options.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/phrases.h"
 #include "lib/base/shell_word.h"
 #include "lib/protocol/split.h"
 
@@ -44,9 +45,9 @@ namespace {
 
 std::string cause_of(const NodeReply& reply, const RoundReport& report) {
     if (!reply.answered) {
-        return reply.cause.kind != CauseClass::none
-                   ? reply.cause.text
-                   : "no answer within " + short_duration(report.time_limit);
+        return reply.cause.kind != CauseClass::none ? reply.cause.text
+                                                    : std::string(phrase::kNoAnswer) + " within " +
+                                                          short_duration(report.time_limit);
     }
     switch (reply.vote) {
         case NodeVote::granted:

@@ -5,6 +5,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/line_end.h"
+#include "lib/base/phrases.h"
 
 namespace quorumlock::nodes {
 
@@ -433,7 +434,8 @@ void DaprNode::give_up(Ticket ticket, bool unresponsive) {
     // No answer is expected any more, so the undo need not wait for it.
     const auto done = take(acquires_, acquire);
     settle(*done, NodeVote::unknown);
-    const Cause why{CauseClass::unresponsive, "no answer within the time limit (" + where() + ")"};
+    const Cause why{CauseClass::unresponsive,
+                    std::string(phrase::kNoAnswer) + " within the time limit (" + where() + ")"};
     store_fell_unresponsive(why);
     lose(why);
     send_undos();

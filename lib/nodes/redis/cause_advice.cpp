@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
+#include "lib/nodes/redis/redis_errors.h"
 
 namespace quorumlock::nodes {
 
@@ -18,55 +20,82 @@ struct ConnectionFailure {
     std::string_view advice;  ///< Where causes look alike, the likeliest comes first.
 };
 
-constexpr std::string_view kStartServer = "start the server, or check its host and port";
+constexpr std::string_view kStartServer =
+    "start the server, or check its host and port, and that its bind setting has this address";
+constexpr std::string_view kCheckRoute =
+    "check that the server's machine runs, its address, and the routes and firewalls to it";
+constexpr std::string_view kNothingHeardYet =
+    "the server may be far away, down or frozen, the network may drop packets, or this process may "
+    "have been paused";
 constexpr std::string_view kServerIsSilent =
     "the server may be frozen, overloaded, paused by CLIENT PAUSE or far away, or the network may "
     "drop packets";
 
 /// The first match counts.
 constexpr ConnectionFailure kConnectionFailures[] = {
-    {"no answer from the name service", FailureKind::timeout,
+    {phrase::kNoNameService, FailureKind::timeout,
      "check this machine's DNS servers, or write the server's address"},
-    {"no answer to the connect", FailureKind::timeout,
+    {phrase::kNoAnswerToConnect, FailureKind::timeout,
      "the server may be down, frozen or far away, a firewall may drop packets, or this process may "
      "have been paused"},
-    {"answered yet", FailureKind::timeout,
-     "the server may be far away, down or frozen, the network may drop packets, or this process "
-     "may have been paused"},
-    {"has answered as the primary yet", FailureKind::timeout, kServerIsSilent},
-    {"not answered in time", FailureKind::timeout, kServerIsSilent},
-    {"no answer", FailureKind::timeout, kServerIsSilent},
-    {"this process was paused for", FailureKind::timeout, "give it more CPU time"},
-    {"closed during the handshake", FailureKind::ambiguous,
-     "try rediss://; if that fails too, check that the port leads to Redis and not to another "
-     "service"},
-    {"closed during the TLS handshake", FailureKind::ambiguous,
+    {phrase::kNoAnswerYet, FailureKind::timeout, kNothingHeardYet},
+    {phrase::kNoSentinelYet, FailureKind::timeout, kNothingHeardYet},
+    {phrase::kNoMemberYet, FailureKind::timeout, kNothingHeardYet},
+    {phrase::kNoPrimaryYet, FailureKind::timeout, kServerIsSilent},
+    {phrase::kLateHandshake, FailureKind::timeout, kServerIsSilent},
+    {phrase::kNoAnswer, FailureKind::timeout, kServerIsSilent},
+    {phrase::kOwnPause, FailureKind::timeout, "give it more CPU time"},
+    {phrase::kClosedInHandshake, FailureKind::ambiguous,
+     "if the port is forwarded or belongs to a proxy, check that the server behind it runs, and "
+     "its bind setting; if it is a TLS port, use rediss://; otherwise check that it leads to Redis "
+     "and not to another service"},
+    {phrase::kClosedInTlsHandshake, FailureKind::ambiguous,
      "the server may have reached its maxclients, a proxy may have no server behind it, or the "
      "port may belong to another service"},
     // Without SCRIPT, the refusals of our handshake exceed the 1 KB that Redis allows before a
     // login.
-    {"replies to PING, but closes", FailureKind::ambiguous,
+    {phrase::kClosesAfterPing, FailureKind::ambiguous,
      "if there is no proxy, the server may have refused our login: run quorumlock doctor"},
-    {"connection refused", FailureKind::obvious, kStartServer},
-    {"no server runs there", FailureKind::obvious, "start the server, or check its socket's path"},
-    {"name not found", FailureKind::obvious, "check the host name, and its entry in DNS"},
-    {"the name look-up failed", FailureKind::obvious,
+    {phrase::kSocketDenied, FailureKind::ambiguous,
+     "this user needs to write to the socket and to enter its directory: check the user's groups, "
+     "and the server's unixsocketperm"},
+    {phrase::kRefused, FailureKind::obvious, kStartServer},
+    {phrase::kNoSocket, FailureKind::obvious, "start the server, or check its socket's path"},
+    {phrase::kNameNotFound, FailureKind::obvious, "check the host name, and its entry in DNS"},
+    {phrase::kLookupFailed, FailureKind::obvious,
      "check the host name, and this machine's DNS servers"},
-    {"no route to host", FailureKind::obvious,
-     "check that the server's machine runs, its address, and the routes and firewalls to it"},
-    {"not understood: ", FailureKind::obvious,
+    {phrase::kNoRoute, FailureKind::obvious, kCheckRoute},
+    {phrase::kHostDown, FailureKind::obvious, kCheckRoute},
+    {phrase::kNotUnderstood, FailureKind::obvious,
      "check that the port belongs to Redis and not to another service"},
-    {"closed by the server", FailureKind::obvious,
-     "the server may have restarted or killed this client, or a proxy such as twemproxy may lack "
-     "a command: see their logs"},
-    {"connection reset", FailureKind::obvious,
-     "the server may have restarted or reached its maxclients, or a proxy or firewall may have "
-     "ended the connection: see their logs"},
+    {phrase::kClosedByServer, FailureKind::obvious,
+     "a proxy may have no working server behind it, the server may have restarted or killed this "
+     "client, or a proxy may lack a command, as twemproxy does: see their logs"},
+    {phrase::kReset, FailureKind::obvious,
+     "the server may have restarted or reached its maxclients, a proxy may have no working server "
+     "behind it, or a proxy or firewall may have ended the connection: see their logs"},
+    {phrase::kAborted, FailureKind::obvious, kCheckRoute},
+    {phrase::kTimedOut, FailureKind::obvious, kCheckRoute},
 };
+
+/// A phrase, and what to check before the advice for the failure itself.
+constexpr std::pair<std::string_view, std::string_view> kAddressRemarks[] = {
+    {phrase::kAddMap,
+     "if this machine reaches the server at another address, add map= to the node URI, or make the "
+     "server announce that address"},
+    {phrase::kMapped, "if map= in the node URI has the wrong address, correct it"},
+    {phrase::kWantsOtherPort, "correct the scheme and the port in the node URI"},
+};
+
+/// A server's error may have any words, so they don't count.
+bool has_phrase(std::string_view text, std::string_view words) {
+    const auto at = text.rfind(words);
+    return at != text.npos && !has_reply_advice(text.substr(at));
+}
 
 const ConnectionFailure* failure_in(std::string_view text) {
     for (const ConnectionFailure& failure : kConnectionFailures) {
-        if (text.find(failure.words) != text.npos) return &failure;
+        if (has_phrase(text, failure.words)) return &failure;
     }
     return nullptr;
 }
@@ -75,13 +104,27 @@ std::string advice_for(const ConnectionFailure& failure, Nanos limit) {
     std::string advice(failure.advice);
     if (failure.kind != FailureKind::timeout) return advice;
     return advice + "; to wait longer, raise connect_timeout (--connect-timeout), now " +
-           short_duration(limit);
+           short_duration(limit) + "; it is an option of the service, and is ignored in a URI";
 }
 
 /// Advice begins with a word and ends its sentence. Other parentheses have an address or a name.
 bool is_advice(std::string_view inside, std::string_view after) {
     const Cut first = cut(inside, ' ');
     return first.found && is_name(first.before, "") && (after.empty() || after.starts_with(" ("));
+}
+
+Diagnosis split_advice(const std::string& text, Nanos limit) {
+    const std::string_view all = text;
+    std::size_t depth = 0, end = 0;
+    for (std::size_t i = all.size(); i-- > 1;) {
+        if (all[i] == ')' && depth++ == 0) end = i;
+        if (all[i] != '(' || depth == 0 || --depth > 0) continue;
+        const std::string_view inside = all.substr(i + 1, end - i - 1), after = all.substr(end + 1);
+        if (all[i - 1] == ' ' && is_advice(inside, after))
+            return {std::string(all.substr(0, i - 1)).append(after), std::string(inside)};
+    }
+    const ConnectionFailure* const failure = failure_in(text);
+    return {text, failure != nullptr ? advice_for(*failure, limit) : ""};
 }
 
 }  // namespace
@@ -94,22 +137,18 @@ void add_likely_causes(std::string& text, Nanos limit) {
 
 std::string own_pause_text(Nanos late) {
     if (late < std::chrono::milliseconds(100)) return {};
-    return "this process was paused for at least " + short_duration(late) +
+    return std::string(phrase::kOwnPause) + " at least " + short_duration(late) +
            " while it waited for a reply";
 }
 
-Diagnosis diagnosis_of(std::string text, Nanos limit) {
-    const std::string_view all = text;
-    std::size_t depth = 0, end = 0;
-    for (std::size_t i = all.size(); i-- > 1;) {
-        if (all[i] == ')' && depth++ == 0) end = i;
-        if (all[i] != '(' || depth == 0 || --depth > 0) continue;
-        const std::string_view inside = all.substr(i + 1, end - i - 1), after = all.substr(end + 1);
-        if (all[i - 1] == ' ' && is_advice(inside, after))
-            return {std::string(all.substr(0, i - 1)).append(after), std::string(inside)};
+Diagnosis diagnosis_of(const std::string& text, Nanos limit) {
+    Diagnosis found = split_advice(text, limit);
+    for (const auto& [words, advice] : kAddressRemarks) {
+        if (!has_phrase(text, words)) continue;
+        found.advice.insert(0, std::string(advice) + (found.advice.empty() ? "" : "; otherwise "));
+        break;
     }
-    const ConnectionFailure* const failure = failure_in(text);
-    return {std::move(text), failure != nullptr ? advice_for(*failure, limit) : ""};
+    return found;
 }
 
 }  // namespace quorumlock::nodes

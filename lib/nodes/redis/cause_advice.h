@@ -24,6 +24,6 @@ struct Diagnosis {
 
 /// Separates the advice from the text of any cause. A failed connection gets advice even if a
 /// message needs none, as for "connection refused".
-Diagnosis diagnosis_of(std::string text, Nanos limit);
+Diagnosis diagnosis_of(const std::string& text, Nanos limit);
 
 }  // namespace quorumlock::nodes

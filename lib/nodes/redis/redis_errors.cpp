@@ -1,5 +1,8 @@
 #include "lib/nodes/redis/redis_errors.h"
 
+#include <algorithm>
+
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 
 namespace quorumlock::nodes {
@@ -15,6 +18,7 @@ using E = ServerError;
 using C = CauseClass;
 
 constexpr std::string_view kAskDoctor = "; quorumlock doctor names what is missing";
+constexpr std::string_view kSeeLog = "see the log of the server or proxy that sent this error";
 constexpr std::string_view kAllow =
     "allow this user +set +get +incr +del +pttl +pexpire +time, and for readers +getex +zadd +zrem "
     "+zrange +zremrangebyscore";
@@ -132,7 +136,7 @@ const ErrorMeaning* find(std::string_view text) noexcept {
 std::string permission_advice(std::string_view text) {
     switch (denied_by(text)) {
         case Denied::key:
-            return std::string(kAllowKeys);
+            return phrase::kPrefixFirst + std::string(kAllowKeys);
         case Denied::channel:
             return "allow this user &__redis__:invalidate";
         case Denied::other:
@@ -200,11 +204,19 @@ Cause cause_of(std::string_view text) {
     const ErrorMeaning& meaning = classify(text);
     const auto arguments = text.find(", with args beginning with");
     Cause cause{meaning.kind, one_line(text.substr(0, arguments))};
-    std::string advice(meaning.advice);
+    std::string advice(meaning.advice.empty() ? kSeeLog : meaning.advice);
     if (meaning.what == ServerError::noperm) advice = permission_advice(text).append(kAskDoctor);
     if (may_lack_time(text, meaning)) advice += kWithoutTime;
-    if (!advice.empty()) cause.text += " (" + advice + ")";
+    cause.text += " (" + advice + ")";
     return cause;
+}
+
+bool has_reply_advice(std::string_view text) noexcept {
+    const auto has = [text](std::string_view advice) {
+        return !advice.empty() && text.find(advice) != text.npos;
+    };
+    return has(kSeeLog) || has(kAskDoctor) || has(kSentinelLoginAdvice) ||
+           std::ranges::any_of(kRows, [&has](const Row& row) { return has(row.meaning.advice); });
 }
 
 Refusal refusal_of(std::string_view text) {

@@ -60,7 +60,15 @@ Denied denied_by(std::string_view text) noexcept;
 
 /// The server's message, followed by our advice. Arguments that the server repeats are cut off,
 /// because they may contain a password or a token. The message is one line of at most 500 bytes.
+/// There is always advice, so that the end of the server's words can be found.
 Cause cause_of(std::string_view text);
+
+inline constexpr std::string_view kSentinelLoginAdvice =
+    "the Sentinels' login is set by sentinel_password_file or sentinel_password_env, and "
+    "sentinel_user, in the node URI";
+
+/// Whether `text` has advice that follows a server's error.
+bool has_reply_advice(std::string_view text) noexcept;
 
 /// An error reply, decoded.
 struct Refusal {

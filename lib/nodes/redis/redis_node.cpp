@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "lib/base/check.h"
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/record_text.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -669,7 +670,7 @@ void RedisNode::describe(Unasked why, Cause& cause) const {
     }
     cause.kind = CauseClass::unresponsive;
     if (why == Unasked::unresponsive) {
-        std::snprintf(text, sizeof text, "no answer for %.1f s; %zu command%s",
+        std::snprintf(text, sizeof text, "%s for %.1f s; %zu command%s", phrase::kNoAnswer,
                       in_seconds(env_.event_now() - silence_.quiet_since()), pipeline_.size(),
                       pipeline_.size() == 1 ? " waits" : "s wait");
     } else if (why == Unasked::backlog) {

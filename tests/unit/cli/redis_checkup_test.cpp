@@ -202,7 +202,8 @@ TEST_F(Checkup, a_server_that_refuses_everything_is_asked_nothing_more) {
     env_.run();
     for (int i = 0; i < 2 * kFirst && reported_ == 0; ++i) answer(1, "-ERR over the quota\r\n");
     EXPECT_TRUE(facts().refuses_all);
-    EXPECT_EQ(facts().writes_refused.text, "ERR over the quota");
+    EXPECT_EQ(facts().writes_refused.text,
+              "ERR over the quota (see the log of the server or proxy that sent this error)");
     EXPECT_EQ(facts().round_trip, Nanos{0});
 }
 

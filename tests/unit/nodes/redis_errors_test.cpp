@@ -154,14 +154,15 @@ TEST(RedisErrors, a_redirection_without_a_host_keeps_the_current_one) {
 }
 
 TEST(RedisErrors, keep_the_servers_words_in_one_line_without_echoed_arguments) {
-    EXPECT_EQ(cause_of("ERR syntax error").text, "ERR syntax error");
+    const std::string advice = " (see the log of the server or proxy that sent this error)";
+    EXPECT_EQ(cause_of("ERR syntax error").text, "ERR syntax error" + advice);
     EXPECT_EQ(cause_of("NOAUTH Authentication required.").text,
               "NOAUTH Authentication required. (give the node URI a password)");
     EXPECT_EQ(
         cause_of("ERR unknown command 'AUTH', with args beginning with: 'secret'").text,
         "ERR unknown command 'AUTH' (the server, and any proxy before it, must have the command)");
-    EXPECT_EQ(cause_of("ERR a\nb\tc\x1b[0m").text, "ERR a\\x0ab\\x09c\\x1b[0m");
-    EXPECT_EQ(cause_of("ERR " + std::string(5000, 'x')).text.size(), 500u);
+    EXPECT_EQ(cause_of("ERR a\nb\tc\x1b[0m").text, "ERR a\\x0ab\\x09c\\x1b[0m" + advice);
+    EXPECT_EQ(cause_of("ERR " + std::string(5000, 'x')).text.size(), 500u + advice.size());
 }
 
 TEST(CauseAdvice, is_told_apart_from_addresses_and_names) {
@@ -173,15 +174,33 @@ TEST(CauseAdvice, is_told_apart_from_addresses_and_names) {
     EXPECT_EQ(parts("bad (/CN=a b) (renew it (or not)) (db:1, ::1)"),
               "bad (/CN=a b) (db:1, ::1)|renew it (or not)");
     EXPECT_EQ(parts("connection refused (db:1, ::1)"),
-              "connection refused (db:1, ::1)|start the server, or check its host and port");
+              "connection refused (db:1, ::1)|start the server, or check its host and port, and "
+              "that its bind setting has this address");
     for (const std::string text : {"", "(", ")(", "ERR a (b c) d", "ERR (a b))"})
         EXPECT_EQ(parts(text), text + "|");
+}
+
+TEST(CauseAdvice, never_comes_from_the_words_of_a_server) {
+    const auto limit = std::chrono::seconds(1);
+    for (const std::string code : {"ERR", "LOADING", "NOPERM", "EXECABORT", "upstream"}) {
+        for (const char* words : {" failed (os error 111)", " username not found", " no answer",
+                                  " :-( a", " a) b", " map= in the URI leads to this address"}) {
+            std::string text = cause_of(code + words).text;
+            add_likely_causes(text, limit);
+            EXPECT_EQ(diagnosis_of(text, limit).facts, code + words);
+            EXPECT_EQ(diagnosis_of(text, limit).advice,
+                      diagnosis_of(cause_of(code).text, limit).advice);
+        }
+    }
 }
 
 TEST(CauseAdvice, a_timeout_names_its_limit_once) {
     std::string text = "has not answered yet";
     add_likely_causes(text, std::chrono::milliseconds(700));
-    EXPECT_TRUE(text.ends_with("raise connect_timeout (--connect-timeout), now 700 ms)")) << text;
+    EXPECT_TRUE(
+        text.ends_with("raise connect_timeout (--connect-timeout), now 700 ms; it is an option of "
+                       "the service, and is ignored in a URI)"))
+        << text;
     const std::string once = text;
     add_likely_causes(text, std::chrono::milliseconds(700));
     EXPECT_EQ(text, once);

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
@@ -180,9 +181,9 @@ void RedisQuestions::on_alarm() {
     }
     if (admitted_) unanswered_ = answered_;
     const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(limit_);
-    fail({CauseClass::unresponsive, "connected, but no answer within " +
-                                        std::to_string(limit.count()) + " ms (" + session_.where() +
-                                        ")"});
+    fail({CauseClass::unresponsive, "connected, but " + std::string(phrase::kNoAnswer) +
+                                        " within " + std::to_string(limit.count()) + " ms (" +
+                                        session_.where() + ")"});
 }
 
 void RedisQuestions::fail(Cause cause) {

@@ -7,6 +7,7 @@
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
 
+#include "lib/base/phrases.h"
 #include "lib/env/lasting.h"
 
 namespace quorumlock::nodes {
@@ -19,7 +20,7 @@ constexpr int kMostMoves = 5;
 constexpr Nanos kLookAgain = kBetweenLogins;
 
 std::string no_member_yet(Nanos connect_timeout) {
-    std::string text = "no member of the cluster has answered yet";
+    std::string text = phrase::kNoMemberYet;
     add_likely_causes(text, connect_timeout);
     return text;
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string>
 
+#include "lib/base/phrases.h"
 #include "lib/nodes/node_uri.h"
 
 namespace quorumlock::nodes {
@@ -14,16 +15,15 @@ inline std::string address_advice(const NodeUri& uri) {
         const bool mapped = std::ranges::any_of(uri.map, [&uri](const AddressMapping& each) {
             return each.to.host == uri.host && (each.to.port == 0 || each.to.port == uri.port);
         });
-        if (mapped) return "map= in the URI leads to this address";
+        if (mapped) return phrase::kMapped;
         return std::string(uri.in_cluster ? "the cluster announces" : "the Sentinels announce") +
-               " this address. If you reach the server at another one, add map=" + uri.place() +
-               "=HOST:PORT to the URI";
+               " this address. " + phrase::kAddMap + uri.place() + "=HOST:PORT to the URI";
     }
     if (uri.port != 6379) return {};
     if (uri.host.ends_with(".redis.cache.windows.net"))
-        return "Azure Cache for Redis usually wants rediss:// and port 6380";
+        return "Azure Cache for Redis " + std::string(phrase::kWantsOtherPort) + " 6380";
     if (uri.host.ends_with(".redis.azure.net"))
-        return "Azure Managed Redis usually wants rediss:// and port 10000";
+        return "Azure Managed Redis " + std::string(phrase::kWantsOtherPort) + " 10000";
     return {};
 }
 

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 
 namespace quorumlock::nodes {
@@ -197,9 +198,8 @@ DialerEvents& Dialer::choose(const Attempt& winner) {
 }
 
 std::string Dialer::timeout_text() const {
-    std::string why = looking_up_ ? "no answer from the name service"
-                      : uri_.tls  ? "no answer to the connect or the TLS handshake"
-                                  : "no answer to the connect";
+    std::string why = looking_up_ ? phrase::kNoNameService : phrase::kNoAnswerToConnect;
+    if (!looking_up_ && uri_.tls) why += " or the TLS handshake";
     why += " within " + std::to_string(limit_ / std::chrono::milliseconds(1)) + " ms";
     return refusal_.empty() ? why : refusal_ + "; " + why;
 }

@@ -7,6 +7,7 @@
 
 #include "lib/base/bounds.h"
 #include "lib/base/check.h"
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/connecting/address_advice.h"
@@ -55,11 +56,10 @@ RedisConnector::RedisConnector(NodeUri uri, const NodeOptions& options, env::Env
 
 void RedisConnector::expect_first_answer() {
     if (watch_ && uri_.host.empty()) {
-        cause_ = {CauseClass::unreachable, uri_.by_sentinel()
-                                               ? "no Sentinel has answered yet"
-                                               : "no endpoint has answered as the primary yet"};
+        cause_ = {CauseClass::unreachable,
+                  uri_.by_sentinel() ? phrase::kNoSentinelYet : phrase::kNoPrimaryYet};
     } else {
-        cause_ = {CauseClass::unreachable, "has not answered yet" + session_.place()};
+        cause_ = {CauseClass::unreachable, phrase::kNoAnswerYet + session_.place()};
         add_remark(cause_.text, address_advice(uri_));
     }
     add_likely_causes(cause_.text, options_.connect_timeout);

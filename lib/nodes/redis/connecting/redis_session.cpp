@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/env/tls.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/connecting/address_advice.h"
@@ -176,7 +177,7 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
         if (next == resp::Reader::Next::need_more) return;
         if (next == resp::Reader::Next::broken) {  // Rule N11
             return events_.on_disconnected(
-                {CauseClass::broken, "not understood: " + one_line(reader_->error())});
+                {CauseClass::broken, phrase::kNotUnderstood + one_line(reader_->error())});
         }
         const resp::Value& reply = reader_->value();
         const bool logs_in = !std::exchange(replied_, true);
@@ -203,13 +204,14 @@ void RedisSession::on_silence() {
 /// causes are `unreachable`.
 void RedisSession::explain_close(std::string_view why) {
     Cause tls{CauseClass::unreachable,
-              "closed during the handshake (does the server want TLS? then use rediss://): " +
-                  one_line(why)};
+              std::string(phrase::kClosedInHandshake) +
+                  " (does the server want TLS? then use rediss://): " + one_line(why)};
     if (heard_ > 0) return end(tls.text);  // It has spoken plain text before.
     tls.text += "; a forwarded port does the same if no server listens behind it";
     const Cause proxy{CauseClass::unreachable,
-                      "replies to PING, but closes the connection at CLIENT, INFO or SCRIPT. A "
-                      "proxy such as twemproxy does that: name the Redis servers behind it"};
+                      std::string(phrase::kClosesAfterPing) +
+                          " at CLIENT, INFO or SCRIPT. A "
+                          "proxy such as twemproxy does that: name the Redis servers behind it"};
     drop();
     probe_ = std::make_unique<PlainProbe>(*this, dialer_->endpoint(), proxy, tls);
     restart_wait();
@@ -277,9 +279,8 @@ void RedisSession::on_wait_timer() {
     if (was_paused()) pacer_.on_resumed(now);
     env_.arm(wait_timer_, now + std::max(limit_, silence_timeout_for({})));
     if (!dialer_->accepted() && !explains_close()) return;  // The dialer's limit ends that.
-    const std::string why = stream() != nullptr || explains_close()
-                                ? "connected, but the handshake was not answered in time"
-                                : dialer_->timeout_text();
+    const std::string why =
+        stream() != nullptr || explains_close() ? phrase::kLateHandshake : dialer_->timeout_text();
     if (pacer_.on_overdue(now) || explains_close()) {
         drop();
         return end(why);

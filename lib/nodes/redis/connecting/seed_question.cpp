@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
@@ -164,12 +165,12 @@ void SeedQuestion::Call::on_disconnected(const Cause& cause) {
 
 void SeedQuestion::Call::on_overdue(const Cause& /*cause*/) {
     if (awaited) session.probe();
-    report({CauseClass::unresponsive, "no answer from " + session.where()});
+    report({CauseClass::unresponsive, std::string(phrase::kNoAnswer) + " from " + session.where()});
 }
 
 void SeedQuestion::Call::on_alarm() {
     if (phase == Phase::idle) return stop();
-    fail({CauseClass::unresponsive, "no answer from " + session.where()});
+    fail({CauseClass::unresponsive, std::string(phrase::kNoAnswer) + " from " + session.where()});
 }
 
 void SeedQuestion::Call::fail(const Cause& cause) {
@@ -231,9 +232,7 @@ Cause seed_error(std::string_view error, const std::string& where, bool is_senti
     }
     const ServerError what = classify(error).what;
     if (is_sentinel && (what == ServerError::noauth || what == ServerError::bad_credentials)) {
-        cause.text = one_line(error) +
-                     " (the Sentinels' login is set by sentinel_password_file or "
-                     "sentinel_password_env, and sentinel_user, in the node URI)";
+        cause.text = one_line(error) + " (" + std::string(kSentinelLoginAdvice) + ")";
     }
     cause.text = where + ": " + cause.text;
     return cause;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/connecting/seed_question.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -288,7 +289,7 @@ void EndpointWatch::Link::on_disconnected(const Cause& why) {
 /// It counts as a failure, but the connection stays, and may still bring the answer (N23).
 void EndpointWatch::Link::on_overdue(const Cause& /*why*/) {
     session.probe();
-    cause = {CauseClass::unresponsive, "no answer"};
+    cause = {CauseClass::unresponsive, phrase::kNoAnswer};
     replica = Replica::no;
     claim.clear();
     all.on_answer(*this);

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/connecting/seed_question.h"
@@ -244,7 +245,9 @@ void SentinelLink::on_message(const resp::Value& reply) {
 
 void SentinelLink::on_alarm() {
     if (phase_ == Phase::off || phase_ == Phase::polling) return ask();
-    if (pinged_) return fail({CauseClass::unresponsive, "no answer from " + session_.where()});
+    if (pinged_)
+        return fail({CauseClass::unresponsive,
+                     std::string(phrase::kNoAnswer) + " from " + session_.where()});
     ping();
 }
 
@@ -261,7 +264,8 @@ void SentinelLink::on_overdue(const Cause& /*cause*/) {
     report_.reset();
     awaited = false;
     if (cause_.kind == CauseClass::none)
-        cause_ = {CauseClass::unresponsive, "no answer from " + session_.where()};
+        cause_ = {CauseClass::unresponsive,
+                  std::string(phrase::kNoAnswer) + " from " + session_.where()};
     events_.on_sentinel_reply(*this, /*differs=*/false);
 }
 
