@@ -130,6 +130,39 @@ def test_doctor_recommends_the_sentinels_and_checks_what_they_would_promote(serv
         assert f":{replica.port}: maxmemory-policy" in evicts["means"]
 
 
+def test_doctor_finds_too_few_sentinels_unless_they_refuse_the_question(server, directory):
+    (directory / "conf").write_text(f"sentinel monitor main {HOST} {server.port} 2\n")
+    with Server(directory / "conf", "--sentinel") as sentinel:
+        nodes = f"redis+sentinel://{HOST}:{sentinel.port}/main"
+        [finding] = findings(nodes, "sentinel")
+        assert finding["severity"] == "warning" and "NOQUORUM" in finding["means"]
+        assert "one server may fail" not in findings(nodes, "size")[0]["means"]
+        sentinel.command("ACL", "SETUSER", "default", "-sentinel", "+sentinel|get-master-addr-by-name")
+        assert findings(nodes, "sentinel") == findings(nodes, "endpoint") == []
+        sentinel.command("ACL", "SETUSER", "default", "+@all", ">secret")
+        server.command("ACL", "SETUSER", "default", ">secret")
+        assert findings(nodes.replace("//", "//:secret@"), "sentinel") == [finding]
+
+
+def test_doctor_finds_a_sentinel_that_cannot_log_in(server, directory):
+    server.command("CONFIG", "SET", "requirepass", "secret")
+    (directory / "conf").write_text(f"sentinel monitor main {HOST} {server.port} 1\nsentinel down-after-milliseconds main 500\n")
+    with Server(directory / "conf", "--sentinel") as sentinel:
+        nodes = f"redis+sentinel://:secret@{HOST}:{sentinel.port}/main"
+        assert "auth-pass" in until(lambda: findings(nodes, "sentinel"))[0]["advice"]
+        sentinel.command("SENTINEL", "SET", "main", "auth-pass", "secret")
+        until(lambda: not findings(nodes, "sentinel"))
+
+
+def test_an_announced_address_that_cannot_be_reached_can_be_mapped(server, directory):
+    inner = free_port()
+    (directory / "conf").write_text(f"sentinel monitor main {HOST} {inner} 2\n")
+    with Server(directory / "conf", "--sentinel") as sentinel:
+        nodes = f"redis+sentinel://{HOST}:{sentinel.port}/main"
+        assert re.search("add map=.*otherwise start the server", findings(nodes, "reach")[0]["advice"])
+        assert grants(f"{nodes}?map={HOST}:{inner}={HOST}:{server.port}")
+
+
 @pytest.mark.parametrize("source", ["doctor", "manual"])
 def test_turning_persistence_on_keeps_the_data_through_a_crash(source, directory):
     (directory / "conf").write_text('save ""\n')
@@ -215,11 +248,12 @@ def test_the_check_before_a_failover_finds_a_primary_that_cannot_replicate(serve
     assert call(nodes, "acquire", "held").returncode == 75
 
 
-def test_a_user_of_some_locks_is_not_first_advised_to_get_all_counters(server):
+def test_a_user_of_some_locks_is_not_advised_to_get_all_counters(server):
     server.command("ACL", "SETUSER", "locks", "on", ">secret", "+@all", "&*", "~*orders:*", "~quorumlock:restarts*", "~quorumlock:promoted*")
     nodes = f"redis://locks:secret@{HOST}:{server.port}"
-    [advice] = [each["advice"] for each in findings(nodes, "rights") if each["severity"] == "error"]
-    assert advice.index("--resource") < advice.index("ACL SETUSER")
+    [note] = findings(nodes, "rights")
+    assert note["severity"] == "note" and re.fullmatch(".*--prefix.*--resource", note["advice"])
+    assert call(nodes, "doctor", "--connect-timeout", "20s").returncode < 2
     assert not findings(nodes, "rights", "--resource", "orders:7")
 
 

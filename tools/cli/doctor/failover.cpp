@@ -165,10 +165,34 @@ class FailoverJudge {
     std::vector<Finding>& findings_;
 };
 
+void judge_sentinels(int index, const DoctorNode& node, std::vector<Finding>& findings) {
+    const std::string check_access =
+        "check that each Sentinel can reach the primary, and has its login (sentinel auth-pass and "
+        "auth-user)";
+    for (const SentinelView& view : node.troubled_sentinels) {
+        if (!view.no_quorum.empty()) {
+            // Sentinels find each other through the primary.
+            findings.push_back(
+                {index, "sentinel", Severity::warning,
+                 "the Sentinel " + view.place + " cannot start a failover: " + view.no_quorum,
+                 "run at least three Sentinels that reach each other, and no fewer than their "
+                 "quorum; " +
+                     check_access});
+        } else if (node.answered()) {
+            findings.push_back(
+                {index, "sentinel", Severity::warning,
+                 "the Sentinel " + view.place +
+                     " reports the primary as down although it answers, so a failover may not work",
+                 check_access});
+        }
+    }
+}
+
 }  // namespace
 
 void judge_failover(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                     std::vector<Finding>& findings) {
+    judge_sentinels(index, node, findings);
     if (!node.answered()) return;
     for (const std::string& failure : node.failed_seeds) {
         findings.push_back(diagnosed(index, "endpoint", "", failure, terms));

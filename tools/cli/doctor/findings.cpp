@@ -36,12 +36,14 @@ void judge_unreached(int index, const DoctorNode& node, const DoctorTerms& terms
 void judge_other(int index, const DoctorNode& node, const DoctorTerms& terms,
                  std::vector<Finding>& findings) {
     const NodeInfo& reported = node.reported;
-    if (!reported.ready) {
-        findings.push_back(diagnosed(index, "reach", "has no vote: ", reported.cause, terms));
-        if (node.kind == "dapr")
-            findings.back().advice = "see the sidecar's log and its lock component";
-        return;
+    if (!reported.ready && node.kind == "dapr") {
+        return findings.push_back({index, "reach", Severity::error,
+                                   "has no vote: " + reported.cause,
+                                   "see the sidecar's log and its lock component"});
     }
+    if (!reported.ready)
+        return findings.push_back(
+            diagnosed(index, "reach", "has no vote: ", reported.cause, terms));
     if (node.members.empty()) findings.push_back({index, "reach", Severity::ok, "answers", ""});
     if (node.kind == "dapr") {
         findings.push_back({index, "kind", Severity::note,

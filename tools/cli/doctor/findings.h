@@ -53,6 +53,8 @@ void judge_server(int index, const DoctorNode& node, const DoctorTerms& terms, b
                   std::vector<Finding>& findings);
 void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms,
                   std::vector<Finding>& findings);
+/// Whether no lock was named, and this user may not use the key that doctor has made up instead.
+bool refuses_invented_keys(const nodes::RedisFacts& facts, const DoctorTerms& terms);
 /// The part of judge_server() that also applies to a replica.
 void judge_settings(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                     std::vector<Finding>& findings);

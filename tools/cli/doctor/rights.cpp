@@ -1,6 +1,7 @@
 // What a server's ACL lets this user do, and what does not work without the missing rights.
 #include <array>
 
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/output.h"
@@ -81,12 +82,17 @@ std::string grant_advice(const std::string& user, const std::string& rule, std::
     const std::string word = rule.size() > 600    ? "RULE"
                              : is_name(rule, "+") ? rule
                                                   : "'" + rule + "'";
-    return "run this on the server and its replicas, and then ACL SAVE or CONFIG REWRITE: ACL "
+    return std::string(rule.starts_with('~') ? phrase::kPrefixFirst : "") +
+           "run this on the server and its replicas, and then ACL SAVE or CONFIG REWRITE: ACL "
            "SETUSER " +
            (is_name(user, "-_.:@") && user.size() <= 200 ? user : "USER") + " " + word;
 }
 
 }  // namespace
+
+bool refuses_invented_keys(const nodes::RedisFacts& facts, const DoctorTerms& terms) {
+    return terms.questions.resource.empty() && !facts.counter_refused.empty();
+}
 
 void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms,
                   std::vector<Finding>& findings) {
@@ -118,24 +124,22 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
         lacks(Severity::error, "+select", "the database in the URI cannot be selected",
               facts.select_refused);
     }
-    if (!facts.counter_refused.empty()) {
-        const std::string& resource = terms.questions.resource;
-        std::string rule = key_rule(terms.service.prefix) + "quorumlock:fence:*";
-        if (!resource.empty()) {
-            rule =
-                key_rule(terms.service.prefix + nodes::counter_of(terms.service.prefix + resource));
-        }
-        lacks(terms.fence ? Severity::error : Severity::note, rule, kNoFence,
+    const std::string& prefix = terms.service.prefix;
+    const bool confined = refuses_invented_keys(facts, terms);
+    if (confined) {
+        // No rule is advised: one for all counters would also open those of other applications.
+        findings.push_back(
+            {index, "rights", Severity::note,
+             "whether this user may take your locks was not checked, because it may use only some "
+             "keys, or none (" +
+                 one_line(facts.counter_refused) + ")",
+             std::string(phrase::kPrefixFirst) + "name one of your locks with --resource"});
+    } else if (!facts.counter_refused.empty()) {
+        lacks(terms.fence ? Severity::error : Severity::note,
+              key_rule(prefix + nodes::counter_of(prefix + terms.questions.resource)),
+              facts.resource_refused.empty() ? kNoFence : "no fencing tokens",
               facts.counter_refused);
-        // The rule for all counters would also open those of other applications.
-        if (resource.empty()) {
-            findings.back().advice.insert(0,
-                                          "if this user may use only its own locks, check one of "
-                                          "them with --resource; otherwise ");
-        }
     }
-    // A user who is confined to its own locks is advised to use --resource above.
-    const bool confined = terms.questions.resource.empty() && !facts.counter_refused.empty();
     if (!facts.line_refused.empty() && !confined) {
         lacks(Severity::note, key_rule(terms.service.prefix) + "quorumlock:writer:*", kNoOrder,
               facts.line_refused);

@@ -13,6 +13,7 @@
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/doctor/findings.h"
+#include "tools/cli/servers/clock_rule.h"
 #include "tools/cli/verbs.h"
 
 namespace quorumlock::cli {
@@ -20,7 +21,6 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr Nanos kRefused = seconds(10);  ///< Rule F5.
 constexpr Nanos kWorthAWord = seconds(1);
 constexpr std::string_view kChangeList =
     "; follow \"Add or remove a server\" in the manual, or clients with different lists can hold "
@@ -76,6 +76,11 @@ class SetJudge {
         const std::size_t count = nodes_.size();
         const std::string_view kind = nodes_[0].kind;
         const bool has_replicas = facts(0) != nullptr && facts(0)->count("connected_slaves") > 0;
+        if (count == 1 && !nodes_[0].troubled_sentinels.empty()) {
+            return say(-1, "size", Severity::note,
+                       "one node: when its primary is down, no lock can be taken until the "
+                       "Sentinels replace it");
+        }
         if (count == 1 && (kind == "sentinel" || kind == "cluster" || has_replicas)) {
             const auto settings = detail::check_options(terms_.service);
             const auto servers = redis_servers(nodes_);
@@ -220,11 +225,11 @@ class SetJudge {
     void report_clock(std::size_t i, Nanos ahead) {
         const std::string is = "its clock is " + seconds_text(ahead) +
                                (ahead > Nanos{0} ? " ahead of" : " behind") + " this machine's";
-        if (ahead <= kRefused && ahead >= -kRefused) {
+        if (clocks_agree(ahead)) {
             return say(static_cast<int>(i), "clock", Severity::warning,
                        is + ": beyond 10 s it starts no fencing counters", kSetClocks);
         }
-        if (trusted(i)) {
+        if (is_trusted_clock(clock_offsets(), i)) {
             return say(static_cast<int>(i), "clock", Severity::warning,
                        is + (nodes_.size() == 1 ? "" : ", and another server agrees with it") +
                            ": this machine's clock is probably wrong",
@@ -235,16 +240,12 @@ class SetJudge {
             kSetClocks);
     }
 
-    /// The same rule as Servers::trusted_clocks().
-    bool trusted(std::size_t i) const {
-        if (nodes_.size() == 1) return true;
-        const Nanos mine = facts(i)->last_clock->ahead;
-        for (std::size_t j = 0; j < nodes_.size(); ++j) {
-            if (i == j || facts(j) == nullptr || !facts(j)->last_clock) continue;
-            const Nanos apart = mine - facts(j)->last_clock->ahead;
-            if (apart <= kRefused && apart >= -kRefused) return true;
+    ClockOffsets clock_offsets() const {
+        ClockOffsets all(nodes_.size());
+        for (std::size_t i = 0; i < nodes_.size(); ++i) {
+            if (facts(i) != nullptr && facts(i)->last_clock) all[i] = facts(i)->last_clock->ahead;
         }
-        return false;
+        return all;
     }
 
     /// Whether a clock ran faster or slower than this machine's during the check.

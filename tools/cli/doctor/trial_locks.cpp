@@ -125,9 +125,18 @@ std::vector<Finding> try_on_node(int node, const std::string& uri, const DoctorT
     return findings;
 }
 
+/// A trial would only add entries to the server's ACL LOG.
+bool is_confined(const DoctorNode& node, const DoctorTerms& terms) {
+    const auto refuses = [&terms](const DoctorNode& each) {
+        return each.redis && refuses_invented_keys(*each.redis, terms);
+    };
+    return terms.fence && (refuses(node) || std::ranges::any_of(node.members, refuses));
+}
+
 }  // namespace
 
-void try_locks(const Settings& settings, const DoctorTerms& terms, std::vector<Finding>& findings) {
+void try_locks(const Settings& settings, const std::vector<DoctorNode>& nodes,
+               const DoctorTerms& terms, std::vector<Finding>& findings) {
     std::vector<std::future<std::vector<Finding>>> trials;
     for (std::size_t i = 0; i < settings.nodes.size(); ++i) {
         const int node = static_cast<int>(i);
@@ -137,7 +146,7 @@ void try_locks(const Settings& settings, const DoctorTerms& terms, std::vector<F
             broken = broken || finding.severity == Severity::error;
             explained = explained || finding.check == "rights" || finding.check == "version";
         }
-        if (broken) continue;
+        if (broken || is_confined(nodes[i], terms)) continue;
         trials.push_back(std::async(std::launch::async | std::launch::deferred, try_on_node, node,
                                     settings.nodes[i], terms, explained));
     }

@@ -9,6 +9,7 @@
 namespace quorumlock::cli {
 
 /// Adds the findings "locks". Leaves out the nodes for which `findings` has an error already.
-void try_locks(const Settings& settings, const DoctorTerms& terms, std::vector<Finding>& findings);
+void try_locks(const Settings& settings, const std::vector<DoctorNode>& nodes,
+               const DoctorTerms& terms, std::vector<Finding>& findings);
 
 }  // namespace quorumlock::cli

@@ -52,7 +52,7 @@ Result<Examination> examine(const Settings& settings, bool fence,
     const DoctorTerms terms{settings.service, fence, questions, are_for_trials(settings.nodes),
                             has_records};
     auto findings = judge(*nodes, terms);
-    try_locks(settings, terms, findings);
+    try_locks(settings, *nodes, terms, findings);
     return Examination{*std::move(nodes), std::move(findings)};
 }
 

@@ -64,7 +64,7 @@ class Checkups final : private nodes::CheckupEvents {
     }
     /// Asks each Sentinel or cluster member in the URI of this node.
     void start_seeds(std::size_t node, const nodes::NodeUri& uri, Nanos limit) {
-        if (!standbys_due_ || uri.automatic || uri.seeds.size() < 2) return;
+        if (!standbys_due_ || uri.automatic || (uri.seeds.size() < 2 && !uri.by_sentinel())) return;
         nodes::CheckupEvents& events = *this;
         for (const HostAndPort& seed : uri.seeds) {
             nodes::NodeUri one = uri;
@@ -73,10 +73,13 @@ class Checkups final : private nodes::CheckupEvents {
             seeds_[node].emplace_back(std::move(one), limit, loop_.env(), events);
         }
     }
-    void add_failed_seeds(std::vector<DoctorNode>& all) const {
+    void add_seed_results(std::vector<DoctorNode>& all) const {
         for (const auto& [node, seeds] : seeds_) {
             for (const SeedCheckup& seed : seeds) {
                 if (!seed.failure().empty()) all[node].failed_seeds.push_back(seed.failure());
+                if (const SentinelView& view = seed.view();
+                    view.primary_down || !view.no_quorum.empty())
+                    all[node].troubled_sentinels.push_back(view);
             }
         }
     }
@@ -262,7 +265,7 @@ Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
         places.push_back(i);
     }
     checkups.wait();
-    checkups.add_failed_seeds(all);
+    checkups.add_seed_results(all);
     for (std::size_t i = 0; i < places.size(); ++i) {
         DoctorNode& node = all[places[i]];
         node.redis = checkups.facts(i);

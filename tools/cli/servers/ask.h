@@ -19,7 +19,7 @@ namespace quorumlock::cli {
 struct DoctorQuestions {
     std::string resource;      ///< Checks the rights on this lock's keys; empty: none.
     std::string scan_pattern;  ///< Empty: no SCAN.
-    bool standbys = false;     ///< Fills in DoctorNode::standbys and failed_seeds.
+    bool standbys = false;     ///< Also asks the servers that a failover needs.
     std::size_t scan_limit = 10'000;
     int certificate_days = 30;  ///< Warns about certificates that expire sooner.
 };
@@ -34,6 +34,13 @@ struct DoctorCertificate {
     };
     Whose whose = Whose::server;
     env::TlsCertificate it;
+};
+
+/// What one Sentinel says about a failover.
+struct SentinelView {
+    std::string place;
+    std::string no_quorum;  ///< Its NOQUORUM reply. Empty: it has a quorum, or does not say.
+    bool primary_down = false;
 };
 
 struct DoctorNode {
@@ -55,6 +62,8 @@ struct DoctorNode {
     std::vector<DoctorNode> standbys;
     /// The Sentinels or cluster members in the URI that lead to no server, and why.
     std::vector<std::string> failed_seeds;
+    /// The Sentinels in the URI that lack a quorum, or report the primary as down.
+    std::vector<SentinelView> troubled_sentinels;
 
     bool answered() const;
 };

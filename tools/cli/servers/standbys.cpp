@@ -1,8 +1,10 @@
 #include "tools/cli/servers/standbys.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/nodes/redis/cluster/cluster_node.h"
+#include "lib/nodes/redis/redis_errors.h"
 
 namespace quorumlock::cli {
 namespace {
@@ -50,6 +52,8 @@ std::vector<nodes::NodeUri> standbys_of(const nodes::RedisCheckup& primary) {
 SeedCheckup::SeedCheckup(nodes::NodeUri uri, Nanos limit, env::Env& env,
                          nodes::CheckupEvents& events)
     : uri_(std::move(uri)),
+      limit_(limit),
+      env_(env),
       events_(events),
       question_(uri_, uri_.by_sentinel() ? nodes::primary_question(uri_) : nodes::slots_question(),
                 limit, env, *this) {
@@ -59,8 +63,37 @@ SeedCheckup::SeedCheckup(nodes::NodeUri uri, Nanos limit, env::Env& env,
 bool SeedCheckup::on_seed_reply(const resp::Value& reply, const nodes::NodeUri& seed) {
     const bool helps = uri_.by_sentinel() ? nodes::take_primary(reply, uri_)
                                           : !nodes::primaries_in(reply, seed, uri_).empty();
-    if (helps) events_.on_checked();
-    return helps;
+    if (!helps) return false;
+    if (uri_.by_sentinel()) {
+        view_.place = uri_.seeds.front().text();
+        nodes::QuestionEvents& self = *this;
+        sentinel_.emplace(seed, limit_, env_, self).start();  // `seed` has the login that worked.
+    } else {
+        events_.on_checked();
+    }
+    return true;
+}
+
+void SeedCheckup::on_connected() {
+    sentinel_->ask({"SENTINEL", "CKQUORUM", uri_.primary});
+    // A lone Sentinel has its quorum even if it cannot log in to the primary.
+    sentinel_->ask({"SENTINEL", "MASTER", uri_.primary});
+    sentinel_->send();
+}
+
+void SeedCheckup::on_answer(std::size_t /*index*/, const resp::Value& reply) {
+    if (reply.type == resp::Type::error && reply.text.starts_with("NOQUORUM"))
+        view_.no_quorum = nodes::one_line(reply.text);
+    for (std::size_t i = 0; reply.type == resp::Type::array && i + 1 < reply.size; i += 2) {
+        if (reply.elements[i].text == "flags")
+            view_.primary_down = std::ranges::count(split(reply.elements[i + 1].text, ','),
+                                                    std::string_view("s_down")) > 0;
+    }
+}
+
+void SeedCheckup::on_batch_answered() {
+    sentinel_->stop();
+    events_.on_checked();
 }
 
 void SeedCheckup::on_no_seed(const Cause& cause) {
