@@ -8,6 +8,7 @@ import contextlib
 import dataclasses
 import datetime
 import json
+import os
 import queue
 import re
 import shlex
@@ -16,10 +17,11 @@ import socket
 import subprocess
 import threading
 import time
+import urllib.parse
 
 import pytest
 from project import COMMAND, output_of, until
-from redis_servers import HOST, ReplyError, Server, free_port
+from redis_servers import HOST, ReplyError, Server, Servers, free_port
 
 pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
 
@@ -35,6 +37,7 @@ class Diagnosis:
     nodes: str = ""
     run: str = ""
     ready: bool = False  # What `nodes` reports.
+    of_user: bool = False  # The server is healthy, so `nodes` has a notice instead of a cause.
 
 
 class Link:
@@ -92,7 +95,7 @@ class World(contextlib.ExitStack):
         super().__init__()
         self.directory, self.servers, self.ports = directory, [], []
         self.form, self.limit, self.doctor_options = "redis://{}", "20s", ()
-        self.host, self.launcher = HOST, ()
+        self.host, self.launcher, self.options = HOST, (), ()
 
     def start(self, *options, **more):
         self.servers = [self.enter_context(Server(*options, **more)) for _ in range(3)]
@@ -144,7 +147,7 @@ class World(contextlib.ExitStack):
 
     def words(self, *words):
         nodes = ",".join(self.form.format(f"{self.host}:{port}") for port in self.ports)
-        return [*self.launcher, COMMAND, "--nodes", nodes, "--connect-timeout", self.limit, *words]
+        return [*self.launcher, COMMAND, "--nodes", nodes, "--connect-timeout", self.limit, *self.options, *words]
 
     def call(self, *words):
         return subprocess.run(self.words(*words), cwd=self.directory, capture_output=True, text=True, check=False, timeout=300)
@@ -216,7 +219,7 @@ def nothing_listens(world):
     world.limit = "1s"
     for server in world.servers:
         server.kill()
-    yield Diagnosis("connection refused", "start the server")
+    yield Diagnosis("connection refused", "start the server.*bind")
     for server in world.servers:
         server.start()
 
@@ -250,6 +253,40 @@ def other_service(world, reply, cause):
     world.limit = "1s"
     yield Diagnosis(cause, "not to another service")
     world.direct()
+
+
+@situation(slow=True)
+def proxy_without_a_server(world):
+    world.start()
+    world.links()
+    world.limit = "1s"
+    for server in world.servers:
+        server.kill()
+    yield Diagnosis("closed during the handshake", "^if .* proxy, check that the server behind it runs")
+    for server in world.servers:
+        server.start()
+
+
+@situation()
+def forgotten_prefix(world):
+    world.start()
+    world.command("ACL SETUSER default resetkeys ~app:*")
+    world.doctor_options = ("--resource", "job")
+    yield Diagnosis("lacks ~", "^first check that the prefix", nodes="--prefix", run=r"\(first check that the prefix", ready=True, of_user=True)
+    world.options = ("--prefix", "app:")
+
+
+@situation(slow=True)
+def socket_is_denied(world):
+    world.start()
+    for server in world.servers:
+        (world.directory / f"{HOST}:{server.port}").symlink_to(server.socket)
+        os.chmod(server.socket, 0)
+    world.launcher = ("unshare", "--user")  # Root loses its privileges there.
+    world.form, world.limit = f"unix://{urllib.parse.quote(str(world.directory))}/{{}}", "1s"
+    yield Diagnosis("permission denied", "unixsocketperm", nodes="unixsocketperm", run="unixsocketperm")
+    for server in world.servers:
+        os.chmod(server.socket, 0o700)
 
 
 # ---- TLS ----
@@ -308,6 +345,16 @@ def certificate_for_another_name(world):
 
 
 @situation()
+def certificate_without_alternative_names(world):
+    world.start_tls()
+    world.issue("server", "root", "basicConstraints=CA:FALSE")
+    world.reload()
+    yield Diagnosis("no alternative names", "^give the server a certificate with this host")
+    world.certify()
+    world.reload()
+
+
+@situation()
 def self_signed_certificate(world):
     world.start_tls()
     world.certify(by=None)
@@ -346,7 +393,7 @@ def server_omits_its_intermediate_ca(world):
 def acl_lacks(world, rule, cause):
     world.start()
     world.command(f"ACL SETUSER default {rule}")
-    said = yield Diagnosis(cause, "ACL SETUSER default", ready=True)
+    said = yield Diagnosis(cause, "ACL SETUSER default", ready=True, of_user=True)
     for advice in said:
         world.command(re.search("ACL SETUSER.*", advice)[0])
 
@@ -356,7 +403,8 @@ def acl_lacks_the_counters(world):
     world.start()
     world.command("ACL SETUSER default resetkeys ~job*")
     world.doctor_options = ("--resource", "job")
-    said = yield Diagnosis("lacks ~quorumlock:fence:", "ACL SETUSER default", nodes="doctor --resource", run="quorumlock:fence:", ready=True)
+    said = yield Diagnosis("lacks ~quorumlock:fence:", "--prefix.*ACL SETUSER default", nodes="--prefix.*doctor --resource",
+                           run="--prefix.*quorumlock:fence:", ready=True, of_user=True)
     world.command(re.search("ACL SETUSER.*", said[0])[0])
 
 
@@ -536,9 +584,14 @@ def test_the_tools_name_the_cause_and_the_advice_cures_it(inject, arguments, wor
 
     nodes = world.call("nodes", "--json")
     assert nodes.returncode == (0 if expected.ready else 69), nodes
-    for node in json.loads(nodes.stdout)["nodes"]:
+    shown = json.loads(nodes.stdout)
+    for node in shown["nodes"]:
         assert node["ready"] == expected.ready
-        assert re.search(expected.nodes or expected.cause, node.get("cause", "")), node
+        said = node.get("cause", "")
+        if expected.of_user:
+            assert not re.search("locks need|only some keys", said), node
+            [said] = [each for each in shown["notices"] if each.startswith(node["node"] + ": ")]
+        assert re.search(expected.nodes or expected.cause, said), shown
 
     run = world.call("run", "job", "--", "true")
     assert run.returncode == 69 and re.search(expected.run or expected.cause, run.stderr), run.stderr
@@ -548,6 +601,38 @@ def test_the_tools_name_the_cause_and_the_advice_cures_it(inject, arguments, wor
         steps.send([error.get("advice") for error in errors])
     world.limit = "20s"
     world.assert_locks_work()
+
+
+def no_fault(world):
+    world.start()
+    yield None
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("inject", "arguments"), [pytest.param(no_fault, [], id="no_fault"), *SITUATIONS])
+def test_locks_survive_a_restart_that_wait_ready_allows(inject, arguments, world):
+    healthy = world.enter_context(Servers(2))
+    steps = inject(world, *arguments)
+    fault = next(steps)
+    world.ports, world.options = world.ports[:1], ("--nodes", healthy.nodes, "--max-ttl", "1s")
+    # The servers are old enough after 12 s.
+    waited = world.call("nodes", "--wait-ready", "--json", "--timeout", "15s" if fault else "2m")
+    if fault and waited.returncode != 0:
+        assert f":{world.ports[0]}" in waited.stderr, waited
+        return
+    assert waited.returncode == 0, waited
+    healthy[0].kill()
+    world.options = ("--nodes", healthy.nodes)
+    world.assert_locks_work()
+
+
+def test_nodes_does_not_flood_the_acl_log(world):
+    world.start()
+    world.command("ACL SETUSER default resetkeys ~*orders:*")
+    for _ in range(3):
+        until(lambda: world.call("nodes").stdout.count("only some keys") == 3)
+    refused = {entry[entry.index("object") + 1] for entry in world.servers[0].command("ACL", "LOG", 128)}
+    assert len([key for key in refused if ":check" in key]) == 1
 
 
 @pytest.mark.parametrize("key", ["missing.key", "server.key"])

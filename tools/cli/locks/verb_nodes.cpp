@@ -1,4 +1,6 @@
 // nodes: which nodes can be reached, and what they are.
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
@@ -24,6 +26,7 @@
 #include "tools/cli/jobs/records.h"
 #include "tools/cli/locks/missing_locks.h"
 #include "tools/cli/locks/node_text.h"
+#include "tools/cli/locks/unfit_nodes.h"
 #include "tools/cli/servers/uris.h"
 #include "tools/cli/servers/write_checks.h"
 #include "tools/cli/verbs.h"
@@ -93,8 +96,6 @@ std::size_t count_ready(const std::vector<NodeInfo>& nodes) {
         std::count_if(nodes.begin(), nodes.end(), [](const NodeInfo& info) { return info.ready; }));
 }
 
-bool is_connected(const NodeInfo& node) { return node.ready || node.quarantined > Nanos{0}; }
-
 /// Makes the quarantine longer. A server is then ready only if it has been up for one normal
 /// quarantine (until it votes again), 7 s (until every client has reached it again) and max_ttl
 /// (until every renewed lock has its vote).
@@ -108,8 +109,10 @@ void allow_no_recent_start(ServiceOptions& options) {
 class RestartWait {
   public:
     /// `settings`: as given, without allow_no_recent_start().
-    explicit RestartWait(Settings settings)
-        : settings_(std::move(settings)), repair_(settings_.service.max_ttl + seconds(8)) {}
+    RestartWait(Settings settings, bool fence)
+        : settings_(std::move(settings)),
+          fence_(fence),
+          repair_(settings_.service.max_ttl + seconds(8)) {}
 
     std::vector<NodeReport> not_yet(const std::vector<NodeInfo>& nodes) {
         std::vector<NodeReport> young, broken;
@@ -126,14 +129,10 @@ class RestartWait {
         // A server without memory, disk space or replicas is ready, but has no new lock.
         std::vector<bool> connected;
         for (const NodeInfo& info : nodes) connected.push_back(is_connected(info));
-        const std::vector<Cause> refusals =
-            WriteChecks(settings_, /*fence=*/false, connected).wait();
+        const std::vector<WriteCheck> checks = WriteChecks(settings_, fence_, connected).wait();
         ++connections_;
-        for (std::size_t i = 0; i < nodes.size(); ++i) {
-            // A user that may only read can still wait for the servers.
-            if (refusals[i].kind == CauseClass::none || needs_a_person(refusals[i].kind)) continue;
-            broken.push_back({nodes[i].node, NodeVote::failed, refusals[i].text});
-        }
+        for (NodeReport& node : unfit_nodes(nodes, checks, fence_))
+            broken.push_back(std::move(node));
         const auto now = steady_clock::now();
         if (!broken.empty()) {
             missing_locks_ = {};
@@ -182,6 +181,7 @@ class RestartWait {
 
   private:
     const Settings settings_;
+    const bool fence_;
     /// Within this time every client reaches a node again, and renews its locks there.
     const Nanos repair_;
     const steady_clock::time_point began_ = steady_clock::now();
@@ -222,7 +222,9 @@ Result<std::vector<NodeInfo>> wait_ready(const Context& context, LockService& se
                          "no server may be restarted yet; waited " + format_duration(timeout),
                          std::move(missing));
         }
-        reasons = print_new_reasons(context, missing, reasons);
+        // A script reads stderr as one JSON document.
+        if (!context.json || ::isatty(STDERR_FILENO) != 0)
+            reasons = print_new_reasons(context, missing, reasons);
         std::this_thread::sleep_until(
             std::min<steady_clock::time_point>(last, now + restart.take_pause()));
     }
@@ -241,11 +243,30 @@ Result<std::vector<NodeInfo>> await_distant_nodes(LockService& service, Nanos co
     }
 }
 
+/// The first refusal that is due to this user's permissions, or the first that is not.
+std::string first_refusal(const WriteCheck& check, bool by_acl) {
+    const auto found = std::ranges::find(check.refusals, by_acl, &WriteCheck::Refusal::by_acl);
+    return found != check.refusals.end() ? found->text : "";
+}
+
+/// Scripts alert on `cause`, so in JSON a remark that is not about the server goes to `notices`.
+void report_check(const WriteCheck& check, bool json, NodeInfo& node,
+                  std::vector<std::string>& notices) {
+    add_remark(node.cause,
+               check.fault.empty() ? first_refusal(check, /*by_acl=*/false) : check.fault);
+    std::string remark = first_refusal(check, /*by_acl=*/true);
+    if (check.unfinished)
+        add_remark(remark, "whether it accepts writes is unknown: the check took too long");
+    if (!json) return add_remark(node.cause, remark);
+    if (!remark.empty()) notices.push_back(one_line(node.node + ": " + remark));
+}
+
 /// A ready server may still refuse every lock. That shows in `cause` only, because probes rely on
 /// `ready`. The checks run while the service connects, so they seldom make the command slower.
-Result<std::vector<NodeInfo>> check_nodes(LockService& service, const Settings& settings,
-                                          bool fence) {
-    WriteChecks checks(settings, fence, std::vector<bool>(settings.nodes.size(), true));
+Result<std::vector<NodeInfo>> check_nodes(const Context& context, LockService& service,
+                                          const Settings& settings,
+                                          std::vector<std::string>& remarks) {
+    WriteChecks checks(settings, context.fence, std::vector<bool>(settings.nodes.size(), true));
     auto nodes = await_distant_nodes(service, settings.service.connect_timeout);
     if (!nodes) return nodes;
     Nanos slowest{0};
@@ -253,15 +274,16 @@ Result<std::vector<NodeInfo>> check_nodes(LockService& service, const Settings& 
         if (!(*nodes)[i].ready) checks.cancel(i);
         slowest = std::max(slowest, (*nodes)[i].round_trip.value_or(Nanos{0}));
     }
-    const std::vector<Cause> refusals = checks.wait(std::chrono::milliseconds(300) + 3 * slowest);
+    const std::vector<WriteCheck> found = checks.wait(std::chrono::milliseconds(300) + 3 * slowest);
     for (std::size_t i = 0; i < nodes->size(); ++i) {
-        if ((*nodes)[i].ready) add_remark((*nodes)[i].cause, refusals[i].text);
+        if ((*nodes)[i].ready) report_check(found[i], context.json, (*nodes)[i], remarks);
     }
     return nodes;
 }
 
 Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags& flags,
-                                        std::shared_ptr<Notices> notices) {
+                                        std::shared_ptr<Notices> notices,
+                                        std::vector<std::string>& remarks) {
     const auto timeout = parse_duration("--timeout", flags.timeout, {Nanos{0}, limits::kMaxWait});
     if (!timeout) return timeout.error();
     auto settings = context.settings();
@@ -276,14 +298,17 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
     auto service = detail::open_watched(std::move(settings->nodes), std::move(settings->service),
                                         nullptr, !is_strict);
     if (!service) return std::move(service).error();
-    return flags.wait_ready ? wait_ready(context, *service, RestartWait(given), *timeout)
-                            : check_nodes(*service, given, context.fence);
+    return flags.wait_ready
+               ? wait_ready(context, *service, RestartWait(given, context.fence), *timeout)
+               : check_nodes(context, *service, given, remarks);
 }
 
 int run_nodes(const Context& context, const NodesFlags& flags) {
     const auto notices = std::make_shared<Notices>();
-    auto nodes = ask_nodes(context, flags, notices);
+    std::vector<std::string> remarks;
+    auto nodes = ask_nodes(context, flags, notices, remarks);
     if (!nodes) return context.fail("nodes", nodes.error());
+    notices->lines.insert(notices->lines.end(), remarks.begin(), remarks.end());
     const std::size_t ready = count_ready(*nodes);
     if (!print_nodes(*nodes, notices->lines, ready, context.json)) {
         return context.not_written("nodes");

@@ -64,6 +64,20 @@ std::string_view right_name(Right right) noexcept {
     return kNames[static_cast<std::size_t>(right)];
 }
 
+std::optional<Nanos> shown_time(const resp::Value& reply) {
+    if (reply.type != resp::Type::array || reply.size != 2) return std::nullopt;
+    // Dragonfly gives integers. Envoy gives all microseconds since 1970, but of its own clock.
+    const auto part = [&reply](std::size_t i) {
+        const resp::Value& value = reply.elements[i];
+        return value.type == resp::Type::integer ? std::optional(value.integer)
+                                                 : number(value.text);
+    };
+    const auto seconds = part(0), micros = part(1);
+    if (!seconds || !micros || *seconds < 0 || *micros < 0 || *micros >= 1'000'000)
+        return std::nullopt;
+    return clamped<std::chrono::seconds>(*seconds) + std::chrono::microseconds(*micros);
+}
+
 RedisCheckup::RedisCheckup(NodeUri uri, CheckupOptions options, env::Env& env,
                            CheckupEvents& events)
     : options_(std::move(options)),
@@ -351,18 +365,9 @@ void RedisCheckup::take_clock(const resp::Value& reply) {
     const Instant now = env_.now();
     const Nanos trip = now - questions_.sent();
     if (facts_.round_trip == Nanos{0} || trip < facts_.round_trip) facts_.round_trip = trip;
-    if (reply.type != resp::Type::array || reply.size != 2) return;
-    // Dragonfly gives integers. Envoy gives all microseconds since 1970, but of its own clock.
-    const auto part = [&reply](std::size_t i) {
-        const resp::Value& value = reply.elements[i];
-        return value.type == resp::Type::integer ? std::optional(value.integer)
-                                                 : number(value.text);
-    };
-    const auto seconds = part(0), micros = part(1);
-    if (!seconds || !micros || *seconds < 0 || *micros < 0 || *micros >= 1'000'000) return;
-    const Nanos shown =
-        clamped<std::chrono::seconds>(*seconds) + std::chrono::microseconds(*micros);
-    const ClockSample sample{shown - (wall - trip / 2), trip / 2, now - trip / 2};
+    const std::optional<Nanos> shown = shown_time(reply);
+    if (!shown) return;
+    const ClockSample sample{*shown - (wall - trip / 2), trip / 2, now - trip / 2};
     auto& kept = clock_looks_ <= kLooks ? facts_.first_clock : facts_.last_clock;
     if (!kept || sample.off < kept->off) kept = sample;
 }

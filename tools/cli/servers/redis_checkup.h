@@ -19,6 +19,9 @@
 
 namespace quorumlock::nodes {
 
+/// The server's wall clock, from its reply to TIME.
+std::optional<Nanos> shown_time(const resp::Value& reply);
+
 struct CheckupOptions {
     Nanos time_limit{0};  ///< For connecting, and then for each answer.
     Nanos clock_span{0};  ///< Between the two readings of the clock.

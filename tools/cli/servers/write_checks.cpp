@@ -1,6 +1,7 @@
 #include "tools/cli/servers/write_checks.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <list>
@@ -9,11 +10,13 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "tools/cli/common/own_loop.h"
+#include "tools/cli/servers/redis_checkup.h"
 #include "tools/cli/servers/redis_questions.h"
 #include "tools/cli/servers/uris.h"
 
@@ -21,12 +24,18 @@ namespace quorumlock::cli {
 namespace {
 
 /// Because of its shebang line, Redis 7 refuses this script if it refuses writes, even if the user
-/// may not write the key. The script returns the first of its commands that the user may not run.
-constexpr std::string_view kFindDeniedCommand =
-    "#!lua\nif not redis.acl_check_cmd('set', ARGV[1], '') then return end\n"
-    "for i = 2, #ARGV do\n"
-    "  if not redis.acl_check_cmd(ARGV[i], ARGV[1]) then return ARGV[i] end\n"
-    "end";
+/// may not write the key. For each of its commands, the script returns the name and a verdict.
+constexpr std::string_view kCheckCommands =
+    "#!lua\nlocal key, found = ARGV[1], {}\n"
+    "if not redis.acl_check_cmd('set', key, '') then return end\n"
+    "for _, words in ipairs{{'del', key}, {'incr', key}, {'pttl', key}, {'pexpire', key, '1'}} do\n"
+    "  local known, allowed = pcall(redis.acl_check_cmd, unpack(words))\n"
+    "  found[#found + 1] = words[1]\n"
+    "  found[#found + 1] = not known and 'unknown' or allowed and 'allowed' or 'denied'\n"
+    "end\n"
+    "return found";
+
+constexpr const char* kRefusesCommand = "refuses a command that locks need: ";
 
 /// Asks one server. A server checks permissions, memory, disk and replicas before it executes a
 /// command, so a command that has nothing to do shows them all.
@@ -43,22 +52,27 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
 
     bool done() const noexcept { return done_; }
     bool met_cluster() const noexcept { return questions_.met_cluster(); }
-    Cause result() const {
-        if (done_ || cause_.kind != CauseClass::none) return cause_;
-        if (awaits_write_) return writes_stall();
-        return {CauseClass::unresponsive,
-                "whether it accepts writes is unknown: the check took too long"};
+    WriteCheck result() const {
+        WriteCheck found = found_;
+        if (done_ || !found.fault.empty()) return found;
+        if (awaits_write_) found.fault = writes_stall();
+        found.unfinished = !awaits_write_;
+        return found;
     }
 
   private:
-    static constexpr std::size_t kGet = 0, kLoad = 3, kEval = 4;  ///< Indexes of questions.
+    /// Indexes of questions.
+    static constexpr std::size_t kGet = 0, kSet = 1, kLoad = 3, kEval = 4, kTime = 5;
+    /// What each question shows.
+    static constexpr std::array kSubjects{"get", "set", "evalsha", "load", "load", "time"};
+    static constexpr const char* kKeySubject = "key";
 
     void on_connected() override {
         questions_.ask({"GET", key_});
         questions_.ask({"SET", key_, "", "XX", "PX", "1"});
         questions_.ask({"EVALSHA", std::string(40, '0'), "0"});
         questions_.ask({"SCRIPT", "LOAD", "return 1"});
-        questions_.ask({"EVAL", kFindDeniedCommand, "0", key_, "del", fence_ ? "incr" : "del"});
+        questions_.ask({"EVAL", kCheckCommands, "0", key_});
         if (fence_) questions_.ask({"TIME"});
         questions_.send();
     }
@@ -66,61 +80,88 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     void on_answer(std::size_t index, const resp::Value& reply) override {
         awaits_write_ = index == kGet;
         heard_ = env_.event_now();
-        if (index == kLoad) loads_scripts_ = reply.type != resp::Type::error;
-        if (index == kEval && reply.type == resp::Type::string) {
-            const std::string command = nodes::one_line(reply.text);
-            return note_lack("this user may not run " + command + " (allow this user +" + command +
-                             ")");
-        }
-        if (reply.type != resp::Type::error) return;
-        const nodes::ErrorMeaning& meaning = nodes::classify(reply.text);
-        const Cause cause = nodes::cause_of(reply.text);
-        if (meaning.what == nodes::ServerError::noscript) return;
-        if (meaning.kind == CauseClass::no_space || meaning.kind == CauseClass::busy) {
-            // This outranks a missing permission, because it concerns all users.
-            if (cause_.kind == CauseClass::none || cause_.kind == CauseClass::rejected)
-                cause_ = {cause.kind, "grants nothing: " + cause.text};
-        } else if (nodes::denied_by(reply.text) == nodes::Denied::key) {
-            key_denied_ = true;
-        } else if (meaning.forbidden() && index != kLoad && (index != kEval || !loads_scripts_)) {
-            note_lack(cause.text);  // One way to load a script is enough.
+        if (reply.type == resp::Type::error) return take_error(index, reply.text);
+        found_.accepted.insert(kSubjects[index]);
+        if (index == kSet) found_.accepted.insert(kKeySubject);
+        if (index == kEval) take_verdicts(reply);
+        if (index != kTime) return;
+        if (const auto shown = nodes::shown_time(reply))
+            found_.clock_ahead = *shown - env_.wall_now();
+    }
+
+    void take_error(std::size_t index, std::string_view error) {
+        const nodes::ErrorMeaning& meaning = nodes::classify(error);
+        const std::string text = nodes::cause_of(error).text;
+        const bool key_denied = nodes::denied_by(error) == nodes::Denied::key;
+        key_denied_ = key_denied_ || key_denied;
+        if (key_denied || meaning.what == nodes::ServerError::noscript) {
+            found_.accepted.insert(kSubjects[index]);  // The server checks the command first.
+        } else if (meaning.kind == CauseClass::no_space || meaning.kind == CauseClass::busy ||
+                   meaning.what == nodes::ServerError::readonly) {
+            if (found_.fault.empty()) found_.fault = "grants nothing: " + text;
+        } else if (meaning.forbidden()) {
+            take_refusal(index, kRefusesCommand + text,
+                         /*by_acl=*/meaning.what == nodes::ServerError::noperm);
         }
     }
 
-    void note_lack(const std::string& text) {
-        if (cause_.kind == CauseClass::none)
-            cause_ = {CauseClass::rejected, "refuses a command that locks need: " + text};
+    void take_refusal(std::size_t index, std::string text, bool by_acl) {
+        // One way to load a script is enough.
+        if (index == kLoad) load_denied_ = by_acl;
+        if (index == kLoad || found_.accepted.contains(kSubjects[index])) return;
+        by_acl = by_acl || (index == kEval && load_denied_);
+        if (by_acl || index == kTime) {
+            found_.refusals.push_back({kSubjects[index], std::move(text), by_acl});
+        } else if (found_.fault.empty()) {
+            found_.fault = std::move(text);
+        }
+    }
+
+    void take_verdicts(const resp::Value& reply) {
+        for (std::size_t i = 0; reply.type == resp::Type::array && i + 1 < reply.size; i += 2) {
+            const std::string command = nodes::one_line(reply.elements[i].text);
+            const std::string_view verdict = reply.elements[i + 1].text;
+            if (verdict == "allowed") {
+                found_.accepted.insert(command);
+            } else if (fence_ || command != "incr") {
+                const bool by_acl = verdict == "denied";
+                const std::string why =
+                    by_acl
+                        ? "this user may not run " + command + " (allow this user +" + command + ")"
+                        : "it does not know " + command + " (do not rename or remove it)";
+                found_.refusals.push_back({command, kRefusesCommand + why, by_acl});
+            }
+        }
     }
 
     void on_batch_answered() override {
         questions_.stop();
         done_ = true;
-        if (!key_denied_ || cause_.kind != CauseClass::none) return;
-        cause_ = {
-            CauseClass::rejected,
-            "this user may write only some keys, or none (check a lock with quorumlock doctor "
-            "--resource NAME)"};
+        if (!key_denied_) return;
+        found_.refusals.push_back(
+            {kKeySubject, "this user may write only some keys, or none, and not " +
+                              nodes::one_line(key_) + " (" + phrase::kPrefixFirst +
+                              "check a lock with quorumlock doctor --resource NAME)"});
     }
 
     void on_failed(const Cause& cause) override {
         done_ = true;
-        cause_ = awaits_write_ && questions_.unanswered()
-                     ? writes_stall()
-                     : Cause{cause.kind, "whether it accepts writes is unknown: " + cause.text};
+        found_.fault = awaits_write_ && questions_.unanswered()
+                           ? writes_stall()
+                           : "whether it accepts writes is unknown: " + cause.text;
     }
 
-    Cause writes_stall() const {
-        return {CauseClass::unresponsive,
-                nodes::writes_stall_text(short_duration(env_.event_now() - heard_))};
+    std::string writes_stall() const {
+        return nodes::writes_stall_text(short_duration(env_.event_now() - heard_));
     }
 
     const std::string key_;
     const bool fence_;
     env::Env& env_;
     nodes::RedisQuestions questions_;
-    Cause cause_;
+    WriteCheck found_;
     Instant heard_{};
-    bool awaits_write_ = false, loads_scripts_ = false, key_denied_ = false, done_ = false;
+    bool awaits_write_ = false, load_denied_ = false, key_denied_ = false, done_ = false;
 };
 
 /// Checks one node: a server, or each primary of a cluster.
@@ -129,8 +170,8 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
     NodeWriteCheck(nodes::NodeUri uri, const ServiceOptions& options, bool fence, env::Env& env)
         : uri_(std::move(uri)),
           // The documented permissions cover this key, whatever the user's locks are called.
-          key_(options.prefix + std::string(nodes::kRecordPrefix) +
-               ":check:" + std::to_string(env.random_u64())),
+          // Its name is fixed, so that ACL LOG can count repeated refusals in one entry.
+          key_(options.prefix + std::string(nodes::kRecordPrefix) + ":check"),
           limit_(options.connect_timeout),
           fence_(fence),
           env_(env) {
@@ -151,13 +192,15 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
         return !asking_ && std::ranges::all_of(servers_, &ServerWriteCheck::done);
     }
 
-    Cause result() const {
-        Cause found;
+    WriteCheck result() const {
+        if (!slots_) return servers_.front().result();
+        WriteCheck found;
         for (const ServerWriteCheck& server : servers_) {
-            if (found.kind == CauseClass::none || found.kind == CauseClass::rejected) {
-                if (Cause cause = server.result(); cause.kind != CauseClass::none)
-                    found = std::move(cause);
-            }
+            WriteCheck one = server.result();
+            if (found.fault.empty()) found.fault = std::move(one.fault);
+            found.refusals.insert(found.refusals.end(), one.refusals.begin(), one.refusals.end());
+            found.accepted.merge(one.accepted);
+            found.unfinished = found.unfinished || one.unfinished;
         }
         return found;
     }
@@ -194,13 +237,13 @@ class WriteChecks::Loop {
   public:
     explicit Loop(const WriteChecks& owner) : owner_(owner), checks_(owner.wanted_.size()) {}
 
-    std::vector<Cause> run() {
-        std::vector<Cause> causes(checks_.size());
+    std::vector<WriteCheck> run() {
+        std::vector<WriteCheck> results(checks_.size());
         auto uris = parse_nodes(owner_.settings_.nodes);  // The service has accepted them.
-        if (!uris) return causes;
+        if (!uris) return results;
         if (const auto opened = loop_.open(); !opened) {
-            std::ranges::fill(causes, Cause{CauseClass::unreachable, opened.error().message()});
-            return causes;
+            for (WriteCheck& each : results) each.fault = opened.error().message();
+            return results;
         }
         for (std::size_t i = 0; i < checks_.size(); ++i) {
             nodes::NodeUri& uri = (*uris)[i];
@@ -212,9 +255,9 @@ class WriteChecks::Loop {
         poll();
         loop_.run();
         for (std::size_t i = 0; i < checks_.size(); ++i) {
-            if (checks_[i]) causes[i] = checks_[i]->result();
+            if (checks_[i]) results[i] = checks_[i]->result();
         }
-        return causes;
+        return results;
     }
 
   private:
@@ -241,15 +284,15 @@ class WriteChecks::Loop {
 
 WriteChecks::WriteChecks(Settings settings, bool fence, const std::vector<bool>& wanted)
     : settings_(std::move(settings)), fence_(fence), wanted_(wanted.begin(), wanted.end()) {
-    causes_ = std::async(std::launch::async | std::launch::deferred,
-                         [this] { return Loop(*this).run(); });
+    results_ = std::async(std::launch::async | std::launch::deferred,
+                          [this] { return Loop(*this).run(); });
 }
 
 WriteChecks::~WriteChecks() { limit_ = Nanos{0}; }
 
-std::vector<Cause> WriteChecks::wait(Nanos limit) {
+std::vector<WriteCheck> WriteChecks::wait(Nanos limit) {
     limit_ = limit;
-    return causes_.get();
+    return results_.get();
 }
 
 }  // namespace quorumlock::cli

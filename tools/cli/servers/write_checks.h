@@ -5,13 +5,31 @@
 #include <atomic>
 #include <cstddef>
 #include <future>
+#include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
-#include <quorumlock/cause.h>
+#include <quorumlock/time.h>
 
 #include "tools/cli/common/context.h"
 
 namespace quorumlock::cli {
+
+/// What one node has answered. For a cluster, it has the answers of all primaries.
+struct WriteCheck {
+    /// Something that this user cannot do, although other users or kinds of locks may work.
+    struct Refusal {
+        std::string what;  ///< The same on all versions of the server, unlike `text`.
+        std::string text;
+        bool by_acl = true;  ///< False: the server lacks the command.
+    };
+    std::string fault;  ///< Why nobody gets a lock there, or why the check has failed.
+    std::vector<Refusal> refusals;
+    std::set<std::string> accepted;    ///< Named as in Refusal::what.
+    std::optional<Nanos> clock_ahead;  ///< Of this machine's. Not known for a cluster.
+    bool unfinished = false;           ///< The limit of WriteChecks::wait() has passed.
+};
 
 class WriteChecks {
   public:
@@ -20,10 +38,9 @@ class WriteChecks {
     ~WriteChecks();
 
     void cancel(std::size_t node) noexcept { wanted_[node] = false; }
-    /// Returns for each node why it would refuse a lock, or why that is unknown. The kind is `none`
-    /// if there is no reason, and `rejected` if the reason is this user's permissions. Without a
-    /// `limit`, each step may take connect_timeout. Call it once.
-    std::vector<Cause> wait(Nanos limit = Nanos::max());
+    /// Returns an entry for each node. Without a `limit`, each step may take connect_timeout. Call
+    /// it once.
+    std::vector<WriteCheck> wait(Nanos limit = Nanos::max());
 
   private:
     class Loop;
@@ -32,7 +49,7 @@ class WriteChecks {
     const bool fence_;
     std::vector<std::atomic<bool>> wanted_;
     std::atomic<Nanos> limit_{Nanos::max()};
-    std::future<std::vector<Cause>> causes_;
+    std::future<std::vector<WriteCheck>> results_;
 };
 
 }  // namespace quorumlock::cli

@@ -1,0 +1,79 @@
+"""`nodes --wait-ready` allows a restart only if every server would vote for a new lock."""
+
+import json
+import os
+import subprocess
+
+import pytest
+from project import BIN, COMMAND
+from redis_servers import Server, Servers
+
+pytestmark = pytest.mark.ci
+
+PATIENT = ("--connect-timeout", "20s")
+
+
+def wait_ready(nodes, timeout, *options):
+    return subprocess.run([COMMAND, "nodes", "--wait-ready", "--json", "--nodes", nodes, "--timeout", timeout, *options],
+                          capture_output=True, text=True, check=False, timeout=300)
+
+
+def obstacles(servers, *options):
+    """The reasons to wait that don't pass by themselves, by the server's index."""
+    while True:
+        reasons = json.loads(wait_ready(",".join(each.uri for each in servers), "0", *PATIENT, *options).stderr)["nodes"]
+        if not any("has not answered yet" in each["cause"] for each in reasons):
+            return {index: each["cause"] for index, server in enumerate(servers) for each in reasons
+                    if server.uri.endswith(each["node"]) and "started recently" not in each["cause"]}
+
+
+@pytest.mark.parametrize("rule", ["-set", "-get", "-del", "-incr", "-pexpire", "-time", "-evalsha", "-eval -script", "resetkeys"])
+def test_a_refusal_counts_unless_all_servers_give_it(rule):
+    with Servers(3) as servers:
+        for count, server in enumerate(servers, 1):
+            server.command("ACL", "SETUSER", "default", *rule.split())
+            assert list(obstacles(servers)) == (list(range(count)) if count < 3 else [])
+
+
+@pytest.mark.parametrize(("command", "only_for_fencing"), [("EVALSHA", False), ("TIME", True), ("INCR", True)])
+def test_a_removed_command_counts(command, only_for_fencing):
+    with Servers(2) as others, Server("--rename-command", command, "") as hardened:
+        [(index, reason)] = obstacles([hardened, *others]).items()
+        assert index == 0 and command in reason.upper()
+        assert bool(obstacles([hardened, *others], "--no-fence")) != only_for_fencing
+        assert bool(obstacles([hardened])) != only_for_fencing
+
+
+def test_a_reader_can_wait_but_not_past_a_server_without_scripts():
+    reader = "--user reader on >secret %R~* +@read +@connection +info".split()
+    with Servers(3, *reader) as servers, Server(*reader, "--rename-command", "EVALSHA", "") as hardened:
+        for each in *servers, hardened:
+            each.uri = each.uri.replace("//", "//reader:secret@")
+        assert obstacles(servers) == {}
+        assert list(obstacles([hardened, *servers[1:]])) == [0]
+
+
+@pytest.mark.parametrize(("shifts", "blamed"), [((0, 0, 60), [2]), ((-60, 0, 0), [0]), ((60, 60, 60), []), ((60, 0, 60), [1]), ((60,), [])])
+def test_a_clock_counts_if_no_other_server_agrees_with_it(shifts, blamed, monkeypatch):
+    with Servers(0) as servers:
+        with monkeypatch.context() as patch:
+            patch.setenv("LD_LIBRARY_PATH", str(BIN))  # LD_PRELOAD cannot hold a path with a space.
+            patch.setenv("LD_PRELOAD", "libclock_shift.so")
+            for shift in shifts:
+                patch.setenv("CLOCK_SHIFT_S", str(shift))
+                servers.append(Server())
+        found = obstacles(servers)
+        assert list(found) == blamed and all("has a clock" in each for each in found.values())
+        assert obstacles(servers, "--no-fence") == {}
+
+
+def test_with_json_only_a_terminal_gets_the_reasons():
+    with Server() as server:
+        assert json.loads(wait_ready(server.uri, "2s").stderr)["error"] == "timed_out"
+        ours, theirs = os.openpty()
+        with open(ours) as screen, subprocess.Popen([COMMAND, "nodes", "--wait-ready", "--json", "--nodes", server.uri], stderr=theirs) as waiter:
+            os.close(theirs)
+            try:
+                assert "waiting: " in screen.readline()
+            finally:
+                waiter.kill()

@@ -1,0 +1,61 @@
+#include "tools/cli/locks/unfit_nodes.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "lib/base/text.h"
+#include "tools/cli/servers/clock_rule.h"
+
+namespace quorumlock::cli {
+namespace {
+
+/// What all servers refuse alike does not count, so a user that may only read can still wait.
+std::string uneven_refusal(const WriteCheck& check, const std::vector<WriteCheck>& all) {
+    for (const WriteCheck::Refusal& refusal : check.refusals) {
+        const auto accepts = [&](const WriteCheck& each) {
+            return each.accepted.contains(refusal.what);
+        };
+        if (std::ranges::any_of(all, accepts)) return "differs from other servers: " + refusal.text;
+    }
+    return "";
+}
+
+std::string clock_obstacle(const ClockOffsets& clocks, std::size_t node) {
+    const std::optional<Nanos> own = clocks[node];
+    if (!own || is_trusted_clock(clocks, node)) return "";
+    const auto text = [](Nanos ahead, const char* whose) {
+        return "has a clock that is " + short_duration(std::chrono::abs(ahead)) +
+               (ahead > Nanos{0} ? " ahead of " : " behind ") + whose +
+               ", so new locks may lack a vote (correct a wrong clock while its server is stopped)";
+    };
+    if (!clocks_agree(*own)) return text(*own, "this machine's");
+    // This command may run on the very machine whose clock is wrong.
+    for (std::size_t i = 0; i < clocks.size(); ++i) {
+        const std::optional<Nanos> other = clocks[i];
+        if (other && !clocks_agree(*other) && is_trusted_clock(clocks, i))
+            return text(*own - *other, "those of other servers");
+    }
+    return "";
+}
+
+}  // namespace
+
+std::vector<NodeReport> unfit_nodes(const std::vector<NodeInfo>& nodes,
+                                    const std::vector<WriteCheck>& checks, bool fence) {
+    // The reading of the handshake is older, but needs no permission for TIME.
+    ClockOffsets clocks;
+    for (std::size_t i = 0; i < nodes.size(); ++i)
+        clocks.push_back(checks[i].clock_ahead ? checks[i].clock_ahead : nodes[i].clock_ahead);
+    std::vector<NodeReport> unfit;
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+        if (!is_connected(nodes[i])) continue;
+        std::string why = checks[i].fault;
+        if (why.empty()) why = uneven_refusal(checks[i], checks);
+        if (why.empty() && fence) why = clock_obstacle(clocks, i);
+        if (!why.empty()) unfit.push_back({nodes[i].node, NodeVote::failed, std::move(why)});
+    }
+    return unfit;
+}
+
+}  // namespace quorumlock::cli
