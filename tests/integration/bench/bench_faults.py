@@ -26,12 +26,15 @@ def wait_for_acquires(server, processes):
                 clients.update(re.findall(rb' (\S+:\d+)\] "(?:SET|EVAL|EVALSHA)" .*bench:', line, re.IGNORECASE))
 
 
-def bench_during(servers, options, fault):
-    """Calls `fault` with the process, and then ends the run. So no fault misses a run on a slow machine."""
+def bench_during(servers, options, fault, watched=None):
+    """Calls `fault` with the process, and then ends the run. So no fault misses a run on a slow machine.
+
+    The run has begun when the `watched` server, or else the first, gets an acquire.
+    """
     with subprocess.Popen([COMMAND, "bench", "--nodes", servers.nodes, "--warmup", "0", "--seconds", "600", "--connect-timeout", "20s",
                            "--json", *options], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as bench:
         try:
-            wait_for_acquires(servers[0], 1)
+            wait_for_acquires(watched or servers[0], 1)
             time.sleep(0.5)
             fault(bench)
             time.sleep(0.5)

@@ -40,7 +40,7 @@ std::vector<Situation> delays() {
         {"nothing wrong", {}, figures, ""},
         {"a busy client", {.client_paused = repeated(20, 400, 12)}, figures, ""},
         {"one is slower", {.c = {20}}, "^c is slow: its p50 is 20 ms", "c"},
-        {"two are slower", {.b = {30}, .c = {30}}, "b.* c is slow: its p50 is 30 ms", "bc"},
+        {"two are slower", {.b = {30}, .c = {30}}, "^b and c are slow: their p50 is 30 ms", "bc"},
         {"all are far", {far, far, far}, figures, ""},
         {"all are very far", {{700}, {700}, {700}}, figures, ""},
         {"one stalls once",
@@ -51,6 +51,14 @@ std::vector<Situation> delays() {
          {.b = {.frozen = repeated(7, 1300, 50)}},
          "^b stalls: it alone was slow 7 times",
          "b"},
+        {"one stalls in each slice",
+         {.b = {.frozen = repeated(50, 100, 30)}},
+         "^b stalls: it alone was slow 50 times, for up to [23]. ms$",
+         "b"},
+        {"a distant one stalls",
+         {.b = {10, often.frozen}, .c = {10}},
+         "^b is slow: .*; stalls: it alone was slow 5 times.*c is slow: [^;]*$",
+         "bc"},
         {"one lags for a while",
          {.b = {.lagging = {{3000, 4500}}}},
          "^b stalls: .* once, for 1.. s, with replies of up to 8. ms",
@@ -91,7 +99,7 @@ std::vector<Situation> faults() {
          "^c was down for 500 ms and quarantined for 6.0 s$",
          "c"},
         {"one has no memory", {.a = full}, "^a refused locks for 2.0 s: why$", "a"},
-        {"all have no memory", {full, full, full}, "^Each of a, b and c refused locks", "abc", 1},
+        {"all have no memory", {full, full, full}, "^a, b and c refused locks", "abc", 1},
         {"all reject the user", {forbidden, forbidden, forbidden}, "refused locks .*: why", "abc"},
         {"the client is paused",
          {.client_paused = {{3017, 4017}}},
@@ -181,11 +189,49 @@ TEST(BenchVerdict, the_overload_of_a_ramp_blames_no_server) {
     BenchRecord record = record_of({.b = {.frozen = {{8017, 8317}}}});
     record.servers[0].unanswered = 1;
     record.servers[0].failures.add(ms(9000), 0);
-    record.steps = {{.rate = 500}, {.rate = 700, .slow = true, .began = ms(7000)}};
+    record.steps = {{.rate = 500}, {.rate = 700, .p50 = ms(80), .slow = true, .began = ms(7000)}};
     EXPECT_THAT(conclude(record).headline, StartsWith("Latency breaks between 500 and 700"));
     EXPECT_EQ(flagged(conclude(record)), "");
     record.steps.back().slow = false;
     EXPECT_EQ(flagged(conclude(record)), "ab");
+}
+
+TEST(BenchVerdict, a_stall_that_breaks_a_ramp_is_named) {
+    BenchRecord record = record_of({.b = {.frozen = {{8017, 8317}}}});
+    record.steps = {{.rate = 500}, {.rate = 700, .slow = true, .began = ms(7000)}};
+    EXPECT_EQ(flagged(conclude(record)), "b");
+    record.steps.back().behind = true;
+    EXPECT_EQ(flagged(conclude(record)), "");
+}
+
+TEST(BenchVerdict, a_cpu_limit_shortens_neither_a_stall_nor_an_outage) {
+    constexpr Workload kPaced{.workers = 1024, .rate = 200};
+    const std::vector<Period> throttled = repeated(95, 100, 60);
+    EXPECT_THAT(
+        conclude(record_of({.b = {.frozen = {{3080, 3300}}}, .client_paused = throttled}, kPaced))
+            .headline,
+        ContainsRegex("^b stalls: .* once, for 22. ms"));
+    EXPECT_THAT(conclude(record_of({.b = {.frozen = {{3140, 3580}}},
+                                    .client_paused = repeated(45, 200, 120)},
+                                   kPaced))
+                    .headline,
+                ContainsRegex("^b stalls: .* once, for 44. ms"));
+    const Server frozen{.frozen = {{3090, 4190}}};
+    EXPECT_EQ(conclude(record_of({frozen, frozen, frozen, throttled}, kPaced)).headline,
+              "Locks were unavailable for 1.1 s");
+}
+
+TEST(BenchVerdict, the_jitter_of_a_distant_server_is_no_stall) {
+    EXPECT_THAT(conclude(record_of({.c = {50, repeated(30, 300, 10)}})).headline,
+                ContainsRegex("^c is slow: [^;]*$"));
+}
+
+TEST(BenchVerdict, a_lost_lock_is_blamed_on_servers_only_if_too_many_failed_to_renew) {
+    std::vector<ServerRecord> servers(3);
+    servers[0].failed_renewal = NodeReport{"a", NodeVote::failed, "why"};
+    EXPECT_THAT(renewal_error(servers).message(), HasSubstr("--ttl"));
+    servers[1].failed_renewal = servers[0].failed_renewal;
+    EXPECT_THAT(renewal_error(servers).message(), HasSubstr("failed on 2 of 3 servers"));
 }
 
 TEST(BenchVerdict, an_error_that_needs_a_person_is_the_headline) {
@@ -265,6 +311,14 @@ TEST(BenchOutages, parts_without_a_grant_between_them_are_one_outage) {
     EXPECT_EQ(conclude(with_gaps(parts, parts)).outages.size(), 2);
 }
 
+TEST(BenchOutages, a_cluster_is_not_named_after_its_seed) {
+    BenchRecord record = with_gaps({{2000, 4000}}, {{2000, 4000}});
+    record.servers[0].name = "cluster seed:7000";
+    record.servers[0].kind = "cluster";
+    EXPECT_EQ(conclude(record).verdicts.at(1).text,
+              "The cluster was down for 2.0 s in at least one shard");
+}
+
 TEST(BenchOutages, are_cut_at_both_ends_of_the_counting) {
     const Conclusion said =
         conclude(with_gaps({{9000, kLength}}, {{-900, -200}, {9000, 2 * kLength}}));
@@ -310,6 +364,28 @@ class BenchServerLog : public ::testing::Test {
         log_.on_ask(ms(now));
         log_.on_answer(ms(now), ms(now), NodeStep::acquire, NodeVote::failed, &cause);
     }
+    void grant(double asked, double now) {
+        log_.on_ask(ms(asked));
+        log_.on_answer(ms(asked), ms(now), NodeStep::acquire, NodeVote::granted, nullptr);
+    }
+    /// A request times out after 500 ms, and a new connection is ready 100 ms later.
+    void reconnect_after(double asked, bool other_shards_reply = false) {
+        log_.on_ask(ms(asked));
+        if (other_shards_reply) grant(asked + 490, asked + 491);
+        log_.on_state(ms(asked + 500), false, true, {CauseClass::unresponsive, ""}, ms(asked));
+        log_.on_timeout(ms(asked), ms(asked + 500));
+        log_.on_state(ms(asked + 600), true, true, {});
+    }
+    /// The start and the end of each outage, in milliseconds.
+    std::vector<std::int64_t> outages() {
+        log_.finish(ms(kLength));
+        BenchRecord record = with_gaps({}, {});
+        record.servers = {record_};
+        std::vector<std::int64_t> times;
+        for (const Outage& each : find_outages(record))
+            times.insert(times.end(), {each.from / ms(1), each.until / ms(1)});
+        return times;
+    }
 
     ServerRecord record_;
     CountedTime counted_;
@@ -323,6 +399,67 @@ TEST_F(BenchServerLog, a_silence_begins_with_its_request) {
     EXPECT_EQ(record_.absences[0].from, ms(100));
     EXPECT_EQ(record_.absences[0].until, ms(400));
     EXPECT_EQ(record_.unanswered, 1);
+}
+
+TEST_F(BenchServerLog, an_outage_ends_with_an_answer_and_not_with_a_handshake) {
+    reconnect_after(1000);
+    reconnect_after(2500);
+    grant(3200, 3500);
+    grant(3500, 3501);
+    reconnect_after(3600);
+    EXPECT_THAT(outages(), ElementsAre(1000, 3500, 3600, 4200));
+}
+
+TEST_F(BenchServerLog, a_low_rate_does_not_prolong_an_outage) {
+    reconnect_after(1000);
+    grant(6000, 6001);
+    grant(7000, 7300);
+    EXPECT_THAT(outages(), ElementsAre(1000, 1600));
+}
+
+TEST_F(BenchServerLog, an_outage_has_not_ended_while_the_first_answer_is_missing) {
+    reconnect_after(9100);
+    log_.on_ask(ms(9710));
+    EXPECT_THAT(outages(), ElementsAre(9100, 10'000));
+}
+
+TEST_F(BenchServerLog, the_handshake_of_a_promoted_replica_is_not_the_first) {
+    log_.on_state(ms(1000), false, true, {CauseClass::unreachable, ""});
+    log_.on_state(ms(4000), false, /*settled=*/false, {CauseClass::unreachable, ""});
+    log_.on_state(ms(4200), true, true, {});
+    EXPECT_THAT(outages(), ElementsAre(1000, 4200));
+}
+
+TEST_F(BenchServerLog, a_new_map_of_a_cluster_ends_no_refusal) {
+    fail(1000, CauseClass::busy);
+    log_.on_state(ms(1200), true, true, {});
+    grant(1999, 2000);
+    EXPECT_THAT(outages(), ElementsAre(1000, 2000));
+}
+
+TEST_F(BenchServerLog, other_shards_neither_shorten_nor_split_an_outage) {
+    log_.on_cluster(ms(1));
+    reconnect_after(1000, /*other_shards_reply=*/true);
+    grant(1610, 1611);
+    reconnect_after(1650, /*other_shards_reply=*/true);
+    EXPECT_THAT(outages(), ElementsAre(1000, 2250));
+}
+
+TEST_F(BenchServerLog, a_shard_is_silent_without_a_timeout_but_not_while_it_replies_slowly) {
+    log_.on_cluster(ms(1));
+    for (int i = 0; i < 3; ++i) log_.on_ask(ms(1000));
+    for (const double now : {3000, 3400, 3800}) {
+        grant(now - 2, now - 1);
+        log_.on_answer(ms(1000), ms(now), NodeStep::acquire, NodeVote::granted, nullptr);
+    }
+    EXPECT_THAT(outages(), ElementsAre(1000, 3000));
+}
+
+TEST_F(BenchServerLog, one_late_renewal_is_no_reason_for_a_lost_lock) {
+    log_.on_renewal(ms(1000), ms(1005), ms(2000), NodeVote::unknown, &timeout_cause());
+    EXPECT_FALSE(record_.failed_renewal);
+    log_.on_renewal(ms(2000), ms(2005), ms(2000), NodeVote::unknown, &timeout_cause());
+    EXPECT_TRUE(record_.failed_renewal);
 }
 
 TEST_F(BenchServerLog, a_timeout_in_a_pause_of_this_process_is_not_the_servers) {

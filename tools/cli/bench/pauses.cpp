@@ -24,17 +24,40 @@ void PauseLog::stop() {
     due_ = kNeverYet;
 }
 
-std::int64_t PauseLog::within(std::int64_t from, std::int64_t until) const {
-    // A pause may have begun at any time while the thread slept.
-    const auto overlap = [&](const Pause& pause) {
-        return std::max<std::int64_t>(
-            std::min(until, pause.until) - std::max(from, pause.from - kTick), 0);
+/// Passes the part of each pause that lies between these times. The caller holds the mutex.
+template <class Visit>
+void PauseLog::visit_backwards(std::int64_t from, std::int64_t until, Visit visit) const {
+    const auto visit_part = [&](const Pause& pause) {
+        // A pause may have begun at any time while the thread slept.
+        const Pause part{std::max(from, pause.from - kTick), std::min(until, pause.until)};
+        if (part.from < part.until) visit(part);
     };
-    const std::lock_guard guard(mutex_);
-    std::int64_t sum = until - kWorthSaying >= due_ ? overlap({due_, until}) : 0;
+    if (until - kWorthSaying >= due_) visit_part({due_, until});
     for (auto pause = recent_.rbegin(); pause != recent_.rend() && pause->until > from; ++pause) {
-        sum += overlap(*pause);
+        visit_part(*pause);
     }
+}
+
+std::int64_t PauseLog::within(std::int64_t from, std::int64_t until) const {
+    const std::lock_guard guard(mutex_);
+    std::int64_t sum = 0;
+    visit_backwards(from, until, [&sum](const Pause& pause) { sum += pause.until - pause.from; });
+    return sum;
+}
+
+std::int64_t PauseLog::at_ends(std::int64_t from, std::int64_t until) const {
+    const std::lock_guard guard(mutex_);
+    std::int64_t ran = until - from, paused_later = 0, sum = 0;
+    visit_backwards(from, until, [&ran](const Pause& pause) { ran -= pause.until - pause.from; });
+    visit_backwards(from, until, [&](const Pause& pause) {
+        const std::int64_t length = pause.until - pause.from;
+        const std::int64_t ran_after = until - pause.until - paused_later;
+        // The service's thread may wake up later than ours, and has the pause's work to catch up
+        // on.
+        const std::int64_t margin = std::clamp(length / kTimesTheOthers, 2 * kTick, kLongStall);
+        if (std::min(ran_after, ran - ran_after) < margin) sum += length;
+        paused_later += length;
+    });
     return sum;
 }
 

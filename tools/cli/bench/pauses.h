@@ -31,6 +31,9 @@ class PauseLog {
     /// For how long this process may have been paused between these times. It includes a pause from
     /// which the caller has woken up sooner than the thread.
     std::int64_t within(std::int64_t from, std::int64_t until) const;
+    /// The part of that time which may have delayed a request that was sent at `from`, or a reply
+    /// that was read at `until`. After any other pause, this process ran and still had no reply.
+    std::int64_t at_ends(std::int64_t from, std::int64_t until) const;
     /// Puts the pauses between these times into the record. Call it once, after stop().
     void move_to(BenchRecord& record, std::int64_t began, std::int64_t ended);
 
@@ -38,6 +41,8 @@ class PauseLog {
     struct Pause {
         std::int64_t from = 0, until = 0;
     };
+    template <class Visit>
+    void visit_backwards(std::int64_t from, std::int64_t until, Visit visit) const;
     void count_oldest(std::int64_t began, std::int64_t ended);
 
     mutable std::mutex mutex_;

@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <quorumlock/cause.h>
+#include <quorumlock/error.h>
 
 #include "tools/cli/bench/role.h"
 #include "tools/cli/bench/timeline.h"
@@ -53,6 +55,9 @@ struct ServerRecord {
     Timeline failures{};              ///< When they did.
     Cause failure{};                  ///< Why the first did, or the first that needs a person.
     std::vector<Absence> absences{};  ///< Including the warm-up. Those of processes may overlap.
+    std::optional<NodeReport> failed_renewal{};  ///< The last one.
+
+    bool is_cluster() const { return kind == "cluster"; }
 };
 
 /// The first error of a run, or the first that needs a person.

@@ -4,10 +4,13 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include <quorumlock/error.h>
 
 #include "tools/cli/bench/record.h"
+#include "tools/cli/bench/words.h"
 #include "tools/cli/common/output.h"
 
 namespace quorumlock::cli {
@@ -34,6 +37,20 @@ inline RunError run_error(const Error& error, std::string_view advice = "") {
     kept.text = one_line(kept.text);
     if (!advice.empty()) kept.text.append("; ").append(advice);
     return kept;
+}
+
+/// Why a lock was lost although the service renews it.
+inline Error renewal_error(const std::vector<ServerRecord>& servers) {
+    std::vector<NodeReport> failed;
+    for (const ServerRecord& server : servers) {
+        if (server.failed_renewal) failed.push_back(*server.failed_renewal);
+    }
+    if (2 * failed.size() < servers.size())
+        return {Errc::lost, "a held lock expired before this process had renewed it: raise --ttl"};
+    std::string message = "a held lock was lost: renewals failed on " +
+                          std::to_string(failed.size()) + " of " +
+                          count_text(servers.size(), "server");
+    return {Errc::lost, std::move(message), std::move(failed)};
 }
 
 }  // namespace quorumlock::cli

@@ -27,7 +27,16 @@ ServerState state_for(CauseClass kind) {
     }
 }
 
+bool mostly_paused(std::int64_t length, std::int64_t paused) {
+    return length - paused < std::min(paused, kLongSilence);
+}
+
 }  // namespace
+
+const Cause& timeout_cause() {
+    static const Cause kTooLate{CauseClass::unresponsive, "no reply within --node-timeout"};
+    return kTooLate;
+}
 
 void ServerLog::on_first_answer(std::int64_t asked, std::int64_t now, NodeStep step, NodeVote vote,
                                 const Cause* cause) {
@@ -47,6 +56,8 @@ void ServerLog::on_first_answer(std::int64_t asked, std::int64_t now, NodeStep s
             on_reply(now, now - asked);
             if (shows_state && (state_ == ServerState::ready || cause->kind != CauseClass::busy))
                 enter(state, now, *cause);
+        } else {
+            failing_since_ = std::min(failing_since_, asked);
         }
         count_failure(asked, now, *cause);
     } else {
@@ -56,16 +67,30 @@ void ServerLog::on_first_answer(std::int64_t asked, std::int64_t now, NodeStep s
 }
 
 void ServerLog::on_timeout(std::int64_t asked, std::int64_t now) {
-    static const Cause kTooLate{CauseClass::unresponsive, "no reply within --node-timeout"};
-    overdue_since_ = std::min(overdue_since_, quiet_since_);
+    overdue_since_ = std::min(overdue_since_, silent_since(asked));
     // The time so far counts as its latency.
-    on_answer(asked, now, NodeStep::inspect, NodeVote::unknown, &kTooLate);
+    on_answer(asked, now, NodeStep::inspect, NodeVote::unknown, &timeout_cause());
+}
+
+void ServerLog::on_renewal(std::int64_t asked, std::int64_t now, std::int64_t ttl, NodeVote vote,
+                           const Cause* cause) {
+    unrenewed_since_ = vote == NodeVote::granted ? kNeverYet : std::min(unrenewed_since_, asked);
+    if (vote == NodeVote::granted || finished_) return;
+    if (vote < NodeVote::failed) {
+        record_.failed_renewal = NodeReport{record_.name, vote, "does not have the lock"};
+    } else if (cause != nullptr) {
+        // The last attempts before a lock expires have so little time that any server may be late.
+        if (cause->kind == CauseClass::unresponsive && now - unrenewed_since_ < ttl / 4) return;
+        record_.failed_renewal = NodeReport{record_.name, vote, cause->text, cause->kind};
+    }
 }
 
 void ServerLog::on_reply(std::int64_t now, std::int64_t round_trip) {
-    if (now - quiet_since_ >= kLongSilence) end_silence(now);
+    if (round_trip >= kLongStall || now - quiet_since_ >= kLongSilence)
+        end_silence(now - round_trip, now);
+    if (round_trip >= kLongStall) last_slow_reply_ = now;
     quiet_since_ = now;
-    overdue_since_ = kNeverYet;
+    overdue_since_ = failing_since_ = kNeverYet;
     on_round_trip(round_trip);
 }
 
@@ -83,9 +108,14 @@ void ServerLog::on_round_trip(std::int64_t round_trip) noexcept {
     last_trip_ = round_trip;
 }
 
-void ServerLog::on_state(std::int64_t now, bool ready, bool settled, const Cause& cause) {
+void ServerLog::on_state(std::int64_t now, bool ready, bool settled, const Cause& cause,
+                         std::int64_t oldest) {
+    // A cluster is unsettled again while it connects to a promoted replica.
+    has_settled_ = has_settled_ || settled || ready;
+    if (ready && node_ready_) return;  // Only a reply ends a refusal.
+    if (oldest != kNeverYet) overdue_since_ = std::min(overdue_since_, silent_since(oldest));
     // A server is not down just because its first handshake takes longer than those of the others.
-    if (std::exchange(connecting_, !ready && !settled) &&
+    if (std::exchange(connecting_, !has_settled_) &&
         (ready || cause.kind == CauseClass::quarantined)) {
         state_ = ServerState::ready;
     }
@@ -96,7 +126,7 @@ void ServerLog::on_state(std::int64_t now, bool ready, bool settled, const Cause
 
 void ServerLog::finish(std::int64_t now) {
     end_batch();
-    if (now - quiet_since_ >= kLongSilence) end_silence(now);
+    if (owed_ > 0) end_silence(quiet_since_, now);
     enter(ServerState::ready, now, {});
     finished_ = true;
 }
@@ -111,9 +141,13 @@ void ServerLog::count_failure(std::int64_t asked, std::int64_t now, const Cause&
     if (cause.kind == CauseClass::unresponsive) {
         // After a pause of this process, time limits run out before the replies are read.
         const std::int64_t since = state_ == ServerState::silent ? open_.from : overdue_since_;
-        if (mostly_paused(std::min({since, quiet_since_, asked}), now)) return;
+        const std::int64_t from = std::min({since, quiet_since_, asked});
+        if (mostly_paused(now - from, pauses_.at_ends(from, now))) return;
         // The node may be ready again by the time that it answers the requests of that moment.
-        if (state_ == ServerState::ready && mostly_paused(now - kLongSilence, now)) return;
+        if (state_ == ServerState::ready &&
+            mostly_paused(kLongSilence, pauses_.within(now - kLongSilence, now))) {
+            return;
+        }
     }
     ++record_.unanswered;
     record_.failures.add(now - counted_.from, 0);
@@ -129,7 +163,7 @@ void ServerLog::end_batch() {
     std::int64_t took = answered - asked;
     if (took >= kWorthSaying) {
         // A distant server's reply travels during a pause too.
-        took = std::max(took - pauses_.within(asked, answered), std::min(took, fastest_));
+        took = std::max(took - pauses_.at_ends(asked, answered), std::min(took, fastest_));
     }
     record_.answers.add(answered - counted_.from, took, count);
 }
@@ -149,8 +183,9 @@ void ServerLog::enter(ServerState state, std::int64_t now, const Cause& cause) {
     if (state_ == ServerState::disconnected && state == ServerState::down) {
         from = open_.from;
     } else if (state_ != ServerState::ready && !(is_busy() && now - open_.from < kLongSilence)) {
-        keep(std::move(open_));
+        keep(std::move(open_), open_relapse_);
     }
+    open_relapse_ = relapse_from(from);
     state_ = state;
     open_ = {from, now, state, cause};
     trip_before_ = last_trip_;
@@ -158,29 +193,54 @@ void ServerLog::enter(ServerState state, std::int64_t now, const Cause& cause) {
     overdue_since_ = kNeverYet;
 }
 
-/// With long timeouts, the node stays ready while its server is frozen.
-void ServerLog::end_silence(std::int64_t now) {
-    if (state_ != ServerState::ready || owed_ == 0) return;
-    if (now - quiet_since_ - pauses_.within(quiet_since_, now) < kLongSilence) return;
+/// Since when the server that owes this request has sent nothing. In a cluster, the prompt replies
+/// may come from other shards, while slow ones show a shard that works through a backlog.
+std::int64_t ServerLog::silent_since(std::int64_t asked) const noexcept {
+    return is_cluster_ ? std::max(asked, last_slow_reply_) : quiet_since_;
+}
+
+/// If trouble that begins at `from` continues the last absence: the end of that one. Otherwise
+/// kNeverYet. For example, a server that has paused its writes completes each handshake.
+std::int64_t ServerLog::relapse_from(std::int64_t from) const noexcept {
+    if (record_.absences.empty()) return kNeverYet;
+    const Absence& last = record_.absences.back();
+    // An absence without a cause has ended with the very reply that was missing.
+    const bool shard_is_unproven =
+        is_cluster_ && last.cause.kind != CauseClass::none && from < last.until + kLongSilence;
+    return failing_since_ <= last.until || shard_is_unproven ? last.until : kNeverYet;
+}
+
+/// The node of a silent server is ready until a time limit passes, and again after a handshake.
+void ServerLog::end_silence(std::int64_t asked, std::int64_t now) {
+    if (state_ != ServerState::ready) return;
+    const std::int64_t relapse = relapse_from(asked);
+    const bool relapsed = relapse != kNeverYet;
+    if (!relapsed && owed_ == 0) return;
+    const std::int64_t from =
+        relapsed ? std::max({asked, relapse, last_slow_reply_}) : silent_since(asked);
+    if (now - from - pauses_.at_ends(from, now) < (relapsed ? kLongStall : kLongSilence)) return;
     trip_before_ = last_trip_;
-    keep({quiet_since_, now, ServerState::silent, {}});
+    keep({from, now, ServerState::silent, {}}, relapse);
 }
 
-bool ServerLog::mostly_paused(std::int64_t from, std::int64_t until) const {
-    const std::int64_t paused = pauses_.within(from, until), running = until - from - paused;
-    return running < paused && running < kLongSilence;
-}
-
-void ServerLog::keep(Absence absence) {
+void ServerLog::keep(Absence absence, std::int64_t relapse) {
     constexpr std::size_t kMaxAbsences = 4096;  // Later ones show only as failed requests.
-    if (finished_ || record_.absences.size() == kMaxAbsences) return;
+    std::vector<Absence>& all = record_.absences;
+    if (finished_ || all.size() == kMaxAbsences) return;
     if (absence.state == ServerState::silent) {
-        const std::int64_t running =
-            absence.until - absence.from - pauses_.within(absence.from, absence.until);
-        const bool only_distant = !much_more(running, trip_before_, kWorthSaying);
-        if (only_distant || mostly_paused(absence.from, absence.until)) return;
+        const std::int64_t length = absence.until - absence.from;
+        const std::int64_t paused = pauses_.at_ends(absence.from, absence.until);
+        const std::int64_t distance = std::max(trip_before_, farthest_shard_);
+        const bool only_distant = !much_more(length - paused, distance, kWorthSaying);
+        if (only_distant || mostly_paused(length, paused)) return;
     }
-    record_.absences.push_back(std::move(absence));
+    if (relapse != kNeverYet && all.back().state == absence.state &&
+        all.back().cause.kind == absence.cause.kind) {
+        all.back().until = absence.until;
+        return;
+    }
+    absence.from = std::min(absence.from, relapse);
+    all.push_back(std::move(absence));
 }
 
 }  // namespace quorumlock::cli

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <utility>
 
 #include <quorumlock/error.h>
 
@@ -16,8 +17,11 @@ struct CountedTime {
     std::atomic<std::int64_t> from = kNeverYet, until = kNeverYet;
 };
 
-/// Reads no clock. Times are on bench_now()'s clock. The pauses of this process are never charged
-/// to the server.
+/// The cause of a request that has reached its time limit.
+const Cause& timeout_cause();
+
+/// Reads no clock. Times are on bench_now()'s clock. A delay that a pause of this process explains
+/// is not charged to the server.
 class ServerLog {
   public:
     /// The arguments must outlive this.
@@ -41,14 +45,23 @@ class ServerLog {
     }
     /// A request has reached its time limit, and gets no answer.
     void on_timeout(std::int64_t asked, std::int64_t now);
+    /// A request to renew a lock has ended. Call on_answer() or on_timeout() too.
+    void on_renewal(std::int64_t asked, std::int64_t now, std::int64_t ttl, NodeVote vote,
+                    const Cause* cause);
     /// The server has replied, perhaps to a request that on_ask() did not see.
     void on_reply(std::int64_t now, std::int64_t round_trip);
     /// The server has executed a release that on_ask() did not see.
     void on_undone(std::int64_t now);
     /// A handshake or a reply has shown the distance to the server.
     void on_round_trip(std::int64_t round_trip) noexcept;
+    /// The node is a cluster, so a reply shows only that one of its shards works.
+    void on_cluster(std::int64_t farthest_shard) noexcept {
+        if (!std::exchange(is_cluster_, true)) farthest_shard_ = farthest_shard;
+    }
     /// The node has reported its state. `settled`: its first attempt to connect has ended.
-    void on_state(std::int64_t now, bool ready, bool settled, const Cause& cause);
+    /// `oldest`: when the oldest request without an answer was sent.
+    void on_state(std::int64_t now, bool ready, bool settled, const Cause& cause,
+                  std::int64_t oldest = kNeverYet);
     /// Completes the record. Later calls of any method change nothing in it.
     void finish(std::int64_t now);
 
@@ -66,9 +79,10 @@ class ServerLog {
     void count_failure(std::int64_t asked, std::int64_t now, const Cause& cause);
     void end_batch();
     void enter(ServerState state, std::int64_t now, const Cause& cause);
-    void end_silence(std::int64_t now);
-    bool mostly_paused(std::int64_t from, std::int64_t until) const;
-    void keep(Absence absence);
+    std::int64_t silent_since(std::int64_t asked) const noexcept;
+    std::int64_t relapse_from(std::int64_t from) const noexcept;
+    void end_silence(std::int64_t asked, std::int64_t now);
+    void keep(Absence absence, std::int64_t relapse);
 
     ServerRecord& record_;
     const CountedTime& counted_;
@@ -77,12 +91,17 @@ class ServerLog {
     ServerState state_ = ServerState::ready;
     Absence open_;            ///< Unless the state is `ready`.
     bool node_ready_ = true;  ///< A ready node's server may still reply with errors.
-    bool connecting_ = false, finished_ = false;
+    bool connecting_ = false, has_settled_ = false, is_cluster_ = false, finished_ = false;
     std::uint64_t owed_ = 0;
     std::int64_t quiet_since_ = 0;                  ///< While requests are owed.
     std::int64_t overdue_since_ = kNeverYet;        ///< The same, for those that have timed out.
     std::int64_t fastest_ = kNeverYet;              ///< Of all round trips.
     std::int64_t last_trip_ = 0, trip_before_ = 0;  ///< The second is that before `open_` began.
+    std::int64_t failing_since_ = kNeverYet;  ///< The first request to fail since the last reply.
+    std::int64_t open_relapse_ = kNeverYet;   ///< relapse_from() when `open_` began.
+    std::int64_t unrenewed_since_ = kNeverYet;
+    std::int64_t last_slow_reply_ = 0;
+    std::int64_t farthest_shard_ = 0;  ///< Its round trip.
 };
 
 }  // namespace quorumlock::cli

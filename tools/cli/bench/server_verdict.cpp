@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <initializer_list>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "tools/cli/bench/thresholds.h"
@@ -43,9 +44,24 @@ Cause refusal_of(const BenchRecord& record, const ServerRecord& server) {
     return cause;
 }
 
+std::string plural_of(std::string text) {
+    using Forms = std::pair<std::string_view, std::string_view>;
+    for (const auto& [one, several] :
+         {Forms{"was", "were"}, {"slow: its", "slow: their"}, {"stalls: it", "stall: each"}}) {
+        if (text.starts_with(one)) text.replace(0, one.size(), several);
+    }
+    return text;
+}
+
+/// A cluster is named after the first member in its URI, which may be healthy.
+std::string in_a_shard(const ServerRecord& server) {
+    return server.is_cluster() ? " in at least one shard" : "";
+}
+
 void add_fault(ServerVerdict& verdict, ServerFault fault, const std::string& text) {
     verdict.fault = std::max(verdict.fault, fault);
     verdict.text.append(verdict.text.empty() ? "" : "; ").append(text);
+    verdict.plural.append(verdict.plural.empty() ? "" : "; ").append(plural_of(text));
 }
 
 /// "was down for 1.0 s and quarantined for 4.9 s"
@@ -63,11 +79,12 @@ void judge_states(const BenchRecord& record, const ServerRecord& server, ServerV
         text.append(text.empty() ? "was " : " and ").append(state).append(" for ");
         text += span_text(time);
     }
-    if (!text.empty()) add_fault(verdict, ServerFault::unavailable, text);
+    if (!text.empty()) add_fault(verdict, ServerFault::unavailable, text + in_a_shard(server));
     if (const std::int64_t time = time_in(record, server, {refusing, rejecting}); time > 0) {
         const Cause cause = refusal_of(record, server);
         add_fault(verdict, needs_help(cause.kind) ? ServerFault::error : ServerFault::unavailable,
-                  "refused locks for " + span_text(time) + ": " + one_line(cause.text));
+                  "refused locks for " + span_text(time) + in_a_shard(server) + ": " +
+                      one_line(cause.text));
     }
 }
 
@@ -103,7 +120,7 @@ void judge_failures(const ServerRecord& server, std::optional<std::int64_t> unti
     const std::string why = server.failure.text.empty() ? "" : ": " + one_line(server.failure.text);
     add_fault(verdict,
               needs_help(server.failure.kind) ? ServerFault::error : ServerFault::failed_requests,
-              "failed " + count_text(server.unanswered, "request") + why);
+              "failed " + count_text(server.unanswered, "request") + in_a_shard(server) + why);
 }
 
 }  // namespace
@@ -120,12 +137,18 @@ std::vector<ServerVerdict> judge_servers(const BenchRecord& record, const Stalls
         const ServerStalls& replies = stalls.servers[i];
         judge_states(record, record.servers[i], verdict);
         const bool was_absent = verdict.fault != ServerFault::none;
-        if (much_more(replies.p50, fastest, kWorthSaying)) {
+        const bool slow = much_more(replies.p50, fastest, kWorthSaying);
+        if (slow) {
             add_fault(verdict, ServerFault::slow,
                       "slow: its p50 is " + span_text(replies.p50) + ", against " +
                           span_text(fastest) + " for the fastest server");
-        } else if (!replies.own.empty()) {
-            add_fault(verdict, ServerFault::stalls, stalls_text(record, stalls, replies.own));
+        }
+        // A long route has more jitter than the short one that it is compared with.
+        const bool only_jitter =
+            slow && slowest_reply(replies.own) - replies.p50 < std::min(replies.p50, kByChance);
+        if (!replies.own.empty() && !only_jitter) {
+            add_fault(verdict, ServerFault::stalls,
+                      stalls_text(record, stalls, replies.own) + in_a_shard(record.servers[i]));
         }
         if (!was_absent) judge_failures(record.servers[i], until, verdict);
     }

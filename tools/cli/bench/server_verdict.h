@@ -17,6 +17,7 @@ enum class ServerFault : std::uint8_t { none, failed_requests, stalls, slow, una
 struct ServerVerdict {
     ServerFault fault = ServerFault::none;  ///< The most serious one that `text` names.
     std::string text{};                     ///< "stalls: it alone was slow once, for 48 ms"
+    std::string plural{};                   ///< The same, said of several servers.
     std::int64_t down = 0;                  ///< Nanoseconds without a connection or a reply.
     std::int64_t quarantined = 0;
 };

@@ -39,6 +39,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         question.ticket = node_->ask(ask, question, tag);
         question.asked = now();
         question.step = ask.step;
+        if (ask.step == NodeStep::extend) renewal_ttl_ = ask.ttl.count();
         log_.on_ask(question.asked);
         return reinterpret_cast<std::uintptr_t>(&question);
     }
@@ -69,6 +70,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         node_->update_record(entries);
     }
     void reconnect() override { node_->reconnect(); }
+    void reconnect_before_expiry() override { node_->reconnect_before_expiry(); }
     void trust_clock(bool trust) override { node_->trust_clock(trust); }
     void undo(std::string_view resource, const Token& token, Nanos ttl) override {
         node_->undo(resource, token, ttl);
@@ -87,14 +89,18 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         explicit Question(TimedNode& owner) : node(owner) {}
         void on_answer(std::uint32_t tag, const nodes::Answer& answer) override {
             next_free = std::exchange(node.free_, this);
-            node.log_.on_answer(asked, node.now(), step, answer.vote, answer.cause);
+            if (step == NodeStep::extend)
+                node.log_.on_renewal(asked, node.now(), node.renewal_ttl_, answer.vote,
+                                     answer.cause);
+            node.log_.on_answer(std::exchange(asked, kNeverYet), node.now(), step, answer.vote,
+                                answer.cause);
             to->on_answer(tag, answer);
         }
 
         TimedNode& node;
         nodes::AnswerEvents* to = nullptr;
         nodes::Ticket ticket = 0;
-        std::int64_t asked = 0;
+        std::int64_t asked = kNeverYet;  ///< kNeverYet: it is not open.
         NodeStep step = NodeStep::acquire;
         Question* next_free = nullptr;
     };
@@ -129,7 +135,11 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         const nodes::NodeStatus status = node_->status();
         if (status.round_trip && !std::exchange(knows_distance_, true))
             log_.on_round_trip(status.round_trip->count());
-        log_.on_state(now(), node_->ready(), node_->settled(), status.cause);
+        if (status.ready && status.kind == "cluster")
+            log_.on_cluster(status.round_trip.value_or(Nanos{0}).count());
+        std::int64_t oldest = kNeverYet;
+        for (const Question& question : questions_) oldest = std::min(oldest, question.asked);
+        log_.on_state(now(), node_->ready(), node_->settled(), status.cause, oldest);
     }
 
     /// On bench_now()'s clock.
@@ -146,7 +156,10 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
     [[gnu::noinline]] void end_unanswered(Question& question) {
         node_->give_up(question.ticket, true);
         question.next_free = std::exchange(free_, &question);
-        log_.on_timeout(question.asked, now());
+        if (question.step == NodeStep::extend)
+            log_.on_renewal(question.asked, now(), renewal_ttl_, NodeVote::unknown,
+                            &timeout_cause());
+        log_.on_timeout(std::exchange(question.asked, kNeverYet), now());
     }
 
     const std::unique_ptr<nodes::Node> node_;
@@ -157,6 +170,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
     nodes::AnswerEvents& nobody_ = nodes::nobody();
     std::deque<Question> questions_;
     Question* free_ = nullptr;
+    std::int64_t renewal_ttl_ = 0;
     bool knows_distance_ = false;
 };
 

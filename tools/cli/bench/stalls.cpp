@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "tools/cli/bench/thresholds.h"
 #include "tools/cli/bench/words.h"
@@ -15,6 +16,8 @@ namespace {
 struct Delays {
     std::int64_t p50 = 0;
     std::map<std::int64_t, std::int64_t> by_slice;
+    std::map<std::int64_t, std::int64_t> fastest;  ///< The time of each slice's fastest reply.
+    std::set<std::int64_t> excused;                ///< The slices whose delay a burst explains.
 
     /// The replies that end a stall may fall on both sides of a slice's edge.
     std::optional<std::int64_t> around(std::int64_t begin) const {
@@ -34,54 +37,57 @@ struct Delays {
     }
 };
 
-struct Disturbance {
+/// After a pause, the cycles that were due in it start at once, and queue in the servers.
+struct Burst {
     std::int64_t from = 0, until = 0;
+    std::int64_t pause = 0;  ///< A server that keeps the rate needs less than this to catch up.
 };
 
-/// The times in which the late replies of any server have another cause.
-std::vector<Disturbance> disturbances_of(const BenchRecord& record,
-                                         const std::vector<Outage>& outages) {
-    std::vector<Disturbance> all;
-    all.reserve(outages.size());
-    for (const Outage& outage : outages) {
-        all.push_back({outage.from, outage.until + outage.recovery.value_or(0)});
-    }
+std::vector<Burst> bursts_of(const BenchRecord& record) {
+    std::vector<Burst> all;
     if (record.pace.rate == 0 && record.steps.empty()) return all;
-    // After a pause, the cycles that were due in it start at once, and queue in the servers.
     for (const auto& [begin, pauses] : record.pauses.slices()) {
         const auto longest = static_cast<std::int64_t>(pauses.max);
         if (longest >= kLongStall)
-            all.push_back({begin, begin + Timeline::length_at(begin) + longest});
+            all.push_back({begin, begin + Timeline::length_at(begin) + longest, longest});
     }
     return all;
 }
 
-Delays delays_of(const ServerRecord& server, std::int64_t began,
-                 const std::vector<Disturbance>& disturbances, std::optional<std::int64_t> until) {
+Delays delays_of(const ServerRecord& server, std::int64_t began, const std::vector<Outage>& outages,
+                 const std::vector<Burst>& bursts, std::optional<std::int64_t> until) {
     Delays delays;
-    LatencyHistogram judged;
+    LatencyHistogram calm;
+    const auto distance = static_cast<std::int64_t>(server.answers.total().min());
     for (const auto& [begin, latencies] : server.answers.slices()) {
         const auto slowest = static_cast<std::int64_t>(latencies.max);
         const std::int64_t asked = begin - slowest, end = begin + Timeline::length_at(begin);
-        const auto disturbed = [&](const Disturbance& it) {
-            return it.from < end && it.until > asked;
+        const auto disturbed = [&](const Outage& it) {
+            return it.from < end && it.until + it.recovery.value_or(0) > asked;
         };
         const auto absent = [&](const Absence& it) {
             return it.from - began < end && it.until - began > asked;
         };
-        if ((until && end > *until) || std::ranges::any_of(disturbances, disturbed) ||
+        if ((until && end > *until) || std::ranges::any_of(outages, disturbed) ||
             std::ranges::any_of(server.absences, absent)) {
             continue;
         }
-        (void)judged.merge(latencies);
+        std::int64_t pause = 0;
+        for (const Burst& burst : bursts) {
+            if (burst.from < end && burst.until > asked) pause = std::max(pause, burst.pause);
+        }
+        if (pause == 0) (void)calm.merge(latencies);
+        if (slowest - distance < pause) delays.excused.insert(begin);
         delays.by_slice[begin] = slowest;
+        delays.fastest[begin] = static_cast<std::int64_t>(latencies.min);
     }
-    delays.p50 = static_cast<std::int64_t>(judged.quantile(0.5));
+    if (delays.by_slice.empty()) return delays;
+    delays.p50 = std::max(static_cast<std::int64_t>(calm.quantile(0.5)), distance);
     for (auto& [begin, delay] : delays.by_slice) delay -= delays.p50;
     return delays;
 }
 
-/// `continues`: no slice without a late reply lies between the last stall and this slice.
+/// `continues`: the slice belongs to the last stall.
 void add_slice(std::vector<Stall>& stalls, Stall slice, bool continues) {
     if (!continues) return stalls.push_back(std::move(slice));
     Stall& last = stalls.back();
@@ -104,6 +110,7 @@ LateSlices late_slices(const std::vector<Delays>& servers, std::size_t index) {
     const Delays& own = servers[index];
     const std::int64_t usual = own.usual();
     const std::vector<Stall>* last = nullptr;
+    bool last_was_all_late = false;
     for (const auto& [begin, delay] : own.by_slice) {
         Stall slice{.from = begin, .until = begin, .slowest = own.p50 + delay, .lost = delay};
         for (std::size_t i = 0; i < servers.size(); ++i) {
@@ -121,7 +128,11 @@ LateSlices late_slices(const std::vector<Delays>& servers, std::size_t index) {
         } else if (slice.witnessed ? delay >= kByChance : much_more(delay, usual, kLongStall)) {
             stalls = &late.of_most;
         }
-        if (stalls != nullptr) add_slice(*stalls, std::move(slice), stalls == last);
+        if (own.excused.contains(begin)) stalls = nullptr;
+        const bool all_late = own.fastest.at(begin) >= own.p50 + kWorthSaying;
+        const bool continues = stalls == last && (all_late || last_was_all_late);
+        if (stalls != nullptr) add_slice(*stalls, std::move(slice), continues);
+        last_was_all_late = all_late;
         last = stalls;
     }
     return late;
@@ -157,11 +168,11 @@ std::vector<Stall> like_the_worst(std::vector<Stall> stalls, std::int64_t p50) {
 
 Stalls find_stalls(const BenchRecord& record, const std::vector<Outage>& outages,
                    std::optional<std::int64_t> until) {
-    const std::vector<Disturbance> disturbances = disturbances_of(record, outages);
+    const std::vector<Burst> bursts = bursts_of(record);
     std::vector<Delays> delays;
     delays.reserve(record.servers.size());
     for (const ServerRecord& server : record.servers) {
-        delays.push_back(delays_of(server, record.began, disturbances, until));
+        delays.push_back(delays_of(server, record.began, outages, bursts, until));
     }
     std::vector<LateSlices> late;
     late.reserve(delays.size());

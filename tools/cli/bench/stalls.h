@@ -12,7 +12,7 @@
 
 namespace quorumlock::cli {
 
-/// Consecutive slices with late replies are one stall.
+/// Consecutive slices with late replies are one stall, unless both have prompt replies too.
 struct Stall {
     std::int64_t from = 0, until = 0;  ///< The starts of its first and its last slice.
     std::int64_t slowest = 0;          ///< The time of its slowest reply.

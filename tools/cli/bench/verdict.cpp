@@ -96,8 +96,14 @@ std::string pause_sentence(const BenchRecord& record) {
     return matters ? "This process was paused " + pauses_text(record) : "";
 }
 
+bool is_one_cluster(const BenchRecord& record) {
+    return record.servers.size() == 1 && record.servers[0].is_cluster();
+}
+
 std::string stall_sentence(const BenchRecord& record, const Stalls& stalls) {
     if (stalls.of_all.empty()) return "";
+    if (is_one_cluster(record))
+        return "A shard of the cluster or the network stalled " + how_often(stalls.of_all);
     return (record.servers.size() == 1 ? "The server or the network stalled "
                                        : "All servers or the network stalled ") +
            how_often(stalls.of_all);
@@ -106,18 +112,20 @@ std::string stall_sentence(const BenchRecord& record, const Stalls& stalls) {
 std::string servers_sentence(const BenchRecord& record, const std::vector<ServerVerdict>& servers,
                              ServerFault fault) {
     std::map<std::string, std::vector<std::string>> names_by_verdict;
-    std::vector<std::string> in_order;
+    std::vector<const ServerVerdict*> in_order;
     for (std::size_t i = 0; i < servers.size(); ++i) {
         if (servers[i].fault != fault) continue;
         std::vector<std::string>& names = names_by_verdict[servers[i].text];
-        if (names.empty()) in_order.push_back(servers[i].text);
-        names.push_back(one_line(record.servers[i].name));
+        if (names.empty()) in_order.push_back(&servers[i]);
+        names.push_back(is_one_cluster(record) ? "The cluster" : one_line(record.servers[i].name));
     }
     std::string text;
-    for (const std::string& verdict : in_order) {
-        const std::vector<std::string>& names = names_by_verdict[verdict];
-        text.append(text.empty() ? "" : ". ").append(names.size() > 1 ? "Each of " : "");
-        text.append(list_text(names)).append(fault == ServerFault::slow ? " is " : " ") += verdict;
+    for (const ServerVerdict* verdict : in_order) {
+        const std::vector<std::string>& names = names_by_verdict[verdict->text];
+        const bool several = names.size() > 1;
+        text.append(text.empty() ? "" : ". ").append(list_text(names)) += ' ';
+        if (fault == ServerFault::slow) text += several ? "are " : "is ";
+        text += several ? verdict->plural : verdict->text;
     }
     return text;
 }
@@ -131,10 +139,13 @@ std::string figures_sentence(const BenchRecord& record) {
            ", p99 " + latency_text(all.quantile(0.99)) + ", max " + latency_text(all.max());
 }
 
-/// A ramp's last step overloads the servers on purpose, so it says nothing about any one of them.
+/// If a ramp's last step overloads the servers, it says nothing about any one of them. Overload
+/// delays most cycles, while a stall delays only some.
 std::optional<std::int64_t> judged_until(const BenchRecord& record) {
-    const bool overloaded = record.steps.size() > 1 && record.steps.back().broke();
-    return overloaded ? std::optional(record.steps.back().began) : std::nullopt;
+    if (record.steps.size() < 2 || !record.steps.back().broke()) return std::nullopt;
+    const RampStep &first = record.steps.front(), &last = record.steps.back();
+    const bool overloaded = last.behind || last.p50 >= first.p50 + kWorthSaying;
+    return overloaded ? std::optional(last.began) : std::nullopt;
 }
 
 }  // namespace
