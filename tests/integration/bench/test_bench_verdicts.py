@@ -115,6 +115,24 @@ def test_a_user_with_limited_names_is_told_about_the_prefix(options):
     assert "--prefix" in ended.stderr
 
 
+def test_a_refused_command_is_not_blamed_on_the_prefix():
+    with Servers(1) as servers:
+        servers[0].command("ACL", "SETUSER", "default", "-set")
+        ended = subprocess.run([COMMAND, "bench", "--nodes", servers.nodes, *PATIENT], capture_output=True, text=True, check=False)
+    assert ended.returncode == 69
+    assert "--prefix" not in ended.stdout + ended.stderr
+
+
+def test_a_lost_lock_gives_the_error_of_its_renewal():
+    with Servers(1) as servers:
+        servers[0].command("ACL", "SETUSER", "default", "-pexpire")
+        ended = subprocess.run([COMMAND, "bench", "--nodes", servers.nodes, *PATIENT, "--no-fence", "--hold", "1", "--renew", "--ttl", "2s",
+                                "--seconds", "2.1"], capture_output=True, text=True, check=False)
+    assert ended.returncode == 69
+    assert re.search(r"renewals failed on 1 of 1 server.*\n.*pexpire", ended.stderr), ended.stderr
+    assert "--ttl" not in ended.stderr
+
+
 def test_a_low_rate_and_a_duration_are_accepted():
     run = measured("memory:", "--rate 0.8 --seconds 500ms")
     assert (run["cycles"], run["throughput"], run["options"]["seconds"]) == (1, 0.8, 0.5)

@@ -16,6 +16,7 @@
 #include "tools/cli/bench/document.h"
 #include "tools/cli/bench/hdr_log.h"
 #include "tools/cli/bench/hold.h"
+#include "tools/cli/bench/memory_guard.h"
 #include "tools/cli/bench/page.h"
 #include "tools/cli/bench/plan.h"
 #include "tools/cli/bench/processes.h"
@@ -32,6 +33,7 @@
 #include "tools/cli/common/own_file.h"
 #include "tools/cli/common/random_id.h"
 #include "tools/cli/common/signals.h"
+#include "tools/cli/servers/refused_key.h"
 #include "tools/cli/verbs.h"
 
 namespace quorumlock::cli {
@@ -70,24 +72,21 @@ void end_at_signals(BenchWindow& window) {
     }
 }
 
-/// Opens a service and checks that a quorum of its nodes is ready. `servers` may be null.
-Result<LockService> open(Settings settings, ServerWatch* servers) {
-    detail::NodeWatch watch;
-    if (servers != nullptr) {
-        watch = [servers](std::unique_ptr<nodes::Node> node, env::Env& env) {
-            return servers->watch(std::move(node), env);
-        };
-    }
-    auto service =
-        detail::open_watched(std::move(settings.nodes), std::move(settings.service), watch);
+/// Opens a service and checks that a quorum of its nodes is ready.
+Result<LockService> open(const Settings& settings, ServerWatch& servers, MemoryGuard& memory) {
+    const detail::NodeWatch watch = [&servers](std::unique_ptr<nodes::Node> node, env::Env& env) {
+        return servers.watch(std::move(node), env);
+    };
+    auto service = detail::open_watched(settings.nodes, settings.service, watch);
     if (!service) return service;
     auto nodes = service->nodes().get();
     if (!nodes) return std::move(nodes).error();
     if (auto enough = need_quorum(*nodes); !enough) return std::move(enough).error();
-    for (std::size_t i = 0; servers != nullptr && i < nodes->size(); ++i) {
-        servers->records[i]->kind = (*nodes)[i].kind;
-        servers->records[i]->version = (*nodes)[i].version;
+    for (std::size_t i = 0; i < nodes->size(); ++i) {
+        servers.records[i]->kind = (*nodes)[i].kind;
+        servers.records[i]->version = (*nodes)[i].version;
     }
+    memory.start(settings, *nodes);
     return service;
 }
 
@@ -102,7 +101,7 @@ BenchReport run_mode(const BenchRun& run) {
 /// Prints an error of a service that has connected, and returns it for the record.
 RunError print_run_error(const Context& context, const Error& error, const BenchWindow& window) {
     const bool never_allowed = error.code() == Errc::rejected_by_server && window.last_grant() == 0;
-    const std::string_view advice = never_allowed ? kPrefixAdvice : "";
+    const std::string_view advice = never_allowed && has_refused_key(error) ? kPrefixAdvice : "";
     context.fail("bench", advice.empty() ? error : with_advice(error, advice));
     return run_error(error, advice);
 }
@@ -116,7 +115,8 @@ BenchReport failed(BenchWindow& window) {
 
 BenchReport run_service(const Context& context, const Settings& settings, const BenchPlan& plan,
                         BenchWindow& window, ServerWatch& servers, BenchRecord& record) {
-    auto service = open(settings, &servers);
+    MemoryGuard memory(context, plan, window);
+    auto service = open(settings, servers, memory);
     if (!service) {
         context.fail("bench", service.error());
         record.error = run_error(service.error());
@@ -126,7 +126,9 @@ BenchReport run_service(const Context& context, const Settings& settings, const 
     HeldLocks held(*service, plan, window);
     if (plan.hold > 0) {
         if (auto taken = held.take_warm(); !taken) {
-            record.error = print_run_error(context, taken.error(), window);
+            record.error = memory.finish();
+            if (record.error.text.empty())
+                record.error = print_run_error(context, taken.error(), window);
             return failed(window);
         }
     }
@@ -146,11 +148,12 @@ BenchReport run_service(const Context& context, const Settings& settings, const 
     }
     record.settle(bench_now());
     for (BenchRecord& role : record.roles) role.settle(bench_now());
+    record.error = memory.finish();
     report.rss_kib = resident_kib();
     report.held = held.count();
     report.bytes_per_held_lock = held.bytes_each();
     held.give_back(errors);
-    report.errors = errors.count();
+    report.errors = errors.count() + (record.error.text.empty() ? 0 : 1);
     for (const auto& error : errors.kept()) {
         record.error.keep_worse(print_run_error(context, error, window));
     }
@@ -178,11 +181,22 @@ int end_bench(const Context& context, std::uint64_t errors) {
 
 int run_renewed_plan(const Context& context, const Settings& settings, const BenchPlan& plan,
                      BenchWindow& window) {
-    auto service = open(settings, nullptr);
-    if (!service) return context.fail("bench", service.error());
+    ServerWatch servers;
     BenchErrors errors(window);
-    const RenewReport report = run_renewed(*service, plan, window, errors);
-    for (const auto& error : errors.kept()) print_run_error(context, error, window);
+    RenewReport report;
+    {
+        MemoryGuard memory(context, plan, window);
+        auto service = open(settings, servers, memory);
+        if (!service) return context.fail("bench", service.error());
+        report = run_renewed(*service, plan, window, errors);
+        if (!memory.finish().text.empty()) ++report.errors;
+    }
+    BenchRecord record;
+    servers.move_to(record);
+    for (const auto& error : errors.kept()) {
+        const bool lost = error.code() == Errc::lost;
+        print_run_error(context, lost ? renewal_error(record.servers) : error, window);
+    }
     if (context.json) {
         report.print_json(stdout);
     } else {
@@ -263,7 +277,8 @@ constexpr const char* kBenchFooter =
     "An outage does not end the run: it shows when locks were unavailable, and the recovery.\n"
     "Prints text. --json prints all numbers and the conditions of the run as one JSON object,\n"
     "which `quorumlock bench compare` reads.\n"
-    "Exit codes: 0 done; 69 no quorum, or some cycles failed; 128+n ended by signal n.";
+    "Exit codes: 0 done; 69 no quorum, some cycles failed, or a server is nearly full;\n"
+    "128+n ended by signal n.";
 
 /// Returns the option --renew.
 CLI::Option* add_holding_and_files(CLI::App* verb, BenchFlags* flags) {

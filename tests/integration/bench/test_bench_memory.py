@@ -1,0 +1,64 @@
+"""`quorumlock bench` leaves servers with a maxmemory working. bench_memory_test.cpp has the rules."""
+
+import json
+import re
+import subprocess
+
+import pytest
+from project import COMMAND, output_of, until
+from redis_servers import Server
+
+PATIENT = ["--node-timeout", "10s", "--connect-timeout", "20s"]
+
+
+def leave_free(server, size):
+    # Redis allocates statistics at the first use of each command.
+    bench(server.uri, "--cycles 5")
+    used = int(re.search(r"used_memory:(\d+)", server.command("INFO", "memory"))[1])
+    server.command("CONFIG", "SET", "maxmemory", used + size)
+
+
+def bench(uri, options):
+    """The long prefix fills a server in few cycles."""
+    return subprocess.run([COMMAND, "bench", "--nodes", uri, *PATIENT, "--json", "--warmup", "0", "--prefix", "p" * 200, *options.split()],
+                          capture_output=True, text=True, check=False, timeout=100)
+
+
+@pytest.mark.parametrize("cluster", [False, True])
+def test_a_run_ends_before_a_server_is_full(cluster):
+    with Server(*(["--cluster-enabled", "yes"] if cluster else [])) as server:
+        if cluster:
+            server.command("CLUSTER", "ADDSLOTS", *range(16384))
+            until(lambda: "cluster_state:ok" in server.command("CLUSTER", "INFO"))
+            server.uri = server.uri.replace("redis", "redis+cluster")
+        leave_free(server, 500_000)
+        assert bench(server.uri, "--cycles 20").returncode == 0
+        ended = bench(server.uri, "--rate 400 --workers 1 --seconds 600")
+        output_of(COMMAND, "run", "another", "--nodes", server.uri, *PATIENT, "--", "true")
+    run = json.loads(ended.stdout)
+    assert (ended.returncode, run["failed"], run["clean"], run["verdicts"][0]["kind"]) == (69, 0, False, "error")
+    assert run["cycles"] > 0
+    assert re.search(f"{server.port} is near its maxmemory.*--rate.*--reuse-names", run["headline"])
+
+
+def test_a_cache_gets_a_warning_and_the_whole_run():
+    with Server("--maxmemory-policy", "volatile-lru") as server:
+        assert bench(server.uri, "--cycles 5").stderr == ""
+        leave_free(server, 5_000_000)
+        ended = bench(server.uri, "--cycles 50")
+        assert bench(server.uri, "--cycles 5 --reuse-names").stderr == ""
+    assert (ended.returncode, json.loads(ended.stdout)["cycles"]) == (0, 50)
+    assert "evict" in ended.stderr
+
+
+def test_a_server_that_refuses_info_is_not_asked_again():
+    with Server("--maxmemory", "100mb", "--maxmemory-policy", "volatile-lru") as server:
+        server.command("ACL", "SETUSER", "default", "-info")
+
+        def refusals(options):
+            server.command("ACL", "LOG", "RESET")
+            ended = bench(server.uri, options)
+            assert (ended.returncode, ended.stderr) == (0, "")
+            return sum(entry[1] for entry in server.command("ACL", "LOG"))
+
+        assert refusals("--cycles 5") == refusals("--cycles 5 --reuse-names")

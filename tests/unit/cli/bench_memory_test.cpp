@@ -1,0 +1,51 @@
+// When `bench` ends a run because of a server's memory.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tools/cli/bench/memory_guard.h"
+
+namespace quorumlock::cli {
+namespace {
+
+class BenchMemory : public ::testing::Test {
+  protected:
+    BenchMemory() {
+        context_.print_error = [](const std::string&) {};
+    }
+    bool ends_at(const ServerMemory& memory) {
+        (void)guard_.on_reading(memory);
+        return window_.is_over(bench_now());
+    }
+
+    Context context_;
+    BenchPlan plan_;
+    BenchWindow& window_ = BenchWindow::make_shared(1, 1, 0);
+    MemoryGuard guard_{context_, plan_, window_};
+};
+
+TEST_F(BenchMemory, a_run_may_take_nine_tenths_of_what_each_server_has_free) {
+    EXPECT_FALSE(ends_at({"large", 900'000'000}));
+    EXPECT_FALSE(ends_at({"small", 10'000'000}));
+    EXPECT_FALSE(ends_at({"small", 1'000'000}));
+    EXPECT_TRUE(ends_at({"small", 500'000}));
+    EXPECT_THAT(guard_.finish().text, ::testing::HasSubstr("small is near its maxmemory"));
+}
+
+TEST_F(BenchMemory, the_next_run_does_not_take_the_rest) { EXPECT_TRUE(ends_at({"a", 50'000})); }
+
+TEST_F(BenchMemory, a_cache_or_a_server_that_was_full_before_ends_no_run) {
+    EXPECT_FALSE(ends_at({"cache", 10, /*evicts=*/true}));
+    EXPECT_FALSE(ends_at({"full", -10}));
+    EXPECT_EQ(guard_.finish().text, "");
+}
+
+TEST_F(BenchMemory, readings_are_frequent_only_if_the_run_could_soon_fill_the_server) {
+    EXPECT_EQ(guard_.on_reading({"large", 900'000'000}), std::chrono::seconds(1));
+    EXPECT_LT(guard_.on_reading({"small", 1'000'000}).value_or(Nanos::max()),
+              std::chrono::milliseconds(20));
+    plan_.rate = 100;
+    EXPECT_EQ(guard_.on_reading({"small", 1'000'000}), std::chrono::seconds(1));
+}
+
+}  // namespace
+}  // namespace quorumlock::cli

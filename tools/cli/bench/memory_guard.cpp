@@ -1,0 +1,80 @@
+#include "tools/cli/bench/memory_guard.h"
+
+#include <algorithm>
+#include <chrono>
+#include <system_error>
+
+#include "tools/cli/bench/words.h"
+#include "tools/cli/common/output.h"
+
+namespace quorumlock::cli {
+
+namespace {
+
+/// A run may take nine tenths of the free memory, and some more for the buffers of its connections.
+constexpr std::int64_t kReserveDivisor = 16;
+/// Without a minimum, a few runs in a row would use up the reserve.
+constexpr std::int64_t kMinReserve = std::int64_t{64} * 1024;
+
+/// A time in which this workload cannot use these bytes.
+Nanos time_to_next_reading(const BenchPlan& plan, std::int64_t free) {
+    constexpr double kMaxBytesPerSecond = 100e6, kMaxBytesPerCycle = 4096;
+    double speed = kMaxBytesPerSecond;
+    if (plan.rate > 0 && plan.hold == 0)
+        speed = std::min(speed, std::max(plan.rate, plan.rate_to) * kMaxBytesPerCycle);
+    const double seconds = std::clamp(static_cast<double>(free) / speed, 0.001, 1.0);
+    return std::chrono::duration_cast<Nanos>(std::chrono::duration<double>(seconds));
+}
+
+}  // namespace
+
+void MemoryGuard::start(const Settings& settings, const std::vector<NodeInfo>& nodes) {
+    if (!leaves_counters() && plan_.hold == 0) return;
+    watch_.emplace(settings, nodes,
+                   [this](const ServerMemory& memory) { return on_reading(memory); });
+    if (!evicting_.empty() && plan_.process == 0) {
+        std::ranges::sort(evicting_);
+        context_.notice("warning: at maxmemory, " + list_text(evicting_) +
+                        " will evict other programs' keys to make room for this run; " + advice());
+    }
+    try {
+        watch_->keep_reading();
+    } catch (const std::system_error& error) {
+        window_.start_error = error.code().value();
+        window_.end(bench_now());
+    }
+}
+
+std::optional<Nanos> MemoryGuard::on_reading(const ServerMemory& memory) {
+    if (memory.evicts) evicting_.push_back(one_line(memory.server));
+    if (memory.evicts || nearly_full_) return std::nullopt;
+    // A server that is full from the start takes no keys, and the run reports its refusals.
+    if (memory.free <= 0 && !reserves_.contains(memory.server)) return std::chrono::seconds(1);
+    reserves_.try_emplace(memory.server, std::max(memory.free / kReserveDivisor, kMinReserve));
+    if (memory.free >= reserves_[memory.server]) return time_to_next_reading(plan_, memory.free);
+    nearly_full_ = one_line(memory.server);
+    window_.end(bench_now());
+    return std::nullopt;
+}
+
+RunError MemoryGuard::finish() {
+    watch_.reset();
+    if (!nearly_full_) return {};
+    const std::string text = "stopped early, because " + *nearly_full_ +
+                             " is near its maxmemory, where it would refuse everybody's locks; " +
+                             advice();
+    context_.fail("bench", Error(Errc::no_quorum, text));
+    return {.text = text, .needs_a_person = true};
+}
+
+bool MemoryGuard::leaves_counters() const {
+    return plan_.acquire.fence && !plan_.reuse_names && !plan_.acquire.renew.on;
+}
+
+std::string MemoryGuard::advice() const {
+    if (!leaves_counters()) return "each held lock takes memory, so lower --hold";
+    return std::string("each new name leaves a fencing counter for a few minutes, so ") +
+           (plan_.hold > 0 ? "lower --hold, " : "") + "set a lower --rate or add --reuse-names";
+}
+
+}  // namespace quorumlock::cli

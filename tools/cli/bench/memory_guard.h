@@ -1,0 +1,42 @@
+// Ends a run before its keys fill a server, because a full server grants no locks to anybody.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/cli/bench/plan.h"
+#include "tools/cli/servers/memory_watch.h"
+
+namespace quorumlock::cli {
+
+class MemoryGuard {
+  public:
+    /// The arguments must outlive this.
+    MemoryGuard(const Context& context, const BenchPlan& plan, BenchWindow& window)
+        : context_(context), plan_(plan), window_(window) {}
+
+    /// Warns about the servers that evict keys, and watches the others. It does nothing if the
+    /// workload keeps only a few keys.
+    void start(const Settings& settings, const std::vector<NodeInfo>& nodes);
+    /// See MemoryWatch::OnReading.
+    std::optional<Nanos> on_reading(const ServerMemory& memory);
+    /// Stops watching. If it has ended the run, it prints why, and returns that.
+    RunError finish();
+
+  private:
+    bool leaves_counters() const;
+    std::string advice() const;
+
+    const Context& context_;
+    const BenchPlan& plan_;
+    BenchWindow& window_;
+    std::map<std::string, std::int64_t> reserves_;  ///< The bytes that stay free, by server.
+    std::vector<std::string> evicting_;
+    std::optional<std::string> nearly_full_;
+    std::optional<MemoryWatch> watch_;
+};
+
+}  // namespace quorumlock::cli
