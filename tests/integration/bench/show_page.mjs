@@ -19,6 +19,7 @@ const document = {
 };
 
 let charts = 0;
+const colors = {};
 class uPlot {
   constructor(options, columns) {
     const [x, ...series] = columns;
@@ -26,13 +27,14 @@ class uPlot {
       throw new Error('a chart whose columns do not fit');
     }
     ++charts;
+    for (const { label, stroke } of options.series) colors[label] = stroke;
   }
 }
 
 const browser = {
   document, uPlot, devicePixelRatio: 1, addEventListener() {},
-  getComputedStyle: () => ({ getPropertyValue: () => '#123456' }),
+  getComputedStyle: () => ({ getPropertyValue: name => name }),
   matchMedia: () => ({ addEventListener() {} }),
 };
 new Function(...Object.keys(browser), scripts.join('\n'))(...Object.values(browser));
-console.log(JSON.stringify({ headline: elements.headline.textContent, lead: elements.lead.textContent, charts }));
+console.log(JSON.stringify({ headline: elements.headline.textContent, lead: elements.lead.textContent, charts, colors }));

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import shutil
+import subprocess
 
 import pytest
 from project import COMMAND, lacks, output_of
@@ -48,14 +49,43 @@ def test_the_log_has_the_same_figures(run, tmp_path):
             assert abs(value - expected[key]) <= 0.02 * expected[key] + 0.1, (name, key, value)
 
 
-def test_the_page_draws_its_charts(run, tmp_path):
+def show(page):
     if not shutil.which("node"):
         lacks("Node.js")
-    page = tmp_path / "page.html"
-    shown = json.loads(output_of("node", str(pathlib.Path(__file__).with_name("show_page.mjs")), page))
+    return json.loads(output_of("node", str(pathlib.Path(__file__).with_name("show_page.mjs")), page))
+
+
+def test_the_page_draws_its_charts(run, tmp_path):
+    shown = show(tmp_path / "page.html")
     assert shown["headline"] == run["headline"]
     assert " locks a second" in shown["lead"], shown
     assert shown["charts"] == 2, shown
+
+
+@pytest.mark.usefixtures("run")
+def test_the_page_has_a_color_for_each_flagged_server_and_the_units_of_the_text(tmp_path):
+    page = tmp_path / "page.html"
+    page.write_text(page.read_text().replace('"verdict":""', '"verdict":"stalls"'))
+    colors = show(page)["colors"]
+    assert len({colors[line] for line in ("one", "two", "Acquire", "Release")}) == 4
+    assert "\N{MICRO SIGN}s" not in page.read_text()
+
+
+def test_compare_reads_the_longest_run_and_refuses_millions_of_values(run, tmp_path):
+    def compare(document):
+        (tmp_path / "run").write_text(json.dumps(document))
+        return subprocess.run([COMMAND, "bench", "compare", "run", "run"], cwd=tmp_path, capture_output=True, text=True, check=False)
+
+    # A run has at most 600 slices and 32 servers.
+    starts = [i / 10 for i in range(600)]
+    for series in (run["acquire"], run["release"], run["servers"][0]):
+        series["slices"] = [[start, *series["slices"][0][1:]] for start in starts]
+    run["client_pauses"]["slices"] = run["servers"][0]["slices"]
+    run.update(seconds=60, outcomes=[[start, 1, 0] for start in starts], servers=[{**run["servers"][0], "unanswered_at": starts}] * 32)
+    run["readers"] = run["writers"] = {key: run[key] for key in ("cycles", "throughput", "failed", "outcomes", "acquire", "release")}
+    assert compare(run).returncode == 0
+    ended = compare({"a": [""] * 2_000_000})
+    assert (ended.returncode, "more than 500000 values" in ended.stderr) == (64, True)
 
 
 def test_a_server_that_replies_after_the_release_counts_as_answering(servers):

@@ -276,7 +276,7 @@ void add_bench_compare(CLI::App& bench, Context& context) {
         "Each change is shown with the range in which it lies, judging by how much the numbers "
         "went\n"
         "up and down during each run. Compare runs of 10 seconds or more.\n"
-        "A file may have 16 MiB, and 16 levels of nesting.\n"
+        "A file may have 16 MiB, 500,000 values, and 16 levels of nesting.\n"
         "Exit codes: 0 passed; 1 a NEW run had errors, or is certainly slower by more than the\n"
         "threshold; 64 a file is not such a run.");
     verb->callback([&context, flags] {

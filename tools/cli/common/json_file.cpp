@@ -159,7 +159,7 @@ Result<nlohmann::ordered_json> parse_json(const std::string& path, std::string_v
     if (text.find('\0') != text.npos) {
         return bad_file(path, "has NUL bytes, as UTF-16 does; save it as UTF-8");
     }
-    std::size_t keys = 0;
+    std::size_t keys = 0, values = 0;
     for (JsonTokens tokens(text); tokens.next();) {
         if (tokens.depth() > kMaxJsonDepth) {
             return bad_file(
@@ -169,6 +169,11 @@ Result<nlohmann::ordered_json> parse_json(const std::string& path, std::string_v
         // An ordered object takes quadratic time to fill.
         if (tokens.current.is_key && ++keys > kMaxJsonKeys) {
             return bad_file(path, "has more than " + std::to_string(kMaxJsonKeys) + " keys");
+        }
+        // A value of three bytes takes about a hundred in memory.
+        const bool is_value = !tokens.current.is_key && !tokens.current.begins_with_one_of("}],:");
+        if (is_value && ++values > kMaxJsonValues) {
+            return bad_file(path, "has more than " + std::to_string(kMaxJsonValues) + " values");
         }
     }
     try {

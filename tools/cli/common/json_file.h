@@ -16,6 +16,8 @@ namespace quorumlock::cli {
 inline constexpr std::size_t kMaxJsonDepth = 16;
 /// The keys that all of its objects together may have.
 inline constexpr std::size_t kMaxJsonKeys = 20'000;
+/// The values that it may have. The longest run of `bench` on 32 servers has about 170,000.
+inline constexpr std::size_t kMaxJsonValues = 500'000;
 
 /// The bytes of a file or a pipe. Errors: invalid_argument, which names the file.
 Result<std::string> read_file(const std::string& path, std::size_t max_mebibytes);
