@@ -16,6 +16,7 @@ from cache import Failed
 from .record import Entries
 
 # Each call must print the same keys every time, however slow the machine is. Calls with > save their output.
+# A healthy run of bench has no verdict, but a ramp always has one.
 SESSION = """
 nodes
 acquire a --ttl 50s --label first >a.json
@@ -36,10 +37,11 @@ doctor
 bench --seconds 1 --pause 1ms --warmup 5 >bench.json
 bench compare bench.json bench.json
 bench --readers 2 --hold-time 1ms --cycles 10 --warmup 0
+bench --rate 100..200 --cycles 2 --warmup 0 --max-p99 1ns
 cluster --dir servers status
 """
 # These are there only while there is news.
-OCCASIONAL = r"\.notices?\b|\.verdicts\[\]"
+OCCASIONAL = r"\.notices?\b"
 
 
 def help_of(program: Path, words: list[str]) -> tuple[set[str], set[str]]:
