@@ -72,10 +72,6 @@ def test_the_page_has_a_color_for_each_flagged_server_and_the_units_of_the_text(
 
 
 def test_compare_reads_the_longest_run_and_refuses_millions_of_values(run, tmp_path):
-    def compare(document):
-        (tmp_path / "run").write_text(json.dumps(document))
-        return subprocess.run([COMMAND, "bench", "compare", "run", "run"], cwd=tmp_path, capture_output=True, text=True, check=False)
-
     # A run has at most 600 slices and 32 servers.
     starts = [i / 10 for i in range(600)]
     for series in (run["acquire"], run["release"], run["servers"][0]):
@@ -83,9 +79,11 @@ def test_compare_reads_the_longest_run_and_refuses_millions_of_values(run, tmp_p
     run["client_pauses"]["slices"] = run["servers"][0]["slices"]
     run.update(seconds=60, outcomes=[[start, 1, 0] for start in starts], servers=[{**run["servers"][0], "unanswered_at": starts}] * 32)
     run["readers"] = run["writers"] = {key: run[key] for key in ("cycles", "throughput", "failed", "outcomes", "acquire", "release")}
-    assert compare(run).returncode == 0
-    ended = compare({"a": [""] * 2_000_000})
-    assert (ended.returncode, "more than 500000 values" in ended.stderr) == (64, True)
+    (tmp_path / "longest").write_text(json.dumps(run))
+    (tmp_path / "huge").write_text(json.dumps({"a": [""] * 2_000_000}))
+    # It stops at the first file that it cannot read.
+    ended = subprocess.run([COMMAND, "bench", "compare", "longest", "huge"], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (ended.returncode, "huge: has more than 500000 values" in ended.stderr) == (64, True)
 
 
 def test_a_server_that_replies_after_the_release_counts_as_answering(servers):

@@ -41,6 +41,14 @@ def test_a_run_ends_before_a_server_is_full(cluster):
     assert re.search(f"{server.port} is near its maxmemory.*--rate.*--reuse-names", run["headline"])
 
 
+def test_held_locks_count_too():
+    with Server() as server:
+        leave_free(server, 1_000_000)
+        ended = bench(server.uri, "--hold 100000 --renew --wait 2s")
+    assert (ended.returncode, "lower --hold" in ended.stderr) == (69, True)
+    assert json.loads(ended.stdout)["rss_held_kib"] > 0
+
+
 def test_a_cache_gets_a_warning_and_the_whole_run():
     with Server("--maxmemory-policy", "volatile-lru") as server:
         assert bench(server.uri, "--cycles 5").stderr == ""

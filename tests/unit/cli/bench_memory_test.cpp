@@ -33,6 +33,11 @@ TEST_F(BenchMemory, a_run_may_take_nine_tenths_of_what_each_server_has_free) {
 
 TEST_F(BenchMemory, the_next_run_does_not_take_the_rest) { EXPECT_TRUE(ends_at({"a", 50'000})); }
 
+TEST_F(BenchMemory, the_cycles_in_flight_must_fit) {
+    plan_.workers = 2000;
+    EXPECT_TRUE(ends_at({"a", 300'000}));
+}
+
 TEST_F(BenchMemory, a_cache_or_a_server_that_was_full_before_ends_no_run) {
     EXPECT_FALSE(ends_at({"cache", 10, /*evicts=*/true}));
     EXPECT_FALSE(ends_at({"full", -10}));

@@ -456,10 +456,13 @@ TEST_F(BenchServerLog, a_shard_is_silent_without_a_timeout_but_not_while_it_repl
 }
 
 TEST_F(BenchServerLog, one_late_renewal_is_no_reason_for_a_lost_lock) {
+    const Cause refusal{CauseClass::rejected, "why"};
+    const auto reason = [this] { return record_.failed_renewal.value_or(NodeReport{}).kind; };
+    log_.on_renewal(0, ms(1), ms(2000), NodeVote::failed, &refusal);
     log_.on_renewal(ms(1000), ms(1005), ms(2000), NodeVote::unknown, &timeout_cause());
-    EXPECT_FALSE(record_.failed_renewal);
+    EXPECT_EQ(reason(), CauseClass::rejected);
     log_.on_renewal(ms(2000), ms(2005), ms(2000), NodeVote::unknown, &timeout_cause());
-    EXPECT_TRUE(record_.failed_renewal);
+    EXPECT_EQ(reason(), CauseClass::unresponsive);
 }
 
 TEST_F(BenchServerLog, a_timeout_in_a_pause_of_this_process_is_not_the_servers) {

@@ -13,8 +13,14 @@ namespace {
 
 /// A run may take nine tenths of the free memory, and some more for the buffers of its connections.
 constexpr std::int64_t kReserveDivisor = 16;
-/// Without a minimum, a few runs in a row would use up the reserve.
-constexpr std::int64_t kMinReserve = std::int64_t{64} * 1024;
+
+/// Without a minimum, a few runs in a row would use up the reserve. The cycles that are in flight
+/// when the run ends still leave their counters.
+std::int64_t min_reserve(const BenchPlan& plan) {
+    constexpr std::int64_t kForOthers = 65'536, kCounterBytes = 150;
+    const int in_flight = plan.rate > 0 ? 1 : std::max(plan.workers, plan.threads);
+    return kForOthers + in_flight * kCounterBytes;
+}
 
 /// A time in which this workload cannot use these bytes.
 Nanos time_to_next_reading(const BenchPlan& plan, std::int64_t free) {
@@ -50,7 +56,8 @@ std::optional<Nanos> MemoryGuard::on_reading(const ServerMemory& memory) {
     if (memory.evicts || nearly_full_) return std::nullopt;
     // A server that is full from the start takes no keys, and the run reports its refusals.
     if (memory.free <= 0 && !reserves_.contains(memory.server)) return std::chrono::seconds(1);
-    reserves_.try_emplace(memory.server, std::max(memory.free / kReserveDivisor, kMinReserve));
+    reserves_.try_emplace(memory.server,
+                          std::max(memory.free / kReserveDivisor, min_reserve(plan_)));
     if (memory.free >= reserves_[memory.server]) return time_to_next_reading(plan_, memory.free);
     nearly_full_ = one_line(memory.server);
     window_.end(bench_now());

@@ -46,6 +46,7 @@ RenewReport run_renewed(LockService& service, const BenchPlan& plan, BenchWindow
         hold(locks, plan, window, report);
     } else {
         errors.add(answer.error());
+        report.rss_held_kib = report.rss_end_kib = resident_kib();
     }
     locks.give_back(errors);
     report.errors = errors.count();

@@ -74,13 +74,14 @@ void ServerLog::on_timeout(std::int64_t asked, std::int64_t now) {
 
 void ServerLog::on_renewal(std::int64_t asked, std::int64_t now, std::int64_t ttl, NodeVote vote,
                            const Cause* cause) {
-    unrenewed_since_ = vote == NodeVote::granted ? kNeverYet : std::min(unrenewed_since_, asked);
+    const bool late = cause != nullptr && cause->kind == CauseClass::unresponsive;
+    renewals_late_since_ = late ? std::min(renewals_late_since_, asked) : kNeverYet;
     if (vote == NodeVote::granted || finished_) return;
     if (vote < NodeVote::failed) {
         record_.failed_renewal = NodeReport{record_.name, vote, "does not have the lock"};
     } else if (cause != nullptr) {
         // The last attempts before a lock expires have so little time that any server may be late.
-        if (cause->kind == CauseClass::unresponsive && now - unrenewed_since_ < ttl / 4) return;
+        if (late && now - renewals_late_since_ < ttl / 4) return;
         record_.failed_renewal = NodeReport{record_.name, vote, cause->text, cause->kind};
     }
 }
@@ -142,7 +143,7 @@ void ServerLog::count_failure(std::int64_t asked, std::int64_t now, const Cause&
         // After a pause of this process, time limits run out before the replies are read.
         const std::int64_t since = state_ == ServerState::silent ? open_.from : overdue_since_;
         const std::int64_t from = std::min({since, quiet_since_, asked});
-        if (mostly_paused(now - from, pauses_.at_ends(from, now))) return;
+        if (mostly_paused(now - from, pauses_.within(from, now))) return;
         // The node may be ready again by the time that it answers the requests of that moment.
         if (state_ == ServerState::ready &&
             mostly_paused(kLongSilence, pauses_.within(now - kLongSilence, now))) {

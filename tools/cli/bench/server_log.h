@@ -99,7 +99,7 @@ class ServerLog {
     std::int64_t last_trip_ = 0, trip_before_ = 0;  ///< The second is that before `open_` began.
     std::int64_t failing_since_ = kNeverYet;  ///< The first request to fail since the last reply.
     std::int64_t open_relapse_ = kNeverYet;   ///< relapse_from() when `open_` began.
-    std::int64_t unrenewed_since_ = kNeverYet;
+    std::int64_t renewals_late_since_ = kNeverYet;
     std::int64_t last_slow_reply_ = 0;
     std::int64_t farthest_shard_ = 0;  ///< Its round trip.
 };
