@@ -71,6 +71,7 @@ def test_the_page_has_a_color_for_each_flagged_server_and_the_units_of_the_text(
     assert "\N{MICRO SIGN}s" not in page.read_text()
 
 
+@pytest.mark.weekly
 def test_compare_reads_the_longest_run_and_refuses_millions_of_values(run, tmp_path):
     # A run has at most 600 slices and 32 servers.
     starts = [i / 10 for i in range(600)]
