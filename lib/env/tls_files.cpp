@@ -42,9 +42,13 @@ bool is_hashed_name(std::string_view name) {
 }
 
 /// OpenSSL ignores its variables in a set-user-ID program, whose caller controls them.
-std::string place(const char* variable, const char* standard) {
+std::optional<std::string> chosen_place(const char* variable) {
     const FileContent set = read_variable(variable);
-    return set.ok && OPENSSL_issetugid() == 0 ? set.bytes : standard;
+    return set.ok && OPENSSL_issetugid() == 0 ? std::optional(set.bytes) : std::nullopt;
+}
+
+std::string place(const char* variable, const char* standard) {
+    return chosen_place(variable).value_or(standard);
 }
 
 bool variables_name_authorities() {
@@ -135,16 +139,6 @@ std::string read_named_authorities(const TlsOptions& options, TlsFiles& files) {
     return all.ok ? "" : "ca: " + all.why;
 }
 
-FileContent read_directories(const std::string& list, const AfterRead& after_read) {
-    FileContent all{.ok = false, .bytes = {}, .why = "cannot read the directory " + list};
-    for (const std::string_view each : split(list, os::kPathListSeparator)) {
-        const FileContent one = read_directory(std::string(each), after_read);
-        all.ok = all.ok || one.ok;
-        all.bytes += one.bytes;
-    }
-    return all;
-}
-
 TlsFiles::Copy copy_of(const std::string& source, const FileContent& read, Secrets* secrets) {
     if (secrets != nullptr && read.ok) secrets->remember(source, read.bytes);
     if (secrets == nullptr || read.ok) return {read.bytes, false};
@@ -152,34 +146,67 @@ TlsFiles::Copy copy_of(const std::string& source, const FileContent& read, Secre
     return {last != nullptr ? *last : "", last != nullptr};
 }
 
+/// If the program has cleared this variable, returns the CAs that it named. Even if there were
+/// none, OpenSSL's default must not take their place, because the user has excluded it.
+std::optional<TlsFiles::Copy> copy_if_cleared(const char* variable, Secrets* secrets) {
+    if (secrets == nullptr) return std::nullopt;
+    const std::string source = std::string("variable\n") + variable;
+    const std::optional<std::string> now = chosen_place(variable);
+    const std::string* const before = secrets->last(source);
+    if (before != nullptr && now != *before && now.value_or("").empty()) {
+        const FileContent unset{.ok = false, .bytes = {}, .why = "it is not set any more"};
+        return TlsFiles::Copy{copy_of(variable, unset, secrets).pem, true};
+    }
+    if (now) secrets->remember(source, *now);
+    return std::nullopt;
+}
+
+TlsFiles::Copy copy_system_file(Secrets* secrets) {
+    const char* const variable = X509_get_default_cert_file_env();
+    if (auto cleared = copy_if_cleared(variable, secrets)) return *std::move(cleared);
+    std::string path = distribution_bundle();
+    if (path.empty()) path = place(variable, X509_get_default_cert_file());
+    return copy_of(chosen_place(variable) ? variable : "the system's CAs",
+                   read_small_file(path, kMaxPemBytes), secrets);
+}
+
+/// The copy is also needed if only some of the files are lost.
+TlsFiles::Copy copy_directory(const std::string& path, Secrets* secrets) {
+    std::optional<FileContent> failed;
+    const auto mend = [&](const std::string& file, FileContent& read) {
+        if (secrets == nullptr) return;
+        if (read.ok) return secrets->remember(file, read.bytes);
+        const std::string* const last = secrets->last(file);
+        if (last == nullptr || os::is_missing(file)) return;  // Deleting it withdraws its CA.
+        failed = std::exchange(read, {.ok = true, .bytes = *last, .why = {}});
+    };
+    const std::string source = X509_get_default_cert_dir_env() + ('=' + path);
+    const TlsFiles::Copy copy = copy_of(source, read_directory(path, mend), secrets);
+    return failed ? copy_of(source, *failed, secrets) : copy;
+}
+
 /// It never fails, because OpenSSL also has a default directory, which is not copied.
 void read_system_authorities(Secrets* secrets, TlsFiles& files) {
     files.system_state = system_state();
     if (stored_authorities()) return;
-    const FileContent unset{.ok = false, .bytes = {}, .why = "it is not set any more"};
-    const char* name = X509_get_default_cert_file_env();
-    std::string path = place(name, "");
-    if (path.empty() && (secrets == nullptr || secrets->last(name) == nullptr)) {
-        path = distribution_bundle();
-        if (path.empty()) path = place(name, X509_get_default_cert_file());
-        name = "the system's CAs";
+    files.file = copy_system_file(secrets);
+    const char* const variable = X509_get_default_cert_dir_env();
+    const auto cleared = copy_if_cleared(variable, secrets);
+    files.searches_directories = !cleared;
+    if (cleared) files.lost_directories = cleared->pem;
+    const std::string list = place(variable, "");
+    std::string all;
+    for (const std::string_view each : split(list, os::kPathListSeparator)) {
+        if (each.empty()) continue;
+        const TlsFiles::Copy copy = copy_directory(std::string(each), secrets);
+        all += copy.pem;
+        if (copy.is_needed) files.lost_directories += copy.pem;
     }
-    files.file = copy_of(name, path.empty() ? unset : read_small_file(path, kMaxPemBytes), secrets);
-    name = X509_get_default_cert_dir_env();
-    path = place(name, "");
-    bool lacks_a_file = false;
-    const auto mend = [&](const std::string& file, FileContent& read) {
-        if (!read.ok && !os::file_status(file)) return;  // Deleting it withdraws its CA.
-        const TlsFiles::Copy copy = copy_of(file, read, secrets);
-        if (copy.is_needed) read = {.ok = true, .bytes = copy.pem, .why = {}};
-        lacks_a_file |= copy.is_needed;
-    };
-    files.directories = copy_of(name, path.empty() ? unset : read_directories(path, mend), secrets);
-    files.directories.is_needed |= lacks_a_file;
-    // A context keeps each CA that it has loaded, so it must not outlast a change of one. It reads
-    // directories on demand, so it cannot outlast their loss either.
-    files.system_state.append(files.file.pem).append(files.directories.pem);
-    files.system_state += files.directories.is_needed ? '-' : '+';
+    if (secrets != nullptr && !list.empty()) secrets->remember(variable, all);
+    // A context keeps each CA that it has loaded, so it must not outlast a change of one. Writing
+    // to a file does not change the state of its directory.
+    files.system_state += std::to_string(files.file.pem.size()) + all;
+    files.system_state += (cleared ? '-' : '+') + files.lost_directories;
 }
 
 /// Returns false if OpenSSL cannot open the file, which its usual functions would hide.
@@ -234,8 +261,8 @@ std::string add_system_authorities(SSL_CTX* context, const TlsFiles& files) {
         return {};
     }
     const bool loaded = !files.file.is_needed && load_system_file(SSL_CTX_get_cert_store(context));
-    std::string copies = loaded ? "" : files.file.pem;
-    if (files.directories.is_needed) return copies + '\n' + files.directories.pem;
+    std::string copies = (loaded ? "" : files.file.pem) + '\n' + files.lost_directories;
+    if (!files.searches_directories) return copies;
     SSL_CTX_set_default_verify_dir(context);
 #if OPENSSL_VERSION_NUMBER >= 0x30000000L
     SSL_CTX_set_default_verify_store(context);

@@ -26,9 +26,11 @@ struct TlsFiles {
 
     ~TlsFiles() { wipe(key); }
     Trust trust = Trust::text;
-    std::string ca, cert, key;  ///< PEM text
-    std::string system_state;   ///< Changes with the system's CAs.
-    Copy file, directories;     ///< The two places of the system's CAs.
+    std::string ca, cert, key;     ///< PEM text
+    std::string system_state;      ///< Changes with the system's CAs.
+    Copy file;                     ///< Of the system's CAs.
+    std::string lost_directories;  ///< PEM text of those that OpenSSL cannot read any more.
+    bool searches_directories = true;
 };
 
 // These return an empty string, or one line that begins with the option at fault.

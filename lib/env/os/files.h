@@ -18,6 +18,8 @@ struct FileStatus {
     std::string version;  ///< Changes when the file is written or replaced.
 };
 std::optional<FileStatus> file_status(const std::string& path);
+/// True for a link to nothing, but not for a file that this user may not reach.
+bool is_missing(const std::string& path);
 
 /// Empty if the directory cannot be read.
 std::optional<std::vector<std::string>> names_in_directory(const std::string& path);

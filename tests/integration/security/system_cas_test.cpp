@@ -5,7 +5,9 @@
 #include <optional>
 #include <string>
 
+#include "lib/env/secrets.h"
 #include "lib/env/system.h"
+#include "lib/env/tls_files.h"
 #include "tests/integration/support/tls_fixture.h"
 #include "tests/support/process.h"
 
@@ -83,6 +85,43 @@ TEST_F(SystemCas, a_lost_file_does_not_keep_a_replaced_directory) {
     write("SSL_CERT_DIR/ca.pem", Authority(dir_));
     disconnect();
     EXPECT_TRUE(refuses_the_server());
+}
+
+TEST_F(SystemCas, one_lost_directory_of_a_list_is_remembered) {
+    add_to_directory(authority_);
+    ::setenv("SSL_CERT_DIR", (dir_.file(".") + ':' + dir_.file("SSL_CERT_DIR")).c_str(), 1);
+    connect();
+    std::filesystem::remove_all(dir_.file("SSL_CERT_DIR"));
+    disconnect();
+    EXPECT_TRUE(locks());
+}
+
+TEST_F(SystemCas, a_file_of_a_directory_is_remembered_until_it_is_deleted) {
+    write("SSL_CERT_DIR/other.pem", Authority(dir_, "other"));
+    add_to_directory(authority_);
+    connect();
+    const std::string file = dir_.file("SSL_CERT_DIR/ca.pem");
+    std::filesystem::remove(file);
+    std::filesystem::create_symlink(file, file);  // Not even root can read that.
+    disconnect();
+    EXPECT_TRUE(locks());
+    std::filesystem::remove(file);
+    disconnect();
+    EXPECT_TRUE(refuses_the_server());
+}
+
+TEST_F(SystemCas, clearing_the_variables_does_not_admit_the_default_places) {
+    for (const char* const nothing : {"", "/dev/null"}) {
+        env::Secrets secrets;
+        env::TlsFiles before, after;
+        for (const auto& each : former_) ::setenv(each.first.c_str(), nothing, 1);
+        ASSERT_EQ(env::read_authorities({}, &secrets, before), "");
+        for (const auto& each : former_) ::unsetenv(each.first.c_str());
+        ASSERT_EQ(env::read_authorities({}, &secrets, after), "");
+        EXPECT_TRUE(after.file.is_needed);
+        EXPECT_FALSE(after.searches_directories);
+        EXPECT_EQ(after.file.pem + after.lost_directories, "");
+    }
 }
 
 TEST_F(SystemCas, a_lost_file_is_remembered_with_its_trust_settings) {

@@ -19,6 +19,11 @@ std::optional<FileStatus> file_status(const std::string& path) {
                           std::to_string(static_cast<long long>(written.count()))};
 }
 
+bool is_missing(const std::string& path) {
+    std::error_code error;
+    return !std::filesystem::exists(path, error) && !error;
+}
+
 std::optional<std::vector<std::string>> names_in_directory(const std::string& path) {
     fill_standard_descriptors();
     std::error_code error;

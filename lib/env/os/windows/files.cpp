@@ -102,6 +102,8 @@ std::optional<os::FileStatus> os::file_status(const std::string& path) {
                                                            std::to_string(s.st_mtim.tv_nsec)};
 }
 
+bool os::is_missing(const std::string& path) { return !file_status(path); }
+
 std::optional<std::vector<std::string>> os::names_in_directory(const std::string& path) {
     FileRequest request;
     if (uv_fs_scandir(nullptr, &request, path.c_str(), 0, nullptr) < 0) return std::nullopt;
