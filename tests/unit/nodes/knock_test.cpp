@@ -58,6 +58,17 @@ TEST_F(Knocking, a_service_with_a_quorum_resets_all_probes_but_the_newest) {
         EXPECT_TRUE(knocks[i]->reset_by_client()) << i;
 }
 
+TEST_F(Knocking, the_next_knock_does_not_discard_an_answer) {
+    env.advance(s(21));
+    for (const std::size_t count = knocks.size(); knocks.size() == count;) env.advance(ms(25));
+    env.advance(ms(3'700));
+    const std::size_t count = knocks.size();
+    knocks.back()->close();
+    env.advance(s(1));
+    ASSERT_GT(knocks.size(), count);
+    EXPECT_EQ(handshakes.size(), 1U);
+}
+
 TEST_F(Knocking, a_service_without_a_quorum_waits_for_late_answers) {
     insist(s(25));
     ASSERT_GT(knocks.size(), 4U);

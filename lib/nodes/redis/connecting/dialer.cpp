@@ -159,6 +159,11 @@ env::Endpoint Dialer::at(std::string address) const {
     return {std::move(address), endpoint_.port, {}, endpoint_.tls};
 }
 
+bool Dialer::has_answered_knock() const noexcept {
+    return std::ranges::any_of(
+        attempts_, [](const Attempt& each) { return each.knock && each.knock->is_answered(); });
+}
+
 void Dialer::on_knock_answered(Attempt& attempt) {
     knocks_first_ = false;
     attempt.stream = env_.connect(at(attempt.address), attempt);

@@ -58,6 +58,8 @@ class Dialer final : private env::LookupEvents {
     bool accepted() const noexcept;
     /// It knocks, and no address has answered yet.
     bool awaits_knock() const noexcept { return knocks_first_; }
+    /// A knock has an answer, which it has not reported yet.
+    bool has_answered_knock() const noexcept;
     /// Says which step has not ended within the limit.
     std::string timeout_text() const;
     /// The endpoint that has won, or else that of the latest connect.

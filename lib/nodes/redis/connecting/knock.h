@@ -30,6 +30,8 @@ class Knock final : private env::StreamEvents {
 
     /// `to.tls` must be set. The references must outlive the knock.
     Knock(const env::Endpoint& to, env::Env& env, Events& events);
+    /// Its connection is closed, and on_knock_answered() will follow.
+    bool is_answered() const noexcept { return !stream_; }
 
   private:
     void on_open() override;

@@ -33,8 +33,10 @@ class ReconnectProbes::ReconnectProbe final : private DialerEvents {
     }
     bool is_unanswered() const { return !dialer_->accepted(); }
     bool awaits_knock() const { return dialer_->awaits_knock(); }
-    /// The server computes no TLS handshake for it.
-    bool is_cheap() const { return awaits_knock() || !all_.uri_.tls; }
+    /// Giving it up wastes neither a TLS handshake nor an answer.
+    bool is_cheap() const {
+        return !all_.uri_.tls || (awaits_knock() && !dialer_->has_answered_knock());
+    }
     bool uses(const Dialer& dialer) const { return dialer_.get() == &dialer; }
 
   private:
