@@ -74,6 +74,9 @@ class Host:
                 pids += map(int, Path(f"/proc/{pid}/task/{pid}/children").read_text().split())
         return found
 
+    def paused(self):
+        return [") T " in Path(f"/proc/{pid}/stat").read_text() for pid in self.living("worker")]
+
     def signal(self, name, number):
         os.kill(self.living(name)[0], number)
 
@@ -94,7 +97,7 @@ class Host:
 
     def stall_the_search(self, process, name):
         """As with a huge job: a search that opens this file of /proc gets no further. Returns the FIFO that replaces it."""
-        fifo = self.log.with_name("fifo")
+        fifo = self.log.with_name(f"{process}.fifo")
         os.mkfifo(fifo)
         fifo.chmod(0o644)
         self.replace_in_proc(self.living(process)[0], name, fifo)
@@ -214,15 +217,28 @@ def test_a_process_that_cannot_be_found_is_reported(start):
 
 
 @pytest.mark.parametrize(("verb", "number"), [("run", signal.SIGKILL), ("lead", signal.SIGSTOP)], ids=["killed", "expired"])
-def test_the_process_group_is_killed_before_any_search(start, verb, number):
+def test_the_process_group_is_paused_before_any_search_and_killed_after_it(start, verb, number):
     host = start("vi hi", verb=verb)
-    host.stall_the_search("lock-guard", "stat")
+    fifo = host.stall_the_search("lock-guard", "stat")
     host.signal("quorumlock", number)
+    with fifo.open("w"):  # The search lasts as long as this block.
+        until(lambda: host.paused() == [True, True], 30)
     until(lambda: not host.living("worker"), 30)
 
 
+def test_a_late_sigterm_does_not_wake_what_the_guard_has_paused(start):
+    host = start("vi vsi", mode=0)
+    fifo = host.stall_the_search("worker", "wchan")  # Only `run` reads this file, after its listing.
+    host.signal("quorumlock", signal.SIGTERM)
+    with fifo.open("w"):
+        host.stall_the_search("lock-guard", "stat")
+        until(lambda: host.paused() == [True, False], 30)
+    until(lambda: "term 2" in host.lines("term"), 30)
+    assert host.paused() == [True, False] and host.lines("term") == ["term 2"]
+
+
 def test_visible_processes_are_killed_before_the_search_for_hidden_ones(start):
-    host = start("vi vsi vsi")
+    host = start("vi vsi vsi hi")  # The hidden one dies with the group of its parent.
     host.stall_the_search("lock-guard", CHILDREN)
     host.signal("quorumlock", signal.SIGKILL)
     until(lambda: not host.living("worker"), 30)

@@ -90,6 +90,19 @@ bool has_child(idtype_t kind, pid_t id) noexcept {
            ::waitid(kind, static_cast<id_t>(id), &unused, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
+/// Kills all below `ancestor`. `command` and its `group` are 0 if their id may have been reused.
+void kill_job(pid_t ancestor, pid_t command, pid_t group) {
+    const auto signal_known = [&](int signal) {
+        if (group > 0) (void)::kill(-group, signal);
+        if (command > 0) (void)::kill(command, signal);
+    };
+    // Their work must end now, and /proc is slow to search. SIGKILL would close their pipes, and a
+    // reader outside the group would take its truncated input for complete.
+    signal_known(SIGSTOP);
+    kill_descendants(ancestor, command);
+    signal_known(SIGKILL);  // /proc may hide them.
+}
+
 class Guard {
   public:
     Guard(ChildSpec spec, int socket) : spec_(std::move(spec)), socket_(socket) {}
@@ -199,12 +212,10 @@ class Guard {
                 timer = -1;
             }
             if (!killing_) continue;
-            // These two come first, because /proc is slow to search and may hide processes.
-            if (has_child(P_PGID, child_.pid)) (void)::kill(-child_.pid, SIGKILL);
-            if (has_child(P_PID, child_.pid)) (void)::kill(child_.pid, SIGKILL);
             // Repeat it, because they may start others meanwhile. The pause grows for those we may
             // not signal.
-            kill_descendants(::getpid());
+            kill_job(::getpid(), has_child(P_PID, child_.pid) ? child_.pid : 0,
+                     has_child(P_PGID, child_.pid) ? child_.pid : 0);
             pause = std::clamp(pause * 2, 1, 1000);
         }
     }
@@ -237,6 +248,7 @@ GuardedCommand::GuardedCommand(const ChildSpec& spec) {
 }
 
 int GuardedCommand::start(const Start& start) {
+    lease_end_ = start.lease_end;
     const Order order{.lease_end = as_order(start.lease_end), .terminal = start.terminal};
     std::string text;
     for (const auto& [name, value] : start.environment) text += name + "=" + value + '\0';
@@ -280,8 +292,12 @@ std::vector<RunningProcess> GuardedCommand::processes() const {
 }
 
 void GuardedCommand::kill_all() const {
-    if (pid_ > 0 && (!ended_ || has_child(P_PGID, pid_))) (void)::kill(-pid_, SIGKILL);
-    kill_descendants(guarded() ? guard_ : ::getpid(), ended_ ? 0 : pid_);
+    kill_job(guarded() ? guard_ : ::getpid(), ended_ ? 0 : pid_,
+             !ended_ || has_child(P_PGID, pid_) ? pid_ : 0);
+}
+
+void GuardedCommand::send_signal(pid_t target, int signal) const noexcept {
+    if (signal != SIGCONT || boot_now() < lease_end_) (void)::kill(target, signal);
 }
 
 int GuardedCommand::note(int status) noexcept {
@@ -290,6 +306,7 @@ int GuardedCommand::note(int status) noexcept {
 }
 
 void GuardedCommand::set_lease_end(Instant lease_end) noexcept {
+    lease_end_ = lease_end;
     const Order order{.lease_end = as_order(lease_end)};
     (void)::send(socket_.get(), &order, sizeof order, MSG_NOSIGNAL | MSG_DONTWAIT);
 }

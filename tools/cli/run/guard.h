@@ -51,8 +51,10 @@ class GuardedCommand {
     /// The command and its descendants, as far as they still run. After the guard was killed, these
     /// are all descendants of the calling process, which may have other children too.
     std::vector<RunningProcess> processes() const;
-    /// Sends SIGKILL to the command's process group, which needs no search, and then to the rest.
+    /// Pauses the command's process group, which needs no search, and then kills it and the rest.
     void kill_all() const;
+    /// Like kill(), but drops SIGCONT after the lease: it would wake what the guard has paused.
+    void send_signal(pid_t target, int signal) const noexcept;
     /// Readable when take_status() may have something to return.
     int fd() const noexcept { return socket_.get(); }
     /// The next change of the command, as waitpid() describes it: stopped or ended.
@@ -77,6 +79,7 @@ class GuardedCommand {
     Descriptor socket_;
     pid_t guard_ = -1;
     pid_t pid_ = -1;
+    Instant lease_end_{};
     int exec_error_ = 0;
     bool ended_ = false;  ///< Another child may have the id of the command now.
     bool all_ended_ = false;

@@ -260,16 +260,23 @@ void signal_descendants(pid_t ancestor, int signal) {
 }
 
 void kill_descendants(pid_t ancestor, pid_t known_child) {
-    if (known_child > 0) (void)::kill(known_child, SIGKILL);
     const ProcIds ids;
     std::map<pid_t, Entry> all = all_processes();
     const pid_t root = id_in_proc(all, ids, ancestor);
     if (root == 0) return;
     std::set<pid_t> killed;
     const auto kill_found = [&] {
+        std::vector<pid_t> found;
         for (const pid_t shown : ids_below(all, root)) {
             if (all.at(shown).ended || !killed.insert(shown).second) continue;
-            if (const pid_t pid = ids.ours(shown); pid > 0) (void)::kill(pid, SIGKILL);
+            if (const pid_t pid = ids.ours(shown); pid > 0) found.push_back(pid);
+        }
+        // Pause all first, so that none acts on the death of another, such as the end of a pipe.
+        for (const int signal : {SIGSTOP, SIGKILL}) {
+            for (const pid_t pid : found) {
+                (void)::kill(-pid, signal);  // A group that it leads may have unlisted members.
+                (void)::kill(pid, signal);
+            }
         }
     };
     kill_found();

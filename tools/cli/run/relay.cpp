@@ -72,12 +72,13 @@ Processes Relay::ask_each(const Processes& chosen, int signal, const std::set<pi
             denied.push_back(each);
             continue;
         }
-        if (!with_group) (void)::kill(each.pid, SIGCONT);  // A paused process must get it too.
+        // A paused process must get it too.
+        if (!with_group) command_.send_signal(each.pid, SIGCONT);
         if (!each.ignores(signal)) asked_[each.pid] = each.program;
     }
     for (const pid_t group : as_groups) {
         (void)::kill(-group, signal);
-        (void)::kill(-group, SIGCONT);
+        command_.send_signal(-group, SIGCONT);
         asked_groups_.insert(group);
     }
     return denied;

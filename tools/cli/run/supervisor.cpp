@@ -381,11 +381,11 @@ bool Supervisor::over() const {
 
 void Supervisor::signal_group(int signal) const {
     // The id of a group that has ended may belong to another group by now.
-    if (!status_) (void)::kill(-command_.pid(), signal);
+    if (!status_) command_.send_signal(-command_.pid(), signal);
 }
 
 void Supervisor::signal_all(int signal) const {
-    for (const RunningProcess& each : command_.processes()) (void)::kill(each.pid, signal);
+    for (const RunningProcess& each : command_.processes()) command_.send_signal(each.pid, signal);
 }
 
 }  // namespace quorumlock::cli

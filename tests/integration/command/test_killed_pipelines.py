@@ -1,0 +1,23 @@
+"""When `run` kills a pipeline, no reader may take its truncated input for complete."""
+
+import subprocess
+
+import pytest
+from project import COMMAND
+from redis_servers import Server
+
+
+@pytest.mark.parametrize("end", ["killed", "lost"])
+@pytest.mark.parametrize(("writer", "reader"), [("", "setsid"), ("setsid", ""), ("setsid", "setsid")])
+def test_a_reader_in_another_process_group_sees_no_end_of_input(writer, reader, end):
+    job = f"trap '' TERM; {writer} sh -c 'echo half; exec sleep 60' | {reader} sh -c 'read x; echo $x; read x; echo commit'"
+    with Server() as server, subprocess.Popen(
+            [COMMAND, "run", "x", "--nodes", server.uri, "--restart-guard", "off", "--ttl", "4s", "--node-timeout", "2s",
+             "--wait", "30s", "--kill-after", "100ms", "--", "sh", "-c", job],
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as run:
+        assert run.stdout.readline() == "half\n"
+        if end == "killed":
+            run.kill()
+        else:
+            server.command("SET", "x", "another holder")
+        assert run.communicate(timeout=30)[0] == ""
