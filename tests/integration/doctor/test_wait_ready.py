@@ -44,6 +44,13 @@ def test_a_removed_command_counts(command, only_for_fencing):
         assert bool(obstacles([hardened])) != only_for_fencing
 
 
+def test_the_prefix_is_not_blamed_for_a_key_that_another_server_accepts():
+    with Servers(3) as servers:
+        servers[0].command("ACL", "SETUSER", "default", "resetkeys", "~*orders:*")
+        [reason] = obstacles(servers).values()
+        assert "quorumlock:restarts" in reason and "same key patterns" in reason and "prefix" not in reason
+
+
 def test_a_reader_can_wait_but_not_past_a_server_without_scripts():
     reader = "--user reader on >secret %R~* +@read +@connection +info".split()
     with Servers(3, *reader) as servers, Server(*reader, "--rename-command", "EVALSHA", "") as hardened:
@@ -53,8 +60,10 @@ def test_a_reader_can_wait_but_not_past_a_server_without_scripts():
         assert list(obstacles([hardened, *servers[1:]])) == [0]
 
 
-@pytest.mark.parametrize(("shifts", "blamed"), [((0, 0, 60), [2]), ((-60, 0, 0), [0]), ((60, 60, 60), []), ((60, 0, 60), [1]), ((60,), [])])
-def test_a_clock_counts_if_no_other_server_agrees_with_it(shifts, blamed, monkeypatch):
+@pytest.mark.parametrize(("shifts", "blamed"), [
+    ((0, 0, 60), [2]), ((-60, 0, 0), [0]), ((60, 60, 60), []), ((60, 0, 60), [1]), ((60,), []),
+    ((0, 7, 14), [2]), ((60, 67, 74), [0, 2]), ((0, 0, 0, 60, 60), [3, 4]), ((60, 60), []), ((60,) * 5, [])])
+def test_a_clock_counts_if_a_restart_may_leave_none_that_agrees_with_it(shifts, blamed, monkeypatch):
     with Servers(0) as servers:
         with monkeypatch.context() as patch:
             patch.setenv("LD_LIBRARY_PATH", str(BIN))  # LD_PRELOAD cannot hold a path with a space.
@@ -63,7 +72,7 @@ def test_a_clock_counts_if_no_other_server_agrees_with_it(shifts, blamed, monkey
                 patch.setenv("CLOCK_SHIFT_S", str(shift))
                 servers.append(Server())
         found = obstacles(servers)
-        assert list(found) == blamed and all("has a clock" in each for each in found.values())
+        assert list(found) == blamed and all("has a clock" in each and "--no-fence" in each for each in found.values())
         assert obstacles(servers, "--no-fence") == {}
 
 

@@ -65,7 +65,6 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     static constexpr std::size_t kGet = 0, kSet = 1, kLoad = 3, kEval = 4, kTime = 5;
     /// What each question shows.
     static constexpr std::array kSubjects{"get", "set", "evalsha", "load", "load", "time"};
-    static constexpr const char* kKeySubject = "key";
 
     void on_connected() override {
         questions_.ask({"GET", key_});

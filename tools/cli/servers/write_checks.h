@@ -16,6 +16,9 @@
 
 namespace quorumlock::cli {
 
+/// The Refusal::what of a key. The others are commands.
+inline constexpr const char* kKeySubject = "key";
+
 /// What one node has answered. For a cluster, it has the answers of all primaries.
 struct WriteCheck {
     /// Something that this user cannot do, although other users or kinds of locks may work.
