@@ -78,7 +78,7 @@ constexpr ConnectionFailure kConnectionFailures[] = {
     {phrase::kTimedOut, FailureKind::obvious, kCheckRoute},
 };
 
-/// A phrase, and what to check before the advice for the failure itself.
+/// A phrase, and what to check besides the advice for the failure itself.
 constexpr std::pair<std::string_view, std::string_view> kAddressRemarks[] = {
     {phrase::kAddMap,
      "if this machine reaches the server at another address, add map= to the node URI, or make the "
@@ -145,7 +145,13 @@ Diagnosis diagnosis_of(const std::string& text, Nanos limit) {
     Diagnosis found = split_advice(text, limit);
     for (const auto& [words, advice] : kAddressRemarks) {
         if (!has_phrase(text, words)) continue;
-        found.advice.insert(0, std::string(advice) + (found.advice.empty() ? "" : "; otherwise "));
+        // A machine that refuses has been reached, so a stopped server is the likelier cause.
+        if (found.advice == kStartServer && words != phrase::kWantsOtherPort) {
+            found.advice += "; " + std::string(advice);
+        } else {
+            found.advice.insert(0,
+                                std::string(advice) + (found.advice.empty() ? "" : "; otherwise "));
+        }
         break;
     }
     return found;

@@ -264,8 +264,8 @@ TEST_F(CliDoctor, keys_out_of_reach) {
     EXPECT_EQ(other.how, "exit code 2");
     EXPECT_THAT(said(other, "rights", "error", server(0).label()), HasSubstr("lacks ~yours:a"));
     ASSERT_EQ(server(0).command({"ACL", "SETUSER", "default", "resetkeys", "~mine:*"}), "OK");
-    EXPECT_THAT(said(doctor(), "rights", "note", server(0).label()),
-                HasSubstr("may use only some keys"));
+    EXPECT_THAT(said(doctor(), "rights", "error", server(0).label()),
+                HasSubstr("that another server allows"));
     EXPECT_THAT(
         said(doctor(uris(), {"--resource", "mine:a"}), "rights", "error", server(0).label()),
         HasSubstr("lacks ~quorumlock:fence:{mine:a}"));

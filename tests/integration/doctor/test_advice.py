@@ -15,6 +15,7 @@ from redis_servers import HOST, ReplyError, Server, Servers, free_port
 
 pytestmark = pytest.mark.ci
 
+PATIENT = ("--connect-timeout", "20s")
 QUICK_SYNC = ("--repl-diskless-sync-delay", "0")
 NAMES = ["a b;touch hit", "$(touch hit)`touch hit`", "it's \\' \"*[!", "-rf", "line\n'touch hit\n", "\udcff\u202e", "long " * 400]
 
@@ -136,7 +137,9 @@ def test_doctor_finds_too_few_sentinels_unless_they_refuse_the_question(server, 
         nodes = f"redis+sentinel://{HOST}:{sentinel.port}/main"
         [finding] = findings(nodes, "sentinel")
         assert finding["severity"] == "warning" and "NOQUORUM" in finding["means"]
-        assert "one server may fail" not in findings(nodes, "size")[0]["means"]
+        [size] = findings(nodes, "size")
+        assert "one server may fail" not in size["means"]
+        assert "two holders" in size["means"] and "fencing token" in size["advice"]
         sentinel.command("ACL", "SETUSER", "default", "-sentinel", "+sentinel|get-master-addr-by-name")
         assert findings(nodes, "sentinel") == findings(nodes, "endpoint") == []
         sentinel.command("ACL", "SETUSER", "default", "+@all", ">secret")
@@ -149,9 +152,27 @@ def test_doctor_finds_a_sentinel_that_cannot_log_in(server, directory):
     (directory / "conf").write_text(f"sentinel monitor main {HOST} {server.port} 1\nsentinel down-after-milliseconds main 500\n")
     with Server(directory / "conf", "--sentinel") as sentinel:
         nodes = f"redis+sentinel://:secret@{HOST}:{sentinel.port}/main"
-        assert "auth-pass" in until(lambda: findings(nodes, "sentinel"))[0]["advice"]
+        [warning] = until(lambda: [each for each in findings(nodes, "sentinel") if each["severity"] == "warning"])
+        assert "auth-pass" in warning["advice"]
         sentinel.command("SENTINEL", "SET", "main", "auth-pass", "secret")
-        until(lambda: not findings(nodes, "sentinel"))
+        until(lambda: [each["severity"] for each in findings(nodes, "sentinel")] == ["note"])
+
+
+@pytest.mark.parametrize(("count", "quorum", "spare"), [(1, 1, False), (2, 1, False), (2, 2, False), (3, 3, False), (3, 2, True)])
+def test_doctor_notes_that_no_sentinel_is_spare(count, quorum, spare, server, directory):
+    others = "".join(f"sentinel known-sentinel main {HOST} {free_port()} {str(each) * 40}\n" for each in range(1, count))
+    (directory / "conf").write_text(f"sentinel monitor main {HOST} {server.port} {quorum}\nsentinel down-after-milliseconds main 600000\n{others}")
+    with Server(directory / "conf", "--sentinel") as sentinel:
+        nodes = f"redis+sentinel://{HOST}:{sentinel.port}/main"
+        found = [(each["severity"], each["means"].split(":")[0]) for each in findings(nodes, "sentinel", *PATIENT)]
+        assert found == ([] if spare else [("note", "no Sentinel is spare")])
+        assert ("one server may fail" in findings(nodes, "size", *PATIENT)[0]["means"]) == spare
+
+
+def test_only_the_text_of_nodes_names_bind():
+    nodes = f"redis://{HOST}:{free_port()}"
+    until(lambda: "bind setting" in call(nodes, "nodes").stdout)
+    assert "bind" not in call(nodes, "nodes", "--json").stdout
 
 
 def test_an_announced_address_that_cannot_be_reached_can_be_mapped(server, directory):
@@ -159,7 +180,7 @@ def test_an_announced_address_that_cannot_be_reached_can_be_mapped(server, direc
     (directory / "conf").write_text(f"sentinel monitor main {HOST} {inner} 2\n")
     with Server(directory / "conf", "--sentinel") as sentinel:
         nodes = f"redis+sentinel://{HOST}:{sentinel.port}/main"
-        assert re.search("add map=.*otherwise start the server", findings(nodes, "reach")[0]["advice"])
+        assert re.search("^start the server.*add map=", findings(nodes, "reach")[0]["advice"])
         assert grants(f"{nodes}?map={HOST}:{inner}={HOST}:{server.port}")
 
 
@@ -246,6 +267,22 @@ def test_the_check_before_a_failover_finds_a_primary_that_cannot_replicate(serve
     until(lambda: "master_link_status:up" in server.command("INFO"))
     assert grants(nodes)
     assert call(nodes, "acquire", "held").returncode == 75
+
+
+@pytest.mark.parametrize("keys", ["", "~app:*", "%R~*"])
+def test_a_user_that_may_write_no_key_under_this_prefix_gets_an_error(keys, server):
+    server.command("ACL", "SETUSER", "default", "resetkeys", *keys.split())
+    [error] = findings(server.uri, "rights", *PATIENT)
+    assert error["severity"] == "error" and error["advice"].startswith("first check that the prefix")
+    assert call(server.uri, "doctor", *PATIENT).returncode == 2
+
+
+@pytest.mark.parametrize("keys", ["", "~quorumlock:restarts*"])
+def test_a_key_that_only_one_server_refuses_is_an_error(keys):
+    with Servers(3) as servers:
+        servers[0].command("ACL", "SETUSER", "default", "resetkeys", *keys.split())
+        [error] = findings(servers.nodes, "rights", *PATIENT)
+        assert error["severity"] == "error" and re.search("--prefix.*same key patterns", error["advice"])
 
 
 def test_a_user_of_some_locks_is_not_advised_to_get_all_counters(server):

@@ -46,8 +46,8 @@ class Checkup : public ::testing::Test, private CheckupEvents {
     void on_checked() override { ++reported_; }
 };
 
-/// The commands AUTH, SETNAME, INFO, four of CONFIG, PUBSUB, and 22 for permissions.
-constexpr int kFirst = 31;
+/// The commands AUTH, SETNAME, INFO, four of CONFIG, PUBSUB, the record, and 23 for permissions.
+constexpr int kFirst = 32;
 
 TEST_F(Checkup, nobody_accepts) {
     start();

@@ -169,6 +169,13 @@ void judge_sentinels(int index, const DoctorNode& node, std::vector<Finding>& fi
     const std::string check_access =
         "check that each Sentinel can reach the primary, and has its login (sentinel auth-pass and "
         "auth-user)";
+    if (node.needs_every_sentinel && node.troubled_sentinels.empty()) {
+        findings.push_back(
+            {index, "sentinel", Severity::note,
+             "no Sentinel is spare: if one fails together with the primary, there is no failover, "
+             "and this node grants no locks",
+             "run at least three Sentinels on separate machines, and more than their quorum"});
+    }
     for (const SentinelView& view : node.troubled_sentinels) {
         if (!view.no_quorum.empty()) {
             // Sentinels find each other through the primary.

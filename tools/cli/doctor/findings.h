@@ -35,8 +35,9 @@ struct DoctorTerms {
     ServiceOptions service;
     bool fence = true;  ///< False: no fencing numbers are wanted.
     DoctorQuestions questions;
-    bool for_trials = false;   ///< The servers were started by `cluster up`.
-    bool has_records = false;  ///< A server has the record of a job.
+    bool for_trials = false;          ///< The servers were started by `cluster up`.
+    bool has_records = false;         ///< A server has the record of a job.
+    bool invented_key_works = false;  ///< A server accepts the key that doctor has made up.
 };
 
 /// An error whose cause and advice come from the library: `lead`, and then the text of the cause.
@@ -55,6 +56,7 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
                   std::vector<Finding>& findings);
 /// Whether no lock was named, and this user may not use the key that doctor has made up instead.
 bool refuses_invented_keys(const nodes::RedisFacts& facts, const DoctorTerms& terms);
+bool any_accepts_invented_keys(const std::vector<DoctorNode>& nodes);
 /// The part of judge_server() that also applies to a replica.
 void judge_settings(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                     std::vector<Finding>& findings);

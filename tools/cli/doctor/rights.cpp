@@ -1,4 +1,5 @@
 // What a server's ACL lets this user do, and what does not work without the missing rights.
+#include <algorithm>
 #include <array>
 
 #include "lib/base/phrases.h"
@@ -88,7 +89,42 @@ std::string grant_advice(const std::string& user, const std::string& rule, std::
            (is_name(user, "-_.:@") && user.size() <= 200 ? user : "USER") + " " + word;
 }
 
+/// No rule is advised: one for all counters would also open those of other applications.
+Finding invented_key_finding(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms) {
+    const Severity severity = terms.fence ? Severity::error : Severity::note;
+    const std::string first = phrase::kPrefixFirst;
+    const std::string name_one = "name one of your locks with --resource";
+    const std::string said = " (" + one_line(facts.counter_refused) + ")";
+    if (terms.invented_key_works) {
+        return {index, "rights", severity,
+                "refuses this user a fencing counter that another server allows" + said,
+                first + "give this user the same key patterns on all servers, or " + name_one};
+    }
+    // The manual's user may write these keys, whatever its locks are called.
+    if (!facts.record_refused.empty()) {
+        return {index, "rights", severity,
+                "this user may be unable to take any lock: it may write neither the fencing "
+                "counter that was tried nor the keys " +
+                    key_rule(terms.service.prefix) + "quorumlock:restarts*" + said,
+                first + name_one + ", which shows the permissions that it lacks"};
+    }
+    return {
+        index, "rights", Severity::note,
+        "whether this user may take your locks was not checked, because it may use only some keys" +
+            said,
+        first + name_one};
+}
+
 }  // namespace
+
+bool any_accepts_invented_keys(const std::vector<DoctorNode>& nodes) {
+    return std::ranges::any_of(redis_servers(nodes), [](const DoctorNode* server) {
+        const auto& facts = server->redis;
+        // A server that refuses the command has not looked at the key.
+        return facts && !facts->refuses_all && facts->counter_refused.empty() &&
+               facts->refused[static_cast<std::size_t>(Right::set)].empty();
+    });
+}
 
 bool refuses_invented_keys(const nodes::RedisFacts& facts, const DoctorTerms& terms) {
     return terms.questions.resource.empty() && !facts.counter_refused.empty();
@@ -127,13 +163,7 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
     const std::string& prefix = terms.service.prefix;
     const bool confined = refuses_invented_keys(facts, terms);
     if (confined) {
-        // No rule is advised: one for all counters would also open those of other applications.
-        findings.push_back(
-            {index, "rights", Severity::note,
-             "whether this user may take your locks was not checked, because it may use only some "
-             "keys, or none (" +
-                 one_line(facts.counter_refused) + ")",
-             std::string(phrase::kPrefixFirst) + "name one of your locks with --resource"});
+        findings.push_back(invented_key_finding(index, facts, terms));
     } else if (!facts.counter_refused.empty()) {
         lacks(terms.fence ? Severity::error : Severity::note,
               key_rule(prefix + nodes::counter_of(prefix + terms.questions.resource)),

@@ -76,21 +76,21 @@ class SetJudge {
         const std::size_t count = nodes_.size();
         const std::string_view kind = nodes_[0].kind;
         const bool has_replicas = facts(0) != nullptr && facts(0)->count("connected_slaves") > 0;
-        if (count == 1 && !nodes_[0].troubled_sentinels.empty()) {
-            return say(-1, "size", Severity::note,
-                       "one node: when its primary is down, no lock can be taken until the "
-                       "Sentinels replace it");
-        }
         if (count == 1 && (kind == "sentinel" || kind == "cluster" || has_replicas)) {
             const auto settings = detail::check_options(terms_.service);
             const auto servers = redis_servers(nodes_);
             const bool noticed = std::none_of(servers.begin(), servers.end(), [](const auto* each) {
                 return each->redis->field("master_replid2").empty();
             });
+            const std::string may_fail =
+                nodes_[0].troubled_sentinels.empty() && !nodes_[0].needs_every_sentinel
+                    ? "one server may fail"
+                    : "the primary may fail only while the Sentinels can replace it";
             if (!noticed) {
                 return say(-1, "size", Severity::note,
-                           "one server may fail; whether it has is unknown to clients, so a lock "
-                           "can then have two holders for up to its TTL",
+                           may_fail +
+                               "; whether it has is unknown to clients, so a lock "
+                               "can then have two holders for up to its TTL",
                            "use three independent servers" + std::string(kChangeList));
             }
             if (settings && terms_.service.restart_guard == RestartGuard::strict) {
@@ -99,13 +99,12 @@ class SetJudge {
                     kCutOffPrimaryGrants;
                 return say(
                     -1, "size", Severity::note,
-                    "one server may fail; after that, no lock can be taken or renewed for " +
+                    may_fail + "; after that, no lock can be taken or renewed for " +
                         seconds_text(span),
                     "to go on at once, use three independent servers" + std::string(kChangeList));
             }
             return say(-1, "size", Severity::note,
-                       "one server may fail; after that, a lock can have two holders for up to its "
-                       "ttl",
+                       may_fail + "; after that, a lock can have two holders for up to its ttl",
                        "check the fencing token where you write, or use --restart-guard strict, "
                        "with which running jobs lose their locks in a failover");
         }

@@ -49,8 +49,9 @@ Result<Examination> examine(const Settings& settings, bool fence,
         if ((*nodes)[i].answered()) reached.nodes.push_back(settings.nodes[i]);
     }
     const bool has_records = may_lose_records(*nodes) && has_job_records(reached);
-    const DoctorTerms terms{settings.service, fence, questions, are_for_trials(settings.nodes),
-                            has_records};
+    const DoctorTerms terms{settings.service, fence,
+                            questions,        are_for_trials(settings.nodes),
+                            has_records,      any_accepts_invented_keys(*nodes)};
     auto findings = judge(*nodes, terms);
     try_locks(settings, *nodes, terms, findings);
     return Examination{*std::move(nodes), std::move(findings)};

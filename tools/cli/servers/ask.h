@@ -41,6 +41,7 @@ struct SentinelView {
     std::string place;
     std::string no_quorum;  ///< Its NOQUORUM reply. Empty: it has a quorum, or does not say.
     bool primary_down = false;
+    bool none_spare = false;  ///< A failover needs all the Sentinels that it knows.
 };
 
 struct DoctorNode {
@@ -64,6 +65,7 @@ struct DoctorNode {
     std::vector<std::string> failed_seeds;
     /// The Sentinels in the URI that lack a quorum, or report the primary as down.
     std::vector<SentinelView> troubled_sentinels;
+    bool needs_every_sentinel = false;  ///< See SentinelView::none_spare.
 
     bool answered() const;
 };

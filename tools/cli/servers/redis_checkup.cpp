@@ -201,6 +201,9 @@ void RedisCheckup::ask_rights() {
             ask({part}, {"SET", name, "", "NX", "XX"});
         }
         ask({Part::holder}, {"EVAL", kInspectScript, "1", lock});
+    } else {
+        const std::string record = options_.prefix + std::string(kRecordPrefix) + ":check";
+        ask({Part::record_write}, {"SET", record + options_.tag, "", "NX", "XX"});
     }
 }
 
@@ -267,6 +270,9 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
             break;
         case Part::line:
             if (denied_by(reply.text) == Denied::key) facts_.line_refused = one_line(reply.text);
+            break;
+        case Part::record_write:
+            if (denied_by(reply.text) == Denied::key) facts_.record_refused = one_line(reply.text);
             break;
         case Part::holder:
             facts_.resource_foreign = shows_foreign_key(reply);

@@ -76,6 +76,7 @@ class RedisCheckup final : private QuestionEvents {
         min_replicas,
         sentinels,
         record,
+        record_write,
         clock,
         scan,
         pttl,

@@ -95,6 +95,7 @@ struct RedisFacts {
     std::string resource_refused;  ///< The same for CheckupOptions::resource.
     std::string place_refused;     ///< The same for the places of a semaphore of that name.
     std::string line_refused;      ///< The same for the line of its waiters, or of any lock.
+    std::string record_refused;    ///< The same for the restart records, if no lock is named.
     std::string select_refused;    ///< The same for the URI's database.
     Cause writes_refused;          ///< OOM, MISCONF and the like: no lock is granted.
     /// writes_refused applies to reads too, as LOADING does, so the other facts are incomplete.

@@ -84,11 +84,17 @@ void SeedCheckup::on_connected() {
 void SeedCheckup::on_answer(std::size_t /*index*/, const resp::Value& reply) {
     if (reply.type == resp::Type::error && reply.text.starts_with("NOQUORUM"))
         view_.no_quorum = nodes::one_line(reply.text);
+    std::optional<int> others, quorum;
     for (std::size_t i = 0; reply.type == resp::Type::array && i + 1 < reply.size; i += 2) {
-        if (reply.elements[i].text == "flags")
-            view_.primary_down = std::ranges::count(split(reply.elements[i + 1].text, ','),
-                                                    std::string_view("s_down")) > 0;
+        const std::string_view name = reply.elements[i].text, value = reply.elements[i + 1].text;
+        if (name == "flags")
+            view_.primary_down =
+                std::ranges::count(split(value, ','), std::string_view("s_down")) > 0;
+        if (name == "num-other-sentinels") others = parse_number<int>(value);
+        if (name == "quorum") quorum = parse_number<int>(value);
     }
+    // A failover also needs a majority, and one of two is not a majority.
+    if (others && quorum) view_.none_spare = *others < std::max(*quorum, 2);
 }
 
 void SeedCheckup::on_batch_answered() {
