@@ -47,6 +47,18 @@ def test_held_locks_count_too():
         ended = bench(server.uri, "--hold 100000 --renew --wait 2s")
     assert (ended.returncode, "lower --hold" in ended.stderr) == (69, True)
     assert json.loads(ended.stdout)["rss_held_kib"] > 0
+    assert {json.loads(line)["exit_code"] for line in ended.stderr.splitlines() if "exit_code" in line} == {69}
+
+
+def test_the_end_of_a_run_cancels_the_locks_that_wait_for_memory():
+    with Server("--maxmemory", "1") as server, subprocess.Popen(
+            [COMMAND, "bench", "--nodes", server.uri, *PATIENT, "--hold", "5", "--renew", "--wait", "10m"]) as run:
+        try:
+            until(lambda: re.search(r"errorstat_\w+:count=\d\d", server.command("INFO", "errorstats")))
+            run.terminate()
+            assert run.wait(60) == 143
+        finally:
+            run.kill()
 
 
 def test_a_cache_gets_a_warning_and_the_whole_run():
@@ -56,7 +68,7 @@ def test_a_cache_gets_a_warning_and_the_whole_run():
         ended = bench(server.uri, "--cycles 50")
         assert bench(server.uri, "--cycles 5 --reuse-names").stderr == ""
     assert (ended.returncode, json.loads(ended.stdout)["cycles"]) == (0, 50)
-    assert "evict" in ended.stderr
+    assert "can evict" in ended.stderr
 
 
 def test_a_server_that_refuses_info_is_not_asked_again():

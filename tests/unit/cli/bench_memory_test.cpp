@@ -52,5 +52,34 @@ TEST_F(BenchMemory, readings_are_frequent_only_if_the_run_could_soon_fill_the_se
     EXPECT_EQ(guard_.on_reading({"small", 1'000'000}), std::chrono::seconds(1));
 }
 
+TEST_F(BenchMemory, pauses_set_the_pace_once_the_locks_are_held) {
+    plan_.threads = 1;
+    plan_.pause = std::chrono::milliseconds(100);
+    plan_.hold = 10;
+    EXPECT_NE(guard_.on_reading({"a", 1'000'000}), std::chrono::seconds(1));
+    guard_.on_locks_held();
+    EXPECT_EQ(guard_.on_reading({"a", 1'000'000}), std::chrono::seconds(1));
+}
+
+TEST_F(BenchMemory, a_run_that_cannot_grow_is_not_watched) {
+    plan_.reuse_names = true;
+    plan_.hold = 10;
+    guard_.on_locks_held();
+    EXPECT_EQ(guard_.on_reading({"a", 1'000'000}), std::nullopt);
+    EXPECT_FALSE(ends_at({"a", 10}));
+}
+
+TEST_F(BenchMemory, a_full_server_ends_the_run_only_if_the_run_may_have_filled_it) {
+    plan_.rate = 50;
+    for (const int free : {900'000'000, -10, -10, 100'000}) EXPECT_FALSE(ends_at({"a", free}));
+    EXPECT_TRUE(ends_at({"a", -10}));
+}
+
+TEST_F(BenchMemory, a_batch_of_held_locks_from_each_process_must_fit) {
+    plan_.hold = 1000;
+    plan_.processes = 4;
+    EXPECT_TRUE(ends_at({"a", 400'000}));
+}
+
 }  // namespace
 }  // namespace quorumlock::cli

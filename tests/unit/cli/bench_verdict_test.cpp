@@ -376,6 +376,13 @@ class BenchServerLog : public ::testing::Test {
         log_.on_timeout(ms(asked), ms(asked + 500));
         log_.on_state(ms(asked + 600), true, true, {});
     }
+    void renew(std::size_t lock, double asked, NodeVote vote, const Cause& cause = {}) {
+        log_.on_renewal(lock, ms(asked), ms(asked + 5), ms(2000), vote, &cause);
+    }
+    CauseClass reason_for_loss() {
+        log_.finish(ms(kLength));
+        return record_.failed_renewal.value_or(NodeReport{}).kind;
+    }
     /// The start and the end of each outage, in milliseconds.
     std::vector<std::int64_t> outages() {
         log_.finish(ms(kLength));
@@ -455,14 +462,61 @@ TEST_F(BenchServerLog, a_shard_is_silent_without_a_timeout_but_not_while_it_repl
     EXPECT_THAT(outages(), ElementsAre(1000, 3000));
 }
 
+TEST_F(BenchServerLog, each_lost_connection_to_a_shard_is_an_outage_of_its_own) {
+    log_.on_cluster(ms(1));
+    for (const double at : {1000, 1350}) {
+        log_.on_state(ms(at), false, true, {CauseClass::unreachable, ""});
+        log_.on_state(ms(at + 50), true, true, {});
+    }
+    EXPECT_THAT(outages(), ElementsAre(1000, 1050, 1350, 1400));
+}
+
+TEST_F(BenchServerLog, many_grants_or_the_missing_reply_show_that_a_shard_is_back) {
+    log_.on_cluster(ms(1));
+    reconnect_after(1000);
+    for (int at = 1600; at < 1900; at += 10) grant(at, at + 1);
+    reconnect_after(1900);
+    log_.on_reply(ms(2500), ms(600));
+    grant(2600, 2601);
+    reconnect_after(2800);
+    EXPECT_THAT(outages(), ElementsAre(1000, 1600, 1900, 2500, 2800, 3400));
+}
+
+TEST_F(BenchServerLog, a_distant_shard_does_not_shorten_the_outage_of_another) {
+    log_.on_cluster(ms(150));
+    log_.on_ask(ms(1000));
+    grant(2800, 2950);
+    log_.on_answer(ms(1000), ms(3000), NodeStep::acquire, NodeVote::granted, nullptr);
+    EXPECT_THAT(outages(), ElementsAre(1000, 3000));
+}
+
+TEST_F(BenchServerLog, the_handshake_of_a_planned_failover_counts_only_if_a_request_fails) {
+    log_.on_state(0, true, true, {});
+    for (const int at : {1000, 3000}) {
+        log_.on_state(ms(at), false, /*settled=*/false, {CauseClass::unreachable, ""});
+        if (at == 3000) fail(at + 50, CauseClass::unresponsive);
+        log_.on_state(ms(at + 60), true, true, {});
+    }
+    EXPECT_THAT(outages(), ElementsAre(3000, 3060));
+}
+
 TEST_F(BenchServerLog, one_late_renewal_is_no_reason_for_a_lost_lock) {
-    const Cause refusal{CauseClass::rejected, "why"};
-    const auto reason = [this] { return record_.failed_renewal.value_or(NodeReport{}).kind; };
-    log_.on_renewal(0, ms(1), ms(2000), NodeVote::failed, &refusal);
-    log_.on_renewal(ms(1000), ms(1005), ms(2000), NodeVote::unknown, &timeout_cause());
-    EXPECT_EQ(reason(), CauseClass::rejected);
-    log_.on_renewal(ms(2000), ms(2005), ms(2000), NodeVote::unknown, &timeout_cause());
-    EXPECT_EQ(reason(), CauseClass::unresponsive);
+    renew(1, 0, NodeVote::failed, {CauseClass::rejected, "why"});
+    renew(1, 1000, NodeVote::unknown, timeout_cause());
+    EXPECT_EQ(reason_for_loss(), CauseClass::rejected);
+}
+
+TEST_F(BenchServerLog, a_lost_lock_keeps_its_reason_while_others_are_renewed) {
+    for (const double at : {1000, 2000}) renew(1, at, NodeVote::unknown, timeout_cause());
+    renew(2, 3000, NodeVote::failed, {CauseClass::rejected, "why"});
+    renew(2, 3100, NodeVote::granted);
+    EXPECT_EQ(reason_for_loss(), CauseClass::unresponsive);
+}
+
+TEST_F(BenchServerLog, a_server_that_has_renewed_the_lock_since_is_not_blamed) {
+    renew(1, 0, NodeVote::failed, {CauseClass::rejected, "why"});
+    renew(1, 100, NodeVote::granted);
+    EXPECT_EQ(reason_for_loss(), CauseClass::none);
 }
 
 TEST_F(BenchServerLog, a_timeout_in_a_pause_of_this_process_is_not_the_servers) {

@@ -132,10 +132,14 @@ BenchReport run_service(const Context& context, const Settings& settings, const 
     if (plan.hold > 0) {
         if (auto taken = held.take_warm(); !taken) {
             record.error = memory.finish();
-            if (record.error.text.empty())
+            // The process that has ended the run says why.
+            const bool by_another = plan.processes > 1 && interrupted_by == 0 &&
+                                    taken.error().code() == Errc::cancelled;
+            if (record.error.text.empty() && !by_another)
                 record.error = print_run_error(context, taken.error(), window);
             return failed(window);
         }
+        memory.on_locks_held();
     }
     // An acquire that has waited in vain for a quorum has already tried many times.
     const bool waits = plan.acquire.wait > Nanos{0} && !plan.contended;
@@ -193,8 +197,7 @@ int run_renewed_plan(const Context& context, const Settings& settings, const Ben
         MemoryGuard memory(context, plan, window);
         auto service = open(settings, servers, memory);
         if (!service) return context.fail("bench", service.error());
-        report = run_renewed(*service, plan, window, errors);
-        if (!memory.finish().text.empty()) ++report.errors;
+        report = run_renewed(*service, plan, window, errors, memory);
     }
     BenchRecord record;
     servers.move_to(record);

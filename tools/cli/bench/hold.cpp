@@ -3,12 +3,18 @@
 #include <algorithm>
 #include <cstring>
 #include <string>
+#include <thread>
 
 namespace quorumlock::cli {
 
 namespace {
-constexpr std::uint64_t kBatch = 256;
-}
+
+/// Much less than a batch takes.
+constexpr std::chrono::microseconds kBatchPoll{100};
+
+Error ended_early() { return {Errc::cancelled, "ended before all locks were held"}; }
+
+}  // namespace
 
 Result<void> HeldLocks::take_warm() {
     // This allocates what a batch in flight needs, before the measurement starts.
@@ -27,9 +33,6 @@ Result<void> HeldLocks::take_warm() {
 Result<void> HeldLocks::take() {
     locks_.reserve(plan_.hold);
     for (std::uint64_t i = 0; i < plan_.hold; i += kBatch) {
-        if (window_.is_over(bench_now())) {
-            return Error(Errc::cancelled, "ended before all locks were held");
-        }
         if (auto taken = take_batch(i, std::min(kBatch, plan_.hold - i)); !taken) return taken;
         if (taken_ != nullptr) taken_->store(locks_.size(), std::memory_order_relaxed);
     }
@@ -37,12 +40,17 @@ Result<void> HeldLocks::take() {
 }
 
 Result<void> HeldLocks::take_batch(std::uint64_t first, std::uint64_t count) {
+    if (window_.is_over(bench_now())) return ended_early();
     std::vector<Operation<Lock>> open;
     open.reserve(count);
     for (std::uint64_t i = first; i < first + count; ++i) {
         open.push_back(service_.acquire(plan_.held(i), plan_.acquire));
     }
     for (auto& operation : open) {
+        while (!operation.done()) {
+            if (window_.is_over(bench_now())) return ended_early();  // This cancels the rest.
+            std::this_thread::sleep_for(kBatchPoll);
+        }
         auto lock = operation.get();
         if (!lock) return std::move(lock).error();
         locks_.push_back(std::move(*lock));

@@ -10,6 +10,9 @@ namespace quorumlock::cli {
 
 class HeldLocks {
   public:
+    /// How many requests are in flight at a time.
+    static constexpr std::uint64_t kBatch = 256;
+
     /// `taken` counts the locks while they are acquired. It may be null.
     HeldLocks(LockService& service, const BenchPlan& plan, BenchWindow& window,
               std::atomic<std::uint64_t>* taken = nullptr)

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <system_error>
 
+#include "tools/cli/bench/hold.h"
 #include "tools/cli/bench/words.h"
 #include "tools/cli/common/output.h"
 
@@ -16,19 +17,22 @@ constexpr std::int64_t kReserveDivisor = 16;
 
 /// Without a minimum, a few runs in a row would use up the reserve. The cycles that are in flight
 /// when the run ends still leave their counters.
-std::int64_t min_reserve(const BenchPlan& plan) {
-    constexpr std::int64_t kForOthers = 65'536, kCounterBytes = 150;
+std::int64_t min_reserve(const BenchPlan& plan, bool takes_locks) {
+    constexpr std::int64_t kForOthers = 65'536, kCounterBytes = 150, kLockBytes = 512;
     const int in_flight = plan.rate > 0 ? 1 : std::max(plan.workers, plan.threads);
-    return kForOthers + in_flight * kCounterBytes;
+    const auto batch =
+        static_cast<std::int64_t>(takes_locks ? std::min(plan.hold, HeldLocks::kBatch) : 0);
+    return kForOthers + in_flight * kCounterBytes + plan.processes * batch * kLockBytes;
 }
 
 /// A time in which this workload cannot use these bytes.
-Nanos time_to_next_reading(const BenchPlan& plan, std::int64_t free) {
+Nanos time_to_use(const BenchPlan& plan, bool takes_locks, std::int64_t free) {
     constexpr double kMaxBytesPerSecond = 100e6, kMaxBytesPerCycle = 4096;
     double speed = kMaxBytesPerSecond;
-    if (plan.rate > 0 && plan.hold == 0)
-        speed = std::min(speed, std::max(plan.rate, plan.rate_to) * kMaxBytesPerCycle);
-    const double seconds = std::clamp(static_cast<double>(free) / speed, 0.001, 1.0);
+    double rate = std::max(plan.rate, plan.rate_to);
+    if (plan.pause > Nanos{0}) rate = plan.threads * 1e9 / static_cast<double>(plan.idle());
+    if (rate > 0 && !takes_locks) speed = std::min(speed, rate * kMaxBytesPerCycle);
+    const double seconds = std::clamp(static_cast<double>(free) / speed, 0.001, 3600.0);
     return std::chrono::duration_cast<Nanos>(std::chrono::duration<double>(seconds));
 }
 
@@ -41,7 +45,7 @@ void MemoryGuard::start(const Settings& settings, const std::vector<NodeInfo>& n
     if (!evicting_.empty() && plan_.process == 0) {
         std::ranges::sort(evicting_);
         context_.notice("warning: at maxmemory, " + list_text(evicting_) +
-                        " will evict other programs' keys to make room for this run; " + advice());
+                        " can evict other programs' keys to make room for this run; " + advice());
     }
     try {
         watch_->keep_reading();
@@ -54,11 +58,22 @@ void MemoryGuard::start(const Settings& settings, const std::vector<NodeInfo>& n
 std::optional<Nanos> MemoryGuard::on_reading(const ServerMemory& memory) {
     if (memory.evicts) evicting_.push_back(one_line(memory.server));
     if (memory.evicts || nearly_full_) return std::nullopt;
-    // A server that is full from the start takes no keys, and the run reports its refusals.
-    if (memory.free <= 0 && !reserves_.contains(memory.server)) return std::chrono::seconds(1);
-    reserves_.try_emplace(memory.server,
-                          std::max(memory.free / kReserveDivisor, min_reserve(plan_)));
-    if (memory.free >= reserves_[memory.server]) return time_to_next_reading(plan_, memory.free);
+    const bool taking = takes_locks();
+    if (!taking && !leaves_counters()) return std::nullopt;
+    constexpr Nanos kMaxInterval = std::chrono::seconds(1);
+    const auto known = rooms_.find(memory.server);
+    // A server that others have filled takes no keys, and the run reports its refusals.
+    if (memory.free <= 0 && (known == rooms_.end() || bench_now() < known->second.ample_until)) {
+        rooms_.erase(memory.server);
+        return kMaxInterval;
+    }
+    Room& room =
+        rooms_.try_emplace(memory.server, Room{memory.free / kReserveDivisor}).first->second;
+    if (memory.free >= std::max(room.reserve, min_reserve(plan_, taking))) {
+        const Nanos time = time_to_use(plan_, taking, memory.free);
+        room.ample_until = time > 2 * kMaxInterval ? bench_now() + time.count() : 0;
+        return std::min(time, kMaxInterval);
+    }
     nearly_full_ = one_line(memory.server);
     window_.end(bench_now());
     return std::nullopt;

@@ -1,6 +1,7 @@
 // Ends a run before its keys fill a server, because a full server grants no locks to anybody.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -23,17 +24,26 @@ class MemoryGuard {
     void start(const Settings& settings, const std::vector<NodeInfo>& nodes);
     /// See MemoryWatch::OnReading.
     std::optional<Nanos> on_reading(const ServerMemory& memory);
+    /// The locks of --hold take no more memory from now on.
+    void on_locks_held() noexcept { holds_all_ = true; }
     /// Stops watching. If it has ended the run, it prints why, and returns that.
     RunError finish();
 
   private:
+    struct Room {
+        std::int64_t reserve = 0;      ///< The bytes that stay free.
+        std::int64_t ample_until = 0;  ///< The run cannot have filled the server before this time.
+    };
+
+    bool takes_locks() const { return plan_.hold > 0 && !holds_all_; }
     bool leaves_counters() const;
     std::string advice() const;
 
     const Context& context_;
     const BenchPlan& plan_;
     BenchWindow& window_;
-    std::map<std::string, std::int64_t> reserves_;  ///< The bytes that stay free, by server.
+    std::atomic<bool> holds_all_ = false;
+    std::map<std::string, Room> rooms_;  ///< By server.
     std::vector<std::string> evicting_;
     std::optional<std::string> nearly_full_;
     std::optional<MemoryWatch> watch_;

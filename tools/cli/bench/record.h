@@ -55,7 +55,7 @@ struct ServerRecord {
     Timeline failures{};              ///< When they did.
     Cause failure{};                  ///< Why the first did, or the first that needs a person.
     std::vector<Absence> absences{};  ///< Including the warm-up. Those of processes may overlap.
-    std::optional<NodeReport> failed_renewal{};  ///< The last one.
+    std::optional<NodeReport> failed_renewal{};  ///< Of a lock that it did not renew later.
 
     bool is_cluster() const { return kind == "cluster"; }
 };

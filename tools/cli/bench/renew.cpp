@@ -4,6 +4,7 @@
 #include <atomic>
 
 #include "tools/cli/bench/hold.h"
+#include "tools/cli/bench/memory_guard.h"
 #include "tools/cli/bench/progress.h"
 
 namespace quorumlock::cli {
@@ -32,7 +33,7 @@ void hold(const HeldLocks& locks, const BenchPlan& plan, const BenchWindow& wind
 }  // namespace
 
 RenewReport run_renewed(LockService& service, const BenchPlan& plan, BenchWindow& window,
-                        BenchErrors& errors) {
+                        BenchErrors& errors, MemoryGuard& memory) {
     RenewReport report;
     report.rss_open_kib = resident_kib();
     std::atomic<std::uint64_t> taken{0};
@@ -42,14 +43,16 @@ RenewReport run_renewed(LockService& service, const BenchPlan& plan, BenchWindow
     auto answer = locks.take();
     report.acquire_seconds = seconds_since(start);
     report.locks = locks.count();
+    // Renewals take no more memory on the servers.
+    const bool nearly_full = !memory.finish().text.empty();
     if (answer) {
         hold(locks, plan, window, report);
     } else {
-        errors.add(answer.error());
+        if (!nearly_full || answer.error().code() != Errc::cancelled) errors.add(answer.error());
         report.rss_held_kib = report.rss_end_kib = resident_kib();
     }
     locks.give_back(errors);
-    report.errors = errors.count();
+    report.errors = errors.count() + (nearly_full ? 1 : 0);
     return report;
 }
 

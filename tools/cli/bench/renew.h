@@ -8,6 +8,8 @@
 
 namespace quorumlock::cli {
 
+class MemoryGuard;
+
 struct RenewReport {
     std::uint64_t locks = 0;  ///< How many were acquired.
     std::uint64_t lost = 0;   ///< How many of these were lost by the end.
@@ -37,6 +39,6 @@ struct RenewReport {
 /// Acquires plan.hold locks, holds them for plan.seconds and releases them. plan.acquire makes the
 /// service renew them. Call this from a thread of your own.
 RenewReport run_renewed(LockService& service, const BenchPlan& plan, BenchWindow& window,
-                        BenchErrors& errors);
+                        BenchErrors& errors, MemoryGuard& memory);
 
 }  // namespace quorumlock::cli

@@ -7,6 +7,9 @@ namespace quorumlock::cli {
 
 namespace {
 
+/// So many acquires in a row rarely all miss one shard of a cluster.
+constexpr std::uint64_t kVotesToTryShards = 16;
+
 ServerState state_for(CauseClass kind) {
     switch (kind) {
         case CauseClass::unreachable:
@@ -49,6 +52,7 @@ void ServerLog::on_first_answer(std::int64_t asked, std::int64_t now, NodeStep s
     if (vote < NodeVote::failed || uncounted) {
         on_reply(now, now - asked);
         if (shows_state || is_busy()) enter(ServerState::ready, now, {});
+        if (shows_state && ++votes_ == kVotesToTryShards) shards_tried_at_ = asked;
     } else if (cause != nullptr) {
         if (cause->kind == CauseClass::closed) return;
         const ServerState state = state_for(cause->kind);
@@ -72,24 +76,31 @@ void ServerLog::on_timeout(std::int64_t asked, std::int64_t now) {
     on_answer(asked, now, NodeStep::inspect, NodeVote::unknown, &timeout_cause());
 }
 
-void ServerLog::on_renewal(std::int64_t asked, std::int64_t now, std::int64_t ttl, NodeVote vote,
-                           const Cause* cause) {
+void ServerLog::on_renewal(std::size_t lock, std::int64_t asked, std::int64_t now, std::int64_t ttl,
+                           NodeVote vote, const Cause* cause) {
     const bool late = cause != nullptr && cause->kind == CauseClass::unresponsive;
     renewals_late_since_ = late ? std::min(renewals_late_since_, asked) : kNeverYet;
-    if (vote == NodeVote::granted || finished_) return;
+    if (vote == NodeVote::granted) {
+        unrenewed_.erase(lock);
+        return;
+    }
+    // The run measures its own memory. The locks that fail first are also the first to expire.
+    constexpr std::size_t kMaxUnrenewed = 64;
+    if (unrenewed_.size() == kMaxUnrenewed && !unrenewed_.contains(lock)) return;
+    std::optional<NodeReport>& reason = unrenewed_[lock];
     if (vote < NodeVote::failed) {
-        record_.failed_renewal = NodeReport{record_.name, vote, "does not have the lock"};
+        reason = NodeReport{record_.name, vote, "does not have the lock"};
     } else if (cause != nullptr) {
         // The last attempts before a lock expires have so little time that any server may be late.
         if (late && now - renewals_late_since_ < ttl / 4) return;
-        record_.failed_renewal = NodeReport{record_.name, vote, cause->text, cause->kind};
+        reason = NodeReport{record_.name, vote, cause->text, cause->kind};
     }
 }
 
 void ServerLog::on_reply(std::int64_t now, std::int64_t round_trip) {
     if (round_trip >= kLongStall || now - quiet_since_ >= kLongSilence)
         end_silence(now - round_trip, now);
-    if (round_trip >= kLongStall) last_slow_reply_ = now;
+    if (round_trip >= kLongStall + farthest_shard_) last_slow_reply_ = now;
     quiet_since_ = now;
     overdue_since_ = failing_since_ = kNeverYet;
     on_round_trip(round_trip);
@@ -116,10 +127,11 @@ void ServerLog::on_state(std::int64_t now, bool ready, bool settled, const Cause
     if (ready && node_ready_) return;  // Only a reply ends a refusal.
     if (oldest != kNeverYet) overdue_since_ = std::min(overdue_since_, silent_since(oldest));
     // A server is not down just because its first handshake takes longer than those of the others.
-    if (std::exchange(connecting_, !has_settled_) &&
-        (ready || cause.kind == CauseClass::quarantined)) {
+    if ((connecting_ || only_handshake_) && (ready || cause.kind == CauseClass::quarantined))
         state_ = ServerState::ready;
-    }
+    connecting_ = !has_settled_;
+    only_handshake_ = !ready && !settled && cause.kind != CauseClass::quarantined &&
+                      (only_handshake_ || state_ == ServerState::ready);
     const ServerState state = ready ? ServerState::ready : state_for(cause.kind);
     enter(connecting_ ? ServerState::down : state, now, cause);
     node_ready_ = ready;
@@ -129,6 +141,9 @@ void ServerLog::finish(std::int64_t now) {
     end_batch();
     if (owed_ > 0) end_silence(quiet_since_, now);
     enter(ServerState::ready, now, {});
+    for (const auto& [lock, reason] : unrenewed_) {
+        if (reason && !finished_) record_.failed_renewal = reason;
+    }
     finished_ = true;
 }
 
@@ -138,6 +153,7 @@ bool ServerLog::counts(std::int64_t asked) const noexcept {
 }
 
 void ServerLog::count_failure(std::int64_t asked, std::int64_t now, const Cause& cause) {
+    only_handshake_ = false;
     if (!counts(asked)) return;
     if (cause.kind == CauseClass::unresponsive) {
         // After a pause of this process, time limits run out before the replies are read.
@@ -200,15 +216,23 @@ std::int64_t ServerLog::silent_since(std::int64_t asked) const noexcept {
     return is_cluster_ ? std::max(asked, last_slow_reply_) : quiet_since_;
 }
 
+/// Whether all replies between the end of `last` and `at` may have come from other shards.
+bool ServerLog::shard_is_unproven(const Absence& last, std::int64_t at) const noexcept {
+    // A handshake proves that a lost connection is back, and a missing reply that a silence is
+    // over.
+    if (last.state == ServerState::down || last.state == ServerState::disconnected) return false;
+    if (last.cause.kind == CauseClass::none || last_slow_reply_ >= last.until) return false;
+    return at < std::clamp(shards_tried_at_, last.until + kLongStall, last.until + kLongSilence);
+}
+
 /// If trouble that begins at `from` continues the last absence: the end of that one. Otherwise
 /// kNeverYet. For example, a server that has paused its writes completes each handshake.
 std::int64_t ServerLog::relapse_from(std::int64_t from) const noexcept {
     if (record_.absences.empty()) return kNeverYet;
     const Absence& last = record_.absences.back();
-    // An absence without a cause has ended with the very reply that was missing.
-    const bool shard_is_unproven =
-        is_cluster_ && last.cause.kind != CauseClass::none && from < last.until + kLongSilence;
-    return failing_since_ <= last.until || shard_is_unproven ? last.until : kNeverYet;
+    const bool continues =
+        failing_since_ <= last.until || (is_cluster_ && shard_is_unproven(last, from));
+    return continues ? last.until : kNeverYet;
 }
 
 /// The node of a silent server is ready until a time limit passes, and again after a handshake.
@@ -235,6 +259,8 @@ void ServerLog::keep(Absence absence, std::int64_t relapse) {
         const bool only_distant = !much_more(length - paused, distance, kWorthSaying);
         if (only_distant || mostly_paused(length, paused)) return;
     }
+    votes_ = 0;
+    shards_tried_at_ = kNeverYet;
     if (relapse != kNeverYet && all.back().state == absence.state &&
         all.back().cause.kind == absence.cause.kind) {
         all.back().until = absence.until;

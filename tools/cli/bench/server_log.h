@@ -3,6 +3,8 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <utility>
 
 #include <quorumlock/error.h>
@@ -46,8 +48,9 @@ class ServerLog {
     /// A request has reached its time limit, and gets no answer.
     void on_timeout(std::int64_t asked, std::int64_t now);
     /// A request to renew a lock has ended. Call on_answer() or on_timeout() too.
-    void on_renewal(std::int64_t asked, std::int64_t now, std::int64_t ttl, NodeVote vote,
-                    const Cause* cause);
+    /// `lock` is a hash of its name.
+    void on_renewal(std::size_t lock, std::int64_t asked, std::int64_t now, std::int64_t ttl,
+                    NodeVote vote, const Cause* cause);
     /// The server has replied, perhaps to a request that on_ask() did not see.
     void on_reply(std::int64_t now, std::int64_t round_trip);
     /// The server has executed a release that on_ask() did not see.
@@ -80,6 +83,7 @@ class ServerLog {
     void end_batch();
     void enter(ServerState state, std::int64_t now, const Cause& cause);
     std::int64_t silent_since(std::int64_t asked) const noexcept;
+    bool shard_is_unproven(const Absence& last, std::int64_t at) const noexcept;
     std::int64_t relapse_from(std::int64_t from) const noexcept;
     void end_silence(std::int64_t asked, std::int64_t now);
     void keep(Absence absence, std::int64_t relapse);
@@ -92,6 +96,7 @@ class ServerLog {
     Absence open_;            ///< Unless the state is `ready`.
     bool node_ready_ = true;  ///< A ready node's server may still reply with errors.
     bool connecting_ = false, has_settled_ = false, is_cluster_ = false, finished_ = false;
+    bool only_handshake_ = false;  ///< `open_` is a first handshake, and no request has failed.
     std::uint64_t owed_ = 0;
     std::int64_t quiet_since_ = 0;                  ///< While requests are owed.
     std::int64_t overdue_since_ = kNeverYet;        ///< The same, for those that have timed out.
@@ -101,7 +106,11 @@ class ServerLog {
     std::int64_t open_relapse_ = kNeverYet;   ///< relapse_from() when `open_` began.
     std::int64_t renewals_late_since_ = kNeverYet;
     std::int64_t last_slow_reply_ = 0;
-    std::int64_t farthest_shard_ = 0;  ///< Its round trip.
+    std::int64_t farthest_shard_ = 0;           ///< Its round trip.
+    std::uint64_t votes_ = 0;                   ///< On acquires, since the last absence.
+    std::int64_t shards_tried_at_ = kNeverYet;  ///< When these were enough to reach each shard.
+    /// The locks whose last renewal has failed, with the reason if that is the server's fault.
+    std::map<std::size_t, std::optional<NodeReport>> unrenewed_;
 };
 
 }  // namespace quorumlock::cli

@@ -39,7 +39,10 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         question.ticket = node_->ask(ask, question, tag);
         question.asked = now();
         question.step = ask.step;
-        if (ask.step == NodeStep::extend) renewal_ttl_ = ask.ttl.count();
+        if (ask.step == NodeStep::extend) {
+            renewal_ttl_ = ask.ttl.count();
+            question.lock = std::hash<std::string_view>{}(ask.resource);
+        }
         log_.on_ask(question.asked);
         return reinterpret_cast<std::uintptr_t>(&question);
     }
@@ -90,7 +93,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         void on_answer(std::uint32_t tag, const nodes::Answer& answer) override {
             next_free = std::exchange(node.free_, this);
             if (step == NodeStep::extend)
-                node.log_.on_renewal(asked, node.now(), node.renewal_ttl_, answer.vote,
+                node.log_.on_renewal(lock, asked, node.now(), node.renewal_ttl_, answer.vote,
                                      answer.cause);
             node.log_.on_answer(std::exchange(asked, kNeverYet), node.now(), step, answer.vote,
                                 answer.cause);
@@ -102,6 +105,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         nodes::Ticket ticket = 0;
         std::int64_t asked = kNeverYet;  ///< kNeverYet: it is not open.
         NodeStep step = NodeStep::acquire;
+        std::size_t lock = 0;  ///< Only for a renewal.
         Question* next_free = nullptr;
     };
 
@@ -157,7 +161,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         node_->give_up(question.ticket, true);
         question.next_free = std::exchange(free_, &question);
         if (question.step == NodeStep::extend)
-            log_.on_renewal(question.asked, now(), renewal_ttl_, NodeVote::unknown,
+            log_.on_renewal(question.lock, question.asked, now(), renewal_ttl_, NodeVote::unknown,
                             &timeout_cause());
         log_.on_timeout(std::exchange(question.asked, kNeverYet), now());
     }

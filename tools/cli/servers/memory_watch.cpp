@@ -95,6 +95,7 @@ class NodeMemory final : private nodes::SeedQuestion::Events {
     }
     bool is_missing() const { return readers_.empty() || any(State::failed); }
     void connect_missing() {
+        if (is_done()) return;
         env_.arm(alarm_, env_.now() + kMemoryRetry);
         if (!is_missing() || is_connecting()) return;
         if (slots_) return slots_->ask();
