@@ -237,10 +237,12 @@ def test_a_late_sigterm_does_not_wake_what_the_guard_has_paused(start):
     assert host.paused() == [True, False] and host.lines("term") == ["term 2"]
 
 
-def test_visible_processes_are_killed_before_the_search_for_hidden_ones(start):
-    host = start("vi vsi vsi hi")  # The hidden one dies with the group of its parent.
-    host.stall_the_search("lock-guard", CHILDREN)
+def test_visible_processes_are_paused_during_the_search_for_hidden_ones(start):
+    host = start("vi vsi vsi hi")  # The hidden one is paused with the group of its parent.
+    fifo = host.stall_the_search("lock-guard", CHILDREN)
     host.signal("quorumlock", signal.SIGKILL)
+    with fifo.open("w"):  # The search lasts as long as this block.
+        until(lambda: host.paused() == [True] * 4, 30)
     until(lambda: not host.living("worker"), 30)
 
 

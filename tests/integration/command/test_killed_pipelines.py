@@ -21,3 +21,16 @@ def test_a_reader_in_another_process_group_sees_no_end_of_input(writer, reader, 
         else:
             server.command("SET", "x", "another holder")
         assert run.communicate(timeout=30)[0] == ""
+
+
+def test_the_death_of_its_parent_does_not_resume_a_paused_group():
+    inner = "trap 'echo resumed' HUP; sleep 60 & echo started; wait"
+    # If parents died first, the many siblings would give the inner shell time for its trap.
+    outer = 'for i in $(seq 100); do setsid sleep 60 & done; timeout 60 sh -c "$0"; :'
+    with Server() as server:
+        for name in "abc":
+            with subprocess.Popen([COMMAND, "run", name, "--nodes", server.uri, "--wait", "30s", "--", "setsid", "-w", "sh", "-c", outer, inner],
+                                  stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as run:
+                assert run.stdout.readline() == "started\n"
+                run.kill()
+                assert run.communicate(timeout=30)[0] == ""

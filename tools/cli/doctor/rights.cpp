@@ -104,7 +104,7 @@ Finding invented_key_finding(int index, const nodes::RedisFacts& facts, const Do
     if (!facts.record_refused.empty()) {
         return {index, "rights", severity,
                 "this user may be unable to take any lock: it may write neither the fencing "
-                "counter that was tried nor the keys " +
+                "counter that was tried nor the keys of the rule " +
                     key_rule(terms.service.prefix) + "quorumlock:restarts*" + said,
                 first + name_one + ", which shows the permissions that it lacks"};
     }

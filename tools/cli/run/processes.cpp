@@ -264,24 +264,25 @@ void kill_descendants(pid_t ancestor, pid_t known_child) {
     std::map<pid_t, Entry> all = all_processes();
     const pid_t root = id_in_proc(all, ids, ancestor);
     if (root == 0) return;
-    std::set<pid_t> killed;
-    const auto kill_found = [&] {
-        std::vector<pid_t> found;
+    const auto signal_with_group = [](pid_t pid, int signal) {
+        (void)::kill(-pid, signal);  // A group that it leads may have unlisted members.
+        (void)::kill(pid, signal);
+    };
+    std::set<pid_t> seen;
+    std::vector<pid_t> paused;
+    const auto pause_found = [&] {
         for (const pid_t shown : ids_below(all, root)) {
-            if (all.at(shown).ended || !killed.insert(shown).second) continue;
-            if (const pid_t pid = ids.ours(shown); pid > 0) found.push_back(pid);
-        }
-        // Pause all first, so that none acts on the death of another, such as the end of a pipe.
-        for (const int signal : {SIGSTOP, SIGKILL}) {
-            for (const pid_t pid : found) {
-                (void)::kill(-pid, signal);  // A group that it leads may have unlisted members.
-                (void)::kill(pid, signal);
-            }
+            if (all.at(shown).ended || !seen.insert(shown).second) continue;
+            if (const pid_t pid = ids.ours(shown); pid > 0)
+                signal_with_group(paused.emplace_back(pid), SIGSTOP);
         }
     };
-    kill_found();
+    // Pause all first, so that none acts on the death of another, such as the end of a pipe.
+    pause_found();
     add_hidden(all, root, ids.foreign() ? 0 : known_child);
-    kill_found();
+    pause_found();
+    // Kill children first, because the kernel resumes a paused group whose parent dies.
+    for (; !paused.empty(); paused.pop_back()) signal_with_group(paused.back(), SIGKILL);
 }
 
 std::string names_of(const std::vector<RunningProcess>& processes) {

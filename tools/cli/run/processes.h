@@ -48,8 +48,8 @@ std::vector<RunningProcess> family_of(
 /// Sends `signal` to each descendant.
 void signal_descendants(pid_t ancestor, int signal);
 
-/// Sends SIGKILL to the processes of descendants(), without waiting for the slow parts of that
-/// search. Repeat it until none is left: it can miss a child whose parent has just died.
+/// Pauses each process of descendants() as soon as the search finds it, and then kills them
+/// all. Repeat it until none is left: it can miss a child whose parent has just died.
 void kill_descendants(pid_t ancestor, pid_t known_child = 0);
 
 /// "1234 (nginx), 1240 (sh)"; the first ten.
