@@ -13,6 +13,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 
+#include "lib/base/encoding.h"
 #include "lib/env/conflicts.h"
 #include "lib/env/openssl_use.h"
 #include "lib/env/tls_files.h"
@@ -79,6 +80,20 @@ int add_certificates(X509_STORE* store, const std::string& pem) {
     return count;
 }
 
+/// OpenSSL does not search for a subject that it has. So it must search first, or the copy of a
+/// lost directory would hide a newer CA in another directory.
+void add_lost_directories(X509_STORE* store, const std::string& pem) {
+    const std::unique_ptr<X509_STORE_CTX, OpensslFree<X509_STORE_CTX_free>> search(
+        X509_STORE_CTX_new());
+    if (!search || X509_STORE_CTX_init(search.get(), store, nullptr, nullptr) != 1) return;
+    const Bio from = reader(pem);
+    while (const Certificate one = next_certificate(from.get())) {
+        X509_OBJECT_free(X509_STORE_CTX_get_obj_by_subject(search.get(), X509_LU_X509,
+                                                           X509_get_subject_name(one.get())));
+        X509_STORE_add_cert(store, one.get());
+    }
+}
+
 std::string add_authorities(SSL_CTX* context, const TlsOptions& options, const TlsFiles& files) {
     X509_STORE* const store = SSL_CTX_get_cert_store(context);
     if (files.trust == TlsFiles::Trust::directory) {
@@ -128,7 +143,9 @@ std::string fill(SSL_CTX* context, const TlsOptions& options, const TlsFiles& fi
     if (!options.ca.empty() || !options.ca_env.empty()) {
         why = add_authorities(context, options, files);
     } else if (with_system && options.verify != TlsOptions::Verify::none) {
-        add_certificates(SSL_CTX_get_cert_store(context), add_system_authorities(context, files));
+        X509_STORE* const store = SSL_CTX_get_cert_store(context);
+        add_certificates(store, add_system_authorities(context, files));
+        add_lost_directories(store, plain_pem(files.lost_directories));
     }
     if (why.empty() && !options.cert.empty()) why = use_certificate(context, options, files);
     if (why.empty() && !options.cert.empty()) why = use_key(context, options, files);

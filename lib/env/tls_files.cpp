@@ -161,13 +161,16 @@ std::optional<TlsFiles::Copy> copy_if_cleared(const char* variable, Secrets* sec
     return std::nullopt;
 }
 
-TlsFiles::Copy copy_system_file(Secrets* secrets) {
+TlsFiles::Copy copy_system_file(Secrets* secrets, bool directories_were_cleared) {
     const char* const variable = X509_get_default_cert_file_env();
     if (auto cleared = copy_if_cleared(variable, secrets)) return *std::move(cleared);
     std::string path = distribution_bundle();
+    const char* const source = chosen_place(variable) ? variable : "the system's CAs";
+    // SSL_CERT_DIR had excluded the distribution's bundle too.
+    if (directories_were_cleared && !path.empty() && secrets->last(source) == nullptr)
+        return {"", true};
     if (path.empty()) path = place(variable, X509_get_default_cert_file());
-    return copy_of(chosen_place(variable) ? variable : "the system's CAs",
-                   read_small_file(path, kMaxPemBytes), secrets);
+    return copy_of(source, read_small_file(path, kMaxPemBytes), secrets);
 }
 
 /// The copy is also needed if only some of the files are lost.
@@ -189,9 +192,9 @@ TlsFiles::Copy copy_directory(const std::string& path, Secrets* secrets) {
 void read_system_authorities(Secrets* secrets, TlsFiles& files) {
     files.system_state = system_state();
     if (stored_authorities()) return;
-    files.file = copy_system_file(secrets);
     const char* const variable = X509_get_default_cert_dir_env();
     const auto cleared = copy_if_cleared(variable, secrets);
+    files.file = copy_system_file(secrets, cleared.has_value());
     files.searches_directories = !cleared;
     if (cleared) files.lost_directories = cleared->pem;
     const std::string list = place(variable, "");
@@ -205,7 +208,7 @@ void read_system_authorities(Secrets* secrets, TlsFiles& files) {
     if (secrets != nullptr && !list.empty()) secrets->remember(variable, all);
     // A context keeps each CA that it has loaded, so it must not outlast a change of one. Writing
     // to a file does not change the state of its directory.
-    files.system_state += std::to_string(files.file.pem.size()) + all;
+    files.system_state += std::to_string(std::hash<std::string>{}(files.file.pem + all));
     files.system_state += (cleared ? '-' : '+') + files.lost_directories;
 }
 
@@ -261,13 +264,13 @@ std::string add_system_authorities(SSL_CTX* context, const TlsFiles& files) {
         return {};
     }
     const bool loaded = !files.file.is_needed && load_system_file(SSL_CTX_get_cert_store(context));
-    std::string copies = (loaded ? "" : files.file.pem) + '\n' + files.lost_directories;
-    if (!files.searches_directories) return copies;
+    std::string copy = loaded ? "" : files.file.pem;
+    if (!files.searches_directories) return copy;
     SSL_CTX_set_default_verify_dir(context);
 #if OPENSSL_VERSION_NUMBER >= 0x30000000L
     SSL_CTX_set_default_verify_store(context);
 #endif
-    return copies;
+    return copy;
 }
 
 }  // namespace quorumlock::env

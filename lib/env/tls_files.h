@@ -41,7 +41,7 @@ std::string read_authorities(const TlsOptions& options, Secrets* secrets, TlsFil
 std::string read_certificate_and_key(const TlsOptions& options, TlsFiles& files);
 
 /// Makes the context trust the system's CAs, from wherever this system keeps them. Returns the PEM
-/// text that must stand in for places that cannot be read any more.
+/// text that must stand in for their file, if that cannot be read any more.
 std::string add_system_authorities(ssl_ctx_st* context, const TlsFiles& files);
 
 }  // namespace quorumlock::env

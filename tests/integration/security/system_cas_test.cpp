@@ -96,6 +96,18 @@ TEST_F(SystemCas, one_lost_directory_of_a_list_is_remembered) {
     EXPECT_TRUE(locks());
 }
 
+TEST_F(SystemCas, a_lost_directory_does_not_hide_a_ca_with_the_same_subject) {
+    const TempDir lost;
+    const Authority former(lost);
+    ASSERT_EQ(Process({"openssl", "rehash", lost.file("")}).wait().value().code, 0);
+    add_to_directory(authority_);
+    ::setenv("SSL_CERT_DIR", (dir_.file("SSL_CERT_DIR") + ':' + lost.file("")).c_str(), 1);
+    connect();
+    std::filesystem::remove_all(lost.file(""));
+    disconnect();
+    EXPECT_TRUE(locks());
+}
+
 TEST_F(SystemCas, a_file_of_a_directory_is_remembered_until_it_is_deleted) {
     write("SSL_CERT_DIR/other.pem", Authority(dir_, "other"));
     add_to_directory(authority_);
