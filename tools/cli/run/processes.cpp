@@ -282,7 +282,14 @@ void kill_descendants(pid_t ancestor, pid_t known_child) {
     add_hidden(all, root, ids.foreign() ? 0 : known_child);
     pause_found();
     // Kill children first, because the kernel resumes a paused group whose parent dies.
-    for (; !paused.empty(); paused.pop_back()) signal_with_group(paused.back(), SIGKILL);
+    const std::set<pid_t> job(paused.begin(), paused.end());
+    for (; !paused.empty(); paused.pop_back()) {
+        const pid_t pid = paused.back(), group = ::getpgid(pid);
+        if (group != pid && job.contains(group)) continue;  // It dies together with its leader.
+        // A session that the job has opened has no other processes.
+        if (group > 1 && job.contains(::getsid(pid))) (void)::kill(-group, SIGKILL);
+        signal_with_group(pid, SIGKILL);
+    }
 }
 
 std::string names_of(const std::vector<RunningProcess>& processes) {
