@@ -50,13 +50,16 @@ def test_held_locks_count_too():
     assert {json.loads(line)["exit_code"] for line in ended.stderr.splitlines() if "exit_code" in line} == {69}
 
 
-def test_the_end_of_a_run_cancels_the_locks_that_wait_for_memory():
+@pytest.mark.parametrize("mode", ["--renew", "--contended --processes 3"])
+def test_the_end_of_a_run_cancels_the_locks_that_wait_for_memory(mode):
     with Server("--maxmemory", "1") as server, subprocess.Popen(
-            [COMMAND, "bench", "--nodes", server.uri, *PATIENT, "--hold", "5", "--renew", "--wait", "10m"]) as run:
+            [COMMAND, "bench", "--nodes", server.uri, *PATIENT, "--hold", "5", *mode.split(), "--wait", "10m"],
+            stderr=subprocess.PIPE, text=True) as run:
         try:
             until(lambda: re.search(r"errorstat_\w+:count=\d\d", server.command("INFO", "errorstats")))
             run.terminate()
-            assert run.wait(60) == 143
+            assert "ended before all locks were held" in run.communicate(timeout=60)[1]
+            assert run.returncode == 143
         finally:
             run.kill()
 

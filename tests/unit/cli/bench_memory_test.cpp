@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tools/cli/bench/hold.h"
 #include "tools/cli/bench/memory_guard.h"
 
 namespace quorumlock::cli {
@@ -79,6 +80,22 @@ TEST_F(BenchMemory, a_batch_of_held_locks_from_each_process_must_fit) {
     plan_.hold = 1000;
     plan_.processes = 4;
     EXPECT_TRUE(ends_at({"a", 400'000}));
+}
+
+TEST_F(BenchMemory, locks_that_are_already_requested_need_no_reserve) {
+    plan_.hold = 256;
+    plan_.processes = 8;
+    window_.requested_holds = 7 * plan_.hold;
+    EXPECT_FALSE(ends_at({"a", 400'000}));
+    EXPECT_FALSE(window_.ended_for_memory);
+    EXPECT_TRUE(ends_at({"a", 150'000}));
+    EXPECT_TRUE(window_.ended_for_memory);
+}
+
+TEST(BenchHold, a_batch_that_waits_for_long_is_polled_rarely) {
+    EXPECT_EQ(batch_poll_interval(Nanos{0}), std::chrono::microseconds(100));
+    EXPECT_EQ(batch_poll_interval(std::chrono::milliseconds(160)), std::chrono::milliseconds(10));
+    EXPECT_EQ(batch_poll_interval(std::chrono::hours(1)), std::chrono::milliseconds(50));
 }
 
 }  // namespace

@@ -462,6 +462,49 @@ TEST_F(BenchServerLog, a_shard_is_silent_without_a_timeout_but_not_while_it_repl
     EXPECT_THAT(outages(), ElementsAre(1000, 3000));
 }
 
+TEST_F(BenchServerLog, other_shards_may_reply_between_a_timeout_and_the_report_of_a_silence) {
+    log_.on_cluster(ms(1));
+    for (const double asked : {1000, 1610}) {
+        log_.on_ask(ms(asked));
+        log_.on_timeout(ms(asked), ms(asked + 500));
+        grant(asked + 500, asked + 501);
+        log_.on_state(ms(asked + 502), false, true, {CauseClass::unresponsive, ""});
+        log_.on_state(ms(asked + 600), true, true, {});
+    }
+    EXPECT_THAT(outages(), ElementsAre(1000, 2210));
+}
+
+TEST_F(BenchServerLog, the_silence_of_a_shard_may_continue_without_a_request_of_the_run) {
+    log_.on_cluster(ms(1));
+    reconnect_after(1000);
+    grant(1610, 1611);  // From another shard.
+    for (const double at : {2150, 5000}) {
+        log_.on_state(ms(at), false, true, {CauseClass::unresponsive, ""});
+        log_.on_state(ms(at + 100), true, true, {});
+    }
+    EXPECT_THAT(outages(), ElementsAre(1000, 2250, 5000, 5100));
+}
+
+TEST_F(BenchServerLog, an_old_timeout_of_a_shard_does_not_begin_a_later_outage) {
+    log_.on_cluster(ms(1));
+    log_.on_ask(ms(1000));
+    log_.on_timeout(ms(1000), ms(1050));
+    grant(2000, 2001);
+    reconnect_after(3000);
+    EXPECT_THAT(outages(), ElementsAre(3000, 3600));
+}
+
+TEST_F(BenchServerLog, more_shards_need_more_grants_to_end_an_outage) {
+    log_.on_cluster(ms(1), 10);
+    fail(1000, CauseClass::no_space);
+    for (int at = 1010; at < 1400; at += 10) grant(at, at + 1);
+    fail(1400, CauseClass::no_space);
+    for (int at = 1410; at < 1800; at += 2) grant(at, at + 1);
+    fail(1800, CauseClass::no_space);
+    grant(1810, 1811);
+    EXPECT_THAT(outages(), ElementsAre(1000, 1411, 1800, 1811));
+}
+
 TEST_F(BenchServerLog, each_lost_connection_to_a_shard_is_an_outage_of_its_own) {
     log_.on_cluster(ms(1));
     for (const double at : {1000, 1350}) {

@@ -133,8 +133,8 @@ BenchReport run_service(const Context& context, const Settings& settings, const 
         if (auto taken = held.take_warm(); !taken) {
             record.error = memory.finish();
             // The process that has ended the run says why.
-            const bool by_another = plan.processes > 1 && interrupted_by == 0 &&
-                                    taken.error().code() == Errc::cancelled;
+            const bool by_another =
+                window.ended_for_memory && taken.error().code() == Errc::cancelled;
             if (record.error.text.empty() && !by_another)
                 record.error = print_run_error(context, taken.error(), window);
             return failed(window);

@@ -9,12 +9,15 @@ namespace quorumlock::cli {
 
 namespace {
 
-/// Much less than a batch takes.
-constexpr std::chrono::microseconds kBatchPoll{100};
-
 Error ended_early() { return {Errc::cancelled, "ended before all locks were held"}; }
 
 }  // namespace
+
+Nanos batch_poll_interval(Nanos waited) {
+    constexpr Nanos kMin = std::chrono::microseconds(100), kMax = std::chrono::milliseconds(50);
+    constexpr int kDivisor = 16;  // Sleeping prolongs a batch by at most this part.
+    return std::clamp(waited / kDivisor, kMin, kMax);
+}
 
 Result<void> HeldLocks::take_warm() {
     // This allocates what a batch in flight needs, before the measurement starts.
@@ -41,6 +44,9 @@ Result<void> HeldLocks::take() {
 
 Result<void> HeldLocks::take_batch(std::uint64_t first, std::uint64_t count) {
     if (window_.is_over(bench_now())) return ended_early();
+    window_.requested_holds += first + count - requested_;
+    requested_ = first + count;
+    const std::int64_t start = bench_now();
     std::vector<Operation<Lock>> open;
     open.reserve(count);
     for (std::uint64_t i = first; i < first + count; ++i) {
@@ -49,7 +55,7 @@ Result<void> HeldLocks::take_batch(std::uint64_t first, std::uint64_t count) {
     for (auto& operation : open) {
         while (!operation.done()) {
             if (window_.is_over(bench_now())) return ended_early();  // This cancels the rest.
-            std::this_thread::sleep_for(kBatchPoll);
+            std::this_thread::sleep_for(batch_poll_interval(Nanos{bench_now() - start}));
         }
         auto lock = operation.get();
         if (!lock) return std::move(lock).error();

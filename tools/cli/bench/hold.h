@@ -8,6 +8,9 @@
 
 namespace quorumlock::cli {
 
+/// How long to sleep before the next look at a batch that has taken `waited` so far.
+Nanos batch_poll_interval(Nanos waited);
+
 class HeldLocks {
   public:
     /// How many requests are in flight at a time.
@@ -40,6 +43,7 @@ class HeldLocks {
     BenchWindow& window_;
     std::atomic<std::uint64_t>* const taken_;
     std::vector<Lock> locks_;
+    std::uint64_t requested_ = 0;  ///< A lock that is requested twice counts once.
     double bytes_each_ = 0;
 };
 

@@ -17,12 +17,13 @@ constexpr std::int64_t kReserveDivisor = 16;
 
 /// Without a minimum, a few runs in a row would use up the reserve. The cycles that are in flight
 /// when the run ends still leave their counters.
-std::int64_t min_reserve(const BenchPlan& plan, bool takes_locks) {
+std::int64_t min_reserve(const BenchPlan& plan, std::uint64_t requested_holds) {
     constexpr std::int64_t kForOthers = 65'536, kCounterBytes = 150, kLockBytes = 512;
     const int in_flight = plan.rate > 0 ? 1 : std::max(plan.workers, plan.threads);
-    const auto batch =
-        static_cast<std::int64_t>(takes_locks ? std::min(plan.hold, HeldLocks::kBatch) : 0);
-    return kForOthers + in_flight * kCounterBytes + plan.processes * batch * kLockBytes;
+    const auto processes = static_cast<std::uint64_t>(plan.processes);
+    const auto next_locks = static_cast<std::int64_t>(
+        std::min(processes * plan.hold - requested_holds, processes * HeldLocks::kBatch));
+    return kForOthers + in_flight * kCounterBytes + next_locks * kLockBytes;
 }
 
 /// A time in which this workload cannot use these bytes.
@@ -69,12 +70,13 @@ std::optional<Nanos> MemoryGuard::on_reading(const ServerMemory& memory) {
     }
     Room& room =
         rooms_.try_emplace(memory.server, Room{memory.free / kReserveDivisor}).first->second;
-    if (memory.free >= std::max(room.reserve, min_reserve(plan_, taking))) {
+    if (memory.free >= std::max(room.reserve, min_reserve(plan_, window_.requested_holds))) {
         const Nanos time = time_to_use(plan_, taking, memory.free);
         room.ample_until = time > 2 * kMaxInterval ? bench_now() + time.count() : 0;
         return std::min(time, kMaxInterval);
     }
     nearly_full_ = one_line(memory.server);
+    window_.ended_for_memory = true;
     window_.end(bench_now());
     return std::nullopt;
 }

@@ -8,7 +8,10 @@ namespace quorumlock::cli {
 namespace {
 
 /// So many acquires in a row rarely all miss one shard of a cluster.
-constexpr std::uint64_t kVotesToTryShards = 16;
+std::uint64_t votes_to_try(std::uint64_t shards) {
+    constexpr std::uint64_t kPerOtherShard = 8, kMinShards = 3;
+    return kPerOtherShard * (std::max(shards, kMinShards) - 1);
+}
 
 ServerState state_for(CauseClass kind) {
     switch (kind) {
@@ -52,7 +55,7 @@ void ServerLog::on_first_answer(std::int64_t asked, std::int64_t now, NodeStep s
     if (vote < NodeVote::failed || uncounted) {
         on_reply(now, now - asked);
         if (shows_state || is_busy()) enter(ServerState::ready, now, {});
-        if (shows_state && ++votes_ == kVotesToTryShards) shards_tried_at_ = asked;
+        if (shows_state && ++votes_ == votes_to_try(shards_)) shards_tried_at_ = asked;
     } else if (cause != nullptr) {
         if (cause->kind == CauseClass::closed) return;
         const ServerState state = state_for(cause->kind);
@@ -72,6 +75,8 @@ void ServerLog::on_first_answer(std::int64_t asked, std::int64_t now, NodeStep s
 
 void ServerLog::on_timeout(std::int64_t asked, std::int64_t now) {
     overdue_since_ = std::min(overdue_since_, silent_since(asked));
+    last_timeout_ = now;
+    time_limit_ = now - asked;
     // The time so far counts as its latency.
     on_answer(asked, now, NodeStep::inspect, NodeVote::unknown, &timeout_cause());
 }
@@ -102,7 +107,10 @@ void ServerLog::on_reply(std::int64_t now, std::int64_t round_trip) {
         end_silence(now - round_trip, now);
     if (round_trip >= kLongStall + farthest_shard_) last_slow_reply_ = now;
     quiet_since_ = now;
-    overdue_since_ = failing_since_ = kNeverYet;
+    failing_since_ = kNeverYet;
+    // Other shards go on replying between a timeout and the node's report of the silence.
+    if (!is_cluster_ || last_slow_reply_ == now || now - last_timeout_ >= kLongSilence)
+        overdue_since_ = kNeverYet;
     on_round_trip(round_trip);
 }
 
@@ -190,10 +198,12 @@ void ServerLog::enter(ServerState state, std::int64_t now, const Cause& cause) {
         if (needs_help(cause.kind) && !needs_help(open_.cause.kind)) open_.cause = cause;
         return;
     }
-    std::int64_t from = now;
+    std::int64_t from = now, unseen_from = now;
     // The node reports a silence only when a time limit has passed.
     if (state_ == ServerState::ready && state == ServerState::silent) {
         from = std::min(overdue_since_, owed_ > 0 ? quiet_since_ : now);
+        // That may be the limit of a request that on_ask() did not see.
+        if (is_cluster_) unseen_from = now - time_limit_;
     }
     open_.until = now;
     // The connection broke because the server went down.
@@ -202,7 +212,7 @@ void ServerLog::enter(ServerState state, std::int64_t now, const Cause& cause) {
     } else if (state_ != ServerState::ready && !(is_busy() && now - open_.from < kLongSilence)) {
         keep(std::move(open_), open_relapse_);
     }
-    open_relapse_ = relapse_from(from);
+    open_relapse_ = relapse_from(std::min(from, unseen_from));
     state_ = state;
     open_ = {from, now, state, cause};
     trip_before_ = last_trip_;

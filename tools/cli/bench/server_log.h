@@ -58,7 +58,9 @@ class ServerLog {
     /// A handshake or a reply has shown the distance to the server.
     void on_round_trip(std::int64_t round_trip) noexcept;
     /// The node is a cluster, so a reply shows only that one of its shards works.
-    void on_cluster(std::int64_t farthest_shard) noexcept {
+    /// `shards` is 0 if their number is not known.
+    void on_cluster(std::int64_t farthest_shard, std::uint64_t shards = 0) noexcept {
+        shards_ = shards;
         if (!std::exchange(is_cluster_, true)) farthest_shard_ = farthest_shard;
     }
     /// The node has reported its state. `settled`: its first attempt to connect has ended.
@@ -105,7 +107,9 @@ class ServerLog {
     std::int64_t failing_since_ = kNeverYet;  ///< The first request to fail since the last reply.
     std::int64_t open_relapse_ = kNeverYet;   ///< relapse_from() when `open_` began.
     std::int64_t renewals_late_since_ = kNeverYet;
-    std::int64_t last_slow_reply_ = 0;
+    std::int64_t last_slow_reply_ = 0, last_timeout_ = 0;
+    std::int64_t time_limit_ = 0;  ///< Of the last request that timed out.
+    std::uint64_t shards_ = 0;
     std::int64_t farthest_shard_ = 0;           ///< Its round trip.
     std::uint64_t votes_ = 0;                   ///< On acquires, since the last absence.
     std::int64_t shards_tried_at_ = kNeverYet;  ///< When these were enough to reach each shard.

@@ -4,6 +4,7 @@
 #include <deque>
 #include <utility>
 
+#include "lib/base/text.h"
 #include "tools/cli/bench/plan.h"
 
 namespace quorumlock::cli {
@@ -17,6 +18,11 @@ std::int64_t clock_offset(const env::Env& env) {
         return boot - bench_now();
     };
     return std::max(read(), read());
+}
+
+/// The role of a cluster is a text such as "3 primaries".
+std::uint64_t shards_of(const nodes::NodeStatus& cluster) {
+    return parse_number<std::uint64_t>(cluster.role.substr(0, cluster.role.find(' '))).value_or(0);
 }
 
 }  // namespace
@@ -140,7 +146,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         if (status.round_trip && !std::exchange(knows_distance_, true))
             log_.on_round_trip(status.round_trip->count());
         if (status.ready && status.kind == "cluster")
-            log_.on_cluster(status.round_trip.value_or(Nanos{0}).count());
+            log_.on_cluster(status.round_trip.value_or(Nanos{0}).count(), shards_of(status));
         std::int64_t oldest = kNeverYet;
         for (const Question& question : questions_) oldest = std::min(oldest, question.asked);
         log_.on_state(now(), node_->ready(), node_->settled(), status.cause, oldest);

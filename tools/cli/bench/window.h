@@ -50,6 +50,8 @@ class BenchWindow {
 
     Occupancy occupancy;
     std::atomic<int> start_error{0};  ///< The errno, if a thread or a process could not start.
+    std::atomic<bool> ended_for_memory{false};
+    std::atomic<std::uint64_t> requested_holds{0};  ///< Locks of --hold, in all processes.
 
   private:
     BenchWindow(int processes, double seconds, std::uint64_t cycles);
