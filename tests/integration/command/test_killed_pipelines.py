@@ -1,5 +1,6 @@
 """When `run` kills a pipeline, no reader may take its truncated input for complete."""
 
+import os
 import subprocess
 
 import pytest
@@ -23,14 +24,20 @@ def test_a_reader_in_another_process_group_sees_no_end_of_input(writer, reader, 
         assert run.communicate(timeout=30)[0] == ""
 
 
-def test_the_death_of_its_parent_does_not_resume_a_paused_group():
-    inner = "trap 'echo resumed' HUP; sleep 60 & echo started; wait"
-    # If parents died first, the many siblings would give the inner shell time for its trap.
-    outer = 'for i in $(seq 100); do setsid sleep 60 & done; timeout 60 sh -c "$0"; :'
+@pytest.mark.parametrize("script", [
+    pytest.param('eval "$OTHERS"; timeout 60 sh -c "$INNER"; :', id="a group with a leader"),
+    pytest.param("""setsid -w setsid -w sh -c '( (eval "$OTHERS"; timeout 60 sh -c "$INNER"; :) & ); sleep 60; :'; :""", id="below an adopted member"),
+    pytest.param("""set -m; true | sh -c 'eval "$OTHERS"; (sh -c "$INNER" &); sleep 60'; :""", id="no leader, and an adopted member"),
+    pytest.param("""set -m; true | sh -c '( ( (sleep 60; :); :); :) & (eval "$OTHERS"; wait) & timeout 60 sh -c "$INNER"; :'; :""",
+                 id="below a deep group without a leader")])
+def test_the_death_of_its_parent_does_not_resume_a_paused_group(script):
+    # In a wrong order, killing the many others would give the inner shell time for its trap.
+    variables = {"PATH": os.environ["PATH"], "INNER": "trap 'echo resumed' HUP; sleep 60 & echo started; wait",
+                 "OTHERS": "for i in $(seq 100); do setsid sleep 60 & done; echo started"}
     with Server() as server:
         for name in "abc":
-            with subprocess.Popen([COMMAND, "run", name, "--nodes", server.uri, "--wait", "30s", "--", "setsid", "-w", "sh", "-c", outer, inner],
-                                  stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as run:
-                assert run.stdout.readline() == "started\n"
+            with subprocess.Popen([COMMAND, "run", name, "--nodes", server.uri, "--wait", "30s", "--", "setsid", "-w", "bash", "-c", script],
+                                  stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, env=variables) as run:
+                assert [run.stdout.readline() for _ in range(2)] == ["started\n"] * 2
                 run.kill()
                 assert run.communicate(timeout=30)[0] == ""

@@ -194,6 +194,40 @@ pid_t id_in_proc(const std::map<pid_t, Entry>& all, const ProcIds& ids, pid_t pi
     return found == all.end() ? 0 : found->first;
 }
 
+void signal_with_group(pid_t pid, int signal) {
+    (void)::kill(-pid, signal);  // A group that it leads may have unlisted members.
+    (void)::kill(pid, signal);
+}
+
+/// The kernel resumes a paused group if the parent of a member dies. So each group is killed at
+/// once, and before the groups of those parents.
+void kill_paused(const std::map<pid_t, pid_t>& parent_of) {
+    Children members, below;  // By process group.
+    for (const auto& [pid, parent] : parent_of) {
+        const pid_t group = ::getpgid(pid);
+        members[group].push_back(pid);
+        below[::getpgid(parent)].push_back(group);
+    }
+    std::set<pid_t> visited;
+    for (const auto& each : members) {
+        if (!visited.insert(each.first).second) continue;
+        for (std::vector<pid_t> stack{each.first}; !stack.empty();) {
+            const pid_t group = stack.back();
+            if (std::vector<pid_t>& next = below[group]; !next.empty()) {
+                if (visited.insert(next.back()).second) stack.push_back(next.back());
+                next.pop_back();
+                continue;
+            }
+            // A group that the job leads has no other processes. Nor has a session other than ours.
+            const pid_t session = ::getsid(members[group].front());
+            if (group > 1 && (parent_of.contains(group) || (session > 0 && session != ::getsid(0))))
+                (void)::kill(-group, SIGKILL);
+            for (const pid_t pid : members[group]) signal_with_group(pid, SIGKILL);
+            stack.pop_back();
+        }
+    }
+}
+
 }  // namespace
 
 bool can_find_processes() {
@@ -264,32 +298,22 @@ void kill_descendants(pid_t ancestor, pid_t known_child) {
     std::map<pid_t, Entry> all = all_processes();
     const pid_t root = id_in_proc(all, ids, ancestor);
     if (root == 0) return;
-    const auto signal_with_group = [](pid_t pid, int signal) {
-        (void)::kill(-pid, signal);  // A group that it leads may have unlisted members.
-        (void)::kill(pid, signal);
-    };
     std::set<pid_t> seen;
-    std::vector<pid_t> paused;
+    std::map<pid_t, pid_t> parent_of;
     const auto pause_found = [&] {
         for (const pid_t shown : ids_below(all, root)) {
             if (all.at(shown).ended || !seen.insert(shown).second) continue;
-            if (const pid_t pid = ids.ours(shown); pid > 0)
-                signal_with_group(paused.emplace_back(pid), SIGSTOP);
+            const pid_t pid = ids.ours(shown);
+            if (pid <= 0) continue;
+            signal_with_group(pid, SIGSTOP);
+            parent_of[pid] = ids.ours(all.at(shown).parent);
         }
     };
     // Pause all first, so that none acts on the death of another, such as the end of a pipe.
     pause_found();
     add_hidden(all, root, ids.foreign() ? 0 : known_child);
     pause_found();
-    // Kill children first, because the kernel resumes a paused group whose parent dies.
-    const std::set<pid_t> job(paused.begin(), paused.end());
-    for (; !paused.empty(); paused.pop_back()) {
-        const pid_t pid = paused.back(), group = ::getpgid(pid);
-        if (group != pid && job.contains(group)) continue;  // It dies together with its leader.
-        // A session that the job has opened has no other processes.
-        if (group > 1 && job.contains(::getsid(pid))) (void)::kill(-group, SIGKILL);
-        signal_with_group(pid, SIGKILL);
-    }
+    kill_paused(parent_of);
 }
 
 std::string names_of(const std::vector<RunningProcess>& processes) {
