@@ -260,6 +260,7 @@ TEST_F(ServiceRepair, another_s_key_is_left_alone) {
 }
 
 TEST_F(ServiceRepair, a_repair_that_meets_the_locks_own_key_regains_the_vote) {
+    world->env.advance(200ms);  // A new lock would find the key when it completes its votes.
     node(2).keys.clear();
     node(1).mode = Mode::hang;
     auto extending = lock->extend(30s);
