@@ -189,7 +189,7 @@ TEST(BenchVerdict, the_overload_of_a_ramp_blames_no_server) {
     BenchRecord record = record_of({.b = {.frozen = {{8017, 8317}}}});
     record.servers[0].unanswered = 1;
     record.servers[0].failures.add(ms(9000), 0);
-    record.steps = {{.rate = 500}, {.rate = 700, .p50 = ms(80), .slow = true, .began = ms(7000)}};
+    record.steps = {{.rate = 500}, {.rate = 700, .p10 = ms(80), .slow = true, .began = ms(7000)}};
     EXPECT_THAT(conclude(record).headline, StartsWith("Latency breaks between 500 and 700"));
     EXPECT_EQ(flagged(conclude(record)), "");
     record.steps.back().slow = false;
@@ -200,6 +200,8 @@ TEST(BenchVerdict, a_stall_that_breaks_a_ramp_is_named) {
     BenchRecord record = record_of({.b = {.frozen = {{8017, 8317}}}});
     record.steps = {{.rate = 500}, {.rate = 700, .slow = true, .began = ms(7000)}};
     EXPECT_EQ(flagged(conclude(record)), "b");
+    record.steps.back().p50 = ms(80);
+    EXPECT_EQ(flagged(conclude(record)), "b") << "frequent stalls raise the p50 too";
     record.steps.back().behind = true;
     EXPECT_EQ(flagged(conclude(record)), "");
 }

@@ -37,6 +37,7 @@ RampStep run_step(const BenchRun& run, double rate, BenchReport& sum) {
     const LatencyHistogram latency = record.all_cycles();
     return {.rate = rate,
             .reached = record.rate_reached(static_cast<std::int64_t>(report.seconds * 1e9)),
+            .p10 = latency.quantile(0.1),
             .p50 = latency.quantile(0.5),
             .p99 = latency.quantile(0.99),
             .max = latency.max(),

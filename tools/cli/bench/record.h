@@ -80,7 +80,7 @@ struct Pace {
 /// One step of --rate A..B.
 struct RampStep {
     double rate = 0, reached = 0;  ///< Cycles per second: requested, and reached.
-    std::uint64_t p50 = 0, p99 = 0, max = 0;
+    std::uint64_t p10 = 0, p50 = 0, p99 = 0, max = 0;
     bool slow = false;         ///< p99 is above the limit.
     bool behind = false;       ///< Its cycles started late.
     std::string error{};       ///< Why a cycle failed; empty: none failed.

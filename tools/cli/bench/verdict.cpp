@@ -140,11 +140,11 @@ std::string figures_sentence(const BenchRecord& record) {
 }
 
 /// If a ramp's last step overloads the servers, it says nothing about any one of them. Overload
-/// delays most cycles, while a stall delays only some.
+/// delays nearly all cycles. Stalls may delay most of them, but the queue empties in between.
 std::optional<std::int64_t> judged_until(const BenchRecord& record) {
     if (record.steps.size() < 2 || !record.steps.back().broke()) return std::nullopt;
     const RampStep &first = record.steps.front(), &last = record.steps.back();
-    const bool overloaded = last.behind || last.p50 >= first.p50 + kWorthSaying;
+    const bool overloaded = last.behind || last.p10 >= first.p10 + kWorthSaying;
     return overloaded ? std::optional(last.began) : std::nullopt;
 }
 
