@@ -91,7 +91,7 @@ bool has_child(idtype_t kind, pid_t id) noexcept {
 }
 
 /// Kills all below `ancestor`. `command` and its `group` are 0 if their id may have been reused.
-void kill_job(pid_t ancestor, pid_t command, pid_t group) {
+void kill_job(pid_t ancestor, bool is_guard, pid_t command, pid_t group) {
     const auto signal_known = [&](int signal) {
         if (group > 0) (void)::kill(-group, signal);
         if (command > 0) (void)::kill(command, signal);
@@ -99,7 +99,7 @@ void kill_job(pid_t ancestor, pid_t command, pid_t group) {
     // Their work must end now, and /proc is slow to search. SIGKILL would close their pipes, and a
     // reader outside the group would take its truncated input for complete.
     signal_known(SIGSTOP);
-    kill_descendants(ancestor, command);
+    kill_descendants(ancestor, is_guard, command);
     signal_known(SIGKILL);  // /proc may hide them.
 }
 
@@ -214,7 +214,7 @@ class Guard {
             if (!killing_) continue;
             // Repeat it, because they may start others meanwhile. The pause grows for those we may
             // not signal.
-            kill_job(::getpid(), has_child(P_PID, child_.pid) ? child_.pid : 0,
+            kill_job(::getpid(), /*is_guard=*/true, has_child(P_PID, child_.pid) ? child_.pid : 0,
                      has_child(P_PGID, child_.pid) ? child_.pid : 0);
             pause = std::clamp(pause * 2, 1, 1000);
         }
@@ -292,7 +292,7 @@ std::vector<RunningProcess> GuardedCommand::processes() const {
 }
 
 void GuardedCommand::kill_all() const {
-    kill_job(guarded() ? guard_ : ::getpid(), ended_ ? 0 : pid_,
+    kill_job(guarded() ? guard_ : ::getpid(), guarded(), ended_ ? 0 : pid_,
              !ended_ || has_child(P_PGID, pid_) ? pid_ : 0);
 }
 

@@ -201,7 +201,7 @@ void signal_with_group(pid_t pid, int signal) {
 
 /// The kernel resumes a paused group if the parent of a member dies. So each group is killed at
 /// once, and before the groups of those parents.
-void kill_paused(const std::map<pid_t, pid_t>& parent_of) {
+void kill_paused(const std::map<pid_t, pid_t>& parent_of, bool is_guard) {
     Children members, below;  // By process group.
     for (const auto& [pid, parent] : parent_of) {
         const pid_t group = ::getpgid(pid);
@@ -218,9 +218,11 @@ void kill_paused(const std::map<pid_t, pid_t>& parent_of) {
                 next.pop_back();
                 continue;
             }
-            // A group that the job leads has no other processes. Nor has a session other than ours.
+            // A group that the job leads has no other processes. Nor has a session that it began.
             const pid_t session = ::getsid(members[group].front());
-            if (group > 1 && (parent_of.contains(group) || (session > 0 && session != ::getsid(0))))
+            const bool began_session =
+                is_guard ? session > 0 && session != ::getsid(0) : parent_of.contains(session);
+            if (group > 1 && (parent_of.contains(group) || began_session))
                 (void)::kill(-group, SIGKILL);
             for (const pid_t pid : members[group]) signal_with_group(pid, SIGKILL);
             stack.pop_back();
@@ -293,7 +295,7 @@ void signal_descendants(pid_t ancestor, int signal) {
     for (const RunningProcess& process : descendants(ancestor)) (void)::kill(process.pid, signal);
 }
 
-void kill_descendants(pid_t ancestor, pid_t known_child) {
+void kill_descendants(pid_t ancestor, bool is_guard, pid_t known_child) {
     const ProcIds ids;
     std::map<pid_t, Entry> all = all_processes();
     const pid_t root = id_in_proc(all, ids, ancestor);
@@ -313,7 +315,7 @@ void kill_descendants(pid_t ancestor, pid_t known_child) {
     pause_found();
     add_hidden(all, root, ids.foreign() ? 0 : known_child);
     pause_found();
-    kill_paused(parent_of);
+    kill_paused(parent_of, is_guard);
 }
 
 std::string names_of(const std::vector<RunningProcess>& processes) {

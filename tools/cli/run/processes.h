@@ -50,7 +50,8 @@ void signal_descendants(pid_t ancestor, int signal);
 
 /// Pauses each process of descendants() as soon as the search finds it, and then kills them
 /// all. Repeat it until none is left: it can miss a child whose parent has just died.
-void kill_descendants(pid_t ancestor, pid_t known_child = 0);
+/// Unless `ancestor` is the guard, it may have inherited children that are in its caller's session.
+void kill_descendants(pid_t ancestor, bool is_guard, pid_t known_child);
 
 /// "1234 (nginx), 1240 (sh)"; the first ten.
 std::string names_of(const std::vector<RunningProcess>& processes);
