@@ -45,6 +45,8 @@ ONE_SERVER_LAGS = {
     'assert process.communicate(timeout=20) == ("", "")':
         'assert all(" cannot vote: " in line for line in "".join(process.communicate(timeout=20)).splitlines())',
 }
+# As in today's greenlets.py: libev may reopen its epoll descriptor, which that test's limit forbids.
+NO_EPOLL = {'\nif kind == "eventlet":': '\nif kind == "no-descriptors": green.config.libev_backend = "select"\nif kind == "eventlet":'}
 # A process warns only once, and in the tests of 0.2.0 the garbage of an earlier test may use up that warning.
 ALONE = "a forgotten lock is neither released nor renewed, and there is a warning"
 
@@ -56,8 +58,8 @@ def old_bindings(version, directory):
         place.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / "tests/support/redis_servers.py", place)  # It takes its ports in turn with the other tests.
     old = directory / "old/bindings"
-    changes = CLOSED_IN_A_BLOCK | ONE_SERVER_LAGS | ({} if version in releases.since("0.7.0") else CORRECTED_STEPS | LONGER_TTLS)
-    for path in (old / "scenarios.json", old / "node/tests.mjs", *old.glob("python/tests/test_*.py")):
+    changes = CLOSED_IN_A_BLOCK | ONE_SERVER_LAGS | NO_EPOLL | ({} if version in releases.since("0.7.0") else CORRECTED_STEPS | LONGER_TTLS)
+    for path in (old / "scenarios.json", old / "node/tests.mjs", *old.glob("python/tests/test_*.py"), *old.glob("python/tests/apps/greenlets.py")):
         text = path.read_text()
         for before, after in changes.items():
             text = text.replace(before, after)

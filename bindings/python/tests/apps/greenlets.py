@@ -6,6 +6,9 @@ import sys
 
 kind = sys.argv[1]
 green = importlib.import_module("eventlet" if kind == "eventlet" else "gevent")
+if kind == "no-descriptors":
+    # libev reopens its epoll descriptor after an event of a closed one, which the limit below forbids.
+    green.config.libev_backend = "select"
 if kind == "eventlet":
     green.monkey_patch()
 elif kind != "unpatched":
