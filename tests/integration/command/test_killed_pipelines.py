@@ -44,10 +44,10 @@ def test_the_death_of_its_parent_does_not_resume_a_paused_group(script):
 
 
 def test_a_logger_in_the_callers_group_does_not_get_the_caller_killed():
-    job = 'trap "" TERM; sleep 1; kill -KILL $PPID; sleep 60'  # Its parent is the guard.
-    caller = 'setsid "$@" > >(trap "" TERM; cat); echo survived'
+    job = 'trap "" TERM; echo started >&3; sleep 1; kill -KILL $PPID; sleep 60'  # Its parent is the guard.
+    caller = 'setsid "$@" 3>&1 > >(trap "" TERM; cat); echo survived'
     with Server() as server:
         done = subprocess.run(["bash", "-c", caller, "caller", COMMAND, "run", "x", "--nodes", server.uri, "--wait", "30s",
                                "--kill-after", "100ms", "--", "sh", "-c", job],
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, start_new_session=True, timeout=50, check=False)
-    assert done.stdout == "survived\n"
+    assert done.stdout == "started\nsurvived\n"
