@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "tests/unit/cli/bench_model.h"
+#include "tools/cli/bench/ramp.h"
 #include "tools/cli/bench/run_error.h"
 #include "tools/cli/bench/verdict.h"
 
@@ -194,6 +195,22 @@ TEST(BenchVerdict, the_overload_of_a_ramp_blames_no_server) {
     EXPECT_EQ(flagged(conclude(record)), "");
     record.steps.back().slow = false;
     EXPECT_EQ(flagged(conclude(record)), "ab");
+}
+
+TEST(BenchVerdict, a_step_is_overloaded_only_if_nearly_all_its_cycles_are_slow) {
+    const auto step_on = [](const Server& each) {
+        const BenchRecord own = record_of({each, each, each}, {.workers = 1024, .rate = 100});
+        return ramp_step(own, 100, own.length);
+    };
+    const auto flagged_if_slow_for = [&](double length) {
+        BenchRecord record = record_of({.b = {.frozen = {{8017, 8317}}}});
+        record.steps = {step_on({}), step_on({.lagging = {{0, length}}})};
+        record.steps.back().slow = true;
+        record.steps.back().began = ms(7000);
+        return flagged(conclude(record));
+    };
+    EXPECT_EQ(flagged_if_slow_for(7'000), "b");
+    EXPECT_EQ(flagged_if_slow_for(10'000), "");
 }
 
 TEST(BenchVerdict, a_stall_that_breaks_a_ramp_is_named) {

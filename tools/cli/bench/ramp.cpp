@@ -34,16 +34,9 @@ RampStep run_step(const BenchRun& run, double rate, BenchReport& sum) {
     run.record.merge(record);
     sum.cycles += report.cycles;
     sum.cpu_us += report.cpu_us;
-    const LatencyHistogram latency = record.all_cycles();
-    return {.rate = rate,
-            .reached = record.rate_reached(static_cast<std::int64_t>(report.seconds * 1e9)),
-            .p10 = latency.quantile(0.1),
-            .p50 = latency.quantile(0.5),
-            .p99 = latency.quantile(0.99),
-            .max = latency.max(),
-            .behind = record.started_late(),
-            .error = kept.empty() ? "" : one_line(kept.front().message()),
-            .failed = record.failed.total().count()};
+    RampStep step = ramp_step(record, rate, static_cast<std::int64_t>(report.seconds * 1e9));
+    if (!kept.empty()) step.error = one_line(kept.front().message());
+    return step;
 }
 
 /// Whole, except for a low rate.
@@ -86,6 +79,18 @@ BenchReport run_ramp(const BenchRun& run) {
         sum.seconds = static_cast<double>(bench_now() - run.record.began) / 1e9;
     }
     return sum;
+}
+
+RampStep ramp_step(const BenchRecord& record, double rate, std::int64_t length) {
+    const LatencyHistogram latency = record.all_cycles();
+    return {.rate = rate,
+            .reached = record.rate_reached(length),
+            .p10 = latency.quantile(0.1),
+            .p50 = latency.quantile(0.5),
+            .p99 = latency.quantile(0.99),
+            .max = latency.max(),
+            .behind = record.started_late(),
+            .failed = record.failed.total().count()};
 }
 
 std::string ramp_verdict(const std::vector<RampStep>& steps) {
