@@ -208,7 +208,8 @@ void read_system_authorities(Secrets* secrets, TlsFiles& files) {
     if (secrets != nullptr && !list.empty()) secrets->remember(variable, all);
     // A context keeps each CA that it has loaded, so it must not outlast a change of one. Writing
     // to a file does not change the state of its directory.
-    files.system_state += std::to_string(std::hash<std::string>{}(files.file.pem + all));
+    const std::hash<std::string> hash;
+    files.system_state += std::to_string(hash(files.file.pem)) + ';' + std::to_string(hash(all));
     files.system_state += (cleared ? '-' : '+') + files.lost_directories;
 }
 
