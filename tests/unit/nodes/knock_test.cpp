@@ -49,12 +49,13 @@ TEST_F(Knocking, unanswered_knocks_are_a_second_apart_and_get_rarer) {
     }
 }
 
-TEST_F(Knocking, a_service_with_a_quorum_resets_all_probes_but_the_newest) {
+TEST_F(Knocking, a_service_with_a_quorum_resets_all_knocks_but_the_newest_two) {
     env.advance(s(25));
     ASSERT_GT(knocks.size(), 4U);
     EXPECT_TRUE(knocks.back()->alive());
+    EXPECT_TRUE(knocks[knocks.size() - 2]->alive());
     // The first knock is the silent connection, beside which the others probe.
-    for (std::size_t i = 1; i + 1 < knocks.size(); ++i)
+    for (std::size_t i = 1; i + 2 < knocks.size(); ++i)
         EXPECT_TRUE(knocks[i]->reset_by_client()) << i;
 }
 
@@ -63,7 +64,7 @@ TEST_F(Knocking, the_next_knock_does_not_discard_an_answer) {
     for (const std::size_t count = knocks.size(); knocks.size() == count;) env.advance(ms(25));
     env.advance(ms(3'700));
     const std::size_t count = knocks.size();
-    knocks.back()->close();
+    knocks[count - 2]->close();
     env.advance(s(1));
     ASSERT_GT(knocks.size(), count);
     EXPECT_EQ(handshakes.size(), 1U);

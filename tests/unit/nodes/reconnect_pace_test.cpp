@@ -82,15 +82,22 @@ class ReconnectPace : public RedisNodeTest {
     std::size_t counted = 0;
 };
 
-TEST_F(ReconnectPace, a_service_with_a_quorum_resets_all_probes_but_the_newest) {
+TEST_F(ReconnectPace, a_service_with_a_quorum_resets_its_old_probes) {
     open_at("redis://10.0.0.1");
     disconnect_and_stall();
     env.advance(s(28));
     ASSERT_GE(connections(), 4);
     EXPECT_TRUE(env.connections[counted]->alive()) << "the silent connection";
     EXPECT_TRUE(env.last().alive());
-    for (std::size_t i = counted + 1; i + 1 < env.connections.size(); ++i)
+    for (std::size_t i = counted + 1; i + 2 < env.connections.size(); ++i)
         EXPECT_TRUE(env.connections[i]->reset_by_client()) << i;
+}
+
+TEST_F(ReconnectPace, a_long_outage_leaves_one_probe_beside_the_silent_connection) {
+    open_at("redis://10.0.0.1");
+    disconnect_and_stall();
+    env.advance(s(85));
+    EXPECT_EQ(std::ranges::count_if(env.connections, &testing::FakeConnection::alive), 2);
 }
 
 TEST_F(ReconnectPace, a_slow_handshake_is_kept_but_a_call_fails_in_time) {

@@ -1,6 +1,7 @@
 #include "lib/nodes/redis/connecting/reconnect_probes.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <string_view>
 #include <utility>
@@ -14,6 +15,8 @@ namespace quorumlock::nodes {
 namespace {
 
 constexpr std::size_t kMaxPingReply = 4096;
+/// Less than the pause between the probes of a long outage, which therefore keeps only one.
+constexpr Nanos kSlowAnswer = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -38,6 +41,7 @@ class ReconnectProbes::ReconnectProbe final : private DialerEvents {
         return !all_.uri_.tls || (awaits_knock() && !dialer_->has_answered_knock());
     }
     bool uses(const Dialer& dialer) const { return dialer_.get() == &dialer; }
+    bool is_overdue() const { return all_.env_.event_now() - started_at_ >= kSlowAnswer; }
 
   private:
     void on_dialing() override {}
@@ -79,6 +83,7 @@ class ReconnectProbes::ReconnectProbe final : private DialerEvents {
     }
 
     ReconnectProbes& all_;
+    const Instant started_at_ = all_.env_.event_now();
     std::unique_ptr<Dialer> dialer_;
     std::string reply_;
     bool had_handshake_ = false;
@@ -99,9 +104,14 @@ void ReconnectProbes::remove(const ReconnectProbe& probe) {
 void ReconnectProbes::note_accepted(const std::string& address, const Dialer& by) {
     // The kernel would send their connects again, and the server would pay for each of them.
     probes_.remove_if([](const ReconnectProbe& each) { return each.is_unanswered(); });
-    // Each fills a place in a proxy. Only a service that needs this server waits for late answers.
-    if (!pacer_.is_urged(env_.event_now()))
-        probes_.remove_if([&](const ReconnectProbe& it) { return it.is_cheap() && !it.uses(by); });
+    // Each fills a place in a proxy, so only a service that needs this server keeps them all.
+    // Others keep the previous one, because a slow server may not answer within one pause.
+    if (!pacer_.is_urged(env_.event_now())) {
+        const auto may_go = [&](const ReconnectProbe& it) { return it.is_cheap() && !it.uses(by); };
+        for (auto left = std::ranges::count_if(probes_, may_go); left > 1; --left)
+            probes_.erase(std::ranges::find_if(probes_, may_go));
+        probes_.remove_if([&](const ReconnectProbe& it) { return may_go(it) && it.is_overdue(); });
+    }
     if (by.awaits_knock()) return pacer_.spare_after_knock(address, env_.event_now());
     pacer_.spare(address, env_.event_now());
 }
