@@ -245,6 +245,12 @@ def test_a_list_of_directories_is_not_split_after_a_drive_letter(trusts, certifi
     assert not trusts(SSL_CERT_DIR=f"Q:{tmp_path}")
 
 
+def test_the_last_ca_of_a_large_bundle_counts(trusts, certificates, tmp_path):
+    bundle = tmp_path / "bundle.pem"
+    bundle.write_bytes(400 * (certificates / "other.pem").read_bytes() + (certificates / "ca.pem").read_bytes())
+    assert trusts(f"?ca={on_drive(bundle)}")
+
+
 def test_cas_in_a_directory_whose_name_is_not_ascii(trusts, certificates, tmp_path):
     for ca, trusted in (("ca", True), ("other", False)):
         directory = tmp_path / f"证书 {ca}"

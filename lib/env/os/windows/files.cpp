@@ -10,6 +10,7 @@
 #include <span>
 #include <string_view>
 
+#include "lib/base/wipe.h"
 #include "lib/env/os/platform.h"
 #include "lib/env/socket.h"
 #include "lib/env/system.h"
@@ -78,9 +79,14 @@ void for_each_certificate(const wchar_t* store_name, F use) {
 }  // namespace
 
 FileContent read_small_file(const std::string& path, std::size_t limit) {
-    std::string bytes(limit + 1, '\0');
+    // A buffer of megabytes for each file in a directory of CAs would hold up the loop.
+    std::string bytes(std::min(limit, kSmallFileBytes) + 1, '\0');
     bool regular = false;
-    const int size = read_file(path, bytes, regular);
+    int size = read_file(path, bytes, regular);
+    if (size == std::ssize(bytes)) {
+        wipe(bytes);
+        size = read_file(path, bytes.assign(limit + 1, '\0'), regular);
+    }
     const auto refused = [&](const std::string& why) {
         return FileContent{false, {}, "cannot read " + path + ": " + why};
     };
