@@ -98,6 +98,7 @@ TEST_F(ReconnectPace, a_long_outage_leaves_one_probe_beside_the_silent_connectio
     disconnect_and_stall();
     env.advance(s(85));
     EXPECT_EQ(std::ranges::count_if(env.connections, &testing::FakeConnection::alive), 2);
+    EXPECT_TRUE(env.connections[counted]->reset_by_client()) << "the first silent connection";
 }
 
 TEST_F(ReconnectPace, a_slow_handshake_is_kept_but_a_call_fails_in_time) {

@@ -282,6 +282,8 @@ void RedisSession::on_wait_timer() {
     const std::string why =
         stream() != nullptr || explains_close() ? phrase::kLateHandshake : dialer_->timeout_text();
     if (pacer_.on_overdue(now) || explains_close()) {
+        // This frees its place in a proxy. No lock request is on it (rule N1).
+        if (stream() != nullptr) stream()->reset_at_close();
         drop();
         return end(why);
     }
