@@ -5,15 +5,22 @@ import json
 import os
 import re
 import shlex
+import signal
 import subprocess
+import time
 import uuid
 
 import pytest
 import releases
-from listing.command import help_of, shape_of_output
+from listing.command import help_of, shape, shape_of_output
 from project import COMMAND as NEW
+from project import until
+from redis_servers import Servers
 
 pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
+
+# On healthy servers, these lists of bench have entries only if the machine happens to be busy.
+BENCH_EVENTS = (".verdicts[]", ".outages[]", ".client_pauses.slices[]", ".servers[].unanswered_at[]")
 
 
 class OnServers:
@@ -99,7 +106,7 @@ class TestInterface(OnServers):
                 assert (old.returncode, new.returncode) == (code, code), (old, new)
             # "notices" is there only while there is news, and the versions differ in what is news.
             gone = shape_of_output(old) - shape_of_output(new) - {".notices", ".notices[]: str"}
-            assert gone == set(), (line, new)
+            assert {path for path in gone if not path.startswith(BENCH_EVENTS)} == set(), (line, new)
             keys |= shape_of_output(old)
         assert {".validity_ms", ".last_run", ".locks[].last_fence", ".nodes[].owed_undos"} <= keys
 
@@ -126,6 +133,35 @@ class TestInterface(OnServers):
         assert new.returncode == old.returncode, new
         assert shape_of_output(old), old
         assert shape_of_output(old) - shape_of_output(new) == set()
+
+
+def shape_of_disturbed_bench(program):
+    def wait_for_cycles():
+        # Each cycle leaves a fencing counter.
+        before = int(servers[0].command("DBSIZE"))
+        until(lambda: int(servers[0].command("DBSIZE")) > before + 200)
+
+    with Servers(1) as servers, subprocess.Popen([program, "bench", "--json", "--nodes", servers.nodes, "--seconds", "600", "--rate", "200", "--warmup", "0"],
+                                                 stdout=subprocess.PIPE, text=True) as bench:
+        try:
+            for process in (bench, servers[0].process):
+                wait_for_cycles()
+                process.send_signal(signal.SIGSTOP)
+                time.sleep(3)
+                process.send_signal(signal.SIGCONT)
+            wait_for_cycles()
+        finally:
+            bench.terminate()
+        return shape(json.load(bench.stdout))
+
+
+@pytest.mark.parametrize("version", releases.each_of(*releases.since("0.13.0")))
+def test_the_events_of_bench_have_the_same_keys(version):
+    old, new = map(shape_of_disturbed_bench, (releases.command(version), NEW))
+    for event in BENCH_EVENTS:
+        assert any(path.startswith(event) for path in old), event
+    # The time is null if the latency has not settled by the end of the run.
+    assert {path for path in old - new if not path.endswith("recovery_seconds: int")} == set()
 
 
 class TestSharedServers(OnServers):
