@@ -141,8 +141,8 @@ def shape_of_disturbed_bench(program):
         before = int(servers[0].command("DBSIZE"))
         until(lambda: int(servers[0].command("DBSIZE")) > before + 200)
 
-    with Servers(1) as servers, subprocess.Popen([program, "bench", "--json", "--nodes", servers.nodes, "--seconds", "600", "--rate", "200", "--warmup", "0"],
-                                                 stdout=subprocess.PIPE, text=True) as bench:
+    options = ["--json", "--seconds", "600", "--rate", "200", "--warmup", "0", "--connect-timeout", "20s"]
+    with Servers(1) as servers, subprocess.Popen([program, "bench", "--nodes", servers.nodes, *options], stdout=subprocess.PIPE, text=True) as bench:
         try:
             for process in (bench, servers[0].process):
                 wait_for_cycles()
@@ -150,9 +150,10 @@ def shape_of_disturbed_bench(program):
                 time.sleep(3)
                 process.send_signal(signal.SIGCONT)
             wait_for_cycles()
-        finally:
             bench.terminate()
-        return shape(json.load(bench.stdout))
+            return shape(json.loads(bench.communicate(timeout=100)[0]))
+        finally:
+            bench.kill()
 
 
 @pytest.mark.parametrize("version", releases.each_of(*releases.since("0.13.0")))
