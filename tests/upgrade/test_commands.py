@@ -149,6 +149,8 @@ def shape_of_disturbed_bench(program):
                 process.send_signal(signal.SIGSTOP)
                 time.sleep(3)
                 process.send_signal(signal.SIGCONT)
+                # 0.13.0 can miss an outage directly after its own pause, and a recovery needs calm cycles.
+                time.sleep(1)
             wait_for_cycles()
             bench.terminate()
             return shape(json.loads(bench.communicate(timeout=100)[0]))
@@ -163,6 +165,7 @@ def test_the_events_of_bench_have_the_same_keys(version):
         assert any(path.startswith(event) for path in old), event
     # The time is null if the latency has not settled by the end of the run.
     assert {path for path in old - new if not path.endswith("recovery_seconds: int")} == set()
+    assert all(path.endswith(": int") for path in new if "recovery_seconds:" in path)
 
 
 class TestSharedServers(OnServers):
