@@ -16,7 +16,7 @@ var pages = new Dictionary<string, Func<LockService, Task>>
     ["database-row"] = DatabaseRow,
 };
 
-if (args.FirstOrDefault() == "first-lock")
+if (args.FirstOrDefault() is null or "first-lock")
 {
     // --8<-- [start:first-lock]
     // Save this as the Program.cs of a console project, and run: dotnet run

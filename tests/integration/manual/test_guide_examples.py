@@ -76,7 +76,7 @@ def dotnet(work):
     </Project>""")
     output_of(sdk, "build", work, "-m:1", "-o", work / "out", f"-p:Work={work}/obj/library", "-p:RunAnalyzers=false")
     program = [sdk, work / "out/Guides.dll"]
-    return [*program, "first-lock"], program
+    return program, program
 
 
 def java(work):
