@@ -596,13 +596,25 @@ TEST_F(BenchServerLog, neither_are_the_requests_that_fail_just_after_that_pause)
     EXPECT_EQ(record_.unanswered, 0);
 }
 
-TEST_F(BenchServerLog, a_reply_that_waited_for_this_process_does_not_excuse_the_next_silence) {
+TEST_F(BenchServerLog, a_reply_that_waited_for_this_process_does_not_excuse_a_long_silence) {
     pauses_.tick(ms(98), 0);
     pauses_.tick(ms(1100), 0);
     pauses_.stop();
     grant(100, 1100);
     grant(1100, 3100);
     EXPECT_THAT(outages(), ElementsAre(1100, 3100));
+}
+
+TEST_F(BenchServerLog, a_timeout_while_this_process_catches_up_is_no_outage) {
+    pauses_.tick(ms(98), 0);
+    pauses_.tick(ms(1100), 0);
+    pauses_.stop();
+    grant(100, 1100);
+    log_.on_ask(ms(1100));
+    log_.on_timeout(ms(1100), ms(1150));
+    log_.on_state(ms(1150), false, true, timeout_cause());
+    log_.on_state(ms(1180), true, true, {});
+    EXPECT_THAT(outages(), IsEmpty());
 }
 
 TEST_F(BenchServerLog, a_server_beyond_the_timeout_is_not_down) {

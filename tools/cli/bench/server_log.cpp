@@ -111,10 +111,12 @@ void ServerLog::on_reply(std::int64_t now, std::int64_t round_trip) {
     // Other shards go on replying between a timeout and the node's report of the silence.
     if (!is_cluster_ || last_slow_reply_ == now || now - last_timeout_ >= kLongSilence)
         overdue_since_ = kNeverYet;
-    // A reply that has waited for this process does not show the distance to the server.
-    const std::int64_t paused =
-        round_trip < kLongStall ? 0 : pauses_.at_ends(now - round_trip, now);
-    if (!mostly_paused(round_trip, paused)) on_round_trip(round_trip);
+    // A reply that has waited for this process does not show the distance to the server. It still
+    // excuses a silence below kLongSilence, because this process has work to catch up on.
+    constexpr std::int64_t kCatchUp = kLongSilence / kTimesTheOthers;
+    const bool waited =
+        round_trip > kCatchUp && mostly_paused(round_trip, pauses_.at_ends(now - round_trip, now));
+    on_round_trip(waited ? std::clamp(last_trip_, kCatchUp, round_trip) : round_trip);
 }
 
 void ServerLog::on_undone(std::int64_t now) {
