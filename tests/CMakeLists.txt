@@ -100,6 +100,7 @@ if(NOT QUORUMLOCK_UNITY)
     file(GLOB_RECURSE public_headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/include
          ${PROJECT_SOURCE_DIR}/include/*.h)
     list(FILTER public_headers EXCLUDE REGEX "asio")  # See integration/frameworks.
+    list(FILTER public_headers EXCLUDE REGEX "_macros[.]h$")  # They work only as a pair.
     set(header_sources)
     foreach(header IN LISTS public_headers)
         string(MAKE_C_IDENTIFIER ${header} name)

@@ -127,6 +127,7 @@ NAMED_TEST = re.compile(r"`([A-Z]\w+)\.(\w+?)(?:/\w+)?(\.\.\.)?`")
 ALERTS_FOLDER = "examples/prometheus/"
 
 C_HEADER = "include/quorumlock/c.h"  # has a guard, because C has no #pragma once
+REPEATED_HEADERS = ("include/quorumlock/detail/hide_macros.h", "include/quorumlock/detail/restore_macros.h")
 CXX_SUFFIXES = {".h", ".cpp", ".c"}
 SKIPPED_FOLDERS = {".git", ".cache", ".venv", "build", "dist", "node_modules", "__pycache__"}
 SIGNS_OF_MADE_FOLDERS = ("pyvenv.cfg", "conda-meta", "CMakeCache.txt", "CACHEDIR.TAG")
@@ -352,7 +353,7 @@ def check_windows_only(tree):
 
 def check_headers_once(tree):
     for name in tree.cxx():
-        if name.endswith(".h") and "#pragma once" not in tree.files[name] and name != C_HEADER:
+        if name.endswith(".h") and "#pragma once" not in tree.files[name] and name not in (C_HEADER, *REPEATED_HEADERS):
             tree.find(name, 1, "once", "a header says #pragma once")
 
 
