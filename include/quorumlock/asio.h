@@ -50,7 +50,7 @@ class AsioLocks {
     /// value. If the work throws, the lock is released and the exception passes on. If the lock is
     /// lost, the work is cancelled, where Asio has cancellation. If several threads run the
     /// context, await this on a strand. The work may extend or downgrade the lock, but must keep
-    /// it.
+    /// it. The compiler warns if the work's value is a future or another coroutine.
     ///
     /// Errors: those of acquire(), and the work did not start. Or `lost`, after the work has ended.
     ///
@@ -64,11 +64,26 @@ class AsioLocks {
         return detail::asio_with_lock<T>(*this, std::string(resource), options,
                                          std::forward<F>(work));
     }
+    template <class F, class T = typename std::invoke_result_t<std::decay_t<F>&, Lock&>::value_type>
+    QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
+    [[nodiscard]] QUORUMLOCK_ASIO::awaitable<Result<T>> with_lock(
+        std::string_view resource, AcquireOptions options,
+        F&& work) const requires detail::Unfinished<T> {
+        return detail::asio_with_lock<T>(*this, std::string(resource), options,
+                                         std::forward<F>(work));
+    }
 #else
     template <class F, class T = typename std::invoke_result_t<F&, Lock&>::value_type>
     [[nodiscard]] QUORUMLOCK_ASIO::awaitable<Result<T>> with_lock(std::string_view resource,
                                                                   AcquireOptions options,
                                                                   F work) const {
+        return detail::asio_with_lock<T>(*this, std::string(resource), options, std::move(work));
+    }
+    template <class F, class T = typename std::invoke_result_t<F&, Lock&>::value_type>
+    QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
+    [[nodiscard]] QUORUMLOCK_ASIO::awaitable<Result<T>> with_lock(
+        std::string_view resource, AcquireOptions options,
+        F work) const requires detail::Unfinished<T> {
         return detail::asio_with_lock<T>(*this, std::string(resource), options, std::move(work));
     }
 #endif

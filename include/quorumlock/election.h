@@ -42,6 +42,7 @@ struct ElectionOptions {
     /// Like on_elected, for a leader's loop. It runs on a thread of its own, so it may block, also
     /// in calls of the service. `stop` is stopped as soon as the term ends, also by resign(). In
     /// your libuv loop and in virtual time there is no such thread, so there it must return soon.
+    /// Nothing waits for a coroutine or a future that it returns, and the compiler cannot warn.
     std::function<void(std::uint64_t term, std::stop_token stop)> on_term{};
 };
 

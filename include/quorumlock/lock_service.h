@@ -22,174 +22,34 @@
 
 #include <quorumlock/detail/job_function.h>
 #include <quorumlock/detail/open_operation.h>
+#include <quorumlock/detail/opening.h>
+#include <quorumlock/detail/unfinished.h>
 #include <quorumlock/detail/warnings.h>
+#include <quorumlock/inspection.h>
 #include <quorumlock/lock.h>
+#include <quorumlock/once.h>
 #include <quorumlock/operation.h>
 #include <quorumlock/options.h>
 #include <quorumlock/result.h>
+#include <quorumlock/status.h>
 #include <quorumlock/version.h>
 
-// See detail/options_0_1.h.
-#pragma push_macro("AcquireOptions")
-#undef AcquireOptions
-
-// Qt defines this word as an empty macro.
-#pragma push_macro("slots")
-#undef slots
+#include <quorumlock/detail/hide_macros.h>
 
 namespace quorumlock {
 
-/// What one node knows about a resource.
-struct NodeInspection {
-    std::string node;                ///< Its name.
-    bool answered = false;           ///< It replied in time. Otherwise only `cause` has a meaning.
-    bool present = false;            ///< Somebody holds the lock here.
-    std::string token;               ///< The holder's token: any bytes, at most 64.
-    std::optional<Nanos> remaining;  ///< What is left of the lease. Empty if it never ends.
-    std::uint64_t fence = 0;         ///< The last fencing token of the resource. 0: none was given.
-    std::string cause;               ///< Why it did not reply.
-    CauseClass kind = CauseClass::none;  ///< The kind of `cause`, for programs.
-};
-
-/// The holder of a resource, as the nodes report it.
-struct Inspection {
-    std::vector<NodeInspection> nodes;
-    /// The token that a majority of the nodes agrees on. Empty if there is none.
-    std::string holder;
-    /// Who it is, such as "host7, pid 4711 (report)". Empty in the first 2 s of a holder
-    /// without a ServiceOptions::label, and if it is anonymous.
-    std::string held_by;
-    std::optional<Nanos> held_for;  ///< Then: for how long, by the wall clocks of both machines.
-    int votes = 0;                  ///< How many nodes hold the most frequent token.
-    /// The time after which `holder` has no majority any more unless the lock is extended.
-    std::optional<Nanos> remaining;
-    /// How many clients stand in the servers' line. The calls of one LockService count as one.
-    /// Empty if the nodes keep no line, or if you may not read it.
-    std::optional<int> waiting{};
-    /// Only from inspect_slots(): how many slots are taken on a majority of the nodes.
-    std::optional<int> slots_in_use{};
-
-    /// Returns `no_quorum` if fewer than a majority of the nodes replied. Then somebody may hold
-    /// the lock although `holder` is empty.
-    Result<void> check() const;
-};
-
-/// The state of one node. An empty std::optional means that the value is not known.
-struct NodeInfo {
-    std::string node;    ///< Its name: `?name=` of the URI, or else the address.
-    std::string kind;    ///< "redis", "memory", "dapr", or the name of your own kind.
-    bool ready = false;  ///< It can vote now.
-    std::string cause;   ///< Why it cannot.
-    std::string version, role, run_id;  ///< As the server reports them. Empty if it does not.
-    std::optional<Nanos> round_trip{};  ///< Of the last handshake or ping.
-    std::size_t backlog = 0;            ///< Commands that were sent and have no reply yet.
-    union {
-        std::size_t pending_undos = 0;  ///< Releases that wait for a connection.
-        [[deprecated("use pending_undos")]] std::size_t owed_undos;
-    };
-    std::string app_id;  ///< Dapr: the application that the sidecar belongs to.
-    union {
-        Nanos quarantined{0};  ///< It restarted and has no vote for this long. 0: it has one.
-        [[deprecated("use quarantined")]] Nanos guarded;
-    };
-    /// How far the server's wall clock was ahead of this machine's when it was connected.
-    std::optional<Nanos> clock_ahead{};
-    /// Commands sent to the server since the service was opened, without those for connecting and
-    /// for notifications. Only known for the kind "redis".
-    std::optional<std::uint64_t> commands{};
-};
-
-/// Numbers about a running service, for monitoring and for tests.
-struct ServiceStats {
-    std::size_t leases = 0;        ///< Locks that are held or are being acquired or released.
-    std::size_t operations = 0;    ///< Operations that were started and whose result was not taken.
-    std::size_t pooled_bytes = 0;  ///< Memory that is kept for reuse.
-};
-
-/// A run of a job that counts for a period. See LockService::once().
-struct Run {
-    Run() = default;
-    // No aggregate: gcc 12 would destroy a braced Run in a co_await expression twice.
-    Run(std::string by_, Nanos started_, Nanos counts_for_ = Nanos{0})
-        : by(std::move(by_)), started(started_), counts_for(counts_for_) {}
-
-    std::string by;       ///< Who ran it, for people: "host7, pid 4711". At most 256 bytes.
-    Nanos started{0};     ///< When it started, since 1970, by the clock of that machine.
-    Nanos counts_for{0};  ///< For how long from now the job need not run again.
-};
-
-/// What LockService::once() did.
-struct Once {
-    bool ran = false;  ///< The function was called here.
-    /// This run, or the earlier one that made it needless. `counts_for` is 0 if this run failed.
-    Run run;
-};
-
-namespace limits {
-inline constexpr std::size_t kMaxRunKeyBytes = 256;
-}
-
-/// The options of LockService::once(). The first five are those of AcquireOptions, with defaults
-/// that suit a job.
-struct OnceOptions {
-    Nanos ttl = std::chrono::seconds(30);
-    /// How long to stand by while another machine runs the job, to take over if that run fails.
-    Nanos wait = std::chrono::hours(24);
-    Renewal renew = true;  ///< Without it, a job that outlasts the TTL can run twice at a time.
-    bool fence = true;
-    bool shared = false;  ///< Must be false.
-    /// Runs the job once for each key, such as "2026-03" or the id of a payment. The period is then
-    /// how long the key is remembered after its run. Up to 256 bytes. Empty: no key.
-    std::string key{};
-    bool again = false;  ///< Runs the job even if it has already run.
-    /// Lets runs with different keys overlap. Needs a `key`. A caller without this option still
-    /// runs alone.
-    bool parallel = false;
-
-    static const OnceOptions& from(const OnceOptions& options) { return options; }
-    /// The defaults of an acquire would break a job. So renewal is always on, and if neither `wait`
-    /// nor `renew` is set, the caller stands by.
-    static OnceOptions from(const AcquireOptions& options) {
-        // A new acquire option fails to compile here. Add it to for_lock() too.
-        const auto& [its_ttl, its_wait, its_renew, its_fence, its_shared] = options;
-        OnceOptions same{its_ttl, its_wait, its_renew, its_fence, its_shared};
-        if (!options.renew.on && options.wait == Nanos{0}) same.wait = OnceOptions{}.wait;
-        same.renew.on = true;
-        return same;
-    }
-    /// Returns the options that a job shares with an acquire.
-    AcquireOptions for_lock() const { return {ttl, wait, renew, fence, shared}; }
-};
-
-class LockService;
-
-namespace detail {
-class ServiceState;
-LockService make_service(std::shared_ptr<ServiceState> state);
-/// "a,b" -> {"a", "b"}; "" -> {}.
-std::vector<std::string> split_uris(std::string_view uris);
-/// Null, as from getenv(), is like "".
-inline std::vector<std::string> split_uris(const char* uris) {
-    return split_uris(std::string_view(uris != nullptr ? uris : ""));
-}
-/// The result of a function whose work may go on after it has returned.
-template <class R>
-concept Unfinished = (requires { typename std::coroutine_traits<R>::promise_type; }) ||
-                     (requires(R future) { future.wait_for(Nanos{0}), future.valid(); });
-template <class F>
-using ValueWithLock = std::decay_t<std::invoke_result_t<F, Lock&>>;
-}  // namespace detail
-
 /// The connections to the servers, and the locks that you hold. One for each process is enough.
 ///
-/// Any thread may call any method. Can be moved, not copied. The destructor closes the service. It
-/// blocks as ServiceOptions::drain_timeout says, and until your callbacks have ended,
-/// unless it runs in one of them. In a libuv loop of your own it does not block. It does not wait
-/// for work on other threads, whose locks stay held: see close().
+/// Any thread may call any method, unless you set ServiceOptions::loop: then only that loop's
+/// thread may. Can be moved, not copied. The destructor closes the service. It blocks as
+/// ServiceOptions::drain_timeout says, and until your callbacks have ended, unless it runs in one
+/// of them. In a libuv loop of your own it does not block. It does not wait for work on other
+/// threads, whose locks stay held: see close().
 ///
-/// After the service was closed, destroyed or moved from, and in a forked child process, every call
-/// returns `closed`. So threads may still use a static LockService while the program exits.
-/// Make that one with `static auto locks = LockService::open().value();`.
+/// After the service was closed or moved from, and in a forked child process, every call returns
+/// `closed`. Don't call a service that was destroyed, unless it is static: threads may still use
+/// that one while the program exits, and get `closed`. Make it with
+/// `static auto locks = LockService::open().value();`.
 class LockService {
   public:
     /// Checks the URIs and the options, and starts to connect. Does not wait for the servers.
@@ -322,8 +182,9 @@ class LockService {
         return run_with_lock(acquire(resource, options, stop), std::forward<F>(f), stop);
     }
     /// If f is a coroutine or returns a future, the compiler warns: its work is not under the lock.
+    /// The warning cannot know every such type. In a coroutine, await acquire() and keep the Lock.
     template <class F>
-    QUORUMLOCK_MISTAKE("the lock is released before the coroutine or future has finished")
+    QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
     auto with_lock(std::string_view resource, AcquireOptions options, F&& f,
                    std::stop_token stop = {}) -> Result<detail::ValueWithLock<F>>
     requires detail::Unfinished<detail::ValueWithLock<F>> {
@@ -364,6 +225,17 @@ class LockService {
             return detail::job_succeeds(std::forward<F>(f), lock);
         });
     }
+    /// As with with_lock(), the compiler warns if f is a coroutine or returns a future.
+    template <detail::JobFunction F, class Options = OnceOptions>
+    QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
+    Result<Once> once(
+        std::string_view job, Nanos period, F&& f, const Options& options = {},
+        std::stop_token stop = {}) requires(detail::Unfinished<detail::JobValue<F>> &&
+                                            !detail::AmbiguousValue<detail::JobValue<F>>) {
+        return run_once(job, period, OnceOptions::from(options), stop, [&f](Lock& lock) {
+            return detail::job_succeeds(std::forward<F>(f), lock);
+        });
+    }
     /// The default options of once(), as AcquireOptions.
     static constexpr AcquireOptions kOnce{
         .ttl = std::chrono::seconds(30), .wait = std::chrono::hours(24), .renew = true};
@@ -389,6 +261,13 @@ class LockService {
     template <class F, class Options = AcquireOptions_0_1>
     auto with_lock(std::string_view resource, Options options, F&& f) {
         return with_lock(resource, options.without_stop(), std::forward<F>(f), options.stop);
+    }
+    template <class F, class Options = AcquireOptions_0_1>
+    QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
+    auto with_lock(std::string_view resource, Options options,
+                   F&& f) requires detail::Unfinished<detail::ValueWithLock<F>> {
+        return run_with_lock(acquire(resource, options.without_stop(), options.stop),
+                             std::forward<F>(f), options.stop);
     }
 #endif
 
@@ -423,6 +302,4 @@ class LockService {
 
 }  // namespace quorumlock
 
-#pragma pop_macro("AcquireOptions")
-
-#pragma pop_macro("slots")
+#include <quorumlock/detail/restore_macros.h>

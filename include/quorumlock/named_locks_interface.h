@@ -18,6 +18,7 @@
 #include <utility>
 
 #include <quorumlock/detail/run_under_lock.h>
+#include <quorumlock/detail/warnings.h>
 #include <quorumlock/execution.h>
 #include <quorumlock/operation.h>
 #include <quorumlock/options.h>
@@ -87,8 +88,12 @@ class NamedLocksInterface {
     ///
     /// f may take a Lock&, for fence(), held() and lost(). Don't move that lock. Or f may take just
     /// the std::stop_token of lost(). The lock is lost after `expiry` at the latest, unless you
-    /// call extend() or set `renew`. An ordinary f runs on this thread. If f is a coroutine, it
-    /// runs on the service's callback thread. `stop` cancels the acquire, not f.
+    /// call extend() or set `renew`. An ordinary f runs on this thread. `stop` cancels the acquire,
+    /// not f.
+    ///
+    /// f may be a coroutine that any other coroutine can await, such as quorumlock::Task. It then
+    /// starts on the service's callback thread. folly::coro::Task and Asio's awaitable don't work,
+    /// because they need their own executors. In those, await an acquire and keep its Lock.
     ///
     /// Errors: those of try_acquire(), and `would_deadlock` on the callback thread.
     template <class F>
@@ -100,9 +105,93 @@ class NamedLocksInterface {
     template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
     auto execute(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
         -> Result<Execution<detail::ValueUnderLock<F>>> {
+        return execute_under_lock(resource, std::forward<F>(f), options, std::move(stop));
+    }
+    /// The compiler warns if f returns work that execute() cannot wait for, such as a std::future
+    /// or folly's Task. That work would run without the lock, or not at all. The warning cannot
+    /// know every such type.
+    template <class F>
+    QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
+    auto execute(std::string_view resource, F&& f, Nanos expiry = kDefaultExpiry,
+                 std::stop_token stop = {}) -> Result<Execution<detail::ValueUnderLock<F>>>
+    requires detail::Unfinished<detail::ValueUnderLock<F>> {
+        return execute_under_lock(resource, std::forward<F>(f), {expiry}, std::move(stop));
+    }
+    template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
+    QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
+    auto execute(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
+        -> Result<Execution<detail::ValueUnderLock<F>>>
+    requires detail::Unfinished<detail::ValueUnderLock<F>> {
+        return execute_under_lock(resource, std::forward<F>(f), options, std::move(stop));
+    }
+
+    /// The same without blocking. f, a function or a coroutine as for execute(), runs on the
+    /// service's callback thread (or in your libuv loop) and should not block there. If f throws,
+    /// get(), co_await and the future throw the exception, and then() finds it in
+    /// Execution::exception(). If you drop the Operation, f still runs.
+    ///
+    /// Before gcc 13, give the operation a name before you await it: `auto run =
+    /// locks.execute_async(...); co_await run;`. That compiler destroys the captures of f twice
+    /// otherwise. The direct form does not compile if that would do harm.
+    template <class F>
+    auto execute_async(std::string_view resource, F&& f, Nanos expiry = kDefaultExpiry,
+                       std::stop_token stop = {})
+        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
+        return execute_async(resource, std::forward<F>(f), NamedLockOptions{expiry},
+                             std::move(stop));
+    }
+    /// The same with options.
+    template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
+    auto execute_async(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
+        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
+        return execute_async_under_lock(resource, std::forward<F>(f), options, std::move(stop));
+    }
+    /// The compiler warns of the same work as for execute().
+    template <class F>
+    QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
+    auto execute_async(std::string_view resource, F&& f, Nanos expiry = kDefaultExpiry,
+                       std::stop_token stop = {})
+        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F>
+    requires detail::Unfinished<detail::ValueUnderLock<F>> {
+        return execute_async_under_lock(resource, std::forward<F>(f), {expiry}, std::move(stop));
+    }
+    template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
+    QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
+    auto execute_async(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
+        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F>
+    requires detail::Unfinished<detail::ValueUnderLock<F>> {
+        return execute_async_under_lock(resource, std::forward<F>(f), options, std::move(stop));
+    }
+
+  protected:
+    NamedLocksInterface() = default;
+    NamedLocksInterface(const NamedLocksInterface&) = default;
+    NamedLocksInterface& operator=(const NamedLocksInterface&) = default;
+
+    /// Override this if your class can wait or renew. The default calls try_acquire() once. It
+    /// warns if it should have waited, and returns `unsupported` for `renew`.
+    [[nodiscard]] virtual Operation<bool> try_acquire_with(std::string_view resource,
+                                                           const NamedLockOptions& options,
+                                                           std::stop_token stop);
+
+    /// How execute() acquires and releases. The default calls try_acquire() and release(), so you
+    /// need not implement it. This object must then exist until f has returned.
+    [[nodiscard]] virtual Operation<detail::RunHoldPtr> acquire_for_run(std::string_view resource,
+                                                                        Nanos expiry,
+                                                                        std::stop_token stop);
+    /// The same with options. The default calls acquire_for_run(), or try_acquire_with() to wait or
+    /// renew. It has no Lock, so it returns `unsupported` if f takes one.
+    [[nodiscard]] virtual Operation<detail::RunHoldPtr> hold_for_run(
+        std::string_view resource, const NamedLockOptions& options, bool takes_lock,
+        std::stop_token stop);
+
+  private:
+    template <class F>
+    auto execute_under_lock(std::string_view resource, F&& f, const NamedLockOptions& options,
+                            std::stop_token stop) -> Result<Execution<detail::ValueUnderLock<F>>> {
         using Value = detail::ValueUnderLock<F>;
         auto asked = hold_for_run(resource, options, detail::TakesLock<F>, std::move(stop));
-        if constexpr (detail::Awaitable<detail::Called<std::decay_t<F>>>) {
+        if constexpr (detail::Awaited<detail::Called<std::decay_t<F>>>) {
             // f must not run if nobody can wait for it.
             if (detail::must_not_block(asked)) {
                 return detail::ExecutionAccess::skipped<Value>(resource,
@@ -129,53 +218,15 @@ class NamedLocksInterface {
             return execution;
         }
     }
-
-    /// The same without blocking. f, a function or a coroutine, runs on the service's callback
-    /// thread (or in your libuv loop) and should not block there. If f throws, get(), co_await and
-    /// the future throw the exception, and then() finds it in Execution::exception(). If you drop
-    /// the Operation, f still runs.
-    ///
-    /// Before gcc 13, give the operation a name before you await it: `auto run =
-    /// locks.execute_async(...); co_await run;`. That compiler destroys the captures of f twice
-    /// otherwise. The direct form does not compile if that would do harm.
     template <class F>
-    auto execute_async(std::string_view resource, F&& f, Nanos expiry = kDefaultExpiry,
-                       std::stop_token stop = {})
-        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
-        return execute_async(resource, std::forward<F>(f), NamedLockOptions{expiry},
-                             std::move(stop));
-    }
-    /// The same with options.
-    template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
-    auto execute_async(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
+    auto execute_async_under_lock(std::string_view resource, F&& f, const NamedLockOptions& options,
+                                  std::stop_token stop)
         -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
         auto asked =
             hold_for_run(resource, options, detail::TakesLock<std::decay_t<F>>, std::move(stop));
         return detail::Started<Execution<detail::ValueUnderLock<F>>, F>(
             detail::run_later(resource, std::move(asked), std::forward<F>(f)));
     }
-
-  protected:
-    NamedLocksInterface() = default;
-    NamedLocksInterface(const NamedLocksInterface&) = default;
-    NamedLocksInterface& operator=(const NamedLocksInterface&) = default;
-
-    /// Override this if your class can wait or renew. The default calls try_acquire() once. It
-    /// warns if it should have waited, and returns `unsupported` for `renew`.
-    [[nodiscard]] virtual Operation<bool> try_acquire_with(std::string_view resource,
-                                                           const NamedLockOptions& options,
-                                                           std::stop_token stop);
-
-    /// How execute() acquires and releases. The default calls try_acquire() and release(), so you
-    /// need not implement it. This object must then exist until f has returned.
-    [[nodiscard]] virtual Operation<detail::RunHoldPtr> acquire_for_run(std::string_view resource,
-                                                                        Nanos expiry,
-                                                                        std::stop_token stop);
-    /// The same with options. The default calls acquire_for_run(), or try_acquire_with() to wait or
-    /// renew. It has no Lock, so it returns `unsupported` if f takes one.
-    [[nodiscard]] virtual Operation<detail::RunHoldPtr> hold_for_run(
-        std::string_view resource, const NamedLockOptions& options, bool takes_lock,
-        std::stop_token stop);
 };
 
 }  // namespace quorumlock

@@ -110,6 +110,7 @@ struct ServiceOptions {
     Nanos max_ttl = std::chrono::seconds(60);
     /// How long to wait for a server's reply. 1 ms .. 60 s. Zero: a twentieth of the ttl, at least
     /// 5 ms and at most 500 ms, or up to 2 s for distant servers; 8 s with a Dapr sidecar.
+    /// If you set it, it also limits the retries in an outage: see outage_grace.
     Nanos node_timeout{0};
     /// How long the first operations wait for the connections. 1 ms .. 60 s. With more than the
     /// default, they also wait for servers that are not up yet.
@@ -165,13 +166,15 @@ struct ServiceOptions {
     /// and calls may overlap. If it fails or is slow, the node keeps its last password. The first
     /// operations wait up to 10 s for it. So does the destructor, unless you set `loop`.
     PasswordProvider password_provider{};
-    /// How long calls keep trying after the service has lost its majority of the servers. It counts
-    /// from the start of the outage, so later calls fail at once. A call with a `wait` keeps that
-    /// limit. Others try for at most node_timeout if you set that, or else for half of a TTL above
-    /// 2 s. With more than the default, they also wait for servers that are down when the service
-    /// opens. A restart behind a proxy adds 0.75 s for a try, a downgrade and a delayed release. It
-    /// does so for an adoption only if this option is above 1 s. 0 .. 60 s. Zero: calls fail at
-    /// once.
+    /// How long calls are retried after the service has lost its majority of the servers. It counts
+    /// from the start of the outage, so later calls fail at once. 0 .. 60 s. Zero: no retries.
+    ///
+    /// A call with a `wait` retries until that wait ends instead. Any other call also gives up
+    /// after half of its TTL, or after node_timeout if you set that. Without a node_timeout, a call
+    /// with a TTL of up to 2 s is not retried.
+    ///
+    /// With more than the default, calls also wait for servers that are down when the service
+    /// opens. docs/reference/failures.md has the limits of each call.
     Nanos outage_grace = std::chrono::seconds(5);
     /// For integrations with a framework: node_timeout is copied from the application's other Redis
     /// settings. It then limits each request, but does not shorten outage_grace.

@@ -41,7 +41,7 @@ def headers(*names):
 
 
 def in_cxx(name):
-    text = headers("options", "lock_service", "lock", "election")
+    text = headers("options", "lock_service", "inspection", "status", "once", "lock", "election")
     if name.endswith("Options"):
         fields = re.findall(r"^    (?!static)\w[^\n=]* (\w+)(?: =|{)", body(text, f"struct {name}"), re.M)
         return set(fields) - ({"shared"} if name == "OnceOptions" else set())  # Always refused.

@@ -1,4 +1,4 @@
-// How LockService::once() calls a job, and how it reads the result.
+// How LockService::once() and with_lock() call a function, and how once() reads the result.
 #pragma once
 
 #include <concepts>
@@ -12,6 +12,9 @@
 #include <quorumlock/lock.h>
 
 namespace quorumlock::detail {
+
+template <class F>
+using ValueWithLock = std::decay_t<std::invoke_result_t<F, Lock&>>;
 
 template <class F>
 concept JobFunction = std::invocable<F> || std::invocable<F, Lock&>;

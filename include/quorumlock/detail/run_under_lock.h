@@ -15,6 +15,7 @@
 
 #include <quorumlock/detail/gcc_12.h>
 #include <quorumlock/detail/open_operation.h>
+#include <quorumlock/detail/unfinished.h>
 #include <quorumlock/execution.h>
 #include <quorumlock/lock.h>
 #include <quorumlock/operation.h>
@@ -38,22 +39,6 @@ using RunHoldPtr = std::unique_ptr<RunHold>;
 
 // ---- what f may be ----
 
-template <class A>
-decltype(auto) awaiter_of(A&& awaited) {
-    if constexpr (requires { std::forward<A>(awaited).operator co_await(); }) {
-        return std::forward<A>(awaited).operator co_await();
-    } else if constexpr (requires { operator co_await(std::forward<A>(awaited)); }) {
-        return operator co_await(std::forward<A>(awaited));
-    } else {
-        return std::forward<A>(awaited);
-    }
-}
-template <class A>
-concept Awaitable = requires(A&& awaited) {
-    awaiter_of(std::forward<A>(awaited)).await_ready();
-    awaiter_of(std::forward<A>(awaited)).await_resume();
-};
-
 template <class F>
 concept TakesLock = !std::is_invocable_v<F&> && !std::is_invocable_v<F&, std::stop_token>;
 
@@ -73,11 +58,20 @@ decltype(auto) call(F& f, const RunHold& hold) {
 template <class F>
 using Called = decltype(call(std::declval<F&>(), std::declval<const RunHold&>()));
 
+/// What execute() awaits. Some optionals can be awaited only in a coroutine of their own kind, as a
+/// way to return early. Such a one is a plain value here.
+template <class A>
+concept Awaited = Awaitable<A> &&
+    (!OptionalLike<A> ||
+     requires(A && awaited, std::coroutine_handle<Unawaited::promise_type> ours) {
+         awaiter_of(std::forward<A>(awaited)).await_suspend(ours);
+     });
+
 template <class C>
 struct ValueOf {
     using type = std::remove_cvref_t<C>;
 };
-template <Awaitable C>
+template <Awaited C>
 struct ValueOf<C> {
     using type = std::remove_cvref_t<decltype(awaiter_of(std::declval<C>()).await_resume())>;
 };
@@ -158,7 +152,7 @@ Unawaited run_async(std::string resource, Operation<RunHoldPtr> asked, std::opti
 #ifdef __cpp_exceptions
     try {
 #endif
-        if constexpr (!Awaitable<Called<F>>) {
+        if constexpr (!Awaited<Called<F>>) {
             ExecutionAccess::run(execution, *f, **hold);
         } else if constexpr (std::is_void_v<T>) {
             auto& value = ExecutionAccess::begin(execution);

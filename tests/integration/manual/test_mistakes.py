@@ -14,6 +14,7 @@ from project import BUILD, COMMAND, ROOT, output_of
 
 PRELUDE = """
 #include <mutex>
+#include <thread>
 #include <quorumlock/election.h>
 #include <quorumlock/mutex.h>
 #include <quorumlock/named_locks.h>
@@ -26,6 +27,20 @@ extern Lock mine;
 extern Mutex mutex;
 void work();
 Task<> work_later();
+// The shapes of other libraries' types.
+struct Lazy { struct promise_type; };
+struct Future { bool valid() const; bool hasValue() const; int value(); Future& wait() &; explicit operator bool() const; };
+struct Awaiter { bool await_ready(); void await_suspend(std::coroutine_handle<>); int await_resume(); };
+template <class T> struct Maybe {
+    struct promise_type;
+    struct EarlyReturn { bool await_ready(); void await_suspend(std::coroutine_handle<promise_type>); T await_resume(); };
+    EarlyReturn operator co_await();
+    bool hasValue() const;
+    T& value();
+    explicit operator bool() const;
+};
+template <class T> T make();
+template <class T> T make_with(Lock&);
 """
 RELEASED, KEEP, EXTEND = "released at the end of this expression", "you don't have the lock", "extension can fail"
 # The compiler warns without any option: the code, and words of the warning.
@@ -56,6 +71,12 @@ WARNINGS = [
     ("mine.held(); work();", "only reports"),
     ("mutex.try_lock(); work();", "nodiscard"),
 ]
+BLOCK = '(void)locks.with_lock("a", {}, make_with<TYPE>);'
+EXECUTES = [f'(void)any.{call}("a", make<TYPE>{options});' for call in ("execute", "execute_async") for options in ("", ", {.wait = 1s}")]
+JOB = '(void)locks.once("a", 1h, make<TYPE>);'
+UNFINISHED = ("Lazy", "Future", "std::future<int>", "std::thread", "Maybe<Future>", "std::optional<Task<>>", "Task<Future>")
+WARNINGS += [(call.replace("TYPE", each), "before the coroutine") for call, types in [
+    (BLOCK, (*UNFINISHED, "Awaiter")), *((call, UNFINISHED) for call in EXECUTES), (JOB, ("Future", "Maybe<Future>"))] for each in types]
 WARNINGS_WITH_WALL = [
     ('auto lock = locks.acquire("a"); work();', "unused"),
 ]
@@ -98,6 +119,9 @@ CORRECT = [
     'if (named.try_acquire("a").get().value()) work();',
     "if (mine.extend(30s).get()) work();",
     'locks.nodes().get().value(); std::scoped_lock guard(mutex); work();',
+    '(void)locks.with_lock("a", {}, [](Lock&) { return named.execute_async("b", [text = std::string()] {}); });',
+    *(call.replace("TYPE", each) for call in (BLOCK, *EXECUTES, JOB) for each in ("Maybe<int>", "std::optional<int>", "Result<void>")),
+    *(call.replace("TYPE", each) for call in EXECUTES for each in ("Awaiter", "Task<Maybe<int>>")),
 ]
 
 
@@ -124,6 +148,15 @@ class TestCpp:
 
     def test_the_compiler_warns(self):
         self.expect("warning", WARNINGS)
+
+    def test_the_options_of_the_first_release_get_that_warning_too(self):
+        code = '(void)locks.with_lock("a", {.stop = std::stop_token()}, make_with<Future>);'
+        self.expect("warning", [(code, "before the coroutine")], "-DQUORUMLOCK_COMPAT_0_1")
+
+    def test_the_compiler_warns_of_a_future_from_a_coroutine_of_asio(self):
+        code = 'using Work = asio::awaitable<std::future<int>>; (void)make<AsioLocks>().with_lock("a", {}, &make_with<Work>);'
+        self.expect("warning", [(code, "before the coroutine")], "-DQUORUMLOCK_STANDALONE_ASIO", "-DASIO_HAS_CO_AWAIT",
+                    "-DASIO_HAS_STD_COROUTINE", "-include", "quorumlock/asio.h")
 
     def test_the_compiler_warns_of_an_operation_whose_result_nobody_takes(self):
         self.expect("warning", WARNINGS_WITH_WALL, "-Wall")

@@ -1,0 +1,3 @@
+// Ends what hide_macros.h has begun.
+#pragma pop_macro("slots")
+#pragma pop_macro("AcquireOptions")
