@@ -243,8 +243,11 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
         const std::string holder = holder_text(report);
         std::string text =
             holder.empty() ? "another client has the lock" : "the lock is held by " + holder;
-        if (report.held_here)
-            text = "this program has the lock already, and a lock cannot be acquired twice";
+        if (report.held_here) {
+            text =
+                "another thread or request of this program has the lock (or this caller has it: "
+                "locks are not re-entrant)";
+        }
         text += expiry_text(left);
         if (!report.held_here && servers_disagree(report)) text += leftover_advice("it", "NAME");
         const bool writer_waits = std::ranges::any_of(report.replies, [](const NodeReply& reply) {

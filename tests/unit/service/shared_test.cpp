@@ -137,7 +137,9 @@ TEST_F(SharedLocks, a_reader_cannot_become_the_writer) {
     const auto reader = try_for(true);
     const auto writer = try_for(false);
     ASSERT_FALSE(writer);
-    EXPECT_THAT(writer.error().message(), HasSubstr("this program has the lock already"));
+    EXPECT_THAT(writer.error().message(),
+                ::testing::StartsWith("r: another thread or request of this program has the lock"));
+    EXPECT_THAT(writer.error().message(), HasSubstr("not re-entrant"));
 }
 
 TEST_F(SharedLocks, breaking_the_lock_takes_it_from_all_readers) {
