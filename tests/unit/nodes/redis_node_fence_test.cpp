@@ -98,6 +98,40 @@ TEST_F(RedisNodeFence, after_noscript_the_text_goes_out_only_before_its_undo) {
                 ElementsAre(Heard{1, NodeVote::granted, 0, CauseClass::none, "", 8}));
 }
 
+/// Rule F5
+TEST_F(RedisNodeFence, requests_from_before_a_jump_of_our_clock_blame_no_server) {
+    open();
+    env.advance(s(1));
+    env.wall_offset += s(60);
+    for (std::uint32_t tag = 1; tag <= 2; ++tag) acquire_fenced('a', tag);
+    env.advance(ms(1));
+    redis.take();
+    redis.reply("-QLCLOCK its clock is 60 s off\r\n-QLCLOCK its clock is 60 s off\r\n");
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy},
+                                             Heard{2, NodeVote::failed, 0, CauseClass::busy}));
+    EXPECT_THAT(redis.take(), IsEmpty()) << "no request is sent twice (rule N2)";
+
+    acquire_fenced('b', 3);
+    env.advance(ms(1));
+    redis.reply("-QLCLOCK its clock is -60 s off\r\n");
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{3, NodeVote::failed, 0, CauseClass::rejected}))
+        << "this request had the current time";
+}
+
+/// Rule F5
+TEST_F(RedisNodeFence, a_request_that_has_waited_in_a_stall_blames_no_server) {
+    open();
+    env.advance(s(1));
+    acquire_fenced('a', 1);
+    env.run();
+    const auto connection = env.connections.back();
+    redis.accepts = false;  // Otherwise a new connection would replace the silent one.
+    env.advance(s(12));
+    connection->feed("-QLCLOCK its clock is 12 s off\r\n");
+    env.run();
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy}));
+}
+
 TEST_F(RedisNodeFence, a_clock_that_is_off_starts_no_counter_unless_others_agree) {
     // Rule F5
     redis.server_lines = "server_time_usec:90000000\r\n";

@@ -34,7 +34,7 @@ class RedisServiceTest : public ::testing::Test {
     }
     ~RedisServiceTest() override { close(); }
 
-    const char* reply_to(const std::string& command) const {
+    virtual const char* reply_to(const std::string& command) {
         const auto is = [&](const char* start) { return command.find(start) != command.npos; };
         if (rejected && is(rejected->c_str())) return "-NOPERM no permissions\r\n";
         if (is(": SWAP")) return "*2\r\n:20000\r\n:0\r\n";
