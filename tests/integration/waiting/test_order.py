@@ -93,6 +93,27 @@ def test_on_a_cluster(tmp_path):
             expect_order(Fleet(cluster.uri, waiting, tmp_path), options)
 
 
+def test_waiters_subscribe_at_the_new_owner_of_their_slot(tmp_path):
+    with deployments.running(deployments.Cluster) as cluster:
+        cluster.name = NAME
+
+        def waiting():
+            owner = cluster.owner()
+            return sum(int(cluster.cli(owner, "ZCARD", key)) for key in cluster.cli(owner, "EVAL", LINES, "0").split())
+
+        def tracked():
+            return int(re.search(r"tracking_total_keys:(\d+)", cluster.cli(cluster.owner(), "INFO", "stats"))[1])
+
+        with Fleet(cluster.uri, waiting, tmp_path) as fleet:
+            fleet.hold()
+            for _ in range(5):
+                fleet.line_up()
+            until(lambda: tracked() >= 5)  # The lock, and the bells of those behind the first waiter.
+            cluster.reshard()
+            until(lambda: tracked() >= 5)
+            assert fleet.serve() == [1, 2, 3, 4, 5]
+
+
 def test_readers_and_writers_share_the_line(tmp_path):
     with Servers(3) as servers, fleet_on(servers, tmp_path) as fleet:
         fleet.hold("--shared")

@@ -29,6 +29,17 @@ class ClusterMembers : public RedisNodeTest {
         env.run();
     }
     void on_node_changed(int) override {}
+    void on_wake(int, std::string_view resource) override { woken.emplace_back(resource); }
+
+    /// Sends a request, which the primary refuses with `error`.
+    void refuse_a_request(const std::string& error) {
+        const Token mine = token('a');
+        cluster->ask({.step = Step::extend, .resource = "r", .token = &mine, .ttl = s(9)}, *this,
+                     1);
+        env.run();
+        redis.take();
+        redis.reply(error);
+    }
 
     /// Extends a reader's lock on a slot that is moving. Returns the second command.
     std::string extend_as_reader() {
@@ -46,6 +57,7 @@ class ClusterMembers : public RedisNodeTest {
     std::string primary = "10.0.0.1", replica = "10.0.0.2";
     std::set<std::string> silent;
     bool scripted = false;
+    std::vector<std::string> woken;
     std::unique_ptr<ClusterNode> cluster;
 };
 
@@ -65,6 +77,47 @@ TEST_F(ClusterMembers, members_that_the_uri_leaves_out_are_asked_too) {
     env.last().close();
     env.advance(s(1));
     EXPECT_TRUE(cluster->ready());
+}
+
+/// Rule W1
+TEST_F(ClusterMembers, waiters_subscribe_again_after_a_redirection) {
+    open_cluster("10.0.0.1");
+    // The next map has only the change that the redirection has shown already.
+    const int slot = cluster_slot("r");
+    const auto range = [](int first, int last, const std::string& host) {
+        return "*3\r\n:" + std::to_string(first) + "\r\n:" + std::to_string(last) + "\r\n" +
+               member(host);
+    };
+    const std::string map = "*3\r\n" + range(0, slot - 1, primary) + range(slot, slot, replica) +
+                            range(slot + 1, 16383, primary);
+    env.on_sent = [&, server = env.on_sent](testing::FakeConnection& connection) {
+        if (connection.received().find("SLOTS") == std::string::npos) return server(connection);
+        connection.take();
+        connection.feed(map);
+    };
+    redis.run_ids[replica] = "run-2";
+    refuse_a_request("-MOVED " + std::to_string(slot) + " " + replica + ":6379\r\n");
+    env.advance(ms(10));
+    EXPECT_THAT(woken, ::testing::ElementsAre(""));
+}
+
+/// Rule W1
+TEST_F(ClusterMembers, waiters_subscribe_again_only_if_a_new_map_differs) {
+    open_cluster("10.0.0.1");
+    const std::string down = "-CLUSTERDOWN The cluster is down\r\n";
+    const auto first = env.connections.back();
+    refuse_a_request(down);
+    env.advance(s(3));
+    EXPECT_THAT(woken, ::testing::IsEmpty());
+
+    const Token mine = token('b');
+    cluster->ask({.step = Step::extend, .resource = "r", .token = &mine, .ttl = s(9)}, *this, 2);
+    env.run();
+    redis.run_ids[replica] = "run-2";
+    std::swap(primary, replica);
+    first->feed(down);
+    env.advance(s(3));
+    EXPECT_THAT(woken, ::testing::ElementsAre(""));
 }
 
 /// Rule N25
