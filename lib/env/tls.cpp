@@ -65,9 +65,23 @@ int refuse_passphrase(char*, int, int, void* asked) {
     return -1;
 }
 
+/// As in OpenSSL's CA files, only a TRUSTED CERTIFICATE has trust settings after its DER. Any other
+/// may have stray bytes there.
 Certificate next_certificate(BIO* from) {
     bool asked = false;
-    return Certificate(PEM_read_bio_X509_AUX(from, nullptr, refuse_passphrase, &asked));
+    unsigned char* der = nullptr;
+    long size = 0;
+    char* label = nullptr;
+    if (PEM_bytes_read_bio(&der, &size, &label, PEM_STRING_X509_TRUSTED, from, refuse_passphrase,
+                           &asked) != 1)
+        return nullptr;
+    const auto decode =
+        std::string_view(label) == PEM_STRING_X509_TRUSTED ? d2i_X509_AUX : d2i_X509;
+    const unsigned char* rest = der;
+    Certificate one(decode(nullptr, &rest, size));
+    OPENSSL_free(label);
+    OPENSSL_free(der);
+    return one;
 }
 
 /// Returns how many it has added.
