@@ -90,7 +90,8 @@ Error adoption_error(const HandedLock& handed, const Error& why) {
     if (why.code() == Errc::lost) {
         text =
             "the lock expired, was released or was adopted before, or the sender has other servers "
-            "or another prefix";
+            "or another prefix. To retry a job, pass on a new string from hand_over(). The last "
+            "holder's TTL must cover the time in the queue";
     }
     const bool slow = why.code() == Errc::timed_out || why.code() == Errc::expired;
     return {slow ? Errc::no_quorum : why.code(), printable(handed.name) + ": " + text, why.nodes()};

@@ -73,10 +73,11 @@ def test_the_workers_of_a_web_server_take_turns(new_servers, command):
 
 @pytest.mark.full
 @pytest.mark.parametrize("pool", ["prefork", "gevent"])
-def test_a_celery_task_receives_a_lock(new_servers, pool):
+@pytest.mark.parametrize("app", ["tasks", "retries"])
+def test_a_celery_task_receives_a_lock(new_servers, pool, app):
     queue = Servers(1)
     environment = {**os.environ, "QUORUMLOCK_NODES": new_servers.uris, "BROKER": queue.sockets[0]}
-    worker = [BIN / "celery", "-A", "tasks", "worker", "--concurrency", "2", "--pool", pool]
+    worker = [BIN / "celery", "-A", app, "worker", "--concurrency", "2", "--pool", pool]
     with contextlib.closing(queue), running(*worker, env=environment):
-        sender = [sys.executable, "tasks.py"]
+        sender = [sys.executable, f"{app}.py"]
         subprocess.run(sender, cwd=APPS, env=environment, timeout=120, check=True)

@@ -88,6 +88,9 @@ TEST_F(Handover, a_lock_that_has_expired_is_not_adopted) {
     const Result<Lock> late = adopted(text);
     ASSERT_FALSE(late);
     EXPECT_EQ(late.error().code(), Errc::lost);
+    EXPECT_THAT(late.error().message(), ::testing::HasSubstr("a new string from hand_over()"));
+    EXPECT_THAT(late.error().message(),
+                ::testing::HasSubstr("TTL must cover the time in the queue"));
     EXPECT_EQ(world.holding("a"), 3);
 }
 
