@@ -44,6 +44,7 @@ nav:
       - guarantees.md
   - Guides:
       - guides/patterns.md
+      - guides/cpp-server.md
       - guides/dotnet.md
       - guides/run-once.md
       - guides/leader.md

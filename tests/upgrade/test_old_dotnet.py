@@ -62,7 +62,7 @@ def test_the_sdk_finds_no_break_of_a_released_interface(version: str, directory:
 
 @pytest.mark.full
 def test_the_sdk_finds_a_method_that_is_gone(directory: Path) -> None:
-    for part in ("bindings/dotnet", "include"):
+    for part in ("bindings/dotnet", "examples/guides", "include"):
         shutil.copytree(ROOT / part, directory / part)
     shutil.copy(ROOT / "LICENSE", directory)
     source = directory / "bindings/dotnet/QuorumLock/LockService.Locks.cs"

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Examples;
 
 namespace Tests;
 
@@ -45,7 +46,7 @@ internal static class Competition
 }
 
 /// <summary>Work that notices if two callers do it at once.</summary>
-internal sealed class Work
+internal sealed class Work : IWork
 {
     private readonly ConcurrentBag<int> runs = new();
     private int inside;

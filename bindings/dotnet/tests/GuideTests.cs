@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Builder;
 
 namespace Tests;
 
-/// <summary>The code of docs/guides/dotnet.md and the README, word for word. Patterns.cs has the rest.</summary>
+/// <summary>The code of docs/guides/dotnet.md and the README, word for word. examples/guides/Patterns.cs has the rest.</summary>
 internal static class GuideTests
 {
     public static async Task The_registration_starts_a_leader()

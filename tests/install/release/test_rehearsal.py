@@ -73,7 +73,7 @@ def network(directory):
 @pytest.fixture
 def home(directory):
     """The home directory of the user who installs, with the first programs of the guides."""
-    return shutil.copytree(ROOT / "examples/guides", directory / "home", ignore=shutil.ignore_patterns("[Gg]uides.*"))
+    return shutil.copytree(ROOT / "examples/guides", directory / "home", ignore=shutil.ignore_patterns("[Gg]uides.*", "Patterns.cs"))
 
 
 def succeeded(ended):

@@ -17,6 +17,7 @@ from redis_servers import HOST, Server, Servers, free_port
 pytestmark = [pytest.mark.everyday, pytest.mark.full_weekly]
 
 HERE = ROOT / "bindings/dotnet"
+PATTERNS = ROOT / "examples/guides/Patterns.cs"
 
 
 @pytest.fixture
@@ -79,7 +80,7 @@ def new_web_project(sdk, directory, *sources):
     dotnet("nuget", "add", "source", feed, "--name", "quorumlock")
     dotnet("add", "package", "QuorumLock.Hosting")
     for source in sources:
-        shutil.copy(HERE / "tests" / source, project)
+        shutil.copy(source, project)
     dotnet("build", "-o", "out", "-warnaserror")
     return project
 
@@ -88,7 +89,7 @@ def new_web_project(sdk, directory, *sources):
 def test_a_trimmed_program_has_no_warnings_and_keeps_its_options(sdk, directory):
     root = sdk.program().parent
     trimmer = next(root.glob("sdk/*/Sdks/*/tools/net6.0/illink.dll"), None) or lacks("the trimmer of the .NET SDK 6")
-    out = new_web_project(sdk, directory, "trimmed/Program.cs") / "out"
+    out = new_web_project(sdk, directory, HERE / "tests/trimmed/Program.cs") / "out"
     # PublishTrimmed would download a runtime to put into the program.
     warnings = sdk.dotnet(trimmer, "-a", out / "shop.dll", "entrypoint", "-d", out, *(word for each in root.glob("shared/*/*") for word in ("-d", each)),
                           "--action", "copyused", "--trim-mode", "copyused", "--action", "link", "QuorumLock", "--action", "link", "QuorumLock.Hosting",
@@ -116,7 +117,7 @@ def test_a_program_can_be_published_for_windows(sdk, directory):
 
 @pytest.mark.full
 def test_a_new_web_project_competes_while_a_server_is_killed(sdk, directory):
-    project, work = new_web_project(sdk, directory, "Patterns.cs", "web/Program.cs"), directory / "work"
+    project, work = new_web_project(sdk, directory, PATTERNS, HERE / "tests/web/Program.cs"), directory / "work"
     work.mkdir()
 
     def get(port, path):
@@ -153,7 +154,7 @@ def test_a_new_web_project_competes_while_a_server_is_killed(sdk, directory):
 
 @pytest.mark.parametrize("page", ["docs/guides/dotnet.md", "bindings/dotnet/README.md"])
 def test_the_tests_run_the_code_of_the_guide(page):
-    code = " ".join("".join(file.read_text() for file in HERE.glob("tests/*.cs")).split())
+    code = " ".join("".join(file.read_text() for file in (*HERE.glob("tests/*.cs"), PATTERNS)).split())
     snippets = re.findall(r"```csharp\n(.*?)```", (ROOT / page).read_text().replace("redis://localhost", "memory:"), re.DOTALL)
     assert snippets and [each for each in snippets if " ".join(each.split()) not in code] == []
 

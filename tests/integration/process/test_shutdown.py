@@ -36,10 +36,7 @@ PROGRAMS = [
     ("python", "close", "block"), ("python", "exits", "block"), ("python", "sys.exit", "futures"),
     ("node", "shutdown", NODE), ("nest", "nest", NODE), ("nest", "nest-exits", "block leader"),
     ("node", "close", "leader disposed"), ("node", "exits", "block")]
-# What the guide's HTTP server and queue worker leave to the reader.
-HTTP = """import { createServer } from 'node:http'
-const handle = (request, response) => locks.using(request.url, { wait: 60_000 }, () => processOrder(locks)).then(() => response.end())
-"""
+# What the guides leave to the reader.
 EXPRESS = """express().use(tracked(async (request, response, next) => {
   await processOrder(locks)
   next()
@@ -149,9 +146,10 @@ def node(place):
     (place / "node_modules/package").rename(place / "node_modules/quorumlock")
     text = section("bindings/node/README.md")
     (place / "loop.mjs").write_text(replaced(r"console\.log[^\n]*", "await processOrder(locks)", snippets(text, "js")[0]))
-    server, worker = snippets((ROOT / "docs/guides/shutdown.md").read_text(), "js")
+    server = replaced(r"console\.log\('shipping'.*?\)", "processOrder(locks)", (ROOT / "examples/guides/http_server.mjs").read_text())
+    (place / "http.mjs").write_text(replaced("8080, 'localhost'", f"process.env.HTTP_PORT, '{HOST}'", server))
+    [worker] = snippets((ROOT / "docs/guides/shutdown.md").read_text(), "js")
     opening = "import { connect } from 'quorumlock'\nconst locks = connect()\n"
-    (place / "http.mjs").write_text(opening + HTTP + replaced("8080", f"process.env.HTTP_PORT, '{HOST}'", server))
     (place / "queue.mjs").write_text(opening + QUEUE + worker + "await worker.waitUntilReady()\nconsole.log('ready')")
     return ["node", filled("host.mjs", place / "host.mjs", {"/* NEST */": re.search(r"`(onApplicationShutdown.*?)`", text)[1]})]
 

@@ -1,6 +1,6 @@
 // tests/integration/languages/test_dotnet.py copies this into a new project, and runs three instances in one directory.
 global using QuorumLock;
-using Tests;
+using Examples;
 
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddRedisDistributedLock();
@@ -12,7 +12,7 @@ app.MapGet("/run/{pattern}/{file}", (int pattern, string file, IDistributedLockS
 app.Run();
 
 /// <summary>Work that fails if two processes do it at once. Each run adds a letter to its file.</summary>
-internal sealed record Work(string Result)
+internal sealed record Work(string Result) : IWork
 {
     public bool IsDone => File.Exists(Result);
 

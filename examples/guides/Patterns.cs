@@ -1,14 +1,26 @@
-namespace Tests;
+// Six everyday tasks with IDistributedLockService. Several instances run the same code, and one of them does the work.
+using QuorumLock;
 
-/// <summary>The six patterns of docs/guides/dotnet.md, word for word. The program in web/ runs them too.</summary>
+namespace Examples;
+
+/// <summary>Stands for your own work. A lock does not remember that work is done, so store that with your data.</summary>
+internal interface IWork
+{
+    bool IsDone { get; }
+
+    string Result { get; }
+
+    Task RunAsync();
+}
+
 internal sealed class Patterns
 {
     public const int Count = 6;
     private readonly IDistributedLockService locks;
-    private readonly Work order, stock, payment, report, cleanUp, prices;
+    private readonly IWork order, stock, payment, report, cleanUp, prices;
     private bool mustRetry;
 
-    public Patterns(IDistributedLockService locks, Work work)
+    public Patterns(IDistributedLockService locks, IWork work)
     {
         this.locks = locks;
         order = stock = payment = report = cleanUp = prices = work;
@@ -45,12 +57,14 @@ internal sealed class Patterns
         }
     }
 
+    // The result is false if another instance has the lock. Your work has then not run.
     private async Task UpdateStock()
     {
         bool ran = await locks.ExecuteWithLockAsync("stock:7", action: stock.RunAsync);
         if (!ran) QueueRetry();
     }
 
+    // If another instance has the lock, the result is the default value of its type.
     private async Task Pay()
     {
         string? receipt = await locks.ExecuteWithLockAsync("payments:4711", function: async () =>
@@ -61,6 +75,7 @@ internal sealed class Patterns
         if (receipt is null) QueueRetry();
     }
 
+    // If you have no place to record that the report is done, use LockService.RunOnceAsync().
     private async Task WriteReport()
     {
         await locks.ExecuteWithLockAsync("reports:2026-03-01", async () =>
@@ -77,6 +92,7 @@ internal sealed class Patterns
         }, expiryInSeconds: 600);
     }
 
+    // Without the loop, every caller but the first would get nothing. To wait without polling, use LockService.AcquireAsync().
     private async Task FillCache(CancellationToken cancellationToken)
     {
         while (!prices.IsDone)
