@@ -163,9 +163,12 @@ class Guard {
         int status = 0;
         pid_t pid = 0;
         std::optional<Report> end;
-        while ((pid = ::waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+        while ((pid = ::waitpid(-1, &status, WNOHANG | WUNTRACED | WCONTINUED)) > 0) {
             if (pid != child_.pid) continue;
-            if (WIFSTOPPED(status)) {
+            if (WIFCONTINUED(status)) {
+                suspended_ = false;
+            } else if (WIFSTOPPED(status)) {
+                suspended_ = WSTOPSIG(status) != SIGSTOP;
                 send({.pid = pid, .status = status});
             } else {
                 end = {.pid = pid, .status = status, .error = exec_failure(child_)};
@@ -216,6 +219,8 @@ class Guard {
             // not signal.
             kill_job(::getpid(), /*is_guard=*/true, has_child(P_PID, child_.pid) ? child_.pid : 0,
                      has_child(P_PGID, child_.pid) ? child_.pid : 0);
+            // Ctrl-Z also stops other users' processes, and they must not resume their work now.
+            if (!suspended_) resume_wrappers();
             pause = std::clamp(pause * 2, 1, 1000);
         }
     }
@@ -230,6 +235,7 @@ class Guard {
     int socket_;
     Child child_;
     bool killing_ = false;
+    bool suspended_ = false;  ///< Job control has stopped the command.
 };
 
 }  // namespace

@@ -67,7 +67,9 @@ void HealthCheck::on_reaped(pid_t pid, int status) {
 
 void HealthCheck::kill_running() {
     if (running_ <= 0) return;
-    (void)::kill(-running_, SIGSTOP);       // The shell must not go on to its next command.
+    // The shell must not go on to its next command. Don't pause its whole group: sudo would stop
+    // itself with its child, and we may not kill it.
+    (void)::kill(running_, SIGSTOP);
     signal_descendants(running_, SIGKILL);  // `timeout` has a process group of its own.
     (void)::kill(-std::exchange(running_, -1), SIGKILL);
 }

@@ -142,6 +142,11 @@ RunningProcess hidden_process(pid_t pid, pid_t parent) {
 
 bool process_exists(pid_t pid) { return ::kill(pid, 0) == 0 || errno == EPERM; }
 
+bool may_not_kill(pid_t pid) { return pid > 0 && ::kill(pid, 0) != 0 && errno == EPERM; }
+
+/// Another user's process accepts SIGCONT only from its own session.
+bool may_not_resume(pid_t pid) { return may_not_kill(pid) && ::getsid(pid) != ::getsid(0); }
+
 /// Also lists the hidden ones. Empty if `parent` is hidden, or the kernel lacks these files.
 std::vector<pid_t> children_of(pid_t parent) {
     std::vector<pid_t> children;
@@ -302,20 +307,46 @@ void kill_descendants(pid_t ancestor, bool is_guard, pid_t known_child) {
     if (root == 0) return;
     std::set<pid_t> seen;
     std::map<pid_t, pid_t> parent_of;
+    // A wrapper such as sudo stops itself when its child is paused, so some must not be paused.
+    std::set<pid_t> unpaused, their_groups;
     const auto pause_found = [&] {
+        std::vector<pid_t> to_pause;
         for (const pid_t shown : ids_below(all, root)) {
             if (all.at(shown).ended || !seen.insert(shown).second) continue;
             const pid_t pid = ids.ours(shown);
             if (pid <= 0) continue;
-            signal_with_group(pid, SIGSTOP);
             parent_of[pid] = ids.ours(all.at(shown).parent);
+            if (may_not_resume(parent_of[pid])) {
+                unpaused.insert(pid);
+                their_groups.insert(::getpgid(pid));
+            } else {
+                to_pause.push_back(pid);
+            }
+        }
+        for (const pid_t pid : to_pause) {
+            if (!their_groups.contains(pid)) (void)::kill(-pid, SIGSTOP);
+            (void)::kill(pid, SIGSTOP);
         }
     };
     // Pause all first, so that none acts on the death of another, such as the end of a pipe.
     pause_found();
     add_hidden(all, root, ids.foreign() ? 0 : known_child);
     pause_found();
+    for (const pid_t pid : unpaused) (void)::kill(pid, SIGKILL);
     kill_paused(parent_of, is_guard);
+}
+
+void resume_wrappers() {
+    const ProcIds ids;
+    std::map<pid_t, Entry> all = all_processes();
+    const pid_t root = id_in_proc(all, ids, ::getpid());
+    if (root == 0) return;
+    add_hidden(all, root, /*known_child=*/0);
+    for (const pid_t shown : ids_below(all, root)) {
+        if (!all.at(shown).ended) continue;
+        const pid_t parent = ids.ours(all.at(shown).parent);
+        if (may_not_kill(parent)) (void)::kill(parent, SIGCONT);
+    }
 }
 
 std::string names_of(const std::vector<RunningProcess>& processes) {

@@ -50,8 +50,15 @@ void signal_descendants(pid_t ancestor, int signal);
 
 /// Pauses each process of descendants() as soon as the search finds it, and then kills them
 /// all. Repeat it until none is left: it can miss a child whose parent has just died.
+/// It kills a process without a pause if a paused child could stop its parent for good.
 /// Unless `ancestor` is the guard, it may have inherited children that are in its caller's session.
 void kill_descendants(pid_t ancestor, bool is_guard, pid_t known_child);
+
+/// A wrapper such as sudo stops itself when its child is paused, and must be resumed to see that
+/// the child has died. Resumes each descendant of this process that we may not kill and that has a
+/// dead child. Repeat it: a wrapper may be yet to stop, and its exit may leave another one to
+/// resume.
+void resume_wrappers();
 
 /// "1234 (nginx), 1240 (sh)"; the first ten.
 std::string names_of(const std::vector<RunningProcess>& processes);

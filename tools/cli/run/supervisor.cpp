@@ -328,6 +328,12 @@ void Supervisor::enforce(Instant now) {
     }
     if (phase_ != Phase::killed) return;
     command_.kill_all();
+    // A wrapper that we may not kill, such as sudo, stops itself when its child is paused, and
+    // would keep the lock forever. After a loss, the guard resumes only such wrappers.
+    if (!ending_.lock_lost) {
+        signal_group(SIGCONT);  // /proc may hide them.
+        signal_all(SIGCONT);
+    }
     if (now < give_up_at_) return;
     const std::vector<RunningProcess> left = command_.processes();
     // The last process may have ended just now. If so, the guard exits in a moment.
