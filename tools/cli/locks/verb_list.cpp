@@ -312,7 +312,8 @@ int run_list(const Context& context, ListFlags flags) {
 void add_list(CLI::App& app, Context& context) {
     auto flags = std::make_shared<ListFlags>();
     CLI::App* verb = app.add_subcommand("list", "Show all locks and their holders");
-    verb->add_option("PATTERN", flags->pattern, "only locks with such names, e.g. 'orders:*'");
+    verb->add_option("PATTERN", flags->pattern,
+                     "only locks and semaphores with such names, e.g. 'orders:*'");
     verb->add_option("--holder", flags->holder, "only locks whose holder contains TEXT")
         ->type_name("TEXT");
     verb->add_option("--longer-than", flags->longer_than,

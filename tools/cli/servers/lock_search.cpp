@@ -12,9 +12,11 @@
 #include <quorumlock/token.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/text.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
+#include "lib/service/slot_name.h"
 
 namespace quorumlock::nodes {
 
@@ -47,7 +49,23 @@ std::string scan_pattern(const LockSearchOptions& options, bool old_locks) {
     if (!options.every_key && !old_locks) return std::string(kCounterPrefix) + "*";
     const std::string& names = options.pattern;
     if (names.empty() || names.find_first_of("[\\") != names.npos) return "*";
-    return options.every_key ? names : "*" + names + "*";  // A counter's key contains the name.
+    return "*" + names + "*";  // The key of a counter or of a slot contains the name.
+}
+
+bool matches(const std::string& pattern, const std::string& name) {
+    return pattern.empty() || fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
+}
+
+/// Whether `name` is a slot of a semaphore that matches. "gpu" and "{gpu}" have the same slots.
+bool semaphore_matches(const std::string& pattern, const std::string& name) {
+    const std::string stem = stem_of_slot(name);
+    if (stem.empty()) return false;
+    const int slot = parse_number<int>(name.substr(stem.size())).value_or(0);
+    const auto is_match = [&](const std::string& semaphore) {
+        return detail::slot_name(semaphore, slot) == name && matches(pattern, semaphore);
+    };
+    const std::string whole = stem.substr(0, stem.size() - 1);
+    return is_match(whole) || is_match(whole.substr(1, whole.size() - 2));
 }
 
 }  // namespace
@@ -257,10 +275,11 @@ void LockSearch::take_names(const resp::Value& reply) {
              by_counter ? names_of_counter(key) : std::vector{options_.prefix + std::string(key)}) {
             if (!name.starts_with(options_.prefix)) continue;
             name.erase(0, options_.prefix.size());
-            const bool wanted =
-                options_.pattern.empty() || fnmatch(options_.pattern.c_str(), name.c_str(), 0) == 0;
+            const bool by_name = matches(options_.pattern, name);
+            const bool wanted = by_name || semaphore_matches(options_.pattern, name);
             if (!wanted || found_.by_name.contains(name)) continue;
-            untried_.push_back({std::move(name), !by_counter && !options_.every_key});
+            // A user who may read orders:* need not be allowed to read {orders:export}:0.
+            untried_.push_back({std::move(name), !by_name || (!by_counter && !options_.every_key)});
         }
     }
 }

@@ -62,7 +62,7 @@ class LockSearch final : private QuestionEvents {
     /// A name that may be a lock.
     struct Candidate {
         std::string name;
-        bool may_be_denied = false;  ///< Nothing suggests that the key is one of ours.
+        bool may_be_denied = false;  ///< The key may be one that this user need not read.
         bool ruled_out = false;
     };
 
