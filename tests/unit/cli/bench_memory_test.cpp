@@ -11,13 +11,14 @@ namespace {
 class BenchMemory : public ::testing::Test {
   protected:
     BenchMemory() {
-        context_.print_error = [](const std::string&) {};
+        context_.print_error = [this](const std::string& text) { said_ += text; };
     }
     bool ends_at(const ServerMemory& memory) {
         (void)guard_.on_reading(memory);
         return window_.is_over(bench_now());
     }
 
+    std::string said_;
     Context context_;
     BenchPlan plan_;
     BenchWindow& window_ = BenchWindow::make_shared(1, 1, 0);
@@ -43,6 +44,24 @@ TEST_F(BenchMemory, a_cache_or_a_server_that_was_full_before_ends_no_run) {
     EXPECT_FALSE(ends_at({"cache", 10, /*evicts=*/true}));
     EXPECT_FALSE(ends_at({"full", -10}));
     EXPECT_EQ(guard_.finish().text, "");
+}
+
+TEST_F(BenchMemory, a_cache_gets_a_warning_when_the_run_has_used_most_of_its_room) {
+    for (const int free : {900'000'000, 100'000'000})
+        EXPECT_EQ(guard_.on_reading({"cache", free, /*evicts=*/true}), std::chrono::seconds(1));
+    EXPECT_EQ(said_, "");
+    EXPECT_EQ(guard_.on_reading({"cache", 50'000'000, /*evicts=*/true}), std::nullopt);
+    EXPECT_THAT(said_, ::testing::HasSubstr("cache can evict"));
+}
+
+TEST_F(BenchMemory, a_cache_is_watched_until_all_processes_hold_their_locks) {
+    plan_.reuse_names = true;
+    plan_.hold = 10;
+    plan_.processes = 2;
+    guard_.on_locks_held();
+    EXPECT_NE(guard_.on_reading({"cache", 900'000'000, /*evicts=*/true}), std::nullopt);
+    window_.arrive(/*now=*/0);
+    EXPECT_EQ(guard_.on_reading({"cache", 900'000'000, /*evicts=*/true}), std::nullopt);
 }
 
 TEST_F(BenchMemory, readings_are_frequent_only_if_the_run_could_soon_fill_the_server) {

@@ -14,6 +14,9 @@ namespace {
 
 /// A run may take nine tenths of the free memory, and some more for the buffers of its connections.
 constexpr std::int64_t kReserveDivisor = 16;
+/// A full cache still shows some free memory, because it evicts whole keys.
+constexpr std::int64_t kMinCacheReserve = 1'048'576;
+constexpr Nanos kMaxInterval = std::chrono::seconds(1);
 
 /// Without a minimum, a few runs in a row would use up the reserve. The cycles that are in flight
 /// when the run ends still leave their counters.
@@ -41,13 +44,11 @@ Nanos time_to_use(const BenchPlan& plan, bool takes_locks, std::int64_t free) {
 
 void MemoryGuard::start(const Settings& settings, const std::vector<NodeInfo>& nodes) {
     if (!leaves_counters() && plan_.hold == 0) return;
+    starting_ = true;
     watch_.emplace(settings, nodes,
                    [this](const ServerMemory& memory) { return on_reading(memory); });
-    if (!evicting_.empty() && plan_.process == 0) {
-        std::ranges::sort(evicting_);
-        context_.notice("warning: at maxmemory, " + list_text(evicting_) +
-                        " can evict other programs' keys to make room for this run; " + advice());
-    }
+    starting_ = false;
+    warn_of_eviction();
     try {
         watch_->keep_reading();
     } catch (const std::system_error& error) {
@@ -57,11 +58,10 @@ void MemoryGuard::start(const Settings& settings, const std::vector<NodeInfo>& n
 }
 
 std::optional<Nanos> MemoryGuard::on_reading(const ServerMemory& memory) {
-    if (memory.evicts) evicting_.push_back(one_line(memory.server));
-    if (memory.evicts || nearly_full_) return std::nullopt;
+    if (memory.evicts) return on_cache_reading(memory);
+    if (nearly_full_) return std::nullopt;
     const bool taking = takes_locks();
     if (!taking && !leaves_counters()) return std::nullopt;
-    constexpr Nanos kMaxInterval = std::chrono::seconds(1);
     const auto known = rooms_.find(memory.server);
     // A server that others have filled takes no keys, and the run reports its refusals.
     if (memory.free <= 0 && (known == rooms_.end() || bench_now() < known->second.ample_until)) {
@@ -79,6 +79,30 @@ std::optional<Nanos> MemoryGuard::on_reading(const ServerMemory& memory) {
     window_.ended_for_memory = true;
     window_.end(bench_now());
     return std::nullopt;
+}
+
+std::optional<Nanos> MemoryGuard::on_cache_reading(const ServerMemory& memory) {
+    if (plan_.process != 0) return std::nullopt;  // The first process warns for all.
+    const Room& room =
+        rooms_.try_emplace(memory.server, Room{memory.free / kReserveDivisor}).first->second;
+    if (memory.free <
+        std::max({room.reserve, kMinCacheReserve, min_reserve(plan_, window_.requested_holds)})) {
+        evicting_.push_back(one_line(memory.server));
+        if (!starting_) warn_of_eviction();
+        return std::nullopt;
+    }
+    // The window opens when the other processes have their locks too.
+    const bool taking = takes_locks() || (plan_.processes > 1 && bench_now() < window_.from());
+    if (!taking && !leaves_counters()) return std::nullopt;
+    return std::min(time_to_use(plan_, taking, memory.free), kMaxInterval);
+}
+
+void MemoryGuard::warn_of_eviction() {
+    if (evicting_.empty()) return;
+    std::ranges::sort(evicting_);
+    context_.notice("warning: at maxmemory, " + list_text(evicting_) +
+                    " can evict other programs' keys to make room for this run; " + advice());
+    evicting_.clear();
 }
 
 RunError MemoryGuard::finish() {

@@ -19,8 +19,8 @@ class MemoryGuard {
     MemoryGuard(const Context& context, const BenchPlan& plan, BenchWindow& window)
         : context_(context), plan_(plan), window_(window) {}
 
-    /// Warns about the servers that evict keys, and watches the others. It does nothing if the
-    /// workload keeps only a few keys.
+    /// Watches the servers. One that evicts keys ends no run, but gets a warning when it is nearly
+    /// full. It does nothing if the workload keeps only a few keys.
     void start(const Settings& settings, const std::vector<NodeInfo>& nodes);
     /// See MemoryWatch::OnReading.
     std::optional<Nanos> on_reading(const ServerMemory& memory);
@@ -35,6 +35,8 @@ class MemoryGuard {
         std::int64_t ample_until = 0;  ///< The run cannot have filled the server before this time.
     };
 
+    std::optional<Nanos> on_cache_reading(const ServerMemory& memory);
+    void warn_of_eviction();
     bool takes_locks() const { return plan_.hold > 0 && !holds_all_; }
     bool leaves_counters() const;
     std::string advice() const;
@@ -44,7 +46,8 @@ class MemoryGuard {
     BenchWindow& window_;
     std::atomic<bool> holds_all_ = false;
     std::map<std::string, Room> rooms_;  ///< By server.
-    std::vector<std::string> evicting_;
+    std::vector<std::string> evicting_;  ///< Nearly full, and not yet named in a warning.
+    bool starting_ = false;              ///< The first readings share one warning.
     std::optional<std::string> nearly_full_;
     std::optional<MemoryWatch> watch_;
 };
