@@ -123,7 +123,9 @@ BenchReport run_service(const Context& context, const Settings& settings, const 
     MemoryGuard memory(context, plan, window);
     auto service = open(settings, servers, memory);
     if (!service) {
-        context.fail("bench", service.error());
+        // All processes have the same options, so only one says what is wrong with them.
+        const bool is_usage = exit_code_for(service.error().code()) == kUsage;
+        if (!is_usage || !window.wrong_usage.exchange(true)) context.fail("bench", service.error());
         record.error = run_error(service.error());
         return failed(window);
     }
@@ -328,6 +330,7 @@ int run_cycles(const Context& context, const Settings& settings, const BenchPlan
     } else {
         report = run_plan(context, settings, plan, window, record);
     }
+    if (window.wrong_usage) return kUsage;
     if (const int error = window.start_error; error != 0) {
         return context.usage("bench", "cannot start its threads or processes: " +
                                           std::generic_category().message(error) + "; use fewer " +
@@ -377,6 +380,7 @@ int run_bench(const Context& context, BenchFlags flags) {
     settings->service.fence_retention = Nanos{0};
     if (!context.service_flags.contains("label")) settings->service.label.clear();
     auto ttl = parse_duration("--ttl", flags.ttl, {limits::kMinTtl, limits::kMaxTtl});
+    if (ttl) ttl = parse_ttl(flags.ttl, settings->service, /*renewed=*/true);  // --min-validity
     if (!ttl) return context.fail("bench", ttl.error());
     auto wait = parse_duration("--wait", flags.wait, {Nanos{0}, limits::kMaxWait});
     if (!wait) return context.fail("bench", wait.error());

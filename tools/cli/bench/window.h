@@ -49,7 +49,8 @@ class BenchWindow {
     std::int64_t last_grant() const noexcept { return last_grant_.load(std::memory_order_relaxed); }
 
     Occupancy occupancy;
-    std::atomic<int> start_error{0};  ///< The errno, if a thread or a process could not start.
+    std::atomic<int> start_error{0};       ///< The errno, if a thread or a process could not start.
+    std::atomic<bool> wrong_usage{false};  ///< A process has reported an invalid option.
     std::atomic<bool> ended_for_memory{false};
     std::atomic<std::uint64_t> requested_holds{0};  ///< Locks of --hold, in all processes.
 
