@@ -8,7 +8,7 @@ import statistics
 import tables
 from measuring import ROOT
 from ratios import Results
-from report import OURS
+from report import OURS, is_other_library
 
 VERSION = re.findall(r'VERSION_STRING "(.*)"', (ROOT / "include/quorumlock/version.h").read_text())[0]
 LANGUAGES = ("C++", "Java", ".NET", "Node.js", "Python")
@@ -17,16 +17,23 @@ COLUMNS = {"one server": ("single-work", True), "five servers": ("work", True), 
            "fastest other library measured in that language, one server": ("single-work", False), "the same, five servers": ("work", False)}
 
 
-def cell(results: Results, language: str, workload: str, ours: bool) -> str:
-    times = [(statistics.median(turn["p50"] for turn in turns), name) for (its, name), turns in results.items()
-             if its == workload and f"({language}" in name and (OURS in name) == ours]
-    if not times:
+def fastest(results: Results, language: str, workload: str, ours: bool) -> tuple[float, str] | None:
+    """The median in microseconds, and the library."""
+    return min(((statistics.median(turn["p50"] for turn in turns), name.split()[0]) for (its, name), turns in results.items()
+                if its == workload and f"({language}" in name and (OURS in name if ours else is_other_library(name))), default=None)
+
+
+def cell(found: tuple[float, str] | None) -> str:
+    if not found:
         return ""
-    microseconds, name = min(times)
-    return f"{microseconds / 1000:.2f} ms" + ("" if ours else f" ({name.split()[0]})")
+    microseconds, library = found
+    return f"{microseconds / 1000:.2f} ms" + ("" if library == OURS else f" ({library})")
 
 
-def markdown(results: Results) -> str:
-    rows = [[language, *(cell(results, language, *column) for column in COLUMNS.values())] for language in LANGUAGES]
-    rows = [row for row in rows if any(row[1:])]
-    return f"{tables.markdown(['language', *COLUMNS], rows)}\n\nMeasured on {tables.machine()}, quorumlock {VERSION}." if rows else ""
+def markdown(results: Results, versions: dict[str, str]) -> str:
+    found = {language: [fastest(results, language, *column) for column in COLUMNS.values()] for language in LANGUAGES}
+    rows = [[language, *map(cell, row)] for language, row in found.items() if any(row)]
+    shown = [each[1] for row in found.values() for each in row if each]
+    libraries = {OURS: VERSION, **{name: versions[name] for name in shown if name != OURS and name in versions}}
+    footer = ", ".join([tables.machine(), *(f"{name} {version}" for name, version in libraries.items())])
+    return f"{tables.markdown(['language', *COLUMNS], rows)}\n\nMeasured on {footer}." if rows else ""

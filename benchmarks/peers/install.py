@@ -16,12 +16,16 @@ LIMIT = 1800  # seconds for one language: Rust compiles a TLS library
 # Language -> its files, the shell script that installs it, and how its driver is started. The
 # script runs in a folder that has the files, and ends by listing the versions.
 LANGUAGES = {
-    "cpp": (["driver.cpp", "plain_client.h"], """
+    "cpp": (["driver.cpp", "plain_client.h", "workers.h"], """
         c++ -std=c++20 -O2 -I"$ROOT/include" driver.cpp "$BUILD/release/libquorumlock.a" \
             -lhiredis -luv -lssl -lcrypto -o driver
         sed -n 's/^#define QUORUMLOCK_VERSION_STRING "/quorumlock v/p' "$ROOT/include/quorumlock/version.h" |
             tr -d '"' > versions
         echo "hiredis v$(pkg-config --modversion hiredis)" >> versions""", ["./driver"]),
+    "redis++": (["red_mutex.cpp", "workers.h"], """
+        c++ -std=c++20 -O2 red_mutex.cpp $(pkg-config --cflags --libs redis++) \
+            -Wl,-rpath,"$(pkg-config --variable=libdir redis++)" -o driver
+        echo "redis-plus-plus v$(pkg-config --modversion redis++)" > versions""", ["./driver"]),
     "python": (["driver.py"], """
         python3 -m venv .
         bin/pip install -q --disable-pip-version-check redlock-py pottery redis "$BUILD"/python/*.whl
@@ -74,6 +78,19 @@ OURS = {"dotnet": "dotnet/*.nupkg",
         "jar": "java/quorumlock/quorumlock/*/*[0-9].jar"}
 
 
+class NotFound(RunFailed):
+    """An optional library is not on this machine."""
+
+
+def find_redis_plus_plus() -> bytes:
+    """Its version and its directory. The user installs this library."""
+    try:
+        return b"".join(subprocess.check_output(["pkg-config", question, "redis++"], stderr=subprocess.DEVNULL)
+                        for question in ("--modversion", "--variable=libdir"))
+    except (OSError, subprocess.CalledProcessError):
+        raise NotFound("pkg-config does not find redis++; install it by hand, and set PKG_CONFIG_PATH") from None
+
+
 def fingerprint(language, build):
     """Changes when a new installation is needed. It is the same in every checkout."""
     files, script, _ = LANGUAGES[language]
@@ -81,6 +98,8 @@ def fingerprint(language, build):
     if language in OURS and not ours:
         raise RunFailed("%s is missing; build quorumlock first" % os.path.join(build, OURS[language]))
     contents = [path.read_bytes() for path in [pathlib.Path(HERE, name) for name in files] + ours]
+    if language == "redis++":
+        contents.append(find_redis_plus_plus())
     return hashlib.sha256(script.encode() + b"".join(contents)).hexdigest()
 
 

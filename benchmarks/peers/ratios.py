@@ -6,12 +6,13 @@ import statistics
 from typing import Any
 
 import tables
-from report import FLOOR, OURS
+from report import FLOOR, OURS, PLAIN, is_other_library
 
 Results = dict[tuple[str, str], list[dict[str, Any]]]
 
-# Our language, what the peer's name must contain, and the title.
-ROWS = [("C++", "", "C++ / the best library"), ("C++", "hiredis", "C++ / blocking hiredis"), ("C++", FLOOR, "C++ / the floor"),
+# Our language, the peer, and the title. The peer is one of our own programs, or a word in the names of other libraries.
+ROWS = [("C++", "", "C++ / the best library"), ("C++", "C++", "C++ / the best in C++"),
+        ("C++", PLAIN, "C++ / our minimal client"), ("C++", FLOOR, "C++ / the floor"),
         ("Node.js", "Node.js", "Node.js / the best in Node.js"), ("Python", "Python", "Python / the best in Python"),
         ("Python", "", "Python / the best library"),
         ("Java", "Java", "Java / Redisson"), ("Java", f"{OURS} (C++)", "Java / quorumlock in C++"),
@@ -23,7 +24,7 @@ COLUMNS = {"five servers: p50": ("work", "p50"), "p99": ("work", "p99"), "32 wor
 def ratio(results: Results, language: str, word: str, workload: str, metric: str) -> str:
     """The median of the ratios within each round. The best peer has the lowest p50, or the highest rate."""
     peers = [turns for (its, name), turns in results.items()
-             if its == workload and (OURS in name) == (OURS in word) and word in name and (name == FLOOR) == (word == FLOOR)]
+             if its == workload and (name == word or (word in name and is_other_library(name)))]
     best = min(peers, default=[],
                key=lambda turns: statistics.median(-turn["rate"] if metric == "rate" else turn["p50"] for turn in turns))
     pairs = zip(results.get((workload, f"{OURS} ({language})"), []), best)

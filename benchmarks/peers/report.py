@@ -90,6 +90,17 @@ PICTURES = {"work": "Microseconds to acquire and release a lock around 3 ms of w
 FLOOR = "the floor (a raw client)"
 OURS = "quorumlock"
 OTHER_BUILD = "quorumlock (C++, other build)"
+PLAIN = "hiredis (C++, blocking)"
+# Our own clients for comparison, which are not libraries: the name in --peer and the JSON -> what readers see.
+BASELINES = {PLAIN: "our minimal hiredis client (C++, one server after another)", FLOOR: "the floor (our raw client)"}
+
+
+def label(name: str) -> str:
+    return BASELINES.get(name, name)
+
+
+def is_other_library(name: str) -> bool:
+    return OURS not in name and name not in BASELINES
 
 
 def number(value):
@@ -116,7 +127,7 @@ def markdown(results, table):
     for name, cells in rows(results, table):
         median, *medians = [number(statistics.median(values)) if values else "" for values in cells]
         spread = "%s to %s" % (number(cells[0][0]), number(cells[0][-1]))
-        lines.append(["**%s**" % name if OURS in name else name, median, spread, *medians])
+        lines.append(["**%s**" % name if OURS in name else label(name), median, spread, *medians])
     head = ["", first, "all %d rounds" % len(cells[0]), *others]
     return "\n".join([tables.markdown(head, lines)] + failures(results, TABLES[table][1][0][1]))
 
@@ -128,7 +139,7 @@ def failures(results, workload):
         errors = collections.Counter(error for turn in turns for error in turn["errors"])
         if measured == workload and errors:
             lines.append("- %s: %d tries failed, most of them with `%s`" % (
-                name, sum(errors.values()), errors.most_common(1)[0][0]))
+                label(name), sum(errors.values()), errors.most_common(1)[0][0]))
     return [""] + sorted(lines) if lines else []
 
 
@@ -137,16 +148,16 @@ def picture(results, table):
     bars = [(name, statistics.median(cells[0])) for name, cells in rows(results, table)]
     longest = max(value for _, value in bars)
     height = 50 + 26 * len(bars)
-    parts = ['<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 760 %d" width="760" height="%d" '
+    parts = ['<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 960 %d" width="960" height="%d" '
              'role="img" font-family="sans-serif" font-size="14" fill="#1f2328">' % (height, height),
              "<title>%s</title>" % PICTURES[table],
-             '<rect width="760" height="%d" rx="10" fill="#f6f8fa"/>' % height,
+             '<rect width="960" height="%d" rx="10" fill="#f6f8fa"/>' % height,
              '<text x="20" y="28" font-size="16" font-weight="bold">%s</text>' % PICTURES[table]]
     for i, (name, value) in enumerate(bars):
         ours, y, width = OURS in name, 44 + 26 * i, max(2, 420 * value / longest)
-        parts += ['<text x="235" y="%d" text-anchor="end"%s>%s</text>' % (
-                      y + 14, ' font-weight="bold"' if ours else "", name),
-                  '<rect x="245" y="%d" width="%.0f" height="18" rx="3" fill="%s"/>' % (
+        parts += ['<text x="435" y="%d" text-anchor="end"%s>%s</text>' % (
+                      y + 14, ' font-weight="bold"' if ours else "", label(name)),
+                  '<rect x="445" y="%d" width="%.0f" height="18" rx="3" fill="%s"/>' % (
                       y, width, "#1a7f37" if ours else "#8c959f"),
-                  '<text x="%.0f" y="%d">%s</text>' % (252 + width, y + 14, number(value))]
+                  '<text x="%.0f" y="%d">%s</text>' % (452 + width, y + 14, number(value))]
     return "\n".join(parts + ["</svg>", ""])

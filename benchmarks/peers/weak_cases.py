@@ -1,4 +1,4 @@
-"""The table of the ways to call C++ that cost quorumlock the most, beside blocking hiredis."""
+"""The table of the ways to call C++ that cost quorumlock the most, beside our minimal client."""
 
 from __future__ import annotations
 
@@ -7,11 +7,10 @@ import statistics
 import report
 import tables
 from ratios import Results
+from report import PLAIN
 
-PLAIN = "hiredis (C++, blocking)"
-# Workload -> its title. The first two are good cases, for comparison.
-ROWS = {"single-work": "one worker thread",
-        "dropped": "one worker thread, with the destructor",
+# Workload -> its title. The first is a good case, for comparison.
+ROWS = {"dropped": "one worker thread, with the destructor",
         "main": "the main thread, alone",
         "main-dropped": "the main thread, alone, with the destructor",
         "main-beside": "the main thread, beside an idle thread",
@@ -21,7 +20,8 @@ ROWS = {"single-work": "one worker thread",
         "single-bursts": "32 threads, equal pauses",
         "pool": "32 threads, random pauses, five servers",
         "bursts": "32 threads, equal pauses, five servers"}
-HEAD = ["", "quorumlock, p50, µs", "hiredis, p50, µs", "ratio", "ratios of all rounds", "quorumlock, p99, µs", "hiredis, p99, µs"]
+HEAD = ["", "quorumlock, p50, µs", "our minimal client, p50, µs", "ratio", "ratios of all rounds",
+        "quorumlock, p99, µs", "our minimal client, p99, µs"]
 
 
 def cells(results: Results, workload: str, name: str) -> list[str]:
@@ -35,5 +35,5 @@ def markdown(results: Results) -> str:
     builds = {f"{report.OURS} (C++)": "", report.OTHER_BUILD: " (other build)"}
     rows = [[title + suffix, *cells(results, workload, name)] for workload, title in ROWS.items() for name, suffix in builds.items()
             if (workload, name) in results and (workload, PLAIN) in results]
-    failures = [line for workload in list(ROWS)[1:] for line in report.failures(results, workload)]
-    return "\n".join([tables.markdown(HEAD, rows), *failures, "", f"Measured on {tables.machine()}."]) if rows else ""
+    failures = [line for workload in ROWS for line in report.failures(results, workload)]
+    return "\n".join([tables.markdown(HEAD, rows), *failures]) if rows else ""

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 import tables
+from report import label
 
 REQUEST = re.compile(rb'\+\S+ \[\d+ (?!lua\])[^]]*\] "(\w+)"')
 END = "the count ends here"
@@ -36,6 +37,6 @@ def markdown(results: dict[tuple[str, str], list[dict[str, Any]]]) -> str:
     alike: dict[tuple[str, str], list[str]] = collections.defaultdict(list)
     for name, requests in counted.items():
         kinds = ", ".join(f"{count:.1f} `{command}`" for command, count in requests.items() if count >= 0.05)
-        alike[f"{sum(requests.values()):.1f}", kinds].append(name)
+        alike[f"{sum(requests.values()):.1f}", kinds].append(label(name))
     rows = [[", ".join(names), *cells] for cells, names in alike.items()]
     return tables.markdown(["", "requests", "of these"], rows) if rows else ""

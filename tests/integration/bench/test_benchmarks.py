@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -14,7 +15,9 @@ from redis_servers import HOST, ask
 
 sys.path.extend([str(ROOT / "benchmarks"), str(ROOT / "benchmarks/peers")])
 import headline
+import install
 import ratios
+import report
 import tables
 import weak_cases
 import wire
@@ -59,6 +62,7 @@ def test_a_release_that_is_not_awaited_saves_its_round_trip(tmp_path):
     [cycles] = run("distance", tmp_path, "--case", "20 ms, one", "--rounds", "10").values()
     assert min(release for _, release, _ in cycles["drop"]) < 0.02 <= min(release for _, release, _ in cycles["release"])
     assert min(trips for _, _, trips in cycles["drop"]) == 1
+    assert re.fullmatch(r"\| 20 ms, one server \| \d+ \| [\d.]+ \|", (tmp_path / "distance.md").read_text().splitlines()[2])
 
 
 @pytest.mark.full
@@ -149,7 +153,7 @@ def test_a_ratio_is_that_to_the_best_peer_of_the_language():
 def test_a_weak_case_has_the_median_of_the_ratios_within_its_rounds():
     times = {"quorumlock (C++)": [300, 400, 900], weak_cases.PLAIN: [200, 100, 900]}
     results = {("main", name): [{"p50": p50, "p99": 1000, "errors": []} for p50 in rounds] for name, rounds in times.items()}
-    assert "| the main thread, alone | 400 | 200 | 1.50 | 1.00 to 4.00 | 1,000 | 1,000 |\n\nMeasured on " in weak_cases.markdown(results)
+    assert weak_cases.markdown(results).endswith("| the main thread, alone | 400 | 200 | 1.50 | 1.00 to 4.00 | 1,000 | 1,000 |")
 
 
 @pytest.mark.full
@@ -163,10 +167,53 @@ def test_each_weak_case_is_measured(tmp_path):
 
 def test_the_readme_gets_our_time_and_that_of_the_fastest_peer_in_the_language(tmp_path):
     times = {"quorumlock (Python)": 300, "slow (Python)": 1200, "fast (Python)": 600, "faster (Go)": 200}
-    tables.save(tmp_path, "headline.md", headline.markdown({("work", name): [{"p50": p50}] for name, p50 in times.items()}))
+    tables.save(tmp_path, "headline.md", headline.markdown({("work", name): [{"p50": p50}] for name, p50 in times.items()},
+                                                           {"slow": "1.0", "fast": "2.0"}))
     shutil.copy(ROOT / "README.md", tmp_path)
     tables.publish(tmp_path, tmp_path / "docs")
     assert "| Python |  | 0.30 ms |  |  | 0.60 ms (fast) |" in (tmp_path / "README.md").read_text()
+    assert f"quorumlock {headline.VERSION}, fast 2.0.\n" in (tmp_path / "README.md").read_text()
+
+
+@pytest.mark.parametrize(("rivals", "cell", "ratio"), [({"rival (C++)": 600}, "0.60 ms (rival)", "0.50"), ({}, "", "")])
+def test_our_own_clients_never_count_as_other_libraries(rivals, cell, ratio):
+    times = {"quorumlock (C++)": 300, report.PLAIN: 200, report.FLOOR: 100, **rivals}
+    results = {("work", name): [{"p50": p50}] for name, p50 in times.items()}
+    assert f"| C++ |  | 0.30 ms |  |  | {cell} |" in headline.markdown(results, {})
+    assert [ratios.ratio(results, "C++", word, "work", "p50") for word in ("", "C++", report.PLAIN)] == [ratio, ratio, "1.50"]
+
+
+def test_tables_and_pictures_label_the_minimal_client_as_ours():
+    results = {("work", report.PLAIN): [{"p50": 200, "errors": [], "requests": {"SET": 1}}]}
+    for text in (report.markdown(results, "work"), report.picture(results, "work"), wire.markdown(results)):
+        assert "our minimal hiredis client (C++, one server after another)" in text
+
+
+def test_a_run_without_redis_plus_plus_succeeds_and_says_so(tmp_path):
+    # pkg-config searches only this directory, and finds only hiredis there.
+    shutil.copy(f"{output_of('pkg-config', '--variable=pcfiledir', 'hiredis').strip()}/hiredis.pc", tmp_path)
+    output = output_of(ROOT / "benchmarks/peers/peers", "--peer", "hiredis,redis-plus-plus", "--workload", "single-work", "--check",
+                       "--folder", tmp_path, "--save", tmp_path, env={**os.environ, "PKG_CONFIG_LIBDIR": tmp_path, "PKG_CONFIG_PATH": ""})
+    assert "Left out: redis-plus-plus (C++): pkg-config does not find redis++" in output
+    assert list(json.loads((tmp_path / "peers-single-work.json").read_text())) == ["hiredis (C++, blocking)"]
+
+
+@pytest.mark.parametrize("count", [1, 5])
+def test_red_mutex_locks_and_unlocks_on_every_server(count, tmp_path_factory):
+    try:
+        driver = install.install("redis++", ROOT / "build", tmp_path_factory.getbasetemp() / "redis++")
+    except install.NotFound:
+        pytest.skip("this test needs redis-plus-plus")  # Also in CI, because the project does not install it.
+    with MeasuredServers(count) as servers:
+        def some_locks():
+            lines = output_of(*driver, "redis-plus-plus", "60000", *(server.uri for server in servers), input="name 2 1 0 1 3\n")
+            assert "error" not in lines
+            return {"locks": lines.count("lock ")}
+
+        for server in servers:
+            requests = wire.count_requests(server, some_locks)["requests"]
+            assert requests["SET"] >= 1 and requests["EVAL"] >= 1
+        assert servers.command("DBSIZE") == [0] * count
 
 
 def test_the_floor_leaves_no_lock_on_a_slow_server():
