@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import runpy
 import shutil
 import subprocess
 import sys
@@ -173,6 +174,11 @@ def test_the_readme_gets_our_time_and_that_of_the_fastest_peer_in_the_language(t
     tables.publish(tmp_path, tmp_path / "docs")
     assert "| Python |  | 0.30 ms |  |  | 0.60 ms (fast) |" in (tmp_path / "README.md").read_text()
     assert f"quorumlock {headline.VERSION}, fast 2.0.\n" in (tmp_path / "README.md").read_text()
+
+
+def test_the_default_run_measures_every_column_of_the_readme():
+    published = runpy.run_path(str(ROOT / "benchmarks/peers/peers"))["PUBLISHED"].split(",")
+    assert {workload for workload, _ in headline.COLUMNS.values()} <= set(published)
 
 
 @pytest.mark.parametrize(("rivals", "cell", "ratio"), [({"rival (C++)": 600}, "0.60 ms (rival)", "0.50"), ({}, "", "")])
