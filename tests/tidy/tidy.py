@@ -116,9 +116,9 @@ FRONT_FILES = {
 
 # Pages whose C++ is taken from the examples, so that it is compiled and run.
 SNIPPET_PAGES = {"README.md", "docs/start/first-lock.md", "docs/reference/cpp.md",
-                 *(f"docs/guides/{name}.md" for name in ("c", "database-row", "hand-over", "leader", "long-jobs", "own-node",
-                                                         "patterns", "read-write", "run-once", "semaphores", "several",
-                                                         "testing", "waiting"))}
+                 *(f"docs/guides/{name}.md" for name in ("c", "cpp-server", "database-row", "hand-over", "leader", "long-jobs",
+                                                         "own-node", "patterns", "read-write", "run-once", "semaphores",
+                                                         "several", "testing", "waiting"))}
 
 SAFETY_PAGE = "docs/internals/safety.md"
 HAZARD_ROW = re.compile(r"\| (\d+) \|(.*)")

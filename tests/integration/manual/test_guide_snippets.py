@@ -55,7 +55,7 @@ def snippets():
     for page in sorted((ROOT / "docs/guides").glob("*.md")):
         for i, code in enumerate(re.findall(r"```cpp\n(.*?)```", page.read_text(), re.DOTALL)):
             has_work = "locks.try_acquire" not in code or ".run()" in code
-            has_its_own_test = page.stem in ("c", "shutdown")  # tests/install and test_shutdown.py run these.
+            has_its_own_test = page.stem in ("c", "cpp-server", "shutdown")  # See tests/install, test_grpc_server.py, test_shutdown.py.
             if TAKES_A_LOCK.search(code) and "TEST(" not in code and has_work and not has_its_own_test:
                 yield f"{page.stem}-{i}", code
 
