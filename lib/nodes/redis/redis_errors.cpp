@@ -18,6 +18,8 @@ using E = ServerError;
 using C = CauseClass;
 
 constexpr std::string_view kAskDoctor = "; quorumlock doctor names what is missing";
+constexpr std::string_view kAskAboutKey =
+    "; quorumlock doctor --resource NAME names what is missing";
 constexpr std::string_view kSeeLog = "see the log of the server or proxy that sent this error";
 constexpr std::string_view kAllow =
     "allow this user +set +get +incr +del +pttl +pexpire +time, and for readers +getex +zadd +zrem "
@@ -96,6 +98,7 @@ constexpr Row kRows[] = {
      {E::other, C::rejected, true, "write redis:// instead of redis+cluster://"}},
     {"EXECABORT", {E::execabort, C::broken, true, ""}},
     {"ERR unknown command", {E::unknown_command, C::rejected, true, kPassCommand}},
+    {kNoLua, {E::unknown_command, C::rejected, true, "restart the server with its Lua module"}},
     // Errors of commands in our scripts, with and without the prefix that 6.2 adds.
     {"ERR Unknown Redis command called from", {E::unknown_command, C::rejected, true, kRename}},
     {"ERR Unknown Valkey command called from", {E::unknown_command, C::rejected, true, kRename}},
@@ -139,6 +142,8 @@ std::string permission_advice(std::string_view text) {
             return phrase::kPrefixFirst + std::string(kAllowKeys);
         case Denied::channel:
             return "allow this user &__redis__:invalidate";
+        case Denied::database:
+            return kDatabaseFirst + std::string("add that database to this user's db= rule");
         case Denied::other:
             return "allow this user to access it";
         default:
@@ -147,8 +152,8 @@ std::string permission_advice(std::string_view text) {
     constexpr std::string_view kBeforeCommand = "to run the '";
     const auto at = text.find(kBeforeCommand);
     if (at == text.npos) return std::string(kAllow);
-    return "allow this user +" +
-           one_line(cut(text.substr(at + kBeforeCommand.size()), '\'').before);
+    const std::string name = one_line(cut(text.substr(at + kBeforeCommand.size()), '\'').before);
+    return (name == "select" ? kDatabaseFirst : "") + ("allow this user +" + name);
 }
 
 /// Whether a script was refused TIME, or a command that the server does not name.
@@ -193,6 +198,7 @@ Denied denied_by(std::string_view text) noexcept {
     std::string_view what = text.substr(at);
     if (const auto name_end = what.rfind("' "); name_end != what.npos) what.remove_prefix(name_end);
     if (what.find(" key") != what.npos) return Denied::key;
+    if (what.find(" database") != what.npos) return Denied::database;
     return what.find(" channel") != what.npos ? Denied::channel : Denied::other;
 }
 
@@ -205,7 +211,8 @@ Cause cause_of(std::string_view text) {
     const auto arguments = text.find(", with args beginning with");
     Cause cause{meaning.kind, one_line(text.substr(0, arguments))};
     std::string advice(meaning.advice.empty() ? kSeeLog : meaning.advice);
-    if (meaning.what == ServerError::noperm) advice = permission_advice(text).append(kAskDoctor);
+    if (const Denied denied = denied_by(text); denied != Denied::nothing)
+        advice = permission_advice(text).append(denied == Denied::key ? kAskAboutKey : kAskDoctor);
     if (may_lack_time(text, meaning)) advice += kWithoutTime;
     cause.text += " (" + advice + ")";
     return cause;
@@ -215,7 +222,7 @@ bool has_reply_advice(std::string_view text) noexcept {
     const auto has = [text](std::string_view advice) {
         return !advice.empty() && text.find(advice) != text.npos;
     };
-    return has(kSeeLog) || has(kAskDoctor) || has(kSentinelLoginAdvice) ||
+    return has(kSeeLog) || has(kAskDoctor) || has(kAskAboutKey) || has(kSentinelLoginAdvice) ||
            std::ranges::any_of(kRows, [&has](const Row& row) { return has(row.meaning.advice); });
 }
 

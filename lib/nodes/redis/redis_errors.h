@@ -54,7 +54,7 @@ const ErrorMeaning& classify(std::string_view text) noexcept;
 bool is_unavailable(std::string_view text) noexcept;
 
 /// What an ACL has refused.
-enum class Denied : std::uint8_t { nothing, command, key, channel, other };
+enum class Denied : std::uint8_t { nothing, command, key, channel, database, other };
 /// `nothing` for any reply that is not ServerError::noperm.
 Denied denied_by(std::string_view text) noexcept;
 
@@ -66,6 +66,11 @@ Cause cause_of(std::string_view text);
 inline constexpr std::string_view kSentinelLoginAdvice =
     "the Sentinels' login is set by sentinel_password_file or sentinel_password_env, and "
     "sentinel_user, in the node URI";
+
+inline constexpr std::string_view kNoLua = "ERR Could not find scripting engine";  // Valkey 9.1
+inline constexpr const char* kDatabaseFirst =
+    "first check that the node URI has the database that your other clients use, or a lock can "
+    "have two holders; only if it has, ";
 
 /// Whether `text` has advice that follows a server's error.
 bool has_reply_advice(std::string_view text) noexcept;

@@ -122,6 +122,9 @@ TEST(RedisErrors, advice_names_the_permission_that_is_missing) {
          "(allow this user +client|tracking;"},
         {"ERR The user executing the script can't run this command or subcommand", "+getex"},
         {"NOPERM No permissions to access a key", "quorumlock:fence:*"},
+        {"NOPERM No permissions to access a key", "quorumlock doctor --resource NAME"},
+        {"NOPERM No permissions to access database", "(first check that the node URI has the"},
+        {"NOPERM User a has no permissions to run the 'select' command", "(first check that the"},
         {"NOPERM this user has no permissions to access one of the channels used",
          "&__redis__:invalidate"}};
     for (const auto& [error, advice] : cases) {
@@ -140,7 +143,9 @@ TEST(RedisErrors, names_of_users_and_keys_do_not_change_what_was_denied) {
         {"NOPERM this user has no permissions to access one of the keys used", Denied::key},
         {"ERR The user executing the script can't access at least one of the keys", Denied::key},
         {"NOPERM No permissions to access a channel", Denied::channel},
-        {"NOPERM User valkey has no permissions to access database 2", Denied::other},
+        {"NOPERM User valkey has no permissions to access database 2", Denied::database},
+        {"NOPERM User a has no permissions to access the 'a database' key", Denied::key},
+        {"NOPERM No permissions to access a function", Denied::other},
         {"WRONGTYPE Operation against a key holding the wrong kind of value", Denied::nothing}};
     for (const auto& [error, denied] : cases) EXPECT_EQ(denied_by(error), denied) << error;
 }
