@@ -5,8 +5,9 @@ import os
 import subprocess
 
 import pytest
-from project import BIN, COMMAND
-from redis_servers import Server, Servers
+from other_servers import folder_of
+from project import BIN, COMMAND, until
+from redis_servers import HOST, Server, Servers
 
 pytestmark = pytest.mark.ci
 
@@ -58,6 +59,82 @@ def test_a_reader_can_wait_but_not_past_a_server_without_scripts():
             each.uri = each.uri.replace("//", "//reader:secret@")
         assert obstacles(servers) == {}
         assert list(obstacles([hardened, *servers[1:]])) == [0]
+
+
+def garbling(command):
+    """The options of a server that answers this command with an error that quorumlock does not know."""
+    return "--rename-command", command, "", "--rename-command", "DBSIZE", command
+
+
+def shown(nodes):
+    """What plain `nodes` says, once its check has finished in time."""
+    def look():
+        said = subprocess.run([COMMAND, "nodes", "--json", "--nodes", nodes, *PATIENT], capture_output=True, text=True, check=False, timeout=300)
+        return said.returncode == 0 and "took too long" not in said.stdout and json.loads(said.stdout)
+    return until(look)
+
+
+@pytest.mark.parametrize("command", ["SET", "EVALSHA", "EVAL"])
+def test_an_unknown_error_is_shown_and_counts_unless_all_servers_give_it(command):
+    with Servers(2, *garbling(command)) as odd, Server() as healthy:
+        found = obstacles([*odd, healthy])
+        assert list(found) == [0, 1] and f"answers {command} with an error: ERR wrong number" in found[0]
+        assert obstacles(odd) == {}
+        assert all("wrong number" in each["cause"] for each in shown(odd.nodes)["nodes"])
+
+
+def test_an_unknown_error_of_all_servers_is_shown_after_the_wait():
+    with Server(*garbling("SET")) as server:
+        waited = wait_ready(server.uri, "2m", "--max-ttl", "100ms", *PATIENT)
+        assert "wrong number" in json.loads(waited.stdout)["nodes"][0]["cause"]
+
+
+def test_servers_that_load_scripts_in_other_ways_are_no_obstacle():
+    with Server(*garbling("SCRIPT")) as odd, Server(program=folder_of("redis-6.2") / "redis-server") as old, Server() as new:
+        assert obstacles([odd, old, new]) == {}
+        report = shown(",".join(each.uri for each in (odd, old, new)))
+        assert not any(each.get("cause") for each in report["nodes"])
+        assert sum("wrong number" in each for each in report["notices"]) == 1
+
+
+def test_the_check_uses_the_database_of_the_uri():
+    with Servers(3, *"--user locks on >secret ~* &* +@all db=3".split(), program=folder_of("valkey-9.1") / "redis-server") as servers:
+        for each in servers:
+            each.uri = each.uri.replace("//", "//locks:secret@")
+        assert ["database" in each for each in obstacles(servers).values()] == [True] * 3
+        nodes = ",".join(f"{each.uri}/3" for each in servers)
+        assert "NOPERM" not in json.dumps(shown(nodes))
+        servers[0].command("CONFIG", "SET", "maxmemory", 1)
+        until(lambda: wait_ready(nodes, "0", *PATIENT).stderr.count("grants nothing: OOM") == 1)
+
+
+def test_the_check_uses_the_database_in_a_cluster():
+    with Server("--cluster-enabled", "yes", "--cluster-databases", "4", "--cluster-announce-ip", HOST,
+                *"--user locks on >secret ~* &* +@all db=3".split(), program=folder_of("valkey-9.1") / "redis-server") as member:
+        member.command("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        until(lambda: "cluster_state:ok" in member.command("CLUSTER", "INFO"))
+        member.command("CONFIG", "SET", "maxmemory", 1)
+        assert "OOM" in shown(f"redis+auto://locks:secret@{HOST}:{member.port}/3")["nodes"][0]["cause"]
+
+
+def test_a_database_that_is_withdrawn_during_the_wait_counts():
+    with Server() as server, subprocess.Popen([COMMAND, "nodes", "--wait-ready", "--nodes", f"{server.uri}/3", *PATIENT],
+                                              stderr=subprocess.PIPE, text=True) as waiter:
+        try:
+            assert any("started recently" in line for line in waiter.stderr)
+            server.command("ACL", "SETUSER", "default", "-select")
+            assert any("grants nothing: NOPERM" in line for line in waiter.stderr)
+        finally:
+            waiter.kill()
+
+
+def test_a_valkey_without_lua_counts():
+    with Servers(3, "--enable-module-command", "yes", program=folder_of("valkey-9.1") / "redis-server") as servers:
+        for count, server in enumerate(servers, 1):
+            server.command("MODULE", "UNLOAD", "lua")
+            until(lambda server=server: "name=lua" not in server.command("INFO", "modules"))
+            found = obstacles(servers)
+            assert list(found) == list(range(count)) and "Lua module" in found[0]
 
 
 @pytest.mark.parametrize(("shifts", "blamed"), [

@@ -27,6 +27,20 @@ std::string uneven_refusal(const WriteCheck& check, const std::vector<WriteCheck
     return "";
 }
 
+/// An error that all servers give may concern only our questions, as with a provider's own ACL.
+std::string uneven_error(const WriteCheck& check, const std::vector<WriteCheck>& all) {
+    for (const WriteCheck::OddError& error : check.odd_errors) {
+        const auto differs = [&](const WriteCheck& each) {
+            const auto same =
+                std::ranges::count(each.odd_errors, error.what, &WriteCheck::OddError::what);
+            return std::cmp_less(same, each.servers);
+        };
+        if (!error.harmless && std::ranges::any_of(all, differs))
+            return "differs from other servers: " + error.text;
+    }
+    return "";
+}
+
 std::string wrong_clock_text(Nanos ahead, const char* whose) {
     return "has a clock that is " + short_duration(std::chrono::abs(ahead)) +
            (ahead > Nanos{0} ? " ahead of " : " behind ") + whose +
@@ -79,6 +93,7 @@ std::vector<NodeReport> unfit_nodes(const std::vector<NodeInfo>& nodes,
         if (!is_connected(nodes[i])) continue;
         std::string why = checks[i].fault;
         if (why.empty()) why = uneven_refusal(checks[i], checks);
+        if (why.empty()) why = uneven_error(checks[i], checks);
         if (why.empty() && fence) why = clock_obstacle(clocks, i);
         if (!why.empty()) unfit.push_back({nodes[i].node, NodeVote::failed, std::move(why)});
     }

@@ -105,6 +105,20 @@ void allow_no_recent_start(ServiceOptions& options) {
     options.fence_retention = Nanos{0};
 }
 
+/// Scripts alert on `cause`, so a harmless error is only a notice.
+void report_odd_errors(const WriteCheck& check, NodeInfo& node, std::vector<std::string>& notices) {
+    for (const bool harmless : {false, true}) {
+        const auto first =
+            std::ranges::find(check.odd_errors, harmless, &WriteCheck::OddError::harmless);
+        if (first == check.odd_errors.end()) continue;
+        if (harmless) {
+            notices.push_back(one_line(node.node + ": " + first->text));
+        } else {
+            add_remark(node.cause, first->text);
+        }
+    }
+}
+
 /// For --wait-ready: finds the nodes that the next restart has to wait for.
 class RestartWait {
   public:
@@ -129,9 +143,9 @@ class RestartWait {
         // A server without memory, disk space or replicas is ready, but has no new lock.
         std::vector<bool> connected;
         for (const NodeInfo& info : nodes) connected.push_back(is_connected(info));
-        const std::vector<WriteCheck> checks = WriteChecks(settings_, fence_, connected).wait();
+        checks_ = WriteChecks(settings_, fence_, connected).wait();
         ++connections_;
-        for (NodeReport& node : unfit_nodes(nodes, checks, fence_))
+        for (NodeReport& node : unfit_nodes(nodes, checks_, fence_))
             broken.push_back(std::move(node));
         const auto now = steady_clock::now();
         if (!broken.empty()) {
@@ -173,6 +187,12 @@ class RestartWait {
         return obstacles;
     }
 
+    /// Shows the errors of the last not_yet() that were no reason to wait.
+    void report(std::vector<NodeInfo>& nodes, std::vector<std::string>& notices) const {
+        for (std::size_t i = 0; i < nodes.size(); ++i)
+            report_odd_errors(checks_[i], nodes[i], notices);
+    }
+
     /// A second for each connection to a server since the last call, because TLS handshakes are
     /// expensive.
     seconds take_pause() {
@@ -185,6 +205,7 @@ class RestartWait {
     /// Within this time every client reaches a node again, and renews its locks there.
     const Nanos repair_;
     const steady_clock::time_point began_ = steady_clock::now();
+    std::vector<WriteCheck> checks_;
     MissingLocks missing_locks_;
     int connections_ = 0;
     std::string last_broken_;
@@ -207,7 +228,8 @@ std::set<std::string> print_new_reasons(const Context& context,
 }
 
 Result<std::vector<NodeInfo>> wait_ready(const Context& context, LockService& service,
-                                         RestartWait restart, Nanos timeout) {
+                                         RestartWait restart, Nanos timeout,
+                                         std::vector<std::string>& remarks) {
     const auto last = steady_clock::now() + timeout;
     for (std::set<std::string> reasons;;) {
         auto nodes = service.nodes().get();
@@ -215,7 +237,10 @@ Result<std::vector<NodeInfo>> wait_ready(const Context& context, LockService& se
         std::vector<NodeReport> missing = restart.not_yet(*nodes);
         if (missing.empty()) missing = restart.lack_locks(last);
         if (missing.empty()) missing = restart.restore(context, service);
-        if (missing.empty()) return nodes;
+        if (missing.empty()) {
+            restart.report(*nodes, remarks);
+            return nodes;
+        }
         const auto now = steady_clock::now();
         if (now >= last) {
             return Error(Errc::timed_out,
@@ -254,6 +279,7 @@ void report_check(const WriteCheck& check, bool json, NodeInfo& node,
                   std::vector<std::string>& notices) {
     add_remark(node.cause,
                check.fault.empty() ? first_refusal(check, /*by_acl=*/false) : check.fault);
+    report_odd_errors(check, node, notices);
     std::string remark = first_refusal(check, /*by_acl=*/true);
     if (check.unfinished)
         add_remark(remark, "whether it accepts writes is unknown: the check took too long");
@@ -299,7 +325,7 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
                                         nullptr, !is_strict);
     if (!service) return std::move(service).error();
     return flags.wait_ready
-               ? wait_ready(context, *service, RestartWait(given, context.fence), *timeout)
+               ? wait_ready(context, *service, RestartWait(given, context.fence), *timeout, remarks)
                : check_nodes(context, *service, given, remarks);
 }
 

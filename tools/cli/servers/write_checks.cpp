@@ -15,6 +15,7 @@
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
+#include "lib/resp/writer.h"
 #include "tools/cli/common/own_loop.h"
 #include "tools/cli/servers/redis_checkup.h"
 #include "tools/cli/servers/redis_questions.h"
@@ -27,7 +28,7 @@ namespace {
 /// may not write the key. For each of its commands, the script returns the name and a verdict.
 constexpr std::string_view kCheckCommands =
     "#!lua\nlocal key, found = ARGV[1], {}\n"
-    "if not redis.acl_check_cmd('set', key, '') then return end\n"
+    "if not redis.acl_check_cmd or not redis.acl_check_cmd('set', key, '') then return end\n"
     "for _, words in ipairs{{'del', key}, {'incr', key}, {'pttl', key}, {'pexpire', key, '1'}} do\n"
     "  local known, allowed = pcall(redis.acl_check_cmd, unpack(words))\n"
     "  found[#found + 1] = words[1]\n"
@@ -36,6 +37,10 @@ constexpr std::string_view kCheckCommands =
     "return found";
 
 constexpr const char* kRefusesCommand = "refuses a command that locks need: ";
+constexpr const char* kNotChecked = "whether it accepts writes is unknown: ";
+
+/// Redis 6 runs scripts, but cannot compile a shebang line.
+bool rejects_shebang(std::string_view error) { return error.find("near '#'") != error.npos; }
 
 /// Asks one server. A server checks permissions, memory, disk and replicas before it executes a
 /// command, so a command that has nothing to do shows them all.
@@ -61,15 +66,21 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     }
 
   private:
-    /// Indexes of questions.
+    /// Indexes of questions, without SELECT.
     static constexpr std::size_t kGet = 0, kSet = 1, kLoad = 3, kEval = 4, kTime = 5;
     /// What each question shows.
     static constexpr std::array kSubjects{"get", "set", "evalsha", "load", "load", "time"};
+    static constexpr std::array kCommands{"GET", "SET", "EVALSHA", "SCRIPT LOAD", "EVAL", "TIME"};
+
+    bool selects() const noexcept { return questions_.uri().database != 0; }
 
     void on_connected() override {
+        // Valkey's permissions can differ between databases.
+        if (selects()) questions_.ask({"SELECT", resp::Decimal(questions_.uri().database).view()});
         questions_.ask({"GET", key_});
         questions_.ask({"SET", key_, "", "XX", "PX", "1"});
-        questions_.ask({"EVALSHA", std::string(40, '0'), "0"});
+        // With a key, because a proxy may need one to choose the server.
+        questions_.ask({"EVALSHA", std::string(40, '0'), "1", key_});
         questions_.ask({"SCRIPT", "LOAD", "return 1"});
         questions_.ask({"EVAL", kCheckCommands, "0", key_});
         if (fence_) questions_.ask({"TIME"});
@@ -77,6 +88,7 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     }
 
     void on_answer(std::size_t index, const resp::Value& reply) override {
+        if (selects() && index-- == 0) return take_select(reply);
         awaits_write_ = index == kGet;
         heard_ = env_.event_now();
         if (reply.type == resp::Type::error) return take_error(index, reply.text);
@@ -88,19 +100,36 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
             found_.clock_ahead = *shown - env_.wall_now();
     }
 
+    void take_select(const resp::Value& reply) {
+        if (reply.type != resp::Type::error) return;
+        // The other answers would be about another database.
+        questions_.stop();
+        done_ = true;
+        found_.fault = "grants nothing: " + nodes::cause_of(reply.text).text;
+    }
+
     void take_error(std::size_t index, std::string_view error) {
         const nodes::ErrorMeaning& meaning = nodes::classify(error);
         const std::string text = nodes::cause_of(error).text;
-        const bool key_denied = nodes::denied_by(error) == nodes::Denied::key;
+        const nodes::Denied denied = nodes::denied_by(error);
+        const bool key_denied = denied == nodes::Denied::key;
         key_denied_ = key_denied_ || key_denied;
-        if (key_denied || meaning.what == nodes::ServerError::noscript) {
+        if (key_denied || meaning.what == nodes::ServerError::noscript || rejects_shebang(error)) {
             found_.accepted.insert(kSubjects[index]);  // The server checks the command first.
         } else if (meaning.kind == CauseClass::no_space || meaning.kind == CauseClass::busy ||
-                   meaning.what == nodes::ServerError::readonly) {
+                   meaning.what == nodes::ServerError::readonly ||
+                   denied == nodes::Denied::database) {
             if (found_.fault.empty()) found_.fault = "grants nothing: " + text;
+        } else if (error.starts_with(nodes::kNoLua)) {
+            if (found_.fault.empty()) found_.fault = "runs no scripts: " + text;
         } else if (meaning.forbidden()) {
             take_refusal(index, kRefusesCommand + text,
                          /*by_acl=*/meaning.what == nodes::ServerError::noperm);
+        } else if (meaning.what != nodes::ServerError::moved || !questions_.uri().in_cluster) {
+            // Numbers, such as addresses and times, differ between servers.
+            const std::string command = kCommands[index];
+            found_.odd_errors.push_back({command + text.substr(0, text.find_first_of("0123456789")),
+                                         "answers " + command + " with an error: " + text});
         }
     }
 
@@ -136,6 +165,11 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     void on_batch_answered() override {
         questions_.stop();
         done_ = true;
+        found_.servers = 1;
+        // One way to load a script is enough.
+        for (WriteCheck::OddError& error : found_.odd_errors)
+            error.harmless =
+                error.what.starts_with(kCommands[kLoad]) && found_.accepted.contains("load");
         if (!key_denied_) return;
         found_.refusals.push_back(
             {kKeySubject, "this user may write only some keys, or none, and not " +
@@ -145,9 +179,8 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
 
     void on_failed(const Cause& cause) override {
         done_ = true;
-        found_.fault = awaits_write_ && questions_.unanswered()
-                           ? writes_stall()
-                           : "whether it accepts writes is unknown: " + cause.text;
+        found_.fault =
+            awaits_write_ && questions_.unanswered() ? writes_stall() : kNotChecked + cause.text;
     }
 
     std::string writes_stall() const {
@@ -194,10 +227,14 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
     WriteCheck result() const {
         if (!slots_) return servers_.front().result();
         WriteCheck found;
+        found.fault = fault_;
         for (const ServerWriteCheck& server : servers_) {
             WriteCheck one = server.result();
             if (found.fault.empty()) found.fault = std::move(one.fault);
             found.refusals.insert(found.refusals.end(), one.refusals.begin(), one.refusals.end());
+            found.odd_errors.insert(found.odd_errors.end(), one.odd_errors.begin(),
+                                    one.odd_errors.end());
+            found.servers += one.servers;
             found.accepted.merge(one.accepted);
             found.unfinished = found.unfinished || one.unfinished;
         }
@@ -216,8 +253,10 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
         asking_ = servers_.empty();
         return !asking_;
     }
-    /// The service reports a cluster that cannot be reached.
-    void on_no_seed(const Cause& /*cause*/) override { asking_ = false; }
+    void on_no_seed(const Cause& cause) override {
+        asking_ = false;
+        fault_ = kNotChecked + cause.text;
+    }
 
     nodes::NodeUri uri_;
     const std::string key_;
@@ -226,6 +265,7 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
     env::Env& env_;
     std::optional<nodes::SeedQuestion> slots_;
     std::list<ServerWriteCheck> servers_;
+    std::string fault_;  ///< Why the primaries are not known.
     bool asking_ = false;
 };
 

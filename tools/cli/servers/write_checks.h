@@ -27,8 +27,16 @@ struct WriteCheck {
         std::string text;
         bool by_acl = true;  ///< False: the server lacks the command.
     };
+    /// An error that we cannot explain, so it may or may not stop locks.
+    struct OddError {
+        std::string what;  ///< Equal if two servers give the same error for the same question.
+        std::string text;
+        bool harmless = false;  ///< Locks have another way.
+    };
     std::string fault;  ///< Why nobody gets a lock there, or why the check has failed.
     std::vector<Refusal> refusals;
+    std::vector<OddError> odd_errors;
+    std::size_t servers = 0;           ///< How many have answered all questions.
     std::set<std::string> accepted;    ///< Named as in Refusal::what.
     std::optional<Nanos> clock_ahead;  ///< Of this machine's. Not known for a cluster.
     bool unfinished = false;           ///< The limit of WriteChecks::wait() has passed.
