@@ -159,6 +159,7 @@ def test_doctor_finds_a_sentinel_that_cannot_log_in(server, directory):
 
 
 @pytest.mark.parametrize(("count", "quorum", "spare"), [(1, 1, False), (2, 1, False), (2, 2, False), (3, 3, False), (3, 2, True)])
+@pytest.mark.usefixtures("replica")
 def test_doctor_notes_that_no_sentinel_is_spare(count, quorum, spare, server, directory):
     others = "".join(f"sentinel known-sentinel main {HOST} {free_port()} {str(each) * 40}\n" for each in range(1, count))
     (directory / "conf").write_text(f"sentinel monitor main {HOST} {server.port} {quorum}\nsentinel down-after-milliseconds main 600000\n{others}")

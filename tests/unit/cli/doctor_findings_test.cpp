@@ -129,6 +129,43 @@ TEST(DoctorFindings, the_only_replica_must_not_be_needed_for_writes) {
     EXPECT_EQ(not_in_order(judge({node}, {}), 0), "warning failover");
 }
 
+TEST(DoctorFindings, only_real_replicas_count) {
+    const std::string real = "slave0:ip=10.0.0.2,port=6379,state=online\r\n";
+    const std::pair<std::string, std::string> cases[] = {
+        {real + "slave1:ip=10.0.0.2,port=6379,state=wait_bgsave,type=rdb-channel", "has 1 replica"},
+        {real + "slave1:ip=10.0.0.9,port=0,state=online", "has 1 replica"},
+        {real + "slave1:ip=10.0.0.2,port=6379,state=online", "has 2 replicas"},  // Behind NAT.
+        {real + "slave1:ip=0.0.0.0,port=0,state=online", "has 2 replicas"},
+        {"", "has 2 replicas"},
+        {"mem_cluster_slot_migration_output_buffer:0", "a primary without replicas"}};
+    for (const auto& [lines, role] : cases) {
+        DoctorNode node = primary("redis", "2");
+        node.redis->info += lines;
+        EXPECT_EQ(words(judge({node}, {}), 0, "role"), role) << lines;
+    }
+}
+
+TEST(DoctorFindings, a_server_may_fail_only_if_a_replica_can_be_promoted) {
+    const auto may_fail = [](const DoctorNode& node) {
+        return words(judge({node}, {}), -1, "size").starts_with("one server may fail");
+    };
+    DoctorNode shard = primary("sentinel", "1");
+    shard.standbys = {server("b")};
+    EXPECT_TRUE(may_fail(shard));
+    shard.standbys[0].redis->info += "slave_priority:0\r\n";
+    EXPECT_FALSE(may_fail(shard));
+
+    DoctorNode cluster;
+    cluster.kind = shard.kind = shard.standbys[0].kind = "cluster";
+    cluster.reported.ready = true;
+    cluster.members = {shard, shard};
+    EXPECT_FALSE(may_fail(cluster)) << "one of two primaries is not a majority";
+    cluster.members.push_back(shard);
+    EXPECT_TRUE(may_fail(cluster)) << "a cluster ignores replica-priority";
+    cluster.members[2] = primary("cluster", "0");
+    EXPECT_FALSE(may_fail(cluster));
+}
+
 TEST(DoctorFindings, a_managed_endpoint_is_not_advised_to_remove_its_replicas) {
     const DoctorNode node = primary("redis", "1");
     EXPECT_EQ(not_in_order(judge({node}, {}), 0), "note failover") << "CONFIG GET is refused";

@@ -1,6 +1,7 @@
 // Judges what a failover would do: whether the old primary stops, and whether the new one works.
 #include <algorithm>
 
+#include "lib/base/text.h"
 #include "tools/cli/doctor/findings.h"
 
 namespace quorumlock::cli {
@@ -15,6 +16,28 @@ bool is_replica(const nodes::RedisFacts& facts) {
     return facts.field("role") == "slave" || facts.field("role") == "replica";
 }
 
+bool is_out_of_sync(const nodes::RedisFacts& its, const nodes::RedisFacts& primary) {
+    const std::string_view history = primary.field("master_replid");
+    return is_replica(its) && (its.field("master_link_status") == "down" ||
+                               (!history.empty() && its.field("master_replid") != history));
+}
+
+/// Whether its settings forbid an automatic promotion. A cluster ignores replica-priority.
+bool declines_promotion(const DoctorNode& standby) {
+    if (!standby.redis) return false;
+    return standby.kind == "cluster" ? standby.redis->never_fails_over
+                                     : standby.redis->count("slave_priority") == 0;
+}
+
+bool has_sentinels(const DoctorNode& primary) {
+    return primary.kind == "sentinel" || (primary.redis && primary.redis->sentinels > 0);
+}
+
+/// Sentinel promotes a replica in a transaction with CONFIG REWRITE, and tries no other replica.
+bool may_fail_sentinel(const DoctorNode& standby) {
+    return standby.redis && standby.redis->config_unknown && !declines_promotion(standby);
+}
+
 class FailoverJudge {
   public:
     FailoverJudge(int index, const DoctorNode& node, const nodes::RedisFacts& facts,
@@ -24,7 +47,7 @@ class FailoverJudge {
           facts_(facts),
           terms_(terms),
           alone_(alone),
-          replicas_(facts.count("connected_slaves").value_or(0)),
+          replicas_(std::ssize(facts.replicas())),
           findings_(findings) {}
 
     void judge() {
@@ -35,6 +58,8 @@ class FailoverJudge {
         for (const DoctorNode& each : node_.standbys) {
             if (each.redis) standby(each, *each.redis, known);
         }
+        if (node_.kind == "cluster" || has_sentinels(node_)) candidates();
+        if (has_sentinels(node_)) config_command();
         if (node_.is_list && replicas_ > std::ssize(node_.standbys)) {
             findings_.push_back({index_, "endpoint", Severity::note,
                                  "has more replicas than the URI lists, and clients cannot follow "
@@ -44,6 +69,41 @@ class FailoverJudge {
     }
 
   private:
+    void candidates() {
+        // A replica that was not asked may be a candidate.
+        if (node_.standbys.empty() || replicas_ > std::ssize(node_.standbys) ||
+            !std::ranges::all_of(node_.standbys, declines_promotion))
+            return;
+        const bool cluster = node_.kind == "cluster";
+        findings_.push_back(
+            {index_, "failover", Severity::warning,
+             std::string("no replica can be promoted, because each has ") +
+                 (cluster ? "cluster-replica-no-failover yes" : "replica-priority 0") +
+                 ": if the primary fails, this node grants no locks",
+             std::string("set ") +
+                 (cluster ? "cluster-replica-no-failover no" : "replica-priority 100") +
+                 " on a replica, and save that in its configuration"});
+    }
+
+    /// A Sentinel does not show whether it knows the new name of a command.
+    void config_command() {
+        for (const DoctorNode& each : node_.standbys) {
+            if (!may_fail_sentinel(each) || !each.redis) continue;
+            const bool removed = each.redis->config_removed;
+            findings_.push_back(
+                {index_, "failover", removed ? Severity::warning : Severity::note,
+                 each.label + (removed
+                                   ? ": has no CONFIG command, which Sentinel sends to promote it"
+                                   : ": does not know CONFIG, so Sentinel can promote it only if "
+                                     "it has that command's new name"),
+                 std::string(removed ? ""
+                                     : "check that each Sentinel has the line sentinel "
+                                       "rename-command NAME CONFIG NEW; otherwise ") +
+                     "restart each server without its rename-command for CONFIG, and use an ACL to "
+                     "keep CONFIG from your programs"});
+        }
+    }
+
     /// A promoted replica has one replica less than the primary has now.
     void judge_min_replicas(const nodes::RedisFacts& server, std::vector<Finding>& to) const {
         if (replicas_ == 0) return;
@@ -65,11 +125,16 @@ class FailoverJudge {
         const std::int64_t needed = replicas_ - replicas_ / 2;
         const char* const how = server.config_refused ? "through the provider or an administrator"
                                                       : "and save that with CONFIG REWRITE";
+        // A replica in a full sync does not count for min-replicas-to-write.
+        const std::string when =
+            std::ranges::all_of(facts_.replicas(), &nodes::ListedReplica::online)
+                ? ""
+                : "wait until all replicas are in sync, and then ";
         const std::string advice =
             replicas_ == 1
                 ? "add a second replica, and run doctor again; with only one, "
                   "min-replicas-to-write would stop all writes after a failover"
-                : "set min-replicas-to-write " + std::to_string(needed) +
+                : when + "set min-replicas-to-write " + std::to_string(needed) +
                       " and min-replicas-max-lag 10 on the primary and each replica, " + how +
                       "; a primary with fewer replicas "
                       "then refuses all writes, also your application's";
@@ -127,9 +192,7 @@ class FailoverJudge {
         }
         if (auto wrong = its.wrong_mode(server.label); !wrong.empty() && server.kind != "cluster")
             return {{index_, "endpoint", Severity::warning, std::move(wrong), ""}};
-        const std::string_view history = facts_.field("master_replid");
-        if (is_replica(its) && (its.field("master_link_status") == "down" ||
-                                (!history.empty() && its.field("master_replid") != history))) {
+        if (is_out_of_sync(its, facts_)) {
             all.push_back({index_, "endpoint", Severity::warning,
                            "is not in sync with this primary, so it lacks the locks",
                            "don't promote it; check the node URI, and see that server's log"});
@@ -165,6 +228,13 @@ class FailoverJudge {
     std::vector<Finding>& findings_;
 };
 
+/// A reset makes a Sentinel forget the replicas too, and only the primary can name them again.
+std::string reset_advice(const SentinelView& view) {
+    return "start the missing Sentinels, or let them reach each other; if they are gone for good, "
+           "wait until the primary is up, and run SENTINEL RESET " +
+           (is_name(view.primary) ? view.primary : "NAME") + " on each Sentinel, 30 s apart";
+}
+
 void judge_sentinels(int index, const DoctorNode& node, std::vector<Finding>& findings) {
     const std::string check_access =
         "check that each Sentinel can reach the primary, and has its login (sentinel auth-pass and "
@@ -176,14 +246,22 @@ void judge_sentinels(int index, const DoctorNode& node, std::vector<Finding>& fi
              "and this node grants no locks",
              "run at least three Sentinels on separate machines, and more than their quorum"});
     }
+    if (const auto& view = node.misses_sentinels) {
+        findings.push_back(
+            {index, "sentinel", Severity::note,
+             "the Sentinel " + view->place + " does not reach " + std::to_string(view->unreached) +
+                 " of the Sentinels that it remembers, and a failover needs a majority of them all",
+             reset_advice(*view)});
+    }
     for (const SentinelView& view : node.troubled_sentinels) {
         if (!view.no_quorum.empty()) {
             // Sentinels find each other through the primary.
             findings.push_back(
                 {index, "sentinel", Severity::warning,
                  "the Sentinel " + view.place + " cannot start a failover: " + view.no_quorum,
-                 "run at least three Sentinels that reach each other, and no fewer than their "
-                 "quorum; " +
+                 (view.unreached > 0 ? reset_advice(view) + "; " : "") +
+                     "run at least three Sentinels that reach each other, and no fewer than their "
+                     "quorum; " +
                      check_access});
         } else if (node.answered()) {
             findings.push_back(
@@ -196,6 +274,24 @@ void judge_sentinels(int index, const DoctorNode& node, std::vector<Finding>& fi
 }
 
 }  // namespace
+
+bool has_successor(const DoctorNode& primary) {
+    if (!primary.redis || !primary.answered()) return false;
+    const nodes::RedisFacts& facts = *primary.redis;
+    const std::int64_t online =
+        std::ranges::count_if(facts.replicas(), &nodes::ListedReplica::online);
+    if (demanded_replicas(facts) >= online) return false;
+    if (has_sentinels(primary) && std::ranges::any_of(primary.standbys, may_fail_sentinel))
+        return false;
+    const auto can_take_over = [&](const DoctorNode& each) {
+        // A cluster may give its clients other addresses than those that replication uses.
+        if (!each.redis || !each.answered())
+            return each.kind == "cluster" && each.redis && !each.redis->wrong_password;
+        return !each.redis->refuses_all && !declines_promotion(each) &&
+               !is_out_of_sync(*each.redis, facts) && demanded_replicas(*each.redis) < online;
+    };
+    return primary.standbys.empty() || std::ranges::any_of(primary.standbys, can_take_over);
+}
 
 void judge_failover(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                     std::vector<Finding>& findings) {

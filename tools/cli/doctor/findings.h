@@ -63,6 +63,8 @@ void judge_settings(int index, const DoctorNode& node, const DoctorTerms& terms,
 /// Judges whether locks would work after a failover. Call it after the node's other checks.
 void judge_failover(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                     std::vector<Finding>& findings);
+/// Whether a replica can take the place of this primary, as far as the servers show.
+bool has_successor(const DoctorNode& primary);
 /// Judges when its certificates expire (certificates.cpp), even if it was not reached.
 void judge_certificates(int index, const DoctorNode& node, const DoctorTerms& terms,
                         std::vector<Finding>& findings);

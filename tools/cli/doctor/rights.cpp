@@ -4,6 +4,7 @@
 
 #include "lib/base/phrases.h"
 #include "lib/base/text.h"
+#include "lib/nodes/redis/redis_errors.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/doctor/findings.h"
@@ -78,12 +79,14 @@ std::string key_rule(std::string_view key) {
 
 /// The command means the same in a shell and in redis-cli.
 std::string grant_advice(const std::string& user, const std::string& rule, std::string_view said) {
-    if (said.starts_with("ERR unknown") || said.starts_with("unsupported"))
+    if (nodes::denied_by(said) == nodes::Denied::nothing)
         return "the server, and any proxy before it, must have this command";
     const std::string word = rule.size() > 600    ? "RULE"
                              : is_name(rule, "+") ? rule
                                                   : "'" + rule + "'";
-    return std::string(rule.starts_with('~') ? phrase::kPrefixFirst : "") +
+    return std::string(rule.starts_with('~') ? phrase::kPrefixFirst
+                       : rule == "+select"   ? nodes::kDatabaseFirst
+                                             : "") +
            "run this on the server and its replicas, and then ACL SAVE or CONFIG REWRITE: ACL "
            "SETUSER " +
            (is_name(user, "-_.:@") && user.size() <= 200 ? user : "USER") + " " + word;
@@ -122,6 +125,7 @@ bool any_accepts_invented_keys(const std::vector<DoctorNode>& nodes) {
         const auto& facts = server->redis;
         // A server that refuses the command has not looked at the key.
         return facts && !facts->refuses_all && facts->counter_refused.empty() &&
+               facts->select_refused.empty() &&
                facts->refused[static_cast<std::size_t>(Right::set)].empty();
     });
 }
@@ -156,7 +160,17 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
                                 std::string(kNoReaders),
                             terms.fence ? kNoFenceAdvice : ""});
     }
-    if (!facts.select_refused.empty()) {
+    if (!facts.scripts_refused.empty()) {
+        findings.push_back(
+            diagnosed(index, "rights", "runs no scripts: ", facts.scripts_refused, terms));
+    }
+    if (nodes::denied_by(facts.select_refused) == nodes::Denied::database) {
+        findings.push_back(
+            {index, "rights", Severity::error,
+             "this user may not use the URI's database: " + std::string(kNoVote) + " (" +
+                 facts.select_refused + ")",
+             nodes::kDatabaseFirst + std::string("add that database to this user's db= rule")});
+    } else if (!facts.select_refused.empty()) {
         lacks(Severity::error, "+select", "the database in the URI cannot be selected",
               facts.select_refused);
     }

@@ -141,7 +141,7 @@ class ServerJudge {
         if (!facts_.count("connected_slaves")) {
             return unknown("role", "whether it has replicas", "connected_slaves");
         }
-        const std::int64_t replicas = count("connected_slaves");
+        const std::size_t replicas = facts_.replicas().size();
         const bool fails_over = node_.kind == "sentinel" || node_.kind == "cluster";
         if (replicas == 0 && fails_over) {
             return say("role", Severity::warning,
@@ -183,7 +183,9 @@ class ServerJudge {
     void writes() {
         if (facts_.writes_refused.kind == CauseClass::none) {
             // judge_rights() reports a user that may not write.
-            if (!facts_.refused[static_cast<std::size_t>(nodes::Right::set)].empty()) return;
+            if (!facts_.refused[static_cast<std::size_t>(nodes::Right::set)].empty() ||
+                !facts_.select_refused.empty())
+                return;
             return say("writes", Severity::ok, "are accepted");
         }
         if (facts_.writes_refused.kind == CauseClass::not_primary) return;  // role() reports that

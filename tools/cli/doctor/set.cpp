@@ -33,6 +33,20 @@ std::string seconds_text(Nanos time) {
     return text;
 }
 
+/// For the only node, if it has replicas or should have some.
+const char* what_may_fail(const DoctorNode& node) {
+    if (!node.troubled_sentinels.empty() || node.needs_every_sentinel)
+        return "the primary may fail only while the Sentinels can replace it";
+    if (node.members.empty() ? !has_successor(node)
+                             : !std::ranges::all_of(node.members, has_successor))
+        return "a primary may fail only if a replica can take its place";
+    // A cluster's own failover needs the votes of most primaries.
+    if (node.kind == "cluster" && node.members.size() < 3)
+        return "with fewer than three primaries, one may fail only if you or a provider promote "
+               "its replica";
+    return "one server may fail";
+}
+
 class SetJudge {
   public:
     SetJudge(const std::vector<DoctorNode>& nodes, const DoctorTerms& terms,
@@ -75,17 +89,14 @@ class SetJudge {
     void size() {
         const std::size_t count = nodes_.size();
         const std::string_view kind = nodes_[0].kind;
-        const bool has_replicas = facts(0) != nullptr && facts(0)->count("connected_slaves") > 0;
+        const bool has_replicas = facts(0) != nullptr && !facts(0)->replicas().empty();
         if (count == 1 && (kind == "sentinel" || kind == "cluster" || has_replicas)) {
             const auto settings = detail::check_options(terms_.service);
             const auto servers = redis_servers(nodes_);
             const bool noticed = std::none_of(servers.begin(), servers.end(), [](const auto* each) {
                 return each->redis->field("master_replid2").empty();
             });
-            const std::string may_fail =
-                nodes_[0].troubled_sentinels.empty() && !nodes_[0].needs_every_sentinel
-                    ? "one server may fail"
-                    : "the primary may fail only while the Sentinels can replace it";
+            const std::string may_fail = what_may_fail(nodes_[0]);
             if (!noticed) {
                 return say(-1, "size", Severity::note,
                            may_fail +

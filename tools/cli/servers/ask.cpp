@@ -78,9 +78,12 @@ class Checkups final : private nodes::CheckupEvents {
             for (const SeedCheckup& seed : seeds) {
                 if (!seed.failure().empty()) all[node].failed_seeds.push_back(seed.failure());
                 if (seed.view().none_spare) all[node].needs_every_sentinel = true;
-                if (const SentinelView& view = seed.view();
-                    view.primary_down || !view.no_quorum.empty())
+                const SentinelView& view = seed.view();
+                if (view.primary_down || !view.no_quorum.empty()) {
                     all[node].troubled_sentinels.push_back(view);
+                } else if (view.unreached > 0 && !all[node].misses_sentinels) {
+                    all[node].misses_sentinels = view;
+                }
             }
         }
     }

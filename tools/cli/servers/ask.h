@@ -39,9 +39,11 @@ struct DoctorCertificate {
 /// What one Sentinel says about a failover.
 struct SentinelView {
     std::string place;
+    std::string primary;    ///< Its name for the primary.
     std::string no_quorum;  ///< Its NOQUORUM reply. Empty: it has a quorum, or does not say.
     bool primary_down = false;
-    bool none_spare = false;  ///< A failover needs all the Sentinels that it knows.
+    bool none_spare = false;  ///< A failover needs all the Sentinels that it reaches.
+    int unreached = 0;        ///< How many Sentinels it remembers, but does not reach.
 };
 
 struct DoctorNode {
@@ -66,6 +68,8 @@ struct DoctorNode {
     /// The Sentinels in the URI that lack a quorum, or report the primary as down.
     std::vector<SentinelView> troubled_sentinels;
     bool needs_every_sentinel = false;  ///< See SentinelView::none_spare.
+    /// The first Sentinel that has a quorum, but does not reach all Sentinels that it remembers.
+    std::optional<SentinelView> misses_sentinels;
 
     bool answered() const;
 };

@@ -122,6 +122,8 @@ void RedisCheckup::on_connected() {
         facts_.certificates = tls->certificates();
     }
     if (!uri.user.empty()) facts_.user = uri.user;
+    // The server may log a client in by its certificate.
+    if (uri.tls && !uri.tls->cert.empty() && session.password().empty()) facts_.user.clear();
     facts_.asked = env_.now();
     ask_first();
     ask_rights();
@@ -144,6 +146,8 @@ void RedisCheckup::ask_first() {
     ask({Part::config_set}, {"CONFIG", "SET", "quorumlock-checkup", ""});
     ask({Part::save}, {"CONFIG", "GET", "save"});
     ask({Part::min_replicas}, {"CONFIG", "GET", "min-replicas-*"});
+    if (questions_.uri().in_cluster)
+        ask({Part::no_failover}, {"CONFIG", "GET", "cluster-replica-no-failover"});
     ask({Part::sentinels}, {"PUBSUB", "NUMSUB", "__sentinel__:hello"});
     if (options_.tag.empty())
         ask({Part::record}, {"GET", options_.prefix + std::string(kRecordPrefix)});
@@ -207,6 +211,16 @@ void RedisCheckup::ask_rights() {
     }
 }
 
+/// Asks only what is still unknown, because each refusal adds to the server's ACL LOG.
+void RedisCheckup::ask_last() {
+    if (facts_.user.empty()) ask({Part::user}, {"ACL", "WHOAMI"});
+    // This lists a renamed command by its original name.
+    if (facts_.config_unknown && facts_.field("role") == "slave")
+        ask({Part::config_name}, {"COMMAND", "LIST", "FILTERBY", "PATTERN", "config"});
+    ask({Part::right, Right::subscribe}, {"SUBSCRIBE", "__redis__:invalidate"});
+    questions_.send();
+}
+
 void RedisCheckup::ask_clock() {
     ask({Part::clock}, {"TIME"});
     questions_.send();
@@ -242,9 +256,20 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
     const Question question = open_[index];
     const bool refused = reply.type == resp::Type::error;
     const std::string words = refused ? cause_of(reply.text).text : std::string();
+    if (refused && facts_.user.empty()) take_user(reply.text);
     switch (question.part) {
         case Part::select:
-            facts_.select_refused = words;
+            if (refused) facts_.select_refused = one_line(reply.text);
+            break;
+        case Part::user:
+            if (reply.type == resp::Type::string) facts_.user = reply.text;
+            break;
+        case Part::config_name:
+            facts_.config_removed = reply.type == resp::Type::array && reply.size == 0;
+            break;
+        case Part::no_failover:
+            facts_.never_fails_over = reply.is_array_of({resp::Type::string, resp::Type::string}) &&
+                                      reply.elements[1].text == "yes";
             break;
         case Part::select_in_script:
             facts_.scripts_select = !refused;
@@ -255,6 +280,8 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
         case Part::config_set:
             // A provider may have the command, but only for a few settings. It hides the others.
             facts_.config_refused = !facts_.appendfsync || !is_unknown_setting(reply.text);
+            facts_.config_unknown =
+                !facts_.appendfsync && reply.text.starts_with("ERR unknown command");
             break;
         case Part::right:
             take_right(question.right, reply);
@@ -310,6 +337,14 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
     }
 }
 
+void RedisCheckup::take_user(std::string_view error) {
+    constexpr std::string_view kBeforeName = "NOPERM User ";
+    if (error.starts_with(kBeforeName))
+        facts_.user = cut(error.substr(kBeforeName.size()), ' ').before;
+    // A server with these words is too old to log a client in by its certificate.
+    if (error.starts_with("NOPERM this user ")) facts_.user = "default";
+}
+
 void RedisCheckup::take_min_replicas(const resp::Value& reply) {
     for (std::size_t i = 0; reply.type == resp::Type::array && i + 1 < reply.size; i += 2) {
         const std::string_view name = reply.elements[i].text;
@@ -330,6 +365,10 @@ void RedisCheckup::take_right(Right right, const resp::Value& reply) {
         if (!std::exchange(facts_.refuses_all, true)) facts_.writes_refused = cause_of(reply.text);
         return;
     }
+    if (reply.text.starts_with(kNoLua)) {
+        facts_.scripts_refused = cause_of(reply.text).text;
+        return;
+    }
     // These two cannot fail in any other way, and each server has its own words for a refusal.
     const bool cannot_fail = right == Right::client_tracking || right == Right::script_load;
     const bool unknown = cannot_fail && meaning.what == ServerError::other;
@@ -342,6 +381,9 @@ void RedisCheckup::take_right(Right right, const resp::Value& reply) {
                 if (options_.resource.empty()) facts_.counter_refused = one_line(reply.text);
             } else if (denied_by(reply.text) == Denied::channel) {
                 facts_.channel_refused = one_line(reply.text);
+            } else if (denied_by(reply.text) == Denied::database) {
+                // Database 0 needs no SELECT.
+                if (facts_.select_refused.empty()) facts_.select_refused = one_line(reply.text);
             } else {
                 facts_.refused[static_cast<std::size_t>(right)] = one_line(reply.text);
             }
@@ -426,8 +468,7 @@ void RedisCheckup::on_batch_answered() {
         return;
     }
     if (!std::exchange(subscribed_, true)) {
-        ask({Part::right, Right::subscribe}, {"SUBSCRIBE", "__redis__:invalidate"});
-        questions_.send();
+        ask_last();
         return;
     }
     end({});

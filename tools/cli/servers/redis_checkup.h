@@ -74,6 +74,9 @@ class RedisCheckup final : private QuestionEvents {
         config_set,
         save,
         min_replicas,
+        no_failover,
+        config_name,
+        user,
         sentinels,
         record,
         record_write,
@@ -93,8 +96,10 @@ class RedisCheckup final : private QuestionEvents {
     void ask(Question question, std::initializer_list<std::string_view> words);
     void ask_first();
     void ask_rights();
+    void ask_last();
     void ask_clock();
     void ask_scan();
+    void take_user(std::string_view error);
     void take_right(Right right, const resp::Value& reply);
     void take_min_replicas(const resp::Value& reply);
     void take_record(std::string_view value);

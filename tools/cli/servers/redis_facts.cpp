@@ -1,5 +1,8 @@
 #include "tools/cli/servers/redis_facts.h"
 
+#include <algorithm>
+
+#include "lib/base/text.h"
 #include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_commands.h"
@@ -19,6 +22,35 @@ std::optional<std::int64_t> RedisFacts::uptime_s() const {
 }
 
 std::string_view RedisFacts::run_id() const { return run_id_in(info); }
+
+/// Reads the lines "slave0:ip=10.0.0.2,port=6379,state=online".
+std::vector<ListedReplica> RedisFacts::replicas() const {
+    constexpr std::int64_t kMaxLines = 1000;
+    const std::int64_t lines = std::min(count("connected_slaves").value_or(0), kMaxLines);
+    // A provider may hide the lines. But Redis also counts a slot migration, which has no line.
+    if (field("slave0").empty() && !count("mem_cluster_slot_migration_output_buffer"))
+        return std::vector<ListedReplica>(static_cast<std::size_t>(lines));
+    std::vector<ListedReplica> all;
+    for (std::int64_t i = 0; i < lines; ++i) {
+        const std::string_view line = field("slave" + std::to_string(i));
+        ListedReplica replica;
+        bool is_replica = !line.empty();
+        for (const std::string_view part : split(line, ',')) {
+            const Cut pair = cut(part, '=');
+            if (pair.before == "ip") replica.host = pair.after;
+            if (pair.before == "port")
+                replica.port = parse_number<std::uint16_t>(pair.after).value_or(0);
+            if (pair.before == "state") replica.online = pair.after == "online";
+            // In a full sync, Valkey may list a replica's second connection too.
+            if (part == "type=rdb-channel") is_replica = false;
+        }
+        // A tool such as redis-cli --rdb has no port. A hidden replica has no address either.
+        const bool is_tool =
+            replica.port == 0 && !replica.host.empty() && replica.host != "0.0.0.0";
+        if (is_replica && !is_tool) all.push_back(std::move(replica));
+    }
+    return all;
+}
 
 std::optional<bool> RedisFacts::saves_data() const {
     if (count("aof_enabled") == 1 || (save && !save->empty())) return true;

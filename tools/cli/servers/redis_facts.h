@@ -66,6 +66,13 @@ struct OddKey {
     std::int64_t pttl = -1;  ///< ms; -1: it never expires.
 };
 
+/// A replica, as its primary's INFO describes it.
+struct ListedReplica {
+    std::string host;  ///< A provider may hide it, and the port.
+    std::uint16_t port = 0;
+    bool online = true;  ///< False: its full sync has not ended.
+};
+
 struct RedisFacts {
     Cause failed;  ///< Unless its kind is none: the server was not reached, or refuses us.
     bool out_of_files = false;    ///< When it failed, this process could not open another file.
@@ -84,9 +91,12 @@ struct RedisFacts {
     std::optional<std::int64_t> min_replicas, max_lag;
     /// This user cannot change those settings with CONFIG SET.
     bool config_refused = false;
+    /// It does not know CONFIG by that name, or by any name. Neither depends on the user.
+    bool config_unknown = false, config_removed = false;
+    bool never_fails_over = false;  ///< It has cluster-replica-no-failover.
     /// How many Sentinels watch it. nullopt: PUBSUB NUMSUB is refused.
     std::optional<std::int64_t> sentinels;
-    std::string user = "default";  ///< The ACL user that has asked.
+    std::string user = "default";  ///< The ACL user that has asked. Empty: not known.
     /// For each Right: why it was refused, in the server's words; empty: it is allowed.
     std::array<std::string, kRights> refused;
     /// Why the counters' keys are refused. With CheckupOptions::resource: the key of its counter.
@@ -97,6 +107,7 @@ struct RedisFacts {
     std::string line_refused;      ///< The same for the line of its waiters, or of any lock.
     std::string record_refused;    ///< The same for the restart records, if no lock is named.
     std::string select_refused;    ///< The same for the URI's database.
+    std::string scripts_refused;   ///< The error of a server without Lua.
     Cause writes_refused;          ///< OOM, MISCONF and the like: no lock is granted.
     /// writes_refused applies to reads too, as LOADING does, so the other facts are incomplete.
     bool refuses_all = false;
@@ -119,6 +130,8 @@ struct RedisFacts {
     std::optional<std::int64_t> uptime_s() const;
     /// Empty if the server reports none, or one that all servers of its kind share.
     std::string_view run_id() const;
+    /// Unlike connected_slaves, this has each replica once, and no other reader of the data.
+    std::vector<ListedReplica> replicas() const;
     /// Whether it writes its keys to a disk. nullopt: not known.
     std::optional<bool> saves_data() const;
     /// Why this is not a plain server, but a Sentinel or a member of a cluster. Empty if it is.

@@ -9,21 +9,12 @@
 namespace quorumlock::cli {
 namespace {
 
-/// Reads the lines "slave0:ip=10.0.0.2,port=6379,state=online".
 std::vector<HostAndPort> replicas_of(const nodes::RedisCheckup& primary) {
-    constexpr int kMaxReplicas = 16;
+    constexpr std::size_t kMaxReplicas = 16;
     std::vector<HostAndPort> places;
-    for (int i = 0; i < kMaxReplicas; ++i) {
-        HostAndPort place;
-        for (const std::string_view part :
-             split(primary.facts().field("slave" + std::to_string(i)), ',')) {
-            const Cut pair = cut(part, '=');
-            if (pair.before == "ip") place.host = pair.after;
-            if (pair.before == "port")
-                place.port = parse_number<std::uint16_t>(pair.after).value_or(0);
-        }
-        if (is_name(place.host, "-_.:") && place.port != 0)
-            places.push_back(primary.uri().reachable(place));
+    for (const nodes::ListedReplica& replica : primary.facts().replicas()) {
+        if (is_name(replica.host, "-_.:") && replica.port != 0 && places.size() < kMaxReplicas)
+            places.push_back(primary.uri().reachable({replica.host, replica.port}));
     }
     return places;
 }
@@ -66,6 +57,7 @@ bool SeedCheckup::on_seed_reply(const resp::Value& reply, const nodes::NodeUri& 
     if (!helps) return false;
     if (uri_.by_sentinel()) {
         view_.place = uri_.seeds.front().text();
+        view_.primary = uri_.primary;
         nodes::QuestionEvents& self = *this;
         sentinel_.emplace(seed, limit_, env_, self).start();  // `seed` has the login that worked.
     } else {
@@ -84,17 +76,23 @@ void SeedCheckup::on_connected() {
 void SeedCheckup::on_answer(std::size_t /*index*/, const resp::Value& reply) {
     if (reply.type == resp::Type::error && reply.text.starts_with("NOQUORUM"))
         view_.no_quorum = nodes::one_line(reply.text);
+    // "OK 3 usable Sentinels. ..." or "NOQUORUM 3 usable Sentinels. ..."
+    if (const Cut count = cut(cut(reply.text, ' ').after, ' '); count.after.starts_with("usable"))
+        usable_ = parse_number<std::uint16_t>(count.before);
     std::optional<int> others, quorum;
     for (std::size_t i = 0; reply.type == resp::Type::array && i + 1 < reply.size; i += 2) {
         const std::string_view name = reply.elements[i].text, value = reply.elements[i + 1].text;
         if (name == "flags")
             view_.primary_down =
                 std::ranges::count(split(value, ','), std::string_view("s_down")) > 0;
-        if (name == "num-other-sentinels") others = parse_number<int>(value);
+        if (name == "num-other-sentinels") others = parse_number<std::uint16_t>(value);
         if (name == "quorum") quorum = parse_number<int>(value);
     }
-    // A failover also needs a majority, and one of two is not a majority.
-    if (others && quorum) view_.none_spare = *others < std::max(*quorum, 2);
+    if (!others || !quorum) return;
+    const int known = *others + 1, usable = usable_.value_or(known);
+    view_.unreached = std::max(0, known - usable);
+    // A failover also needs a majority of all that it knows, including the dead ones.
+    view_.none_spare = usable <= std::max(*quorum, known / 2 + 1);
 }
 
 void SeedCheckup::on_batch_answered() {

@@ -38,6 +38,7 @@ class SeedCheckup final : private nodes::SeedQuestion::Events, private nodes::Qu
     nodes::SeedQuestion question_;
     std::optional<nodes::RedisQuestions> sentinel_;
     SentinelView view_;
+    std::optional<int> usable_;  ///< The Sentinels that it reaches, including itself.
     std::string failure_;
 };
 
