@@ -74,7 +74,7 @@ def members(code, name, fields):
         call = WORD_BEFORE_ARGUMENTS.search(head)
         if fields and not call and re.search(r"[\w*&>]\s+\w+$", head.strip()):
             yield re.search(r"(\w+)$", head.strip()).group(1)
-        elif not fields and call and call.group(1) != name:
+        elif not fields and call and call.group(1) not in (name, "requires"):
             yield call.group(1)
 
 

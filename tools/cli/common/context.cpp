@@ -13,6 +13,7 @@
 #include "tools/cli/common/config.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/service_options.h"
+#include "tools/cli/servers/refused_key.h"
 #include "tools/cli/servers/uris.h"
 
 namespace quorumlock::cli {
@@ -96,7 +97,8 @@ std::string_view advice_about(const Error& error) {
         if (report.vote == NodeVote::failed && report.node.find(kClusterName) != report.node.npos) {
             return "start the local servers with: quorumlock cluster up";
         }
-        advice = "see quorumlock doctor";
+        advice = has_refused_key(error) ? "see quorumlock doctor --resource NAME"
+                                        : "see quorumlock doctor";
     }
     return advice;
 }
