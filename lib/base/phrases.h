@@ -42,5 +42,9 @@ inline constexpr const char* kWantsOtherPort = "usually wants rediss:// and port
 inline constexpr const char* kPrefixFirst =
     "first check that the prefix (--prefix) is the one that your other clients use; only if it "
     "is, ";
+/// The same for a refused database.
+inline constexpr const char* kDatabaseFirst =
+    "first check that the node URI has the database that your other clients use, or a lock can "
+    "have two holders; only if it has, ";
 
 }  // namespace quorumlock::phrase

@@ -143,7 +143,8 @@ std::string permission_advice(std::string_view text) {
         case Denied::channel:
             return "allow this user &__redis__:invalidate";
         case Denied::database:
-            return kDatabaseFirst + std::string("add that database to this user's db= rule");
+            return phrase::kDatabaseFirst +
+                   std::string("add that database to this user's db= rule");
         case Denied::other:
             return "allow this user to access it";
         default:
@@ -153,7 +154,7 @@ std::string permission_advice(std::string_view text) {
     const auto at = text.find(kBeforeCommand);
     if (at == text.npos) return std::string(kAllow);
     const std::string name = one_line(cut(text.substr(at + kBeforeCommand.size()), '\'').before);
-    return (name == "select" ? kDatabaseFirst : "") + ("allow this user +" + name);
+    return (name == "select" ? phrase::kDatabaseFirst : "") + ("allow this user +" + name);
 }
 
 /// Whether a script was refused TIME, or a command that the server does not name.

@@ -68,9 +68,6 @@ inline constexpr std::string_view kSentinelLoginAdvice =
     "sentinel_user, in the node URI";
 
 inline constexpr std::string_view kNoLua = "ERR Could not find scripting engine";  // Valkey 9.1
-inline constexpr const char* kDatabaseFirst =
-    "first check that the node URI has the database that your other clients use, or a lock can "
-    "have two holders; only if it has, ";
 
 /// Whether `text` has advice that follows a server's error.
 bool has_reply_advice(std::string_view text) noexcept;

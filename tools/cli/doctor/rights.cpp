@@ -4,10 +4,10 @@
 
 #include "lib/base/phrases.h"
 #include "lib/base/text.h"
-#include "lib/nodes/redis/redis_errors.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/doctor/findings.h"
+#include "tools/cli/servers/refused_key.h"
 
 namespace quorumlock::cli {
 namespace {
@@ -79,13 +79,13 @@ std::string key_rule(std::string_view key) {
 
 /// The command means the same in a shell and in redis-cli.
 std::string grant_advice(const std::string& user, const std::string& rule, std::string_view said) {
-    if (nodes::denied_by(said) == nodes::Denied::nothing)
+    if (!is_refused_by_acl(said))
         return "the server, and any proxy before it, must have this command";
     const std::string word = rule.size() > 600    ? "RULE"
                              : is_name(rule, "+") ? rule
                                                   : "'" + rule + "'";
     return std::string(rule.starts_with('~') ? phrase::kPrefixFirst
-                       : rule == "+select"   ? nodes::kDatabaseFirst
+                       : rule == "+select"   ? phrase::kDatabaseFirst
                                              : "") +
            "run this on the server and its replicas, and then ACL SAVE or CONFIG REWRITE: ACL "
            "SETUSER " +
@@ -164,12 +164,12 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
         findings.push_back(
             diagnosed(index, "rights", "runs no scripts: ", facts.scripts_refused, terms));
     }
-    if (nodes::denied_by(facts.select_refused) == nodes::Denied::database) {
+    if (is_refused_database(facts.select_refused)) {
         findings.push_back(
             {index, "rights", Severity::error,
              "this user may not use the URI's database: " + std::string(kNoVote) + " (" +
                  facts.select_refused + ")",
-             nodes::kDatabaseFirst + std::string("add that database to this user's db= rule")});
+             phrase::kDatabaseFirst + std::string("add that database to this user's db= rule")});
     } else if (!facts.select_refused.empty()) {
         lacks(Severity::error, "+select", "the database in the URI cannot be selected",
               facts.select_refused);

@@ -14,4 +14,12 @@ bool has_refused_key(const Error& error) {
     });
 }
 
+bool is_refused_by_acl(std::string_view reply) {
+    return nodes::denied_by(reply) != nodes::Denied::nothing;
+}
+
+bool is_refused_database(std::string_view reply) {
+    return nodes::denied_by(reply) == nodes::Denied::database;
+}
+
 }  // namespace quorumlock::cli
