@@ -105,7 +105,7 @@ class NamedLocksInterface {
     template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
     auto execute(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
         -> Result<Execution<detail::ValueUnderLock<F>>> {
-        return execute_under_lock(resource, std::forward<F>(f), options, std::move(stop));
+        return detail_execute(resource, std::forward<F>(f), options, std::move(stop));
     }
     /// The compiler warns if f returns work that execute() cannot wait for, such as a std::future
     /// or folly's Task. That work would run without the lock, or not at all. The warning cannot
@@ -115,14 +115,14 @@ class NamedLocksInterface {
     auto execute(std::string_view resource, F&& f, Nanos expiry = kDefaultExpiry,
                  std::stop_token stop = {}) -> Result<Execution<detail::ValueUnderLock<F>>>
     requires detail::Unfinished<detail::ValueUnderLock<F>> {
-        return execute_under_lock(resource, std::forward<F>(f), {expiry}, std::move(stop));
+        return detail_execute(resource, std::forward<F>(f), {expiry}, std::move(stop));
     }
     template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
     QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
     auto execute(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
         -> Result<Execution<detail::ValueUnderLock<F>>>
     requires detail::Unfinished<detail::ValueUnderLock<F>> {
-        return execute_under_lock(resource, std::forward<F>(f), options, std::move(stop));
+        return detail_execute(resource, std::forward<F>(f), options, std::move(stop));
     }
 
     /// The same without blocking. f, a function or a coroutine as for execute(), runs on the
@@ -144,7 +144,7 @@ class NamedLocksInterface {
     template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
     auto execute_async(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
         -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
-        return execute_async_under_lock(resource, std::forward<F>(f), options, std::move(stop));
+        return detail_execute_async(resource, std::forward<F>(f), options, std::move(stop));
     }
     /// The compiler warns of the same work as for execute().
     template <class F>
@@ -153,14 +153,14 @@ class NamedLocksInterface {
                        std::stop_token stop = {})
         -> detail::Started<Execution<detail::ValueUnderLock<F>>, F>
     requires detail::Unfinished<detail::ValueUnderLock<F>> {
-        return execute_async_under_lock(resource, std::forward<F>(f), {expiry}, std::move(stop));
+        return detail_execute_async(resource, std::forward<F>(f), {expiry}, std::move(stop));
     }
     template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
     QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
     auto execute_async(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
         -> detail::Started<Execution<detail::ValueUnderLock<F>>, F>
     requires detail::Unfinished<detail::ValueUnderLock<F>> {
-        return execute_async_under_lock(resource, std::forward<F>(f), options, std::move(stop));
+        return detail_execute_async(resource, std::forward<F>(f), options, std::move(stop));
     }
 
   protected:
@@ -187,8 +187,8 @@ class NamedLocksInterface {
 
   private:
     template <class F>
-    auto execute_under_lock(std::string_view resource, F&& f, const NamedLockOptions& options,
-                            std::stop_token stop) -> Result<Execution<detail::ValueUnderLock<F>>> {
+    auto detail_execute(std::string_view resource, F&& f, const NamedLockOptions& options,
+                        std::stop_token stop) -> Result<Execution<detail::ValueUnderLock<F>>> {
         using Value = detail::ValueUnderLock<F>;
         auto asked = hold_for_run(resource, options, detail::TakesLock<F>, std::move(stop));
         if constexpr (detail::Awaited<detail::Called<std::decay_t<F>>>) {
@@ -219,8 +219,8 @@ class NamedLocksInterface {
         }
     }
     template <class F>
-    auto execute_async_under_lock(std::string_view resource, F&& f, const NamedLockOptions& options,
-                                  std::stop_token stop)
+    auto detail_execute_async(std::string_view resource, F&& f, const NamedLockOptions& options,
+                              std::stop_token stop)
         -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
         auto asked =
             hold_for_run(resource, options, detail::TakesLock<std::decay_t<F>>, std::move(stop));

@@ -39,6 +39,22 @@ using RunHoldPtr = std::unique_ptr<RunHold>;
 
 // ---- what f may be ----
 
+template <class A>
+decltype(auto) awaiter_of(A&& awaited) {
+    if constexpr (requires { std::forward<A>(awaited).operator co_await(); }) {
+        return std::forward<A>(awaited).operator co_await();
+    } else if constexpr (requires { operator co_await(std::forward<A>(awaited)); }) {
+        return operator co_await(std::forward<A>(awaited));
+    } else {
+        return std::forward<A>(awaited);
+    }
+}
+template <class A>
+concept Awaitable = requires(A&& awaited) {
+    awaiter_of(std::forward<A>(awaited)).await_ready();
+    awaiter_of(std::forward<A>(awaited)).await_resume();
+};
+
 template <class F>
 concept TakesLock = !std::is_invocable_v<F&> && !std::is_invocable_v<F&, std::stop_token>;
 

@@ -14,34 +14,33 @@
 
 namespace quorumlock::detail {
 
-template <class A>
-decltype(auto) awaiter_of(A&& awaited) {
-    if constexpr (requires { std::forward<A>(awaited).operator co_await(); }) {
-        return std::forward<A>(awaited).operator co_await();
-    } else if constexpr (requires { operator co_await(std::forward<A>(awaited)); }) {
-        return operator co_await(std::forward<A>(awaited));
-    } else {
-        return std::forward<A>(awaited);
-    }
-}
-template <class A>
-concept Awaitable = requires(A&& awaited) {
-    awaiter_of(std::forward<A>(awaited)).await_ready();
-    awaiter_of(std::forward<A>(awaited)).await_resume();
-};
-
 template <class R>
 concept Coroutine = requires {
     typename std::coroutine_traits<R>::promise_type;
 };
 
+/// Only members count. A search for a free operator could instantiate incomplete types.
+template <class R>
+concept HasAwait = (requires(R awaited) { awaited.await_ready(); }) ||
+                   (requires(R awaited) { std::move(awaited).operator co_await(); });
+
+/// A wait() that returns a number or a duration is only a getter.
+template <class Waited, class R>
+concept WaitResult = std::is_void_v<Waited> || std::is_enum_v<Waited> ||
+    std::is_same_v<Waited, bool> || std::is_same_v<std::remove_cvref_t<Waited>, R>;
+
 /// The futures of the standard library, Boost, folly, POCO and Qt, and threads.
 template <class R>
-concept FutureLike = (requires(R future) { std::move(future).wait(); }) ||
-                     (requires(R future) { future.wait(); }) ||
+concept FutureLike = (requires(R future) {
+                         { future.wait() } -> WaitResult<R>;
+                     }) ||
+                     (requires(R future) {
+                         { std::move(future).wait() } -> WaitResult<R>;
+                     }) ||
+                     (requires(R future) { future.valid(), future.wait(); }) ||
                      (requires(R future) { future.wait_for(Nanos{0}), future.valid(); }) ||
                      (requires(R future) { future.waitForFinished(); }) ||
-                     (requires(R thread) { thread.joinable(); });
+                     (requires(R thread) { thread.joinable(), thread.join(); });
 
 /// Such as std::optional and folly::Expected. Some of these are coroutine types too.
 template <class R>
@@ -56,13 +55,21 @@ concept OwnOperation = requires(R operation) {
 };
 
 template <class R>
-concept Pending = FutureLike<R> || Coroutine<R> ||(!OwnOperation<R> && Awaitable<R>);
+concept Pending = FutureLike<R> || Coroutine<R> ||(!OwnOperation<R> && HasAwait<R>);
 
-template <class R>
+/// Also looks into optionals and containers. `kDepth` ends that for a type that contains itself.
+template <class R, int kDepth = 3>
 constexpr bool is_unfinished() {
-    if constexpr (OptionalLike<R> && !FutureLike<R>) {
-        using Value = std::remove_cvref_t<decltype(std::declval<R&>().value())>;
-        return is_unfinished<std::conditional_t<std::is_same_v<Value, R>, int, Value>>();
+    if constexpr (kDepth == 0) {
+        return false;
+    } else if constexpr (OptionalLike<R> && !FutureLike<R>) {
+        return is_unfinished<std::remove_cvref_t<decltype(std::declval<R&>().value())>,
+                             kDepth - 1>();
+    } else if constexpr (requires {
+                             typename R::iterator;
+                             typename R::value_type;
+                         }) {
+        return Pending<R> || is_unfinished<typename R::value_type, kDepth - 1>();
     } else {
         return Pending<R>;
     }

@@ -39,6 +39,9 @@ template <class T> struct Maybe {
     T& value();
     explicit operator bool() const;
 };
+struct Reply { long wait() const; bool joinable() const; };
+template <class T> struct Link { T value; };
+struct Incomplete;
 template <class T> T make();
 template <class T> T make_with(Lock&);
 """
@@ -74,7 +77,8 @@ WARNINGS = [
 BLOCK = '(void)locks.with_lock("a", {}, make_with<TYPE>);'
 EXECUTES = [f'(void)any.{call}("a", make<TYPE>{options});' for call in ("execute", "execute_async") for options in ("", ", {.wait = 1s}")]
 JOB = '(void)locks.once("a", 1h, make<TYPE>);'
-UNFINISHED = ("Lazy", "Future", "std::future<int>", "std::thread", "Maybe<Future>", "std::optional<Task<>>", "Task<Future>")
+UNFINISHED = ("Lazy", "Future", "std::future<int>", "std::thread", "Maybe<Future>", "std::optional<Task<>>", "Task<Future>",
+              "std::vector<Future>")
 WARNINGS += [(call.replace("TYPE", each), "before the coroutine") for call, types in [
     (BLOCK, (*UNFINISHED, "Awaiter")), *((call, UNFINISHED) for call in EXECUTES), (JOB, ("Future", "Maybe<Future>"))] for each in types]
 WARNINGS_WITH_WALL = [
@@ -122,6 +126,7 @@ CORRECT = [
     '(void)locks.with_lock("a", {}, [](Lock&) { return named.execute_async("b", [text = std::string()] {}); });',
     *(call.replace("TYPE", each) for call in (BLOCK, *EXECUTES, JOB) for each in ("Maybe<int>", "std::optional<int>", "Result<void>")),
     *(call.replace("TYPE", each) for call in EXECUTES for each in ("Awaiter", "Task<Maybe<int>>")),
+    *(BLOCK.replace("TYPE", each) for each in ("Reply", "std::vector<Reply>", "std::shared_ptr<Link<Incomplete>>")),
 ]
 
 
