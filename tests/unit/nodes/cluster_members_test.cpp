@@ -29,17 +29,6 @@ class ClusterMembers : public RedisNodeTest {
         env.run();
     }
     void on_node_changed(int) override {}
-    void on_wake(int, std::string_view resource) override { woken.emplace_back(resource); }
-
-    /// Sends a request, which the primary refuses with `error`.
-    void refuse_a_request(const std::string& error) {
-        const Token mine = token('a');
-        cluster->ask({.step = Step::extend, .resource = "r", .token = &mine, .ttl = s(9)}, *this,
-                     1);
-        env.run();
-        redis.take();
-        redis.reply(error);
-    }
 
     /// Extends a reader's lock on a slot that is moving. Returns the second command.
     std::string extend_as_reader() {
@@ -57,9 +46,74 @@ class ClusterMembers : public RedisNodeTest {
     std::string primary = "10.0.0.1", replica = "10.0.0.2";
     std::set<std::string> silent;
     bool scripted = false;
-    std::vector<std::string> woken;
     std::unique_ptr<ClusterNode> cluster;
 };
+
+/// A waiter has subscribed to the lock "r". Rule W1.
+class ClusterWaiter : public ClusterMembers {
+  protected:
+    ClusterWaiter() {
+        redis.run_ids[replica] = "run-2";
+        open_cluster("10.0.0.1");
+        connection = env.connections.back();
+        cluster->prepare_wake();
+        env.run();
+        env.last().feed("*3\r\n$9\r\nsubscribe\r\n" + testing::bulk("__redis__:invalidate") +
+                        ":1\r\n");
+        reply("+OK\r\n");
+        cluster->ask({.step = Step::acquire,
+                      .resource = "r",
+                      .token = &mine,
+                      .ttl = s(9),
+                      .want_remaining = true,
+                      .wake = true},
+                     *this, 1);
+        reply("+OK\r\n*3\r\n:0\r\n:77\r\n$0\r\n\r\n");
+        woken.clear();
+    }
+    void on_wake(int, std::string_view resource) override { woken.emplace_back(resource); }
+    void reply(const std::string& bytes) {
+        env.run();
+        connection->feed(bytes);
+        env.run();
+    }
+    /// Moves the slot of `name` to the other server. A request for it is redirected.
+    void move_slot(const std::string& name) {
+        const int slot = cluster_slot(name);
+        const auto range = [](int first, int last, const std::string& host) {
+            return "*3\r\n:" + std::to_string(first) + "\r\n:" + std::to_string(last) + "\r\n" +
+                   member(host);
+        };
+        const std::string map = "*3\r\n" + range(0, slot - 1, primary) +
+                                range(slot, slot, replica) + range(slot + 1, 16383, primary);
+        env.on_sent = [this, map, server = env.on_sent](testing::FakeConnection& asking) {
+            if (asking.received().find("SLOTS") == std::string::npos) return server(asking);
+            asking.take();
+            asking.feed(map);
+            ++maps;
+        };
+        cluster->ask({.step = Step::extend, .resource = name, .token = &mine, .ttl = s(9)}, *this,
+                     2);
+        reply("-MOVED " + std::to_string(slot) + " " + replica + ":6379\r\n");
+        env.advance(ms(10));
+        EXPECT_EQ(maps, 1);
+    }
+
+    const Token mine = token('a');
+    std::shared_ptr<testing::FakeConnection> connection;
+    std::vector<std::string> woken;
+    int maps = 0;
+};
+
+TEST_F(ClusterWaiter, subscribes_again_when_its_slot_has_moved) {
+    move_slot("r");
+    EXPECT_THAT(woken, ::testing::ElementsAre(""));
+}
+
+TEST_F(ClusterWaiter, sends_nothing_when_another_slot_has_moved) {
+    move_slot("other");
+    EXPECT_THAT(woken, ::testing::IsEmpty());
+}
 
 TEST_F(ClusterMembers, a_silent_seed_costs_a_moment) {
     for (const char* seeds : {"10.0.0.9,10.0.0.1", "10.0.0.1,10.0.0.9"}) {
@@ -77,47 +131,6 @@ TEST_F(ClusterMembers, members_that_the_uri_leaves_out_are_asked_too) {
     env.last().close();
     env.advance(s(1));
     EXPECT_TRUE(cluster->ready());
-}
-
-/// Rule W1
-TEST_F(ClusterMembers, waiters_subscribe_again_after_a_redirection) {
-    open_cluster("10.0.0.1");
-    // The next map has only the change that the redirection has shown already.
-    const int slot = cluster_slot("r");
-    const auto range = [](int first, int last, const std::string& host) {
-        return "*3\r\n:" + std::to_string(first) + "\r\n:" + std::to_string(last) + "\r\n" +
-               member(host);
-    };
-    const std::string map = "*3\r\n" + range(0, slot - 1, primary) + range(slot, slot, replica) +
-                            range(slot + 1, 16383, primary);
-    env.on_sent = [&, server = env.on_sent](testing::FakeConnection& connection) {
-        if (connection.received().find("SLOTS") == std::string::npos) return server(connection);
-        connection.take();
-        connection.feed(map);
-    };
-    redis.run_ids[replica] = "run-2";
-    refuse_a_request("-MOVED " + std::to_string(slot) + " " + replica + ":6379\r\n");
-    env.advance(ms(10));
-    EXPECT_THAT(woken, ::testing::ElementsAre(""));
-}
-
-/// Rule W1
-TEST_F(ClusterMembers, waiters_subscribe_again_only_if_a_new_map_differs) {
-    open_cluster("10.0.0.1");
-    const std::string down = "-CLUSTERDOWN The cluster is down\r\n";
-    const auto first = env.connections.back();
-    refuse_a_request(down);
-    env.advance(s(3));
-    EXPECT_THAT(woken, ::testing::IsEmpty());
-
-    const Token mine = token('b');
-    cluster->ask({.step = Step::extend, .resource = "r", .token = &mine, .ttl = s(9)}, *this, 2);
-    env.run();
-    redis.run_ids[replica] = "run-2";
-    std::swap(primary, replica);
-    first->feed(down);
-    env.advance(s(3));
-    EXPECT_THAT(woken, ::testing::ElementsAre(""));
 }
 
 /// Rule N25
