@@ -115,6 +115,8 @@ def test_a_sentinel_needs_a_replica_with_a_priority(directory):
             found = findings(nodes)
             [warning] = about(found, "no replica can be promoted")
             assert warning["severity"] == "warning" and not about(found, "one server may fail")
+            until(lambda: primary.command("PUBSUB", "NUMSUB", "__sentinel__:hello")[1])
+            assert not about(findings(primary.uri), "one server may fail"), "as behind a proxy"
             replica.command("CONFIG", *warning["advice"].split()[:3])
             found = findings(nodes)
             assert about(found, "one server may fail") and not about(found, "no replica can be promoted")

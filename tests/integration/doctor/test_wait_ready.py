@@ -7,6 +7,7 @@ import subprocess
 import pytest
 from other_servers import folder_of
 from project import BIN, COMMAND, until
+from redis_proxy import Proxy
 from redis_servers import HOST, Server, Servers
 
 pytestmark = pytest.mark.ci
@@ -43,6 +44,24 @@ def test_a_removed_command_counts(command, only_for_fencing):
         assert index == 0 and command in reason.upper()
         assert bool(obstacles([hardened, *others], "--no-fence")) != only_for_fencing
         assert bool(obstacles([hardened])) != only_for_fencing
+
+
+def test_a_provider_that_refuses_time_in_scripts_counts():
+    with Servers(3) as servers, Proxy(servers[0].port, False) as provider:
+        nodes = [provider, *servers[1:]]
+        assert not any("TIME" in each for each in obstacles(nodes).values())
+        provider.scripts_lack_time = True
+        [(index, reason)] = obstacles(nodes).items()
+        assert index == 0 and "TIME in scripts" in reason
+        assert not any("TIME" in each for each in obstacles(nodes, "--no-fence").values())
+
+
+def test_the_uri_is_not_blamed_for_another_database():
+    with Server() as server:
+        server.command("EVAL", "redis.call('SELECT', 3) return redis.call('SET', 'cart', 1)", 0)
+        server.command("ACL", "SETUSER", "default", "-select")
+        said = wait_ready(server.uri, "1m", "--max-ttl", "1s", *PATIENT)
+        assert "in database 3" in said.stdout + said.stderr and "node URI" not in said.stdout + said.stderr
 
 
 def test_the_prefix_is_not_blamed_for_a_key_that_another_server_accepts():

@@ -281,7 +281,9 @@ bool has_successor(const DoctorNode& primary) {
     const std::int64_t online =
         std::ranges::count_if(facts.replicas(), &nodes::ListedReplica::online);
     if (demanded_replicas(facts) >= online) return false;
-    if (has_sentinels(primary) && std::ranges::any_of(primary.standbys, may_fail_sentinel))
+    // Behind a proxy, the replicas were not asked whether Sentinel can promote them.
+    if (has_sentinels(primary) &&
+        (primary.standbys.empty() || std::ranges::any_of(primary.standbys, may_fail_sentinel)))
         return false;
     const auto can_take_over = [&](const DoctorNode& each) {
         // A cluster may give its clients other addresses than those that replication uses.

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "lib/nodes/redis/redis_commands.h"
@@ -82,7 +83,7 @@ class RecordScan final : private nodes::QuestionEvents {
     void on_answer(std::size_t index, const resp::Value& reply) override {
         const bool is_select = index == 0 && questions_.uri().database != 0;
         if (!is_select && std::exchange(awaits_info_, false)) return take_databases(reply.text);
-        if (reply.type == resp::Type::error) return end(nodes::cause_of(reply.text));
+        if (reply.type == resp::Type::error) return end(refusal(reply.text));
         if (reply.type != resp::Type::array || reply.size != 2) return;  // SELECT, DEL
         if (reply.elements[0].text != "0") cursor_ = std::string(reply.elements[0].text);
         awaits_keys_ = false;
@@ -108,6 +109,17 @@ class RecordScan final : private nodes::QuestionEvents {
     }
 
     void on_failed(const Cause& cause) override { end(cause); }
+
+    /// The URI is not to blame for a refusal in another database.
+    Cause refusal(std::string_view error) const {
+        Cause cause = nodes::cause_of(error);
+        if (!database_) return cause;
+        const std::string_view advice = phrase::kDatabaseFirst;
+        if (const auto at = cause.text.find(advice); at != cause.text.npos)
+            cause.text.erase(at, advice.size());
+        cause.text.insert(0, "in database " + std::to_string(*database_) + ": ");
+        return cause;
+    }
 
     /// Lines such as "db3:keys=7". A refusal has none.
     void take_databases(std::string_view info) {

@@ -214,8 +214,8 @@ void RedisCheckup::ask_rights() {
 /// Asks only what is still unknown, because each refusal adds to the server's ACL LOG.
 void RedisCheckup::ask_last() {
     if (facts_.user.empty()) ask({Part::user}, {"ACL", "WHOAMI"});
-    // This lists a renamed command by its original name.
-    if (facts_.config_unknown && facts_.field("role") == "slave")
+    // This lists a renamed command by its original name. A user without PUBSUB would be refused.
+    if (facts_.config_unknown && facts_.sentinels && facts_.field("role") == "slave")
         ask({Part::config_name}, {"COMMAND", "LIST", "FILTERBY", "PATTERN", "config"});
     ask({Part::right, Right::subscribe}, {"SUBSCRIBE", "__redis__:invalidate"});
     questions_.send();

@@ -36,6 +36,12 @@ constexpr std::string_view kCheckCommands =
     "end\n"
     "return found";
 
+/// Some providers refuse TIME only in scripts. An ACL's refusal is known already, and is not logged
+/// again.
+constexpr std::string_view kCheckTime =
+    "if redis.acl_check_cmd and not redis.acl_check_cmd('time') then return end\n"
+    "return redis.call('TIME')";
+
 constexpr const char* kRefusesCommand = "refuses a command that locks need: ";
 constexpr const char* kNotChecked = "whether it accepts writes is unknown: ";
 
@@ -67,7 +73,8 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
 
   private:
     /// Indexes of questions, without SELECT.
-    static constexpr std::size_t kGet = 0, kSet = 1, kLoad = 3, kEval = 4, kTime = 5;
+    static constexpr std::size_t kGet = 0, kSet = 1, kLoad = 3, kEval = 4, kTime = 5,
+                                 kScriptTime = 6;
     /// What each question shows.
     static constexpr std::array kSubjects{"get", "set", "evalsha", "load", "load", "time"};
     static constexpr std::array kCommands{"GET", "SET", "EVALSHA", "SCRIPT LOAD", "EVAL", "TIME"};
@@ -83,7 +90,10 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
         questions_.ask({"EVALSHA", std::string(40, '0'), "1", key_});
         questions_.ask({"SCRIPT", "LOAD", "return 1"});
         questions_.ask({"EVAL", kCheckCommands, "0", key_});
-        if (fence_) questions_.ask({"TIME"});
+        if (fence_) {
+            questions_.ask({"TIME"});
+            questions_.ask({"EVAL", kCheckTime, "1", key_});
+        }
         questions_.send();
     }
 
@@ -91,6 +101,7 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
         if (selects() && index-- == 0) return take_select(reply);
         awaits_write_ = index == kGet;
         heard_ = env_.event_now();
+        if (index == kScriptTime) return take_script_time(reply);
         if (reply.type == resp::Type::error) return take_error(index, reply.text);
         found_.accepted.insert(kSubjects[index]);
         if (index == kSet) found_.accepted.insert(kKeySubject);
@@ -106,6 +117,17 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
         questions_.stop();
         done_ = true;
         found_.fault = "grants nothing: " + nodes::cause_of(reply.text).text;
+    }
+
+    /// The earlier questions have shown all other reasons for which a script can fail.
+    void take_script_time(const resp::Value& reply) {
+        constexpr const char* kSubject = "time in scripts";
+        if (reply.type != resp::Type::error) {
+            found_.accepted.insert(kSubject);
+        } else if (reply.text.find(nodes::kNotFromScripts) != reply.text.npos) {
+            found_.refusals.push_back(
+                {kSubject, kRefusesCommand + nodes::cause_of(reply.text).text, /*by_acl=*/false});
+        }
     }
 
     void take_error(std::size_t index, std::string_view error) {
