@@ -51,3 +51,10 @@ def test_a_logger_in_the_callers_group_does_not_get_the_caller_killed():
                                "--kill-after", "100ms", "--", "sh", "-c", job],
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, start_new_session=True, timeout=50, check=False)
     assert done.stdout == "started\nsurvived\n"
+
+
+def test_a_check_that_takes_too_long_does_not_finish_its_pipeline(tmp_path):
+    check = "sleep 600 | " + "cat | " * 8 + "{ read line; echo >>acted; }"
+    ended = subprocess.run([COMMAND, "lead", "x", "--nodes", "memory:", "--check", check, "--check-interval", "50ms", "--check-timeout", "50ms",
+                            "--check-failures", "60", "--", "sleep", "600"], cwd=tmp_path, stdin=subprocess.DEVNULL, timeout=120, check=False)
+    assert ended.returncode == 74 and not (tmp_path / "acted").exists()

@@ -67,11 +67,11 @@ void HealthCheck::on_reaped(pid_t pid, int status) {
 
 void HealthCheck::kill_running() {
     if (running_ <= 0) return;
-    // The shell must not go on to its next command. Don't pause its whole group: sudo would stop
-    // itself with its child, and we may not kill it.
-    (void)::kill(running_, SIGSTOP);
+    (void)::kill(-running_, SIGSTOP);       // The shell must not go on to its next command.
     signal_descendants(running_, SIGKILL);  // `timeout` has a process group of its own.
-    (void)::kill(-std::exchange(running_, -1), SIGKILL);
+    (void)::kill(-running_, SIGKILL);
+    // sudo stops itself when its child is paused, and we may not kill it.
+    (void)::kill(-std::exchange(running_, -1), SIGCONT);
 }
 
 void HealthCheck::count(const std::string& failure) {

@@ -204,6 +204,14 @@ void signal_with_group(pid_t pid, int signal) {
     (void)::kill(pid, signal);
 }
 
+/// A wrapper has one child. Several may be a pipeline, whose stages must be paused together.
+bool is_only_child(const std::map<pid_t, Entry>& all, pid_t shown) {
+    const pid_t parent = all.at(shown).parent;
+    return std::ranges::none_of(all, [&](const auto& each) {
+        return each.second.parent == parent && each.first != shown && !each.second.ended;
+    });
+}
+
 /// The kernel resumes a paused group if the parent of a member dies. So each group is killed at
 /// once, and before the groups of those parents.
 void kill_paused(const std::map<pid_t, pid_t>& parent_of, bool is_guard) {
@@ -316,7 +324,7 @@ void kill_descendants(pid_t ancestor, bool is_guard, pid_t known_child) {
             const pid_t pid = ids.ours(shown);
             if (pid <= 0) continue;
             parent_of[pid] = ids.ours(all.at(shown).parent);
-            if (may_not_resume(parent_of[pid])) {
+            if (may_not_resume(parent_of[pid]) && is_only_child(all, shown)) {
                 unpaused.insert(pid);
                 their_groups.insert(::getpgid(pid));
             } else {
