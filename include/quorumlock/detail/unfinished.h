@@ -66,7 +66,7 @@ constexpr bool is_unfinished() {
         return is_unfinished<std::remove_cvref_t<decltype(std::declval<R&>().value())>,
                              kDepth - 1>();
     } else if constexpr (requires {
-                             typename R::iterator;
+                             typename R::allocator_type;
                              typename R::value_type;
                          }) {
         return Pending<R> || is_unfinished<typename R::value_type, kDepth - 1>();

@@ -42,6 +42,7 @@ template <class T> struct Maybe {
 struct Reply { long wait() const; bool joinable() const; };
 template <class T> struct Link { T value; };
 struct Incomplete;
+struct Page { using iterator = int; using value_type = Link<Incomplete>; };
 template <class T> T make();
 template <class T> T make_with(Lock&);
 """
@@ -126,7 +127,7 @@ CORRECT = [
     '(void)locks.with_lock("a", {}, [](Lock&) { return named.execute_async("b", [text = std::string()] {}); });',
     *(call.replace("TYPE", each) for call in (BLOCK, *EXECUTES, JOB) for each in ("Maybe<int>", "std::optional<int>", "Result<void>")),
     *(call.replace("TYPE", each) for call in EXECUTES for each in ("Awaiter", "Task<Maybe<int>>")),
-    *(BLOCK.replace("TYPE", each) for each in ("Reply", "std::vector<Reply>", "std::shared_ptr<Link<Incomplete>>")),
+    *(BLOCK.replace("TYPE", each) for each in ("Reply", "std::vector<Reply>", "std::shared_ptr<Link<Incomplete>>", "Page")),
 ]
 
 
