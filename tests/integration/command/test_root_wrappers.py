@@ -126,13 +126,14 @@ def test_no_wrapper_and_no_guard_stays(start, name, how):
     assert "next step" not in job.log()
 
 
-def test_no_stage_of_a_pipeline_of_root_sees_the_end_of_its_input(start, directory):
-    (directory / "consumer").write_text("trap '' TERM; read line; echo truncated input >&2")
+@pytest.mark.parametrize("stage", ["setpriv --reuid=daemon sh {}", "(setpriv --reuid=daemon sh {}; :)"], ids=["plain", "wrapped"])
+def test_no_stage_of_a_pipeline_of_root_sees_the_end_of_its_input(start, directory, stage):
+    (directory / "consumer").write_text("trap '' TERM; echo $$ >>started; read line; echo truncated input >&2")
     (directory / "producer").write_text("trap '' TERM; echo $$ >>started; exec sleep 600")
     # Many stages, so that some would run between the first kill and the last.
-    pipeline = " | ".join(["setpriv --reuid=daemon sh producer", *["setpriv --reuid=daemon sh consumer"] * 30])
+    pipeline = " | ".join([stage.format("producer"), *[stage.format("consumer")] * 30])
     job = start(f"exec setsid -w {ROOT} sh -c 'trap \"\" TERM; {pipeline} | cat'")
-    until(lambda: len(family_of(job.process.pid)) >= 35, 30)
+    until(lambda: len(job.started()) == 31, 30)
     job.family = family_of(job.process.pid)
     job.end("lost")
     until(lambda: not job.living(), 30)

@@ -212,6 +212,15 @@ bool is_only_child(const std::map<pid_t, Entry>& all, pid_t shown) {
     });
 }
 
+/// A group that the job leads has no other processes. Nor has a session that it began.
+void kill_group_of_job(pid_t group, pid_t member, const std::map<pid_t, pid_t>& parent_of,
+                       bool is_guard) {
+    const pid_t session = ::getsid(member);
+    const bool began_session =
+        is_guard ? session > 0 && session != ::getsid(0) : parent_of.contains(session);
+    if (group > 1 && (parent_of.contains(group) || began_session)) (void)::kill(-group, SIGKILL);
+}
+
 /// The kernel resumes a paused group if the parent of a member dies. So each group is killed at
 /// once, and before the groups of those parents.
 void kill_paused(const std::map<pid_t, pid_t>& parent_of, bool is_guard) {
@@ -231,12 +240,7 @@ void kill_paused(const std::map<pid_t, pid_t>& parent_of, bool is_guard) {
                 next.pop_back();
                 continue;
             }
-            // A group that the job leads has no other processes. Nor has a session that it began.
-            const pid_t session = ::getsid(members[group].front());
-            const bool began_session =
-                is_guard ? session > 0 && session != ::getsid(0) : parent_of.contains(session);
-            if (group > 1 && (parent_of.contains(group) || began_session))
-                (void)::kill(-group, SIGKILL);
+            kill_group_of_job(group, members[group].front(), parent_of, is_guard);
             for (const pid_t pid : members[group]) signal_with_group(pid, SIGKILL);
             stack.pop_back();
         }
@@ -340,7 +344,11 @@ void kill_descendants(pid_t ancestor, bool is_guard, pid_t known_child) {
     pause_found();
     add_hidden(all, root, ids.foreign() ? 0 : known_child);
     pause_found();
-    for (const pid_t pid : unpaused) (void)::kill(pid, SIGKILL);
+    // These may be a pipeline too. So each group dies at once, and the later stages die first.
+    for (auto pid = unpaused.rbegin(); pid != unpaused.rend(); ++pid) {
+        kill_group_of_job(::getpgid(*pid), *pid, parent_of, is_guard);
+        (void)::kill(*pid, SIGKILL);
+    }
     kill_paused(parent_of, is_guard);
 }
 
