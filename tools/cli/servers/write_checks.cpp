@@ -36,12 +36,6 @@ constexpr std::string_view kCheckCommands =
     "end\n"
     "return found";
 
-/// Some providers refuse TIME only in scripts. An ACL's refusal is known already, and is not logged
-/// again.
-constexpr std::string_view kCheckTime =
-    "if redis.acl_check_cmd and not redis.acl_check_cmd('time') then return end\n"
-    "return redis.call('TIME')";
-
 constexpr const char* kRefusesCommand = "refuses a command that locks need: ";
 constexpr const char* kNotChecked = "whether it accepts writes is unknown: ";
 
@@ -73,8 +67,7 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
 
   private:
     /// Indexes of questions, without SELECT.
-    static constexpr std::size_t kGet = 0, kSet = 1, kLoad = 3, kEval = 4, kTime = 5,
-                                 kScriptTime = 6;
+    static constexpr std::size_t kGet = 0, kSet = 1, kLoad = 3, kEval = 4, kTime = 5;
     /// What each question shows.
     static constexpr std::array kSubjects{"get", "set", "evalsha", "load", "load", "time"};
     static constexpr std::array kCommands{"GET", "SET", "EVALSHA", "SCRIPT LOAD", "EVAL", "TIME"};
@@ -90,18 +83,15 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
         questions_.ask({"EVALSHA", std::string(40, '0'), "1", key_});
         questions_.ask({"SCRIPT", "LOAD", "return 1"});
         questions_.ask({"EVAL", kCheckCommands, "0", key_});
-        if (fence_) {
-            questions_.ask({"TIME"});
-            questions_.ask({"EVAL", kCheckTime, "1", key_});
-        }
+        if (fence_) questions_.ask({"TIME"});
         questions_.send();
     }
 
     void on_answer(std::size_t index, const resp::Value& reply) override {
+        if (asked_script_time_) return take_script_time(reply);
         if (selects() && index-- == 0) return take_select(reply);
         awaits_write_ = index == kGet;
         heard_ = env_.event_now();
-        if (index == kScriptTime) return take_script_time(reply);
         if (reply.type == resp::Type::error) return take_error(index, reply.text);
         found_.accepted.insert(kSubjects[index]);
         if (index == kSet) found_.accepted.insert(kKeySubject);
@@ -156,6 +146,7 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     }
 
     void take_refusal(std::size_t index, std::string text, bool by_acl) {
+        eval_refused_ = eval_refused_ || index == kEval;
         // One way to load a script is enough.
         if (index == kLoad) load_denied_ = by_acl;
         if (index == kLoad || found_.accepted.contains(kSubjects[index])) return;
@@ -185,6 +176,12 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     }
 
     void on_batch_answered() override {
+        // Some providers refuse TIME only in scripts. Don't add to ACL LOG by asking in vain.
+        const bool may_ask = found_.accepted.contains("time") && !key_denied_ && !eval_refused_;
+        if (may_ask && found_.fault.empty() && !std::exchange(asked_script_time_, true)) {
+            questions_.ask({"EVAL", "return redis.call('TIME')", "1", key_});
+            return questions_.send();
+        }
         questions_.stop();
         done_ = true;
         found_.servers = 1;
@@ -216,6 +213,7 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     WriteCheck found_;
     Instant heard_{};
     bool awaits_write_ = false, load_denied_ = false, key_denied_ = false, done_ = false;
+    bool eval_refused_ = false, asked_script_time_ = false;
 };
 
 /// Checks one node: a server, or each primary of a cluster.
