@@ -34,7 +34,10 @@ using JobValue = std::remove_cvref_t<decltype(call_job(std::declval<F>(), std::d
 template <class R>
 concept ErrorValue = std::is_error_code_enum_v<R> || std::is_error_condition_enum_v<R> ||
     std::same_as<R, std::exception_ptr> || std::same_as<R, std::optional<Error>> ||
-    (requires(const R& error) { error.category(), error.value(); });
+    (requires(const R& error) {
+        error.category();
+        error.value();
+    });
 
 /// It may be an exit code, where 0 is success, or a count, where 0 is not.
 template <class R>

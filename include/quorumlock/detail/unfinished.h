@@ -1,9 +1,14 @@
 // The rule by which each call that runs a function under a lock warns of work that outlasts it.
+// Asking for a member of a template that returns `auto` compiles its body, which may be invalid.
+// So the rule asks for a common name, such as valid() or value(), only after a rare one.
+// Each name needs a requirement of its own, because gcc compiles both sides of a comma.
 #pragma once
 
 #include <quorumlock/detail/standard.h>
 
 #include <coroutine>
+#include <memory>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -37,12 +42,21 @@ concept FutureLike = (requires(R future) {
                      (requires(R future) {
                          { std::move(future).wait() } -> WaitResult<R>;
                      }) ||
-                     (requires(R future) { future.valid(), future.wait(); }) ||
-                     (requires(R future) { future.wait_for(Nanos{0}), future.valid(); }) ||
-                     (requires(R future) { future.waitForFinished(); }) ||
-                     (requires(R thread) { thread.joinable(), thread.join(); });
+                     (requires(R future) {
+                         future.wait();
+                         future.valid();
+                     }) ||
+                     (requires(R future) {
+                         future.wait_for(Nanos{0});
+                         future.valid();
+                     }) ||
+                     (requires(R thread) {
+                         thread.joinable();
+                         thread.join();
+                     }) ||
+                     (requires(R future) { future.waitForFinished(); });
 
-/// Such as std::optional and folly::Expected. Some of these are coroutine types too.
+/// Some coroutine types are finished values, such as folly::Optional and folly::Expected.
 template <class R>
 concept OptionalLike = (requires(R optional) { static_cast<bool>(optional), optional.value(); }) &&
                        ((requires(R optional) { optional.has_value(); }) ||
@@ -55,28 +69,45 @@ concept OwnOperation = requires(R operation) {
 };
 
 template <class R>
-concept Pending = FutureLike<R> || Coroutine<R> ||(!OwnOperation<R> && HasAwait<R>);
+concept CoroutineLike = Coroutine<R> ||(!OwnOperation<R> && HasAwait<R>);
 
-/// Also looks into optionals and containers. `kDepth` ends that for a type that contains itself.
+/// What a standard optional or sequence holds. The value_type of another class may be incomplete.
+template <class R>
+struct Content : std::type_identity<void> {};
+template <class T>
+struct Content<std::optional<T>> : std::type_identity<T> {};
+template <template <class, class> class Sequence, class T>
+struct Content<Sequence<T, std::allocator<T>>> : std::type_identity<T> {};
+
+/// `kDepth` ends the search in a type that contains itself.
 template <class R, int kDepth = 3>
 constexpr bool is_unfinished() {
     if constexpr (kDepth == 0) {
         return false;
-    } else if constexpr (OptionalLike<R> && !FutureLike<R>) {
-        return is_unfinished<std::remove_cvref_t<decltype(std::declval<R&>().value())>,
-                             kDepth - 1>();
+    } else if constexpr (FutureLike<R>) {
+        return true;
+    } else if constexpr (CoroutineLike<R>) {
+        if constexpr (OptionalLike<R>) {
+            return is_unfinished<std::remove_cvref_t<decltype(std::declval<R&>().value())>,
+                                 kDepth - 1>();
+        }
+        return true;
     } else if constexpr (requires {
-                             typename R::allocator_type;
+                             typename R::error_type;
                              typename R::value_type;
                          }) {
-        return Pending<R> || is_unfinished<typename R::value_type, kDepth - 1>();
+        return is_unfinished<typename R::value_type, kDepth - 1>();
     } else {
-        return Pending<R>;
+        return is_unfinished<typename Content<R>::type, kDepth - 1>();
     }
 }
 
 /// The result of a function whose work may continue, or may not have begun, when it has returned.
 template <class R>
+#ifdef QUORUMLOCK_NO_MISTAKE_WARNINGS
+concept Unfinished = is_unfinished<R, /*kDepth=*/0>();
+#else
 concept Unfinished = is_unfinished<R>();
+#endif
 
 }  // namespace quorumlock::detail

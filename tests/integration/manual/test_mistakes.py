@@ -42,7 +42,17 @@ template <class T> struct Maybe {
 struct Reply { long wait() const; bool joinable() const; };
 template <class T> struct Link { T value; };
 struct Incomplete;
-struct Page { using iterator = int; using value_type = Link<Incomplete>; };
+struct Page { using iterator = int; using allocator_type = int; using value_type = Link<Incomplete>; };
+// Members that don't compile for every T.
+template <class T> struct Box {
+    using value_type = T;
+    T content;
+    explicit operator bool() const;
+    auto valid() const { return content.valid(); }
+    auto has_value() const { return content.has_value(); }
+    auto value() const { return content.value(); }
+};
+template <class T> struct Traced { T inner; explicit operator bool() const; auto wait() { return inner.wait(); } };
 template <class T> T make();
 template <class T> T make_with(Lock&);
 """
@@ -79,7 +89,7 @@ BLOCK = '(void)locks.with_lock("a", {}, make_with<TYPE>);'
 EXECUTES = [f'(void)any.{call}("a", make<TYPE>{options});' for call in ("execute", "execute_async") for options in ("", ", {.wait = 1s}")]
 JOB = '(void)locks.once("a", 1h, make<TYPE>);'
 UNFINISHED = ("Lazy", "Future", "std::future<int>", "std::thread", "Maybe<Future>", "std::optional<Task<>>", "Task<Future>",
-              "std::vector<Future>")
+              "std::vector<Future>", "Result<std::vector<Future>>")
 WARNINGS += [(call.replace("TYPE", each), "before the coroutine") for call, types in [
     (BLOCK, (*UNFINISHED, "Awaiter")), *((call, UNFINISHED) for call in EXECUTES), (JOB, ("Future", "Maybe<Future>"))] for each in types]
 WARNINGS_WITH_WALL = [
@@ -125,7 +135,7 @@ CORRECT = [
     "if (mine.extend(30s).get()) work();",
     'locks.nodes().get().value(); std::scoped_lock guard(mutex); work();',
     '(void)locks.with_lock("a", {}, [](Lock&) { return named.execute_async("b", [text = std::string()] {}); });',
-    *(call.replace("TYPE", each) for call in (BLOCK, *EXECUTES, JOB) for each in ("Maybe<int>", "std::optional<int>", "Result<void>")),
+    *(call.replace("TYPE", each) for call in (BLOCK, *EXECUTES, JOB) for each in ("Maybe<int>", "std::optional<int>", "Result<void>", "Box<int>")),
     *(call.replace("TYPE", each) for call in EXECUTES for each in ("Awaiter", "Task<Maybe<int>>")),
     *(BLOCK.replace("TYPE", each) for each in ("Reply", "std::vector<Reply>", "std::shared_ptr<Link<Incomplete>>", "Page")),
 ]
@@ -163,6 +173,11 @@ class TestCpp:
         code = 'using Work = asio::awaitable<std::future<int>>; (void)make<AsioLocks>().with_lock("a", {}, &make_with<Work>);'
         self.expect("warning", [(code, "before the coroutine")], "-DQUORUMLOCK_STANDALONE_ASIO", "-DASIO_HAS_CO_AWAIT",
                     "-DASIO_HAS_STD_COROUTINE", "-include", "quorumlock/asio.h")
+
+    def test_without_warnings_no_member_of_a_result_is_compiled(self):
+        calls = [call.replace("TYPE", each) for call in (BLOCK, *EXECUTES, JOB) for each in ("Traced<int>", "Future")]
+        for compiler, ended in self.compile(calls, "-DQUORUMLOCK_NO_MISTAKE_WARNINGS", "-Werror"):
+            assert ended.returncode == 0, (compiler, ended.stderr)
 
     def test_the_compiler_warns_of_an_operation_whose_result_nobody_takes(self):
         self.expect("warning", WARNINGS_WITH_WALL, "-Wall")
