@@ -80,6 +80,15 @@ def test_a_backup_is_not_a_replica():
     assert about(found, "without replicas") and about(found, "one node")
 
 
+def test_a_replica_without_a_port_is_a_risk_but_no_successor():
+    with Servers(3, *QUICK_SYNC) as servers, Server() as replica:
+        replica.command("CONFIG", "SET", "port", 0)
+        replica.command("REPLICAOF", HOST, servers[0].port)
+        until(lambda: servers[0].command("INCR", "writes") and re.search("port=0,state=online,offset=[1-9]", servers[0].command("INFO")))
+        assert about(findings(servers.nodes), "has 1 replica: a failover loses")
+        assert not about(findings(servers[0].uri), "one server may fail")
+
+
 def test_the_advice_on_min_replicas_waits_for_their_sync():
     with Server(*ENDLESS_SYNC) as primary, Servers(2, "--replicaof", HOST, str(primary.port)):
         until(lambda: "connected_slaves:2" in primary.command("INFO"))

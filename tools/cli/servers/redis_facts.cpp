@@ -24,7 +24,7 @@ std::optional<std::int64_t> RedisFacts::uptime_s() const {
 std::string_view RedisFacts::run_id() const { return run_id_in(info); }
 
 /// Reads the lines "slave0:ip=10.0.0.2,port=6379,state=online".
-std::vector<ListedReplica> RedisFacts::replicas() const {
+std::vector<ListedReplica> RedisFacts::replicas(bool also_without_port) const {
     constexpr std::int64_t kMaxLines = 1000;
     const std::int64_t lines = std::min(count("connected_slaves").value_or(0), kMaxLines);
     // A provider may hide the lines. But Redis also counts a slot migration, which has no line.
@@ -34,20 +34,21 @@ std::vector<ListedReplica> RedisFacts::replicas() const {
     for (std::int64_t i = 0; i < lines; ++i) {
         const std::string_view line = field("slave" + std::to_string(i));
         ListedReplica replica;
-        bool is_replica = !line.empty();
+        bool is_replica = !line.empty(), acknowledges = false;
         for (const std::string_view part : split(line, ',')) {
             const Cut pair = cut(part, '=');
             if (pair.before == "ip") replica.host = pair.after;
             if (pair.before == "port")
                 replica.port = parse_number<std::uint16_t>(pair.after).value_or(0);
             if (pair.before == "state") replica.online = pair.after == "online";
+            if (pair.before == "offset") acknowledges = pair.after != "0";
             // In a full sync, Valkey may list a replica's second connection too.
             if (part == "type=rdb-channel") is_replica = false;
         }
-        // A tool such as redis-cli --rdb has no port. A hidden replica has no address either.
-        const bool is_tool =
-            replica.port == 0 && !replica.host.empty() && replica.host != "0.0.0.0";
-        if (is_replica && !is_tool) all.push_back(std::move(replica));
+        // A hidden replica has no address. A tool such as redis-cli --rdb acknowledges nothing.
+        const bool is_hidden = replica.host.empty() || replica.host == "0.0.0.0";
+        if (is_replica && (replica.port != 0 || is_hidden || (also_without_port && acknowledges)))
+            all.push_back(std::move(replica));
     }
     return all;
 }

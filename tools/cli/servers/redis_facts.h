@@ -131,7 +131,8 @@ struct RedisFacts {
     /// Empty if the server reports none, or one that all servers of its kind share.
     std::string_view run_id() const;
     /// Unlike connected_slaves, this has each replica once, and no other reader of the data.
-    std::vector<ListedReplica> replicas() const;
+    /// A replica without a port still has a copy, but no other server can follow it.
+    std::vector<ListedReplica> replicas(bool also_without_port = false) const;
     /// Whether it writes its keys to a disk. nullopt: not known.
     std::optional<bool> saves_data() const;
     /// Why this is not a plain server, but a Sentinel or a member of a cluster. Empty if it is.
