@@ -29,10 +29,17 @@ template <class R>
 concept HasAwait = (requires(R awaited) { awaited.await_ready(); }) ||
                    (requires(R awaited) { std::move(awaited).operator co_await(); });
 
-/// A wait() that returns a number or a duration is only a getter.
+/// A protobuf message with a field of that name.
+template <class R>
+concept HasWaitField = requires(R message) {
+    message.clear_wait();
+};
+
+/// A wait() that returns a number, a duration or a field is only a getter.
 template <class Waited, class R>
-concept WaitResult = std::is_void_v<Waited> || std::is_enum_v<Waited> ||
-    std::is_same_v<Waited, bool> || std::is_same_v<std::remove_cvref_t<Waited>, R>;
+concept WaitResult = !HasWaitField<R> && (std::is_void_v<Waited> || std::is_enum_v<Waited> ||
+                                          std::is_same_v<Waited, bool> ||
+                                          std::is_same_v<std::remove_cvref_t<Waited>, R>);
 
 /// The futures of the standard library, Boost, folly, POCO and Qt, and threads.
 template <class R>
@@ -58,9 +65,12 @@ concept FutureLike = (requires(R future) {
 
 /// Some coroutine types are finished values, such as folly::Optional and folly::Expected.
 template <class R>
-concept OptionalLike = (requires(R optional) { static_cast<bool>(optional), optional.value(); }) &&
-                       ((requires(R optional) { optional.has_value(); }) ||
-                        (requires(R optional) { optional.hasValue(); }));
+concept OptionalLike = ((requires(R optional) { optional.has_value(); }) ||
+                        (requires(R optional) { optional.hasValue(); })) &&
+                       (requires(R optional) {
+                           static_cast<bool>(optional);
+                           optional.value();
+                       });
 
 /// A call of the service needs no lock to finish, as in `return lock.extend(ttl);`.
 template <class R>

@@ -39,6 +39,7 @@ template <class T> struct Maybe {
     T& value();
     explicit operator bool() const;
 };
+struct Message { bool wait() const; void clear_wait(); };
 struct Reply { long wait() const; bool joinable() const; };
 template <class T> struct Link { T value; };
 struct Incomplete;
@@ -52,6 +53,7 @@ template <class T> struct Box {
     auto has_value() const { return content.has_value(); }
     auto value() const { return content.value(); }
 };
+template <class T> struct BoxedJob : Awaiter { T content; auto value() { return content.value(); } };
 template <class T> struct Traced { T inner; explicit operator bool() const; auto wait() { return inner.wait(); } };
 template <class T> T make();
 template <class T> T make_with(Lock&);
@@ -136,8 +138,8 @@ CORRECT = [
     'locks.nodes().get().value(); std::scoped_lock guard(mutex); work();',
     '(void)locks.with_lock("a", {}, [](Lock&) { return named.execute_async("b", [text = std::string()] {}); });',
     *(call.replace("TYPE", each) for call in (BLOCK, *EXECUTES, JOB) for each in ("Maybe<int>", "std::optional<int>", "Result<void>", "Box<int>")),
-    *(call.replace("TYPE", each) for call in EXECUTES for each in ("Awaiter", "Task<Maybe<int>>")),
-    *(BLOCK.replace("TYPE", each) for each in ("Reply", "std::vector<Reply>", "std::shared_ptr<Link<Incomplete>>", "Page")),
+    *(call.replace("TYPE", each) for call in EXECUTES for each in ("Awaiter", "BoxedJob<int>", "Task<Maybe<int>>")),
+    *(BLOCK.replace("TYPE", each) for each in ("Reply", "Message", "std::vector<Reply>", "std::shared_ptr<Link<Incomplete>>", "Page")),
 ]
 
 
