@@ -1,7 +1,9 @@
 """`nodes --wait-ready` allows a restart only if every server would vote for a new lock."""
 
+import hashlib
 import json
 import os
+import re
 import subprocess
 
 import pytest
@@ -69,6 +71,23 @@ def test_the_prefix_is_not_blamed_for_a_key_that_another_server_accepts():
         servers[0].command("ACL", "SETUSER", "default", "resetkeys", "~*orders:*")
         [reason] = obstacles(servers).values()
         assert "quorumlock:restarts" in reason and "same key patterns" in reason and "prefix" not in reason
+
+
+def test_a_user_with_only_some_keys_is_refused_one_read_and_one_write():
+    with Server() as server:
+        server.command("ACL", "SETUSER", "default", "resetkeys", "~*orders:*")
+        shown(server.uri)
+        refused = re.findall(r"cmdstat_(\w+):.*rejected_calls=[1-9]", server.command("INFO", "commandstats"))
+        assert sorted(refused) == ["get", "set"]
+
+
+def test_only_the_wait_spends_a_round_trip_on_time_in_scripts():
+    script = hashlib.sha1(b"return redis.call('TIME')", usedforsecurity=False).hexdigest()
+    with Server() as server:
+        shown(server.uri)
+        assert server.command("SCRIPT", "EXISTS", script) == [0]
+        obstacles([server])
+        assert server.command("SCRIPT", "EXISTS", script) == [1]
 
 
 def test_a_reader_can_wait_but_not_past_a_server_without_scripts():

@@ -143,7 +143,8 @@ class RestartWait {
         // A server without memory, disk space or replicas is ready, but has no new lock.
         std::vector<bool> connected;
         for (const NodeInfo& info : nodes) connected.push_back(is_connected(info));
-        checks_ = WriteChecks(settings_, fence_, connected).wait();
+        checks_ =
+            WriteChecks(settings_, {.fence = fence_, .time_in_scripts = true}, connected).wait();
         ++connections_;
         for (NodeReport& node : unfit_nodes(nodes, checks_, fence_))
             broken.push_back(std::move(node));
@@ -292,7 +293,8 @@ void report_check(const WriteCheck& check, bool json, NodeInfo& node,
 Result<std::vector<NodeInfo>> check_nodes(const Context& context, LockService& service,
                                           const Settings& settings,
                                           std::vector<std::string>& remarks) {
-    WriteChecks checks(settings, context.fence, std::vector<bool>(settings.nodes.size(), true));
+    WriteChecks checks(settings, {.fence = context.fence},
+                       std::vector<bool>(settings.nodes.size(), true));
     auto nodes = await_distant_nodes(service, settings.service.connect_timeout);
     if (!nodes) return nodes;
     Nanos slowest{0};

@@ -47,9 +47,10 @@ bool rejects_shebang(std::string_view error) { return error.find("near '#'") != 
 class ServerWriteCheck final : private nodes::QuestionEvents {
   public:
     /// `key` does not exist.
-    ServerWriteCheck(nodes::NodeUri uri, std::string key, bool fence, Nanos limit, env::Env& env)
+    ServerWriteCheck(nodes::NodeUri uri, std::string key, CheckScope scope, Nanos limit,
+                     env::Env& env)
         : key_(std::move(key)),
-          fence_(fence),
+          scope_(scope),
           env_(env),
           questions_(std::move(uri), limit, env, *this) {
         questions_.start();
@@ -79,11 +80,11 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
         if (selects()) questions_.ask({"SELECT", resp::Decimal(questions_.uri().database).view()});
         questions_.ask({"GET", key_});
         questions_.ask({"SET", key_, "", "XX", "PX", "1"});
-        // With a key, because a proxy may need one to choose the server.
-        questions_.ask({"EVALSHA", std::string(40, '0'), "1", key_});
+        // Envoy demands a word after the number of keys. A refused key would add to ACL LOG.
+        questions_.ask({"EVALSHA", std::string(40, '0'), "0", key_});
         questions_.ask({"SCRIPT", "LOAD", "return 1"});
         questions_.ask({"EVAL", kCheckCommands, "0", key_});
-        if (fence_) questions_.ask({"TIME"});
+        if (scope_.fence) questions_.ask({"TIME"});
         questions_.send();
     }
 
@@ -164,7 +165,7 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
             const std::string_view verdict = reply.elements[i + 1].text;
             if (verdict == "allowed") {
                 found_.accepted.insert(command);
-            } else if (fence_ || command != "incr") {
+            } else if (scope_.fence || command != "incr") {
                 const bool by_acl = verdict == "denied";
                 const std::string why =
                     by_acl
@@ -177,7 +178,8 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
 
     void on_batch_answered() override {
         // Some providers refuse TIME only in scripts. Don't add to ACL LOG by asking in vain.
-        const bool may_ask = found_.accepted.contains("time") && !key_denied_ && !eval_refused_;
+        const bool may_ask = scope_.time_in_scripts && found_.accepted.contains("time") &&
+                             !key_denied_ && !eval_refused_;
         if (may_ask && found_.fault.empty() && !std::exchange(asked_script_time_, true)) {
             questions_.ask({"EVAL", "return redis.call('TIME')", "1", key_});
             return questions_.send();
@@ -207,7 +209,7 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     }
 
     const std::string key_;
-    const bool fence_;
+    const CheckScope scope_;
     env::Env& env_;
     nodes::RedisQuestions questions_;
     WriteCheck found_;
@@ -219,18 +221,19 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
 /// Checks one node: a server, or each primary of a cluster.
 class NodeWriteCheck final : private nodes::SeedQuestion::Events {
   public:
-    NodeWriteCheck(nodes::NodeUri uri, const ServiceOptions& options, bool fence, env::Env& env)
+    NodeWriteCheck(nodes::NodeUri uri, const ServiceOptions& options, CheckScope scope,
+                   env::Env& env)
         : uri_(std::move(uri)),
           // The documented permissions cover this key, whatever the user's locks are called.
           // Its name is fixed, so that ACL LOG can count repeated refusals in one entry.
           key_(options.prefix + std::string(nodes::kRecordPrefix) + ":check"),
           limit_(options.connect_timeout),
-          fence_(fence),
+          scope_(scope),
           env_(env) {
         if (uri_.is_cluster()) {
             ask_for_primaries();
         } else {
-            servers_.emplace_back(uri_, key_, fence_, limit_, env_);
+            servers_.emplace_back(uri_, key_, scope_, limit_, env_);
         }
     }
 
@@ -269,7 +272,7 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
     }
     bool on_seed_reply(const resp::Value& reply, const nodes::NodeUri& seed) override {
         for (nodes::ClusterPrimary& primary : nodes::primaries_in(reply, seed, uri_))
-            servers_.emplace_back(std::move(primary.uri), key_ + primary.tag, fence_, limit_, env_);
+            servers_.emplace_back(std::move(primary.uri), key_ + primary.tag, scope_, limit_, env_);
         asking_ = servers_.empty();
         return !asking_;
     }
@@ -281,7 +284,7 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
     nodes::NodeUri uri_;
     const std::string key_;
     const Nanos limit_;
-    const bool fence_;
+    const CheckScope scope_;
     env::Env& env_;
     std::optional<nodes::SeedQuestion> slots_;
     std::list<ServerWriteCheck> servers_;
@@ -308,7 +311,7 @@ class WriteChecks::Loop {
             nodes::NodeUri& uri = (*uris)[i];
             if (!owner_.wanted_[i] || uri.is_dapr() || uri.kind == nodes::NodeUri::Kind::memory)
                 continue;
-            checks_[i].emplace(std::move(uri), owner_.settings_.service, owner_.fence_,
+            checks_[i].emplace(std::move(uri), owner_.settings_.service, owner_.scope_,
                                loop_.env());
         }
         poll();
@@ -341,8 +344,8 @@ class WriteChecks::Loop {
     std::int64_t ticks_ = 0;
 };
 
-WriteChecks::WriteChecks(Settings settings, bool fence, const std::vector<bool>& wanted)
-    : settings_(std::move(settings)), fence_(fence), wanted_(wanted.begin(), wanted.end()) {
+WriteChecks::WriteChecks(Settings settings, CheckScope scope, const std::vector<bool>& wanted)
+    : settings_(std::move(settings)), scope_(scope), wanted_(wanted.begin(), wanted.end()) {
     results_ = std::async(std::launch::async | std::launch::deferred,
                           [this] { return Loop(*this).run(); });
 }

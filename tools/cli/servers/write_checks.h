@@ -42,10 +42,15 @@ struct WriteCheck {
     bool unfinished = false;           ///< The limit of WriteChecks::wait() has passed.
 };
 
+struct CheckScope {
+    bool fence = true;             ///< Also the commands for fencing tokens.
+    bool time_in_scripts = false;  ///< With `fence`. It takes another round trip.
+};
+
 class WriteChecks {
   public:
-    /// Starts to check the nodes that are `wanted`. `fence`: also the commands for fencing tokens.
-    WriteChecks(Settings settings, bool fence, const std::vector<bool>& wanted);
+    /// Starts to check the nodes that are `wanted`.
+    WriteChecks(Settings settings, CheckScope scope, const std::vector<bool>& wanted);
     ~WriteChecks();
 
     void cancel(std::size_t node) noexcept { wanted_[node] = false; }
@@ -57,7 +62,7 @@ class WriteChecks {
     class Loop;
 
     const Settings settings_;
-    const bool fence_;
+    const CheckScope scope_;
     std::vector<std::atomic<bool>> wanted_;
     std::atomic<Nanos> limit_{Nanos::max()};
     std::future<std::vector<WriteCheck>> results_;
