@@ -35,11 +35,10 @@ concept HasWaitField = requires(R message) {
     message.clear_wait();
 };
 
-/// A wait() that returns a number, a duration or a field is only a getter.
+/// A wait() that returns a number or a duration is only a getter.
 template <class Waited, class R>
-concept WaitResult = !HasWaitField<R> && (std::is_void_v<Waited> || std::is_enum_v<Waited> ||
-                                          std::is_same_v<Waited, bool> ||
-                                          std::is_same_v<std::remove_cvref_t<Waited>, R>);
+concept WaitResult = std::is_void_v<Waited> || std::is_enum_v<Waited> ||
+    std::is_same_v<Waited, bool> || std::is_same_v<std::remove_cvref_t<Waited>, R>;
 
 /// The futures of the standard library, Boost, folly, POCO and Qt, and threads.
 template <class R>
@@ -92,7 +91,7 @@ struct Content<Sequence<T, std::allocator<T>>> : std::type_identity<T> {};
 /// `kDepth` ends the search in a type that contains itself.
 template <class R, int kDepth = 3>
 constexpr bool is_unfinished() {
-    if constexpr (kDepth == 0) {
+    if constexpr (kDepth == 0 || HasWaitField<R>) {
         return false;
     } else if constexpr (FutureLike<R>) {
         return true;

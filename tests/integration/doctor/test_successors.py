@@ -86,7 +86,8 @@ def test_a_replica_without_a_port_is_a_risk_but_no_successor():
         replica.command("REPLICAOF", HOST, servers[0].port)
         until(lambda: servers[0].command("INCR", "writes") and re.search("port=0,state=online,offset=[1-9]", servers[0].command("INFO")))
         assert about(findings(servers.nodes), "has 1 replica: a failover loses")
-        assert not about(findings(servers[0].uri), "one server may fail")
+        alone = findings(servers[0].uri)
+        assert about(alone, "has 1 replica") and not about(alone, "one server may fail")
 
 
 def test_the_advice_on_min_replicas_waits_for_their_sync():

@@ -39,7 +39,7 @@ template <class T> struct Maybe {
     T& value();
     explicit operator bool() const;
 };
-struct Message { bool wait() const; void clear_wait(); };
+struct Message { bool wait() const; void clear_wait(); bool valid() const; };
 struct Reply { long wait() const; bool joinable() const; };
 template <class T> struct Link { T value; };
 struct Incomplete;

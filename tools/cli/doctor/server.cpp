@@ -142,8 +142,7 @@ class ServerJudge {
             return unknown("role", "whether it has replicas", "connected_slaves");
         }
         const bool fails_over = node_.kind == "sentinel" || node_.kind == "cluster";
-        const bool needs_none = !fails_over && !alone_;
-        const std::size_t replicas = facts_.replicas(/*also_without_port=*/needs_none).size();
+        const std::size_t replicas = facts_.replicas(/*also_without_port=*/!fails_over).size();
         if (replicas == 0 && fails_over) {
             return say("role", Severity::warning,
                        "has no replica that could take its place, so a failure stops all locking",
@@ -152,7 +151,7 @@ class ServerJudge {
         if (replicas == 0) return say("role", Severity::ok, "a primary without replicas");
         const std::string has =
             "has " + std::to_string(replicas) + (replicas == 1 ? " replica" : " replicas");
-        if (needs_none) {
+        if (!fails_over && !alone_) {
             return say("role", Severity::warning,
                        has +
                            ": a failover loses the locks that were not copied yet, and they can "
