@@ -28,9 +28,11 @@ NO_GRACE = dict.fromkeys(("try", "extend", "release", "close after a block"), "f
 BLOCKS = ("end of a block", "cancelled end of a block")
 OUTLASTS = dict.fromkeys((*BLOCKS, "deadline has passed"), "succeeds in 4 s")
 USES_UP_THE_GRACE = dict.fromkeys(BLOCKS, "succeeds in 6 s") | {"deadline has passed": "fails in 6 s"}
+# None: the result varies. That release tries to connect after about 3.2 s and 6.4 s, and varies its pauses at random.
+BY_CHANCE = {"wait for 6 s": None}
 DIFFERENCES = {
     "0.8.0": {"minority down": BARE_MAJORITY | dict.fromkeys(("close while holding a lock", "close after a block"), "fails in 0.1 s"),
-              "3 s disconnect": NO_GRACE, "3 s stall": NO_GRACE},
+              "3 s disconnect": NO_GRACE, "3 s stall": NO_GRACE, "start during a disconnect": BY_CHANCE},
     "0.9.0": {"minority down": BARE_MAJORITY, "3 s disconnect": OUTLASTS, "3 s stall": OUTLASTS,
               "long disconnect": USES_UP_THE_GRACE, "long stall": USES_UP_THE_GRACE},
 }
@@ -110,7 +112,8 @@ def matches(cell, call, result, seconds):
 
 @pytest.mark.parametrize("event", TABLE)
 def test_table(event, version, program, three):
-    expected = TABLE[event] | DIFFERENCES.get(version, {}).get(event, {})
+    cells = TABLE[event] | DIFFERENCES.get(version, {}).get(event, {})
+    expected = {call: cell for call, cell in cells.items() if cell}
     if event == "minority down":  # As under contention, these locks begin with two votes.
         for call in ("extend", "release", "end of a block", "resign"):
             three[2].command("SET", call, RIVAL, "PX", 600_000)
