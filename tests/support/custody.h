@@ -88,6 +88,9 @@ class Custody {
     }
     /// Call it before break_lock().
     void cancel(std::string_view token) { cancelled_.insert(grant_of(token)); }
+    bool holds(const Lock& lock) const {
+        return lock.held() && !cancelled_.contains(grant_of(lock.token()));
+    }
     void release(Holding holding) { holdings_.erase(holding); }
     void release_all() { holdings_.clear(); }
 
@@ -99,9 +102,6 @@ class Custody {
     bool reads(const Lock& lock) const {
         return downgrading_.contains(&lock) ||
                Token::parse(lock.token()).value_or(Token{}).shared();
-    }
-    bool holds(const Lock& lock) const {
-        return lock.held() && !cancelled_.contains(grant_of(lock.token()));
     }
     /// The digits that neither a hand-over nor a downgrade changes.
     static std::string grant_of(std::string_view token) { return std::string(token.substr(1, 15)); }

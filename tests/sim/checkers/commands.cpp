@@ -194,6 +194,7 @@ void Commands::read_script(SimServer& server, Link& link, std::int64_t written,
         if (is_first && renews) renewals_.on_extend(link.process(), *attempt, written);
         promise_ = promise_of(written, ttl);
     }
+    votes_.extend_read(*attempt, server.index(), link, written, promise_);
     note_unwritten(server, *attempt, ttl);
 }
 
@@ -234,6 +235,7 @@ Attempt* Commands::key_set(SimServer& server, Link* link, std::string_view, std:
     vote.last_expiry = expires;
     const Time end = server.clock().when(expires * kMicro);
     if (!vote.there) {  // The key was set for the first time, or put back by a REPAIR.
+        if (link != nullptr) votes_.key_comes(*attempt, server.index(), *link);
         vote.set_at = world_.now();
         vote.set_link = link != nullptr ? link->number() : 0;
         vote.set_for = end - world_.now();

@@ -19,6 +19,7 @@
 #include "tests/sim/checkers/queues.h"
 #include "tests/sim/checkers/renewals.h"
 #include "tests/sim/checkers/retries.h"
+#include "tests/sim/checkers/votes.h"
 #include "tests/sim/dapr/dapr_api.h"
 
 namespace quorumlock::sim {
@@ -26,12 +27,13 @@ namespace quorumlock::sim {
 class Commands {
   public:
     Commands(World& world, Ledger& ledger, Renewals& renewals, Retries& retries, Queues& queues,
-             Verdict& verdict)
+             Votes& votes, Verdict& verdict)
         : world_(world),
           ledger_(ledger),
           renewals_(renewals),
           retries_(retries),
           queues_(queues),
+          votes_(votes),
           verdict_(verdict) {}
 
     void read(SimServer& server, Link* link, std::int64_t written,
@@ -72,6 +74,7 @@ class Commands {
     Renewals& renewals_;
     Retries& retries_;
     Queues& queues_;
+    Votes& votes_;
     Verdict& verdict_;
     std::string_view changing_;  ///< The token of the command that is being executed.
     bool sidecar_ = false;       ///< One of our sidecars executes the command.

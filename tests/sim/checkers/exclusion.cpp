@@ -17,10 +17,13 @@ void Belief::fire() {
     if (!over) owner.expired(*this);
 }
 
-Exclusion::Exclusion(World& world, Ledger& ledger, Renewals& renewals, Verdict& verdict)
+Exclusion::Exclusion(World& world, Ledger& ledger, Renewals& renewals, const Cover& cover,
+                     Votes& votes, Verdict& verdict)
     : world_(world),
       ledger_(ledger),
       renewals_(renewals),
+      cover_(cover),
+      votes_(votes),
       verdict_(verdict),
       recent_(ledger.plan().resources.size()),
       closed_(ledger.plan().processes.size()) {}
@@ -80,6 +83,7 @@ void Exclusion::begin(Belief& belief) {
     world_.arm(belief, belief.until);
     check_backing(belief);
     check_others(belief);
+    check_cover(belief);
     note_weakness(belief);
 }
 
@@ -126,6 +130,12 @@ void Exclusion::follow(Belief& belief) {
                         [&] { return who(belief) + " EXTENDED until " + text_of(belief.until); });
     check_promise(belief);
     check_backing(belief);
+    votes_.validity_grew(*belief.attempt, end);
+    check_cover(belief);
+}
+
+void Exclusion::check_cover(const Belief& belief) {
+    if (belief.process != nullptr) cover_.demand(verdict_, belief.attempt->token, belief.until);
 }
 
 void Exclusion::check_promise(Belief& belief) {
@@ -234,6 +244,7 @@ void Exclusion::check_others(Belief& belief) {
 void Exclusion::votes_changed(Attempt& attempt) {
     if (attempt.belief == nullptr || attempt.belief->over) return;
     check_others(*attempt.belief);
+    check_cover(*attempt.belief);
     note_weakness(*attempt.belief);
     note_break(*attempt.belief);
 }

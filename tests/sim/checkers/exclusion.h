@@ -39,6 +39,7 @@
 #include <quorumlock/lock.h>
 
 #include "tests/sim/checkers/renewals.h"
+#include "tests/sim/checkers/votes.h"
 
 namespace quorumlock::sim {
 
@@ -69,7 +70,8 @@ struct Belief final : public Event {
 
 class Exclusion {
   public:
-    Exclusion(World& world, Ledger& ledger, Renewals& renewals, Verdict& verdict);
+    Exclusion(World& world, Ledger& ledger, Renewals& renewals, const Cover& cover, Votes& votes,
+              Verdict& verdict);
     ~Exclusion();
 
     /// The holder got the lock. `lock` must not move until let_go().
@@ -104,6 +106,7 @@ class Exclusion {
     void follow(Belief& belief);
     void expired(Belief& belief);
     void check_backing(Belief& belief);
+    void check_cover(const Belief& belief);
     void check_promise(Belief& belief);
     bool is_closed(const Belief& belief) const noexcept;
     void check_patience(Belief& belief);
@@ -119,6 +122,8 @@ class Exclusion {
     World& world_;
     Ledger& ledger_;
     Renewals& renewals_;
+    const Cover& cover_;
+    Votes& votes_;
     Verdict& verdict_;
     std::deque<Belief> beliefs_;
     std::vector<Belief*> current_;  ///< Not over.

@@ -18,7 +18,7 @@ std::string counter_at(int node, int resource, std::int64_t number) {
 }  // namespace
 
 Fences::Fences(const Ledger& ledger, Verdict& verdict)
-    : verdict_(verdict), granted_(ledger.plan().resources.size()) {
+    : plan_(ledger.plan()), verdict_(verdict), granted_(ledger.plan().resources.size()) {
     const Plan& plan = ledger.plan();
     std::vector<std::string> names = plan.resources;
     names.insert(names.end(), {kSharedName, kLead});
@@ -50,6 +50,7 @@ void Fences::granted(const SimProcess& process, const Lock& lock, int resource,
     auto& numbers = granted_[static_cast<std::size_t>(resource)];
     const auto [found, fresh] = numbers.emplace(fence, lock.token().substr(0, 6));
     for (auto& [where, counter] : counters_) check_start(counter, where.first, where.second);
+    check_reached(lock);
     if (excuses(fence)) return;
     if (!fresh) {
         verdict_.report("fences", who + " was granted the number " + std::to_string(fence) +
@@ -59,6 +60,20 @@ void Fences::granted(const SimProcess& process, const Lock& lock, int resource,
                                       ", but had asked when " + std::to_string(floor) +
                                       " was granted already");
     }
+}
+
+void Fences::check_reached(const Lock& lock) const {
+    const std::string name = plan_.prefix + std::string(lock.resource());
+    const int resource = keys_.at(plan_.prefix + nodes::counter_key(name));
+    const auto reached = std::ranges::count_if(counters_, [&](const auto& each) {
+        return each.first.second == resource &&
+               std::cmp_greater_equal(std::max(each.second.most, each.second.value), lock.fence());
+    });
+    if (reached >= plan_.quorum()) return;
+    verdict_.report("fences", "token " + std::string(lock.token().substr(0, 6)) +
+                                  " was granted the number " + std::to_string(lock.fence()) +
+                                  ", which only " + std::to_string(reached) +
+                                  " servers have reached");
 }
 
 void Fences::key_set(SimServer& server, std::string_view key, std::string_view value,

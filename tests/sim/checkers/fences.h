@@ -3,6 +3,7 @@
 // - An absent counter starts at the server's clock, or ahead of it. Otherwise a counter never goes
 //   down (rules F1 to F3, F7). It expires only after the clock has passed it (rule F4). A plain
 //   SET may start it below the clock, but never below a counter that has expired (rule F9).
+// - At each grant, the counters of a majority have reached its number (rules F1, F2).
 // - No two grants of a resource have the same number, and a grant that was requested after another
 //   was returned has a larger one (rules F1, F2). A number is excused only if a server that has
 //   lost a counter gives it again because of a clock: its own had not passed that number, or is too
@@ -32,6 +33,7 @@ class Fences {
     std::uint64_t highest(int resource) const noexcept;
     /// A client got the lock. `floor`: the highest() when it asked.
     void granted(const SimProcess& process, const Lock& lock, int resource, std::uint64_t floor);
+    void check_reached(const Lock& lock) const;
 
     /// A server is about to execute this command.
     void read(const std::vector<std::string_view>& words) noexcept;
@@ -59,6 +61,7 @@ class Fences {
     void note_number(SimServer& server, Counter& counter, std::int64_t number);
     void check_start(Counter& counter, int node, int resource);
 
+    const Plan& plan_;
     Verdict& verdict_;
     bool in_plain_set_ = false;
     bool in_restore_ = false;

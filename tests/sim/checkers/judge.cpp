@@ -32,6 +32,14 @@ std::vector<std::string_view> in_plain_form(std::vector<std::string_view> words,
 
 }  // namespace
 
+void Judge::extended_by_token(const Attempt& attempt, Time called, Nanos ttl) {
+    votes.extended_by_token(attempt, called);
+    if (std::ranges::any_of(attempt.votes, &Vote::release_read)) return;
+    const Time drift = ttl.count() / kMilli * ledger.plan().drift_ppm + 2 * kMilli;
+    cover.demand(verdict, attempt.token, called + ttl.count() - drift,
+                 /*any_key=*/true);
+}
+
 void Judge::on_fault(const Fault& fault, bool begins) {
     const Plan& plan = ledger.plan();
     // What was under way when the fault ended arrives even later.
@@ -59,7 +67,10 @@ void Judge::on_fault(const Fault& fault, bool begins) {
     }
     for (int node = 0; node < ledger.nodes(); ++node) {
         if ((fault.nodes >> node & 1U) == 0) continue;
-        if (fault.kind == FaultKind::drift_beyond) ledger.taint_all(node, begins, world_.now());
+        if (fault.kind == FaultKind::drift_beyond) {
+            ledger.taint_all(node, begins, world_.now());
+            cover.excuse_clock(node, world_.now() + (begins ? fault.length : 0));
+        }
         const bool loses = fault.kind == FaultKind::restart_storm ||
                            fault.kind == FaultKind::crash_lose ||
                            (fault.kind == FaultKind::readonly && fault.flag);
@@ -85,12 +96,21 @@ void Judge::on_command(SimServer& server, Link* link, std::int64_t written,
     if (!is_shared(plain)) commands.read(server, link, written, plain);
 }
 
+/// What Cover calls the lock in this key. Empty if the key is not a lock.
+std::string_view Judge::lock_of(std::string_view key, std::string_view value) {
+    const std::string& prefix = ledger.plan().prefix;
+    if (key.starts_with(prefix) && key.substr(prefix.size()) == kSharedName) return kSharedName;
+    const Attempt* const attempt = ledger.find(value);
+    return attempt == nullptr ? std::string_view() : attempt->token;
+}
+
 void Judge::on_key_set(SimServer& server, Link* link, std::string_view key, std::string_view value,
                        WallMicros expires) {
     if (!key.starts_with(ledger.plan().prefix)) {
         verdict.report("commands", "the key " + in_words(key) + " lacks the prefix");
     }
     fences.key_set(server, key, value, expires);
+    cover.key_set(server, lock_of(key, value), expires);
     if (Attempt* const changed = commands.key_set(server, link, key, value, expires)) {
         leftovers.on_set(server, *changed);
         exclusion.votes_changed(*changed);
@@ -99,12 +119,19 @@ void Judge::on_key_set(SimServer& server, Link* link, std::string_view key, std:
 
 void Judge::on_key_loaded(SimServer& server, std::string_view key, std::string_view value) {
     fences.key_loaded(server, key, value);
+    cover.key_loaded(server, lock_of(key, value));
     commands.key_loaded(server, value);
 }
 
 void Judge::on_key_gone(SimServer& server, Link* link, std::string_view key, std::string_view value,
                         Gone why) {
-    if (why != Gone::overwritten) fences.key_gone(server, key, why == Gone::expired);
+    if (why != Gone::overwritten) {
+        fences.key_gone(server, key, why == Gone::expired);
+        const Attempt* const attempt = ledger.find(value);
+        const bool by_stranger = link == nullptr || (attempt != nullptr && attempt->broken);
+        cover.key_gone(server, lock_of(key, value), why == Gone::deleted && !by_stranger);
+        if (lock_of(key, value) == kSharedName) sharing.check_cover();
+    }
     if (Attempt* const changed = commands.key_gone(server, link, key, value, why)) {
         exclusion.votes_changed(*changed);
     }
@@ -120,10 +147,13 @@ void Judge::on_handshake(Link& link) {
             return;
     }
     for (int node = 0; node < ledger.nodes(); ++node) commands.data_lost(node);
+    cover.waive_quarantines();
 }
 
 void Judge::on_clock_changed(SimServer& server, bool forward) {
-    if (forward) ledger.taint(server.index(), world_.now());
+    if (!forward) return;
+    ledger.taint(server.index(), world_.now());
+    cover.excuse_clock(server.index(), world_.now());
 }
 
 }  // namespace quorumlock::sim

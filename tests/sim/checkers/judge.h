@@ -26,10 +26,12 @@ class Judge final : public ServerEvents, public DaprEvents {
           ledger(plan, servers),
           ways(world, plan),
           renewals(ledger, ways, verdict),
-          exclusion(world, ledger, renewals, verdict),
+          cover(world, plan, servers),
+          votes(world, ledger, cover, verdict),
+          exclusion(world, ledger, renewals, cover, votes, verdict),
           retries(world, ledger, ways, verdict),
           queues(world, ledger, ways, verdict),
-          commands(world, ledger, renewals, retries, queues, verdict),
+          commands(world, ledger, renewals, retries, queues, votes, verdict),
           deadlines(verdict),
           loss(world, verdict),
           leftovers(world, ledger, ways, verdict),
@@ -37,13 +39,15 @@ class Judge final : public ServerEvents, public DaprEvents {
           answers(ledger, verdict),
           fences(ledger, verdict),
           several(plan, fences, verdict),
-          sharing(plan, fences, verdict),
+          sharing(plan, fences, cover, verdict),
           world_(world) {}
 
     Verdict verdict;
     Ledger ledger;
     Ways ways;
     Renewals renewals;
+    Cover cover;
+    Votes votes;
     Exclusion exclusion;
     Retries retries;
     Queues queues;
@@ -63,6 +67,7 @@ class Judge final : public ServerEvents, public DaprEvents {
         loss.poll(process);
         sharing.poll(process);
     }
+    void extended_by_token(const Attempt& attempt, Time called, Nanos ttl);
     /// A fault has begun or ended.
     void on_fault(const Fault& fault, bool begins);
 
@@ -73,6 +78,7 @@ class Judge final : public ServerEvents, public DaprEvents {
     void on_key_loaded(SimServer& server, std::string_view key, std::string_view value) override;
     void on_key_gone(SimServer& server, Link* link, std::string_view key, std::string_view value,
                      Gone why) override;
+    void on_restart(SimServer& server) override { cover.restarted(server); }
     void on_handshake(Link& link) override;
     void on_clock_changed(SimServer& server, bool forward) override;
 
@@ -93,6 +99,8 @@ class Judge final : public ServerEvents, public DaprEvents {
     }
 
   private:
+    std::string_view lock_of(std::string_view key, std::string_view value);
+
     World& world_;
 };
 

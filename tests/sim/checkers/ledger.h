@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,16 @@
 #include "tests/sim/plan/plan.h"
 
 namespace quorumlock::sim {
+
+/// Whether a key may vote, and what it has voted for: see votes.h.
+struct Standing {
+    Time votes_from = 0;  ///< The end of the last quarantine that began before it was set.
+    Time found = -1;      ///< When an extension by owner token could last count it.
+    // These are by the holder's clock.
+    std::optional<std::int64_t> unproven_since;
+    std::int64_t voted = 0;    ///< When the last EXTEND was written that could count it.
+    std::int64_t promise = 0;  ///< The latest validity that such an EXTEND allows.
+};
 
 /// The state of one attempt on one node.
 struct Vote {
@@ -48,6 +59,7 @@ struct Vote {
     WallMicros last_expiry = 0;      ///< As last set. Less after a restart with older data.
     /// Until when the client may hold the lock because of this vote, by its own clock: rule T3.
     std::int64_t promise = 0;
+    Standing standing;
 };
 
 struct Belief;

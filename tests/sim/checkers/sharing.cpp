@@ -11,8 +11,9 @@ constexpr Time kForgetShares = 10 * kSecond;
 
 }  // namespace
 
-Sharing::Sharing(const Plan& plan, const Fences& fences, Verdict& verdict)
+Sharing::Sharing(const Plan& plan, const Fences& fences, const Cover& cover, Verdict& verdict)
     : fences_(fences),
+      cover_(cover),
       verdict_(verdict),
       // A failover may lose a lock, and a service that never connected to the former server cannot
       // know of it.
@@ -43,7 +44,9 @@ Share* Sharing::granted(SimProcess& process, const Lock& lock, bool reads) {
     }
     open_.push_back(&share);
     check(share);
+    check_cover();
     if (lock.fence() == 0) return &share;
+    fences_.check_reached(lock);
     const std::uint64_t before = reads ? written_ : std::max(read_, written_);
     if (judges_holders_ && lock.fence() <= before && !fences_.excuses(lock.fence())) {
         verdict_.report("sharing", process.name() + " got the fencing number " +
@@ -71,7 +74,15 @@ void Sharing::poll(SimProcess& process) {
             finish(*share);
         } else if (share->lock->validity_end() != share->checked) {
             check(*share);
+            check_cover();
         }
+    }
+}
+
+void Sharing::check_cover() {
+    for (const Share* const share : open_) {
+        if (share->end == kNever && !share->process->dead())
+            cover_.demand(verdict_, kSharedName, end_of(*share));
     }
 }
 

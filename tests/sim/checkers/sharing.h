@@ -12,6 +12,7 @@
 
 #include <quorumlock/lock.h>
 
+#include "tests/sim/checkers/cover.h"
 #include "tests/sim/checkers/fences.h"
 #include "tests/sim/checkers/verdict.h"
 #include "tests/sim/plan/plan.h"
@@ -32,13 +33,14 @@ struct Share {
 
 class Sharing {
   public:
-    Sharing(const Plan& plan, const Fences& fences, Verdict& verdict);
+    Sharing(const Plan& plan, const Fences& fences, const Cover& cover, Verdict& verdict);
 
     /// `lock` must not move until let_go().
     Share* granted(SimProcess& process, const Lock& lock, bool reads);
     void let_go(Share& share);
     /// Called when code has run in this process.
     void poll(SimProcess& process);
+    void check_cover();
 
     int grants() const noexcept { return grants_; }
 
@@ -48,6 +50,7 @@ class Sharing {
     void check(Share& share);
 
     const Fences& fences_;
+    const Cover& cover_;
     Verdict& verdict_;
     bool judges_holders_;
     std::list<Share> shares_;

@@ -293,10 +293,12 @@ void SimClient::extend() {
     // An automatic renewal may be under way before it.
     watch_ = watch("extend", service_.call_limit(ttl) + service_.call_limit(longest_ttl_));
     const bool held = lock_->held();
-    lock_->extend(ttl).then(guarded([this, held](const Result<void>& result) {
+    const std::int64_t called = process_.clock().at(process_.world().now());
+    lock_->extend(ttl).then(guarded([this, held, called](const Result<void>& result) {
         finish("extend", result ? nullptr : &result.error());
         if (lock_) judge_.answers.extended(process_, *lock_, result);
         if (result && !held) judge_.exclusion.revived(process_, lock_->token());
+        if (result && attempt_ != nullptr) judge_.votes.extended(*attempt_, called);
         hold_on();
     }));
     // Another extension whose result is ignored.

@@ -97,8 +97,11 @@ void SimClient::use_a_token() {
                    service_.first_connections() +
                        service_.call_limit(way < 4 ? ttl : service_.options().max_ttl));
     allow_recheck();
-    use_token(attempt, way, ttl).then(guarded([this](const Result<void>& result) {
+    const Time called = process_.world().now();
+    use_token(attempt, way, ttl).then(guarded([=, this](const Result<void>& result) {
         finish("use of a token", result ? nullptr : &result.error());
+        if (result && way < 4 && attempt != nullptr)
+            judge_.extended_by_token(*attempt, called, ttl);
         later(luck_.scaled(kMilli, kLongestPause), Will::think);
     }));
 }

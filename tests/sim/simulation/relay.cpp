@@ -26,6 +26,7 @@ class Relay final : private FaultEvents {
                   *this) {}
 
     Outcome run() {
+        stage_.cover = &cover_;
         for (const auto& service : stage_.services) service->open();
         pass(kSecond);
         if (luck_.chance(1, 3)) cancel_one_receiver();
@@ -204,13 +205,24 @@ class Relay final : private FaultEvents {
               [this, process](Locks locks) { work(process, custody_.acquired(std::move(locks))); });
     }
 
+    void check_cover(int process, const Locks& locks) {
+        for (const Lock& lock : locks) {
+            if (!custody_.holds(lock)) continue;
+            const std::int64_t end = lock.validity_end().time_since_epoch().count();
+            cover_.demand(drill_.verdict, lock.resource(),
+                          service(process).process().clock().when(end));
+        }
+    }
+
     /// A holder that has lost its lock cleans up late, like any other.
     void work(int process, Holding holding) {
+        check_cover(process, *holding);
         const Time pause = luck_.scaled(kSecond, 3 * kSecond);
         if (luck_.chance(1, 6)) service(process).process().pause(now() + pause);
         const Time end = now() + luck_.scaled(100 * kMicro, 3 * kSecond);
         stage_.at(end, [this, process, holding] {
             if (service(process).process().dead()) return;
+            check_cover(process, *holding);
             const bool has_readers = holding->front().resource() == "orders:shared";
             if (luck_.chance(1, has_readers ? 2 : 8)) return downgrade(process, holding);
             if (luck_.chance(1, 3)) return custody_.release(holding);
@@ -281,6 +293,7 @@ class Relay final : private FaultEvents {
     Stage& stage_ = drill_.stage;
     Random& luck_ = drill_.luck;
     FaultDriver faults_;
+    Cover cover_{stage_.world, plan_, stage_.servers};
     testing::Custody custody_;
     std::optional<std::string> text_;
     std::optional<Holding> last_;  ///< Of the last adoption.

@@ -29,6 +29,7 @@ class Shifts final : private FaultEvents {
                   *this) {}
 
     Outcome run() {
+        stage_.cover = &cover_;
         for (const auto& service : stage_.services) service->open();
         pass(kSecond);
         keep_without_faults();
@@ -202,7 +203,11 @@ class Shifts final : private FaultEvents {
             kept_names_.emplace(lock.resource());
             const Use use{std::string(lock.resource()), reads(lock)};
             lock.release_after(Nanos(delay)).then([this, use, until](const Result<void>& kept) {
-                if (kept && !over_) kept_until_[use] = std::max(kept_until_[use], until);
+                if (!kept || over_) return;
+                kept_until_[use] = std::max(kept_until_[use], until);
+                cover_.demand(drill_.verdict, use.first, until);
+                stage_.at(std::max(now(), until - kMilli),
+                          [=, this] { cover_.demand(drill_.verdict, use.first, until); });
             });
         }
         custody_.release(holding);
@@ -227,6 +232,7 @@ class Shifts final : private FaultEvents {
     Stage& stage_ = drill_.stage;
     Random& luck_ = drill_.luck;
     FaultDriver faults_;
+    Cover cover_{stage_.world, plan_, stage_.servers};
     testing::Custody custody_;
     std::map<Use, Time> kept_until_;
     std::set<std::string> kept_names_;

@@ -1,4 +1,4 @@
-// The servers, the network and the processes of a schedule or a drill. No checker looks into them.
+// The servers, the network and the processes of a schedule or a drill.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/sim/checkers/cover.h"
 #include "tests/sim/checkers/verdict.h"
 #include "tests/sim/clients/sim_service.h"
 #include "tests/sim/world/sim_names.h"
@@ -39,6 +40,7 @@ class Stage final : private ServerEvents {
     /// Called when a process sets a key on a server. May be empty.
     std::function<void(int server, int process, std::string_view key)> on_set;
     std::function<void(std::string_view key)> on_gone;  ///< Likewise.
+    Cover* cover = nullptr;  ///< If set, it follows all keys by their names.
 
   private:
     struct Action final : Event {
@@ -51,8 +53,13 @@ class Stage final : private ServerEvents {
                     const std::vector<std::string_view>& words) override;
     void on_key_set(SimServer& server, Link* link, std::string_view key, std::string_view value,
                     WallMicros expires) override;
-    void on_key_loaded(SimServer&, std::string_view, std::string_view) override {}
-    void on_key_gone(SimServer&, Link*, std::string_view key, std::string_view, Gone) override {
+    void on_key_loaded(SimServer& server, std::string_view key, std::string_view) override {
+        if (cover != nullptr) cover->key_loaded(server, key);
+    }
+    void on_key_gone(SimServer& server, Link*, std::string_view key, std::string_view,
+                     Gone why) override {
+        if (cover != nullptr && why != Gone::overwritten)
+            cover->key_gone(server, key, why == Gone::deleted);
         if (on_gone) on_gone(key);
     }
     void on_handshake(Link&) override {}

@@ -344,6 +344,7 @@ void SimServer::start_again(bool keep_data, bool saved) {
     busy_until_ = world_.now();
     redis_.restart(keep_data && !saved, luck_.next(), wall());
     if (saved) redis_.load(wall());
+    events_.on_restart(*this);
     schedule();
 }
 

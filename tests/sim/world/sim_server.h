@@ -29,6 +29,7 @@ class ServerEvents {
     virtual void on_key_loaded(SimServer& server, std::string_view key, std::string_view value) = 0;
     virtual void on_key_gone(SimServer& server, Link* link, std::string_view key,
                              std::string_view value, Gone why) = 0;
+    virtual void on_restart(SimServer& /*server*/) {}
     /// The handshake of this connection was executed.
     virtual void on_handshake(Link& link) = 0;
     /// The server's clock was set forward, or now runs at another speed.

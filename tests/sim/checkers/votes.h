@@ -1,0 +1,45 @@
+// Each successful extension has found a majority of keys that may vote.
+//
+// - Rule H4: a key that came back votes only after a majority of voting keys has been found by
+//   requests that were written later. A server's first key of a token needs no such proof.
+// - Rule G5: a key that was set during a quarantine votes only for requests that are written after
+//   that quarantine.
+//
+// On the only server, the counter is the proof (rule G7), which drill_returns.cpp checks.
+#pragma once
+
+#include <cstdint>
+
+#include "tests/sim/checkers/cover.h"
+#include "tests/sim/checkers/ledger.h"
+
+namespace quorumlock::sim {
+
+class Votes {
+  public:
+    Votes(World& world, Ledger& ledger, const Cover& cover, Verdict& verdict)
+        : world_(world), ledger_(ledger), cover_(cover), verdict_(verdict) {}
+
+    /// The server sets a key that it lacks. Call it before the ledger changes.
+    void key_comes(Attempt& attempt, int node, Link& link);
+    /// The server reads an EXTEND. `promise` is that of rule T3, or 0 if another service sent it.
+    void extend_read(Attempt& attempt, int node, Link& link, std::int64_t written,
+                     std::int64_t promise);
+
+    // These times are by the holder's clock.
+    void validity_grew(const Attempt& attempt, std::int64_t end);
+    void extended(const Attempt& attempt, std::int64_t called);
+    /// Nothing shows such a caller which keys were put back: see docs/guarantees.md.
+    void extended_by_token(const Attempt& attempt, Time called);
+
+  private:
+    int count(const Attempt& attempt, std::int64_t Standing::*time, std::int64_t least) const;
+    void demand(const Attempt& attempt, int votes);
+
+    World& world_;
+    Ledger& ledger_;
+    const Cover& cover_;
+    Verdict& verdict_;
+};
+
+}  // namespace quorumlock::sim
