@@ -18,8 +18,8 @@
 #include "lib/base/node_set.h"
 #include "lib/base/small_bytes.h"
 #include "lib/env/env.h"
+#include "lib/protocol/key_votes.h"
 #include "lib/protocol/renewal.h"
-#include "lib/protocol/returned_keys.h"
 #include "lib/service/closing.h"
 
 namespace quorumlock {
@@ -106,12 +106,11 @@ class Lease : public ListHook<Lease> {
         downgraded_.store(false, std::memory_order_relaxed);
         fence_.store(0, std::memory_order_relaxed);
         counter_end = Instant::max();
-        obstacles.clear();
+        keys = {};
         renewal = {};
         renew_at = confirm_at = protocol::RenewalPlan::kNever;
         expiry_.store(0, std::memory_order_relaxed);
         confirmed_end_ = prove_from = {};
-        returned = {};
         loss_notice.reset();
         operation = nullptr;
         next_extension = nullptr;
@@ -122,9 +121,6 @@ class Lease : public ListHook<Lease> {
         kept_until = {};
         exit_keeps_until.store({}, std::memory_order_relaxed);
         with_successors = false;
-        lacks_votes = false;
-        is_new = false;
-        completing.clear();
         is_term = false;
         delays_host = false;
         is_tracked = false;
@@ -169,22 +165,6 @@ class Lease : public ListHook<Lease> {
         holders_.store((holders() | NodeSet::only(node)).bits(), std::memory_order_relaxed);
     }
 
-    /// A REPAIR is about to be sent. On a node that never had the key of a new lock, it is like a
-    /// late ACQUIRE, and this returns true. Elsewhere the key needs the proof of rule H4.
-    bool begin_repair(int node) noexcept {
-        const bool completes = is_new && !may_hold.has(node);
-        may_hold.add(node);  // It is undone like an acquire (rule A6).
-        if (completes) completing.add(node);
-        if (!completes) returned.on_repair(node);
-        return completes;
-    }
-    /// The answer to a REPAIR for which begin_repair() has returned true.
-    void end_completion(int node, NodeVote vote) noexcept {
-        completing.remove(node);
-        if (vote == NodeVote::granted && !obstacles.has(node)) add_holder(node);
-        if (vote == NodeVote::refused || vote == NodeVote::failed) may_hold.remove(node);
-    }
-
     Round* round = nullptr;  ///< Null while the nodes are asked nothing.
     Nanos ttl{0};            ///< The longest so far: a node may keep the key for this long.
     Nanos renew_ttl{0};      ///< The ttl of the acquire.
@@ -197,33 +177,26 @@ class Lease : public ListHook<Lease> {
     /// The servers keep the fencing counter at least until then (rule F8). max() for an adopted
     /// lock: no server has confirmed its number, so it must not be written.
     Instant counter_end = Instant::max();
-    NodeSet may_hold;  ///< Granted or unknown, and not yet asked to release.
-    /// The key was put back there during a quarantine. It keeps others away, but is not a vote.
-    NodeSet obstacles;
-    protocol::ReturnedKeys returned;
-    /// The first REPAIR is on its way there. A second one would make the key unproven.
-    NodeSet completing;
+    protocol::KeyVotes keys;
 
     // ---- owned by the front, Acquirer and HeldLocks ----
+    int users = 0;  ///< the handle, operations and queued tasks; recycled when it is 0
     std::shared_ptr<Lock> basis;               ///< see ServiceRef::rest_on(); the handle owns it
     std::shared_ptr<ServiceState> keep;        ///< set while a handle exists
     std::unique_ptr<LossNotice> loss_notice;   ///< guarded by ServiceState::lost_mutex_
     OperationState* operation = nullptr;       ///< waits for the current round; may be null
     OperationState* next_extension = nullptr;  ///< extensions waiting for the current one
-    int users = 0;  ///< the handle, operations and queued tasks; recycled when it is 0
     /// Held, and local waiters are not yet notified of its end.
     bool keeps_others_waiting = false;
-    bool may_downgrade = false;    ///< Set at its grant: it is not a slot, a job's or a leader's.
-    bool stays = false;            ///< It is never undone: only a release removes it (rule P4).
-    bool with_successors = false;  ///< Its rounds concern its token's family (rule P5).
-    bool lacks_votes = false;      ///< Some nodes had not granted it when it was won (rule H3).
-    bool is_term = false;          ///< It belongs to a candidate of an election.
-    bool has_note = false;         ///< Its note was written beside the key.
+    bool may_downgrade = false;  ///< Set at its grant: it is not a slot, a job's or a leader's.
+    bool is_term = false;        ///< It belongs to a candidate of an election.
     // Only the loop uses these, so they can share a byte.
-    bool is_new : 1 = false;  ///< It may still complete its votes without a proof (rule H3).
-    bool release_queued : 1 = false;         ///< Its release waits in the BurstQueue.
-    bool is_tracked : 1 = false;             ///< It was granted, and the loop has not seen its end.
-    bool delays_host : 1 = false;            ///< A stopping host waits for its release.
+    bool stays : 1 = false;            ///< It is never undone: only a release removes it (rule P4).
+    bool with_successors : 1 = false;  ///< Its rounds concern its token's family (rule P5).
+    bool has_note : 1 = false;         ///< Its note was written beside the key.
+    bool release_queued : 1 = false;   ///< Its release waits in the BurstQueue.
+    bool is_tracked : 1 = false;       ///< It was granted, and the loop has not seen its end.
+    bool delays_host : 1 = false;      ///< A stopping host waits for its release.
     std::atomic<std::uint32_t> worker{0};    ///< The tag of the thread that began the work.
     Instant awaited_until = Instant::max();  ///< Its grant. max(): its call had no wait.
     Instant held_since = Instant::max();     ///< max(): the observer does not count it as held.

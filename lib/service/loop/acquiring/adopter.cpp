@@ -78,7 +78,7 @@ void Adopter::on_decided(HandedLock& handed) {
 void Adopter::hold(HandedLock& handed) {
     Lease& lease = *handed.operation->lease;
     if (lease.token() == handed.token) {
-        lease.may_hold = context_.all_nodes();
+        lease.keys.assume(context_.all_nodes());
     } else {
         // Rule P1: the sender's token would keep these nodes from voting, for the sender's TTL.
         const Nanos ttl = std::max(lease.ttl, handed.expiry - context_.env().event_now());

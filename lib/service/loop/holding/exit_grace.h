@@ -18,7 +18,7 @@ class ExitGrace final : private nodes::AnswerEvents {
 
     /// Releases the lock with a delay, and postpones the delay's end until end() or end_all().
     void begin(Lease& lease) {
-        const NodeSet nodes = lease.may_hold;
+        const NodeSet nodes = lease.keys.may_hold();
         lease.kept_until = std::max(lease.kept_until, context_.env().event_now() + kExitGrace);
         if (const auto token = rounds_.undo(lease)) kept_.push_back({&lease, *token, nodes});
         arm();

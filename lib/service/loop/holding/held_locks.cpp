@@ -27,9 +27,7 @@ constexpr int kRetriesPerTtl = 100;
 /// A confirmation is an extension that leaves the expiry alone. A lock needs one if it outlasts
 /// max_ttl, which is all that a quarantine covers (rule E8), or to make a restored key a vote
 /// (rule H4).
-bool needs_confirmation(const Lease& lease) {
-    return lease.is_long() || lease.returned.await_round();
-}
+bool needs_confirmation(const Lease& lease) { return lease.is_long() || lease.keys.awaits_round(); }
 bool is_downgrading(const Lease& lease) { return Round::is_open(lease, nodes::Step::swap); }
 /// A downgrade sets the expiry too.
 bool is_extending(const Lease& lease) {
@@ -77,7 +75,7 @@ void HeldLocks::begin(Lease& lease, const Renewal& renew) {
     if (renew.on) lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
     plan_renewal(lease, &protocol::RenewalPlan::after_success);
     rounds_.notes().on_granted(lease);
-    lease.lacks_votes = lease.is_new = lease.holders() != context_.all_nodes();
+    lease.keys.on_granted(/*by_all=*/lease.holders() == context_.all_nodes());
     watch(lease);
 }
 
@@ -109,7 +107,7 @@ void HeldLocks::retry_renewal(Lease& lease) {
 
 /// Confirms the lock soon, because a restored key is not a vote until then (rule H4).
 void HeldLocks::plan_proof(Lease& lease) {
-    if (!lease.returned.await_round()) return;
+    if (!lease.keys.awaits_round()) return;
     lease.confirm_at = std::min(lease.confirm_at, std::max(env_.event_now(), lease.prove_from));
 }
 
@@ -127,7 +125,7 @@ void HeldLocks::on_repair_refused(Lease& lease, int node) {
 
 void HeldLocks::watch(Lease& lease) {
     Instant at = std::min({lease.renew_at, lease.confirm_at, lease.note_at, lease.validity_end()});
-    if (lease.lacks_votes) {
+    if (lease.keys.lacks_votes()) {
         // By then the slower nodes have answered, and other clients have undone their attempts.
         const Nanos moment = std::min(kCompleteVotesAfter, lease.renew_ttl / 4);
         at = std::min(
@@ -144,7 +142,7 @@ void HeldLocks::on_lease_timer(Lease& lease) {
     if (is_downgrading(lease)) return env_.arm(WatchedLease::of(lease), lease.validity_end());
     // Put the key on the remaining nodes too. Otherwise one restart could end a lock that won a
     // bare majority (rule H3).
-    if (std::exchange(lease.lacks_votes, false)) {
+    if (lease.keys.take_missing()) {
         restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()));
     }
     if (now >= lease.note_at) rounds_.notes().write(lease);
@@ -179,7 +177,7 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
     }
     operation.stage = CallStage::asking;
     attach_lease(lease, operation);
-    operation.lacked_votes = lease.is_new && lease.holders() != context_.all_nodes();
+    operation.lacked_votes = lease.keys.is_new() && lease.holders() != context_.all_nodes();
     if (operation.verb == Verb::downgrade) return downgrade(lease);
     extend(lease, operation.ttl, /*renewal=*/false);
 }
@@ -187,7 +185,7 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
 void HeldLocks::extend(Lease& lease, Nanos ttl, bool renewal) {
     const Nanos left = lease.validity_end() - env_.event_now();
     const Nanos limit = rounds_.extension_limit(ttl > Nanos{0} ? ttl : lease.ttl, left);
-    const bool proves = renewal && lease.returned.await_round();
+    const bool proves = renewal && lease.keys.awaits_round();
     lease.prove_from = proves ? env_.event_now() + kBetweenProofs : Instant{};
     rounds_.extension(lease, *this).start(ttl, limit, renewal);
     leases_.publish_stats();
@@ -309,11 +307,10 @@ void HeldLocks::on_released_by_token(const Lease& bare) {
     }
 }
 
-/// The lock is not ours, so `may_hold` stays empty, and nothing undoes it (rule R1).
+/// The lock is not ours, so may_hold() stays empty, and nothing undoes it (rule R1).
 void HeldLocks::start_extend_by_token(OperationState& operation) {
     const Nanos ttl = operation.ttl;
     Lease& lease = leases_.take(operation, operation.token, ttl);
-    lease.may_hold.clear();
     // An extension must find the lock even after a hand-over (rule P5).
     lease.with_successors = operation.token != kReaders;
     rounds_.extension(lease, *this).start(ttl, rounds_.time_limit(ttl), /*renewal=*/false);
@@ -342,7 +339,7 @@ void HeldLocks::let_go(Lease& lease) {
             rounds_.forget(lease);
             acquirer_.on_free(lease, /*refused=*/{}, /*released=*/false);
         } else {
-            const NodeSet refused = context_.all_nodes().minus(lease.may_hold);
+            const NodeSet refused = context_.all_nodes().minus(lease.keys.may_hold());
             if (was_held) rounds_.background().on_dropped(lease);
             rounds_.undo(lease);  // Even a lost lock may have left keys (rule R3).
             acquirer_.on_free(lease, refused, /*released=*/true);
@@ -352,7 +349,7 @@ void HeldLocks::let_go(Lease& lease) {
 
 /// Rule G7. The key that was put back must not keep others from a lock that was broken.
 void HeldLocks::on_taken_over(Lease& lease) {
-    if (lease.returned.unproven(0)) {
+    if (lease.keys.unproven(0)) {
         context_.node(0).undo(lease.resource(), lease.token(), lease.ttl);
     }
     lose(lease);
@@ -363,7 +360,7 @@ void HeldLocks::lose(Lease& lease, Hold end) {
     if (!lease.end_hold(end)) return;
     env_.disarm(WatchedLease::of(lease));
     observe_hold_end(lease, end == Hold::closed ? HoldEnd::closed : HoldEnd::lost);
-    acquirer_.on_free(lease, context_.all_nodes().minus(lease.may_hold), /*released=*/false);
+    acquirer_.on_free(lease, context_.all_nodes().minus(lease.keys.may_hold()), /*released=*/false);
     const bool watched = context_.front().on_lost(lease);
     if (end != Hold::lost || watched) return;
     warn_once(lease, lease.renewal.on() || lease.is_long()

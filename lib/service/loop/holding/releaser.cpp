@@ -38,11 +38,11 @@ Releaser::Releaser(Context& context, Operations& operations, Leases& leases, Rou
 
 void Releaser::start(OperationState& operation, Lease& lease) {
     if (operation.failed) {
-        lease.may_hold = operation.failed->had_key;
+        lease.keys.assume(operation.failed->had_key);
         operation.ttl =
             lease.kept_until == Instant{} ? Nanos{0} : lease.kept_until - env_.event_now();
     }
-    if (Release::is_under_way(lease) || lease.may_hold.empty()) {
+    if (Release::is_under_way(lease) || lease.keys.may_hold().empty()) {
         operation.lease = nullptr;
         operations_.fail(operation, not_held_error(Hold::let_go));
         return;
@@ -50,14 +50,14 @@ void Releaser::start(OperationState& operation, Lease& lease) {
     held_.on_release(lease);
     if (operation.ttl > Nanos{0}) return start_delayed(operation, lease);
     attach_lease(lease, operation);
-    const NodeSet refused = context_.all_nodes().minus(lease.may_hold);
+    const NodeSet refused = context_.all_nodes().minus(lease.keys.may_hold());
     round_for(operation, lease).start(rounds_.time_limit(lease.ttl));
     leases_.publish_stats();
     acquirer_.on_free(lease, refused, /*released=*/true);
 }
 
 void Releaser::keep_for(Lease& lease, Nanos delay) {
-    if (lease.may_hold.empty() || lease.release_queued) return;
+    if (lease.keys.may_hold().empty() || lease.release_queued) return;
     lease.kept_until = env_.event_now() + delay;
     on_keeping(delay);
 }
@@ -86,7 +86,7 @@ void Releaser::start_delayed(OperationState& operation, Lease& lease) {
 void Releaser::start_by_token(OperationState& operation) {
     const Nanos ttl = context_.settings().options.max_ttl;
     Lease& lease = leases_.take(operation, operation.token, ttl);
-    lease.may_hold = operation.failed ? operation.failed->had_key : context_.all_nodes();
+    lease.keys.assume(operation.failed ? operation.failed->had_key : context_.all_nodes());
     // A break must find the lock even after a hand-over. A plain release must leave the receiver
     // alone (rule P5).
     lease.with_successors = operation.broken_by != nullptr && operation.token != kReaders;

@@ -86,11 +86,8 @@ void Restorer::send(Job job) {
     Lease& lease = *job.lease;
     nodes::Node& node = context_.node(job.node);
     if (job.step == nodes::Step::repair) {
-        job.completes = lease.begin_repair(job.node);
-        job.was_obstacle = lease.obstacles.has(job.node);
-        if (!node.ready() && !context_.servers().quarantines().waives_all()) {
-            lease.obstacles.add(job.node);
-        }
+        const bool quarantined = !node.ready() && !context_.servers().quarantines().waives_all();
+        job.repair = lease.keys.begin_repair(job.node, quarantined);
     }
     const Nanos left = lease.expiry() - env_.event_now();
     // An open extension may make the validity longer without this node.
@@ -131,7 +128,7 @@ void Restorer::on_extended(Job job, const nodes::Answer& answer) {
     const NodeVote vote = answer.vote;
     if (vote == NodeVote::granted) {
         on_present(job);
-        const bool unproven = job.lease->returned.unproven(job.node);
+        const bool unproven = job.lease->keys.unproven(job.node);
         if (unproven && context_.servers().quarantines().waives_all()) restore_counter(job);
         return;
     }
@@ -146,7 +143,7 @@ void Restorer::on_extended(Job job, const nodes::Answer& answer) {
     if (alone && !can_prove_alone(*job.lease)) {
         return events_->on_taken_over(*job.lease);
     }
-    if (job.lease->completing.has(job.node)) return try_later(job);
+    if (job.lease->keys.repairing().has(job.node)) return try_later(job);
     job.step = nodes::Step::repair;
     send(job);
     if (alone) restore_counter(job);  // In the same write, so that no extension comes between them.
@@ -154,16 +151,13 @@ void Restorer::on_extended(Job job, const nodes::Answer& answer) {
 
 void Restorer::on_repaired(Job job, NodeVote vote) {
     Lease& lease = *job.lease;
-    if (job.completes) lease.end_completion(job.node, vote);
-    if (vote != NodeVote::granted) {
-        if (vote != NodeVote::unknown && !job.was_obstacle) lease.obstacles.remove(job.node);
-        return try_later(job);
-    }
+    if (lease.keys.end_repair(job.node, job.repair, vote)) lease.add_holder(job.node);
+    if (vote != NodeVote::granted) return try_later(job);
     on_present(job);
 }
 
 void Restorer::on_present(const Job& job) {
-    const bool needs_round = job.lease->returned.on_present(job.node) && context_.node_count() > 1;
+    const bool needs_round = job.lease->keys.on_present(job.node) && context_.node_count() > 1;
     if (needs_round) events_->on_key_returned(*job.lease);
 }
 
@@ -185,8 +179,8 @@ bool Restorer::can_prove_alone(const Lease& lease) const {
 
 void Restorer::on_counter_restored(const Job& job, NodeVote vote) {
     Lease& lease = *job.lease;
-    if (vote == NodeVote::granted) return lease.returned.accept(job.node);
-    if (!lease.returned.await_round()) return;  // The REPAIR has failed, and is tried again.
+    if (vote == NodeVote::granted) return lease.keys.accept(job.node);
+    if (!lease.keys.awaits_round()) return;  // The REPAIR has failed, and is tried again.
     if (vote == NodeVote::failed || vote == NodeVote::unknown) return try_later(job);
     events_->on_taken_over(lease);
 }
@@ -197,7 +191,7 @@ void Restorer::try_later(Job job) {
     const bool urgent = context_.servers().quarantines().waives_all();
     job.pause = std::clamp(2 * job.pause, kFirstRestorePause,
                            urgent ? kFirstRestorePause : kMaxRestorePause);
-    if (job.pause == kMaxRestorePause) job.lease->is_new = false;
+    if (job.pause == kMaxRestorePause) job.lease->keys.end_newness();
     lane(job.node).waiting.emplace(env_.event_now() + job.pause, job);
 }
 

@@ -13,6 +13,7 @@
 
 #include "lib/base/node_set.h"
 #include "lib/env/env.h"
+#include "lib/protocol/key_votes.h"
 #include "lib/service/loop/context.h"
 #include "lib/service/loop/rounds/leases.h"
 
@@ -50,11 +51,9 @@ class Restorer final : private nodes::AnswerEvents {
         Lease* lease = nullptr;
         Token token{};
         int node = 0;
-        bool completes = false;  ///< Its REPAIR is like a late ACQUIRE, and needs no proof.
         nodes::Step step = nodes::Step::extend;
         Nanos pause{0};  ///< The pause before its last try.
-        /// The node was in Lease::obstacles before the REPAIR was sent.
-        bool was_obstacle = false;
+        protocol::KeyVotes::Repair repair{};
         bool ends_at_refusal = false;
     };
     /// Each node has its own queue of jobs, so that a frozen node does not hold up the others.

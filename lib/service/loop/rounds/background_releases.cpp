@@ -29,7 +29,7 @@ void BackgroundReleases::on_dropped(const Lease& lease) {
     const protocol::Call call{protocol::CallKind::release, context_.env().event_now(), lease.ttl};
     DroppedLock lock{lease.token(), {}, context_.call_limits().of(call).end};
     if (lock.call_end <= call.started) return;
-    lock.verdict.begin(context_.node_count(), lease.holders(), lease.may_hold,
+    lock.verdict.begin(context_.node_count(), lease.holders(), lease.keys.may_hold(),
                        lease.validity_end());
     if (!outage_.has_quorum()) return add_dropped(lock);
     if (context_.settings().reporters == context_.all_nodes()) last_dropped_ = lock;

@@ -42,7 +42,7 @@ NodeSet Downgrade::choose_nodes() {
             leave_out(i, {CauseClass::unsupported, "cannot replace a lock's token"});
         } else if (voters_.count() > 1 && !node.ready()) {  // A cluster may serve this key anyway.
             leave_out(i, node.status().cause);
-        } else if (!lease_->may_hold.has(i) || lease_->returned.unproven(i)) {
+        } else if (!lease_->keys.may_hold().has(i) || lease_->keys.unproven(i)) {
             // The node lacks the key, or has a restored one that is not confirmed yet (rule H4).
             leave_out(i, {CauseClass::busy, "has no vote for this lock yet"});
         }
@@ -119,13 +119,9 @@ void Downgrade::commit() {
     lease.become_reader(std::max(lease.fence(), machine_.fence()));
     // The writer's token is undone even where it was swapped, because a REPAIR may still be on its
     // way (rule C6).
-    undo(writer, std::exchange(lease.may_hold, std::exchange(may_have_swapped_, {})));
+    undo(writer, lease.keys.on_downgraded(std::exchange(may_have_swapped_, {})));
     lease.extend(lease.validity_end(), machine_.votes().yes);
     lease.counter_end = started_ + voters_.settings.options.fence_retention;
-    lease.returned = {};
-    lease.obstacles.clear();
-    lease.completing.clear();
-    lease.lacks_votes = lease.is_new = false;
 }
 
 void Downgrade::undo(const Token& token, NodeSet nodes) {

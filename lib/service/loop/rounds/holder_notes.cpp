@@ -77,7 +77,8 @@ void HolderNotes::write(Lease& lease) {
 }
 
 void HolderNotes::remove(Lease& lease) const {
-    if (!std::exchange(lease.has_note, false)) return;
+    if (!lease.has_note) return;
+    lease.has_note = false;
     const nodes::Ask question{
         .step = nodes::Step::write_note, .resource = lease.resource(), .token = &lease.token()};
     for (const auto& node : context_.nodes()) {

@@ -37,9 +37,8 @@ void LateAnswers::on_vote(int node, const Token& token, NodeVote vote) {
     if (open == votes_.end() || !open->nodes.has(node)) return;
     open->nodes.remove(node);
     Lease& lease = *open->lease;
-    const bool was_repaired = lease.holders().has(node) || lease.returned.unproven(node);
-    if (!was_repaired && (vote == NodeVote::refused || vote == NodeVote::failed))
-        lease.may_hold.remove(node);
+    const bool was_repaired = lease.holders().has(node);
+    if (!was_repaired) lease.keys.on_late_answer(node, vote);
 }
 
 // ---- releases ----

@@ -37,7 +37,7 @@ class LateAnswers {
     struct OpenVotes {
         /// Leases stay in their pool, so the token shows whether this is still the same lock.
         bool is_obsolete() const {
-            return nodes.empty() || lease->hold() != Hold::held || !lease->is_new ||
+            return nodes.empty() || lease->hold() != Hold::held || !lease->keys.is_new() ||
                    lease->token() != token;
         }
         Lease* lease;

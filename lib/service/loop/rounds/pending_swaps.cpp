@@ -21,7 +21,7 @@ void PendingSwaps::revert(const Lease& lease, const Token& sender, Instant expir
          .to = sender,
          .expiry = expiry,
          .give_up_at = context_.env().event_now() + lease.ttl},
-        lease.may_hold);
+        lease.keys.may_hold());
 }
 
 void PendingSwaps::keep(const Lease& lease, NodeSet nodes, const std::optional<Token>& kept,

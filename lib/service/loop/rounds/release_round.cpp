@@ -24,7 +24,7 @@ void Release::prepare(const Call& call) {
     Lease& lease = *lease_;
     voters_.notes.remove(lease);
     // Rule R1: nodes that certainly never held the token are not asked.
-    voters_.all.minus(lease.may_hold).each([&](int node) {
+    voters_.all.minus(lease.keys.may_hold()).each([&](int node) {
         reply(node).answered = true;
         reply(node).asked = false;
         reply(node).cause.kind = CauseClass::none;
@@ -35,13 +35,13 @@ void Release::prepare(const Call& call) {
 
 void Release::begin(const Call& call, protocol::ReleaseKind kind) {
     prepare(call);
-    judge_.begin(kind, voters_.count(), lease_->holders(), lease_->may_hold,
+    judge_.begin(kind, voters_.count(), lease_->holders(), lease_->keys.may_hold(),
                  lease_->validity_end());
 }
 
 void Release::repeat(const Call& call, const protocol::ReleaseHistory& history) {
     prepare(call);
-    judge_.repeat(history, voters_.count(), lease_->may_hold);
+    judge_.repeat(history, voters_.count(), lease_->keys.may_hold());
     if (!history.verdict) return;
     // These nodes may have repeated the release without a report.
     voters_.all.minus(voters_.settings.reporters).each([&](int node) {
@@ -74,8 +74,8 @@ void Release::start(Nanos time_limit) {
          .resource = lease.resource(),
          .token = &lease.token(),
          .ttl = lease.ttl},
-        lease.may_hold, time_limit);
-    lease.may_hold.clear();
+        lease.keys.may_hold(), time_limit);
+    lease.keys.take_for_release();
     apply();
 }
 
@@ -85,7 +85,7 @@ void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
     events_->on_keeping(delay);
     kept_ = kept;
     kept_until_ = env_.event_now() + delay;
-    delayed_on_ = std::exchange(lease.may_hold, {});
+    delayed_on_ = lease.keys.take_for_release();
     unchecked_ = judge_.is_repeated() ? delayed_on_ : NodeSet{};
     voters_.swaps.on_round(delayed_on_, /*is_open=*/true);
     lease.ttl = std::max(lease.ttl, delay);

@@ -16,6 +16,7 @@ namespace quorumlock::detail {
 using nodes::Step;
 using protocol::AcquireDecision;
 using protocol::ExtendDecision;
+using protocol::KeyVotes;
 using protocol::Votes;
 
 namespace {
@@ -51,15 +52,15 @@ std::optional<Token> Rounds::undo(Lease& lease) {
         return std::nullopt;
     }
     voters_.notes.remove(lease);
-    if (lease.kept_until != Instant{} && !lease.may_hold.empty()) {  // Rule R8
+    if (lease.kept_until != Instant{} && !lease.keys.may_hold().empty()) {  // Rule R8
         std::optional<Token> kept = fresh_token(voters_.env);
         if (kept && lease.token().shared()) kept = kept->for_reader();
-        voters_.swaps.keep(lease, lease.may_hold, kept, voters_.notes.in_kept_key(lease),
+        voters_.swaps.keep(lease, lease.keys.may_hold(), kept, voters_.notes.in_kept_key(lease),
                            lease.kept_until);
         forget(lease);
         return kept;
     }
-    lease.may_hold.each(
+    lease.keys.may_hold().each(
         [&](int i) { voters_.node(i).undo(lease.resource(), lease.token(), lease.ttl); });
     forget(lease);
     return std::nullopt;
@@ -67,7 +68,7 @@ std::optional<Token> Rounds::undo(Lease& lease) {
 
 void Rounds::forget(Lease& lease) {
     if (lease.round != nullptr) lease.round->end();
-    lease.may_hold.clear();
+    lease.keys.take_for_release();
 }
 
 void Round::end_if_over(Lease& lease) {
@@ -207,8 +208,8 @@ void Attempt::start(const Plan& plan) {
     impatient_ = false;
     // Rule A3: the clock is read before the first byte is handed to any node.
     machine_.begin(voters_.count(), env_.event_now(), voters_.settings.terms(lease_->ttl), fence_);
-    lease_->may_hold = one_first_ ? NodeSet::only(plan.first) : voters_.all;
-    ask_for_lock(lease_->may_hold, plan.want_remaining, plan.wake, plan.time_limit);
+    lease_->keys.on_asked(one_first_ ? NodeSet::only(plan.first) : voters_.all);
+    ask_for_lock(lease_->keys.may_hold(), plan.want_remaining, plan.wake, plan.time_limit);
 }
 
 void Attempt::ask_for_lock(NodeSet to, bool want_remaining, bool wake, Nanos time_limit) {
@@ -245,7 +246,7 @@ void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
         reply(node).cause = {CauseClass::broken,
                              "this process was paused, so the reply is too old"};
     }
-    if (vote == NodeVote::refused || vote == NodeVote::failed) lease.may_hold.remove(node);
+    lease.keys.on_answer(node, vote);
     if (one_first_) {
         if (vote != NodeVote::granted) return events_->on_first_failed(lease, node, answer);
         ask_the_others(node);
@@ -264,7 +265,7 @@ void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
 /// is safe, and only costs validity. The other nodes have their own time limit (rule T5).
 void Attempt::ask_the_others(int first) {
     one_first_ = false;
-    lease_->may_hold = voters_.all;
+    lease_->keys.on_asked(voters_.all);
     const Instant started = started_;
     ask_for_lock(voters_.all.minus(NodeSet::only(first)), true, true,
                  voters_.trips.time_limit(lease_->ttl));
@@ -368,11 +369,7 @@ void Extension::start(Nanos ttl, Nanos time_limit, bool renewal) {
     machine_.begin(voters_.count(), env_.event_now(), voters_.settings.terms(trusted_),
                    bare ? Instant::max() : lease_->validity_end());
     lease_->ttl = std::max(lease_->ttl, ttl);
-    lease_->returned.on_round();
-    // Rule G5: after the quarantine, no attempt can still count a vote that the restart has lost.
-    NodeSet(lease_->obstacles).each([&](int node) {
-        if (voters_.node(node).ready()) lease_->obstacles.remove(node);
-    });
+    lease_->keys.begin_round([this](int node) { return voters_.node(node).ready(); });
     ask({.step = Step::extend,
          .resource = lease_->resource(),
          .token = &lease_->token(),
@@ -396,9 +393,10 @@ const nodes::Answer& Extension::as_vote(int node, const nodes::Answer& answer) {
     static const nodes::Answer kObstacle{.vote = NodeVote::failed, .cause = &kPutBack};
     static const nodes::Answer kUnproven{.vote = NodeVote::failed, .cause = &kRepaired};
     if (answer.vote != NodeVote::granted) return answer;
-    if (lease_->returned.on_present(node)) events_->on_key_returned(*lease_);
-    if (lease_->obstacles.has(node)) return kObstacle;
-    return lease_->returned.unproven(node) ? kUnproven : answer;
+    if (lease_->keys.on_present(node)) events_->on_key_returned(*lease_);
+    const KeyVotes::Standing standing = lease_->keys.standing(node);
+    if (standing == KeyVotes::Standing::vote) return answer;
+    return standing == KeyVotes::Standing::obstacle ? kObstacle : kUnproven;
 }
 
 void Extension::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
@@ -424,8 +422,7 @@ void Extension::apply(ExtendDecision decision) {
     decided_ = true;
     set_renewal(false);
     if (decision == ExtendDecision::extended) {
-        const NodeSet proven =
-            lease_->returned.on_success().minus(lease_->obstacles | machine_.votes().no);
+        const NodeSet proven = lease_->keys.on_success().minus(machine_.votes().no);
         lease_->note_round(started_, ttl_, trusted_);
         lease_->extend(machine_.validity_end(), machine_.votes().yes | proven);
         repair(machine_.votes().no);
@@ -440,9 +437,10 @@ void Extension::repair(NodeSet nodes) {
     // token is not held here, and its end is unknown.
     const bool held = decision() == ExtendDecision::extended && lease_->hold() == Hold::held;
     if (!held || env_.event_now() >= lease_->validity_end()) return;
-    (nodes & voters_.settings.repairers).minus(repairing_ | lease_->completing).each([&](int node) {
+    const NodeSet busy = repairing_ | lease_->keys.repairing();
+    (nodes & voters_.settings.repairers).minus(busy).each([&](int node) {
         if (reply(node).vote != NodeVote::absent) return;
-        (void)lease_->begin_repair(node);
+        (void)lease_->keys.begin_repair(node, /*quarantined=*/false);
         const nodes::Ask question{.step = Step::repair,
                                   .resource = lease_->resource(),
                                   .token = &lease_->token(),
@@ -475,11 +473,12 @@ void Extension::keep_counter() {
 
 void Extension::on_repair_answer(int node, const nodes::Answer& answer) {
     repairing_.remove(node);
-    if (lease_->completing.has(node)) lease_->end_completion(node, answer.vote);
-    if (answer.vote == NodeVote::granted && lease_->returned.on_present(node)) {
+    const KeyVotes::Repair sent{.completes = lease_->keys.repairing().has(node)};
+    if (lease_->keys.end_repair(node, sent, answer.vote)) lease_->add_holder(node);
+    if (answer.vote == NodeVote::granted && lease_->keys.on_present(node)) {
         events_->on_key_returned(*lease_);
     }
-    if (answer.vote == NodeVote::refused && lease_->returned.unproven(node)) {
+    if (answer.vote == NodeVote::refused && lease_->keys.unproven(node)) {
         events_->on_repair_refused(*lease_, node);
     }
     if (voters_.observations != nullptr) observe(node, Step::repair, answer, env_.event_now());
@@ -495,7 +494,7 @@ void Extension::end() {
     set_renewal(false);
     std::exchange(repairing_, {}).each([&](int node) {
         voters_.node(node).give_up(repair_tickets_[static_cast<std::size_t>(node)], false);
-        lease_->completing.remove(node);
+        lease_->keys.abandon_repair(node);
     });
     leave_lease();
     pool_.give_back(*this);

@@ -45,7 +45,7 @@ void Swap::start(const nodes::Ask& question) {
         // This cannot decide the round, because such nodes are a minority.
         (void)machine_.on_vote(node, NodeVote::failed, now);
     });
-    if (writes_) lease_->may_hold = able;
+    if (writes_) lease_->keys.on_asked(able);
     ask(question, able, voters_.trips.time_limit(lease_->ttl));
 }
 
@@ -60,8 +60,8 @@ void Swap::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
         former_expiry_ = std::max(former_expiry_, now + std::min<Nanos>(left, limits::kMaxMaxTtl));
         counter_ = std::max(counter_, answer.counter);
         if (writes_) lease.add_holder(node);
-    } else if (vote != NodeVote::unknown && !decided_) {
-        lease.may_hold.remove(node);
+    } else if (!decided_) {
+        lease.keys.on_answer(node, vote);
     }
     apply(machine_.on_vote(node, vote, now));
     end_if_over(lease);

@@ -1,0 +1,63 @@
+#include "lib/protocol/key_votes.h"
+
+namespace quorumlock::protocol {
+
+KeyVotes::Standing KeyVotes::standing(int node) const noexcept {
+    if (obstacles_.has(node)) return Standing::obstacle;
+    return unproven(node) ? Standing::unproven : Standing::vote;
+}
+
+void KeyVotes::on_answer(int node, NodeVote vote) noexcept {
+    if (vote == NodeVote::refused || vote == NodeVote::failed) may_hold_.remove(node);
+}
+
+void KeyVotes::on_late_answer(int node, NodeVote vote) noexcept {
+    if (!unproven(node)) on_answer(node, vote);
+}
+
+NodeSet KeyVotes::on_downgraded(NodeSet may_have_swapped) noexcept {
+    const NodeSet of_writer = std::exchange(*this, {}).may_hold_;
+    may_hold_ = may_have_swapped;
+    return of_writer;
+}
+
+KeyVotes::Repair KeyVotes::begin_repair(int node, bool quarantined) noexcept {
+    const Repair repair{.completes = is_new_ && !may_hold_.has(node),
+                        .adds_obstacle = !obstacles_.has(node)};
+    may_hold_.add(node);  // It is undone like an acquire (rule A6).
+    if (quarantined) obstacles_.add(node);
+    if (repair.completes) repairing_.add(node);
+    if (!repair.completes) {
+        accept(node);  // A proof that has begun concerns the former key.
+        unproven_.add(node);
+    }
+    return repair;
+}
+
+bool KeyVotes::end_repair(int node, Repair repair, NodeVote vote) noexcept {
+    if (repair.completes) repairing_.remove(node);
+    if (repair.completes) on_answer(node, vote);
+    const bool may_be_set = vote == NodeVote::granted || vote == NodeVote::unknown;
+    if (repair.adds_obstacle && !may_be_set) obstacles_.remove(node);
+    return repair.completes && vote == NodeVote::granted && !obstacles_.has(node);
+}
+
+bool KeyVotes::on_present(int node) noexcept {
+    if (!unproven_.has(node) || present_.has(node)) return false;
+    present_.add(node);
+    return true;
+}
+
+void KeyVotes::accept(int node) noexcept {
+    unproven_.remove(node);
+    present_.remove(node);
+    proving_.remove(node);
+}
+
+NodeSet KeyVotes::on_success() noexcept {
+    unproven_ = unproven_.minus(proving_);
+    present_ = present_.minus(proving_);
+    return std::exchange(proving_, {}).minus(obstacles_);
+}
+
+}  // namespace quorumlock::protocol

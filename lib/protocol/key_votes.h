@@ -1,0 +1,102 @@
+// Where the keys of one token may be, and which of them count as votes. No I/O.
+//
+// A key that its holder has put back keeps others away at once, but it votes only later:
+//
+// - It may have been missing because the lock was broken, or because another client has held it
+//   meanwhile. So the other nodes must confirm the lock first, in a round that began after the key
+//   was back (rule H4). The first key of a new lock on a node needs no such proof (rule H3).
+// - During a quarantine, a rival's attempt may still count a vote that the restart has lost. So a
+//   key that is set then votes only in rounds that begin after the quarantine (rule G5).
+#pragma once
+
+#include <cstdint>
+#include <utility>
+
+#include <quorumlock/error.h>
+
+#include "lib/base/node_set.h"
+
+namespace quorumlock::protocol {
+
+class KeyVotes {
+  public:
+    enum class Standing : std::uint8_t {
+        vote,
+        obstacle,  ///< It waits for the end of a quarantine.
+        unproven,  ///< It waits for a round of the other nodes.
+    };
+    /// Its sender keeps this until the answer.
+    struct Repair {
+        bool completes = false;  ///< It is like a late ACQUIRE, and needs no proof.
+        bool adds_obstacle = false;
+    };
+
+    /// Granted or unknown, and not yet asked to release.
+    NodeSet may_hold() const noexcept { return may_hold_; }
+    /// What a key on this node counts as.
+    Standing standing(int node) const noexcept;
+    /// Returns true if the key needs a proof, even if it is also an obstacle.
+    bool unproven(int node) const noexcept { return unproven_.has(node); }
+    /// Returns true if a successful round would prove a key.
+    bool awaits_round() const noexcept { return !present_.empty(); }
+    /// The first REPAIR is on its way there. A second one would make the key unproven.
+    NodeSet repairing() const noexcept { return repairing_; }
+    /// Returns true while the lock may complete its votes without a proof.
+    bool is_new() const noexcept { return is_new_; }
+    /// Returns true from a grant by only some nodes until take_missing().
+    bool lacks_votes() const noexcept { return lacks_votes_; }
+    bool operator==(const KeyVotes&) const = default;
+
+    // ---- getting the lock, and giving it up ----
+    /// These are all nodes that were asked to set the key.
+    void on_asked(NodeSet nodes) noexcept { may_hold_ = nodes; }
+    void on_answer(int node, NodeVote vote) noexcept;
+    /// The same after the time limit, when a REPAIR may have followed.
+    void on_late_answer(int node, NodeVote vote) noexcept;
+    void on_granted(bool by_all) noexcept { lacks_votes_ = is_new_ = !by_all; }
+    /// Returns true once if the missing votes must be asked for.
+    bool take_missing() noexcept { return std::exchange(lacks_votes_, false); }
+    void end_newness() noexcept { is_new_ = false; }
+    /// Starts over with the reader's keys. Returns the nodes that may have the writer's.
+    NodeSet on_downgraded(NodeSet may_have_swapped) noexcept;
+    /// These nodes may have a key that an earlier call or another client has set.
+    void assume(NodeSet nodes) noexcept { may_hold_ = nodes; }
+    /// Returns may_hold(), which is empty afterwards.
+    NodeSet take_for_release() noexcept { return std::exchange(may_hold_, {}); }
+
+    // ---- putting a key back ----
+    Repair begin_repair(int node, bool quarantined) noexcept;
+    /// Returns true if the key is there and votes at once.
+    bool end_repair(int node, Repair repair, NodeVote vote) noexcept;
+    /// Nobody waits for the answer any more.
+    void abandon_repair(int node) noexcept { repairing_.remove(node); }
+    /// A reply shows that the node has the key. Returns true if that calls for a round.
+    bool on_present(int node) noexcept;
+    /// The key needs no round, because the counter of the only server vouches for it (rule G7).
+    void accept(int node) noexcept;
+
+    // ---- an extension ----
+    /// `is_ready(node)` is false during a quarantine.
+    template <class F>
+    void begin_round(F is_ready) {
+        proving_ = present_;
+        obstacles_.each([&](int node) {
+            if (is_ready(node)) obstacles_.remove(node);
+        });
+    }
+    /// Returns the nodes whose keys this round has turned into votes.
+    NodeSet on_success() noexcept;
+
+  private:
+    NodeSet may_hold_;
+    NodeSet obstacles_;
+    NodeSet repairing_;
+    // Each is a subset of the one before.
+    NodeSet unproven_;
+    NodeSet present_;
+    NodeSet proving_;
+    bool is_new_ = false;
+    bool lacks_votes_ = false;
+};
+
+}  // namespace quorumlock::protocol
