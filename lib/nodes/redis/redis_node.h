@@ -3,6 +3,7 @@
 //
 // Its parts:
 //  - RedisConnector: makes the connection
+//  - KnownServer, in the connector: which process is replying
 //  - SilenceWatch: notices that the server does not reply
 //  - RedisSender: chooses and writes the requests, which are the types in requests/
 //  - RedisPipeline: commands that have no reply yet
@@ -67,7 +68,9 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     }
     bool settled() const noexcept override { return settled_; }
     Abilities abilities() const noexcept override { return kRedisAbilities; }
-    std::uint64_t identity() const noexcept override { return connector_.identity(); }
+    std::uint64_t identity() const noexcept override {
+        return connector_.known_server().identity();
+    }
     void prepare_wake() override;
     bool can_wake() const noexcept override { return wakeups_.tracking() && ready(); }
     void end_quarantine() override;
@@ -151,6 +154,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void notify();
     RedisSession& session() noexcept { return connector_.session(); }
     const RedisSession& session() const noexcept { return connector_.session(); }
+    KnownServer& known_server() noexcept { return connector_.known_server(); }
 
     // Sending.
     /// Also true after the server has closed an idle connection. Commands then wait for the next

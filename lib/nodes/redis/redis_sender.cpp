@@ -104,7 +104,7 @@ requests::Any RedisSender::choose_acquire(const Ask& ask) {
     // not work after ASKING, which covers only one. It also needs SET PXAT (Redis 6.2), and no
     // proxy, which may answer TIME with its own clock.
     if (ask.fence && !shared && !asked_for_import_ && connector_.ready() &&
-        !connector_.server().before_6_2 && !connector_.behind_proxy()) {
+        !connector_.server().before_6_2 && !known_server().behind_proxy()) {
         const bool is_new = names_.expects_new(ask.resource, clock_.trip());
         const std::int64_t start = commands_.plain_start(is_new, proposal, clock_, now);
         if (start > 0) return requests::PlainAcquire{.proposal = start, .asked = now};
@@ -185,8 +185,8 @@ bool RedisSender::on_error(const ErrorMeaning& error) {
 // ---- housekeeping commands ----
 
 void RedisSender::ping() {
-    ask_history();                                 // If this sends INFO, no PING is needed.
-    if (connector_.doubts_identity()) identify();  // A proxy answers a ping itself.
+    ask_history();                                     // If this sends INFO, no PING is needed.
+    if (known_server().doubts_identity()) identify();  // A proxy answers a ping itself.
     if (!pipeline_.empty()) return;
     ++commands_sent_;
     send_housekeeping(requests::Ping{});
@@ -209,7 +209,7 @@ void RedisSender::ask_history() {
 /// That goes out in the same write, so it costs no round trip. Returns true if it was sent, which
 /// makes `entry` invalid.
 bool RedisSender::identify_after(const Outstanding& entry) {
-    if (!entry.needs_identity() || !connector_.doubts_identity()) return false;
+    if (!entry.needs_identity() || !known_server().doubts_identity()) return false;
     identify();
     return true;
 }

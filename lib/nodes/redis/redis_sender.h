@@ -91,6 +91,7 @@ class RedisSender {
     void identify();
     bool identify_after(const Outstanding& entry);
     RedisSession& session() noexcept { return connector_.session(); }
+    const KnownServer& known_server() const noexcept { return connector_.known_server(); }
 
     RedisCommands& commands_;
     RedisConnector& connector_;

@@ -72,18 +72,15 @@ void RedisConnector::open() {
 
 void RedisConnector::reconnect(Cause why, Instant last_alive, bool at_once) {
     QL_CHECK(phase_ == Phase::ready);
-    if (server_.client_id != 0 && !server_.run_id.empty()) {
-        to_kill_ = server_.client_id;
-        former_run_id_ = server_.run_id;
+    if (server().client_id != 0 && !server().run_id.empty()) {
+        to_kill_ = server().client_id;
+        former_run_id_ = server().run_id;
     } else {
         unkillable_ = true;
     }
     session_.drop();
     name_.stop();
-    // Behind a proxy, an open connection does not show that the server's process was still alive.
-    // Only the last INFO does (rule G9).
-    former_.note_end(behind_proxy() || doubted_ ? std::min(last_alive, identified_at_)
-                                                : last_alive);
+    known_.on_lost(last_alive);
     cause_ = std::move(why);
     wait_for_next_attempt(at_once);
 }
@@ -180,7 +177,7 @@ void RedisConnector::on_primary(const HostAndPort& place) {
     if (phase_ != Phase::confirming) return;
     phase_ = Phase::handshaking;
     unconfirmed_ = false;
-    confirmed_replicas_ = server_.replicas;
+    confirmed_replicas_ = server().replicas;
     if (is_handshake_stale()) return greet();
     ask_other_addresses();
 }
@@ -207,14 +204,14 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
     const auto progress = handshake_.on_reply(reply);
     if (progress == RedisHandshake::Progress::more) return;
     // Without a look-up, only its run_id shows that this is still our server (N17).
-    if (session_.guessed() && !admitted(handshake_.server().run_id)) {
+    if (session_.guessed() && !known_.admitted(handshake_.server().run_id)) {
         uri_.last_address.clear();
         return address_failed({CauseClass::unreachable, "another server has its last address"});
     }
-    server_ = handshake_.server();
+    known_.info() = handshake_.server();
     if (progress == RedisHandshake::Progress::failed) {
-        if (server_.in_cluster && uri_.automatic) return on_cluster();
-        if (server_.role == "replica") former_.note_replica(server_);
+        if (server().in_cluster && uri_.automatic) return on_cluster();
+        known_.on_handshake_failed();
         if (handshake_.cause().kind == CauseClass::busy) loading_at_ = env_.event_now();
         if (reply.type == Type::error && is_unavailable(reply.text))
             return await_loading(handshake_.cause());
@@ -222,14 +219,14 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
     }
     // The server's clock and age are only as exact as its reply was prompt.
     if (is_handshake_stale()) return greet();
-    if (!server_.before_6_2) return try_select();
+    if (!server().before_6_2) return try_select();
     phase_ = Phase::timing;  // within the handshake's time limit
     session_.write(resp::command({"TIME"}));
 }
 
 /// The INFO of Redis 6.0 lacks the clock. If TIME is refused, the clock is hidden.
 void RedisConnector::on_time(const resp::Value& reply) {
-    server_.wall_us = time_in(reply);
+    known_.info().wall_us = time_in(reply);
     phase_ = Phase::handshaking;
     try_select();
 }
@@ -238,16 +235,16 @@ void RedisConnector::on_time(const resp::Value& reply) {
 /// (rule G9). This also reads the restart record again, which the handshake may have read from
 /// another database.
 void RedisConnector::try_select() {
-    if (!server_.may_be_pooled || uri_.in_cluster) return confirm_primary();
+    if (!server().may_be_pooled || uri_.in_cluster) return confirm_primary();
     phase_ = Phase::selecting;  // within the handshake's time limit
     session_.write(
-        resp::command({"EVAL", kSelectScript, server_.record ? "1" : "0",
-                       server_.record ? record_key_ : "-", resp::Decimal(uri_.database).view()}));
+        resp::command({"EVAL", kSelectScript, server().record ? "1" : "0",
+                       server().record ? record_key_ : "-", resp::Decimal(uri_.database).view()}));
 }
 
 void RedisConnector::on_select(const resp::Value& reply) {
-    server_.pins_database = reply.type == Type::string || reply.type == Type::nil;
-    if (server_.pins_database && server_.record) server_.record = std::string(reply.text);
+    known_.info().pins_database = reply.type == Type::string || reply.type == Type::nil;
+    if (server().pins_database && server().record) known_.info().record = std::string(reply.text);
     const bool is_refusal = reply.text.starts_with("ERR") || classify(reply.text).forbidden();
     // A proxy that has just lost its server says nothing about the script.
     if (reply.type == Type::error && !is_refusal) return address_failed(cause_of(reply.text));
@@ -257,8 +254,8 @@ void RedisConnector::on_select(const resp::Value& reply) {
 
 void RedisConnector::confirm_primary() {
     // Asking slow Sentinels after each repeated handshake would make that one stale too.
-    const bool is_confirmed = !watch_ || confirmed_replicas_ == server_.replicas;
-    if (!unconfirmed_ && (is_confirmed || !watch_->may_be_outdated(server_.replicas)))
+    const bool is_confirmed = !watch_ || confirmed_replicas_ == server().replicas;
+    if (!unconfirmed_ && (is_confirmed || !watch_->may_be_outdated(server().replicas)))
         return ask_other_addresses();
     phase_ = Phase::confirming;  // within the handshake's time limit
     watch_->locate();
@@ -269,10 +266,10 @@ void RedisConnector::confirm_primary() {
 void RedisConnector::ask_other_addresses() {
     std::vector<std::string> others = session_.addresses();
     if (!others.empty()) std::erase(others, session_.address());
-    if (others.empty() || server_.run_id.empty()) return on_others_known();
+    if (others.empty() || server().run_id.empty()) return on_others_known();
     const Nanos limit = kOthersMayTake + 4 * round_trip_;
     fresh_until_ = env_.event_now() + limit + options_.connect_timeout;  // the handshake goes on
-    others_ = std::make_unique<OtherAddresses>(others, server_.run_id, limit, uri_,
+    others_ = std::make_unique<OtherAddresses>(others, server().run_id, limit, uri_,
                                                session_.password(), env_, others_known_);
 }
 
@@ -287,7 +284,8 @@ void RedisConnector::on_others_known() {
     }
     if (others_) session_.restart_wait();  // That time was not the server's.
     others_.reset();
-    if (!former_.may_have_only_restarted(server_, env_.event_now())) return date_promotion();
+    if (!known_.former().may_have_only_restarted(server(), env_.event_now()))
+        return date_promotion();
     phase_ = Phase::examining;  // within the handshake's time limit
     session_.write(resp::command({"INFO", "stats", "commandstats"}));
 }
@@ -295,7 +293,7 @@ void RedisConnector::on_others_known() {
 /// A restart from a file can look like a promotion, and the statistics tell the two apart
 /// (rule G8). Redis 6.2 replies with an error, but there a primary takes no history from its file.
 void RedisConnector::on_statistics(const resp::Value& reply) {
-    server_.was_replica = !never_replicated(reply.text);
+    known_.info().was_replica = !never_replicated(reply.text);
     date_promotion();
 }
 
@@ -303,24 +301,24 @@ void RedisConnector::on_statistics(const resp::Value& reply) {
 /// (rule F11). That matters only for a single node: with several, the proposal follows the latest
 /// clock (rule F7).
 bool RedisConnector::clock_is_behind() const {
-    if (!options_.commands || !options_.commands->has_one_node() || server_.wall_us <= 0)
+    if (!options_.commands || !options_.commands->has_one_node() || server().wall_us <= 0)
         return false;
     const Nanos greeted = env_.wall_now() - (env_.now() - greeted_at_);
-    return server_.wall_us < in_us(greeted - ServerClock::kMinLag);
+    return server().wall_us < in_us(greeted - ServerClock::kMinLag);
 }
 
 void RedisConnector::date_promotion() {
     promoted_at_.reset();
-    if (!server_.was_replica) return admit();
+    if (!server().was_replica) return admit();
     if (options_.dates_promotions) promoted_at_ = env_.event_now();
-    if (former_.known() && former_.replication_id() != server_.replication_id) {
-        server_.promotion_seen = env_.event_now();
+    if (known_.former().known() && known_.former().replication_id() != server().replication_id) {
+        known_.info().promotion_seen = env_.event_now();
     }
     if (!options_.dates_promotions && !clock_is_behind()) return admit();
     if (promotion_key_.empty()) return admit();
     phase_ = Phase::dating;  // within the handshake's time limit
     session_.write(
-        resp::command({"EVAL", kPromotionScript, "1", promotion_key_, server_.replication_id}));
+        resp::command({"EVAL", kPromotionScript, "1", promotion_key_, server().replication_id}));
 }
 
 /// The first client of a promoted server records when it was promoted. Programs that start later
@@ -329,7 +327,7 @@ void RedisConnector::on_promotion_reply(const resp::Value& reply) {
     if (reply.type == Type::error) {
         if (classify(reply.text).what == ServerError::noperm) {
             add_remark(
-                server_.note,
+                known_.info().note,
                 "it was promoted, and may not record when (allow the key " + promotion_key_ +
                     (options_.dates_promotions
                          ? "), so each program that starts waits a quarantine"
@@ -338,30 +336,28 @@ void RedisConnector::on_promotion_reply(const resp::Value& reply) {
         return admit();
     }
     if (reply.type != Type::integer || reply.integer < 0) return address_failed(bad_reply());
-    server_.promotion_seen = env_.event_now() - clamped<milliseconds>(reply.integer);
-    if (options_.dates_promotions) promoted_at_ = server_.promotion_seen;
+    known_.info().promotion_seen = env_.event_now() - clamped<milliseconds>(reply.integer);
+    if (options_.dates_promotions) promoted_at_ = server().promotion_seen;
     admit();
 }
 
 /// Rules G1, G2: the service decides whether the server may vote, because it knows the other nodes.
 void RedisConnector::admit() {
     if (is_handshake_stale()) return greet();
-    Candidate candidate{
-        former_.compare(server_, promoted_at_, options_.dates_promotions, env_.event_now()),
-        former_.comparable(server_), promoted_at_};
+    Candidate candidate{known_.former().compare(server(), promoted_at_, options_.dates_promotions,
+                                                env_.event_now()),
+                        known_.former().comparable(server()), promoted_at_};
     // The server has only just become reachable: it was too busy for the previous attempt, or was
     // in its first second when this one began.
     candidate.identity.was_loading = loading_at_ >= greeted_at_ - kLoadedJustNow ||
                                      candidate.identity.started >= greeted_at_ - seconds(1);
     const std::optional<Instant> watched = watch_ ? watch_->refused_until() : std::nullopt;
     candidate.identity.proxy_may_delay =
-        watched.value_or(pacer().refused_until()) <= identified_at_;
+        watched.value_or(pacer().refused_until()) <= known_.identified_at();
     Verdict verdict = events_.on_candidate(candidate);
     if (closed()) return;
     if (verdict.refused.kind != CauseClass::none) return address_failed(std::move(verdict.refused));
-    former_.admit(server_);
-    // The lowest bit is set, because 0 means unknown.
-    if (former_.known()) identity_ = stable_hash(former_.run_id()) | 1;
+    known_.on_admitted();
     settle(verdict.kill_former);
 }
 
@@ -370,13 +366,13 @@ void RedisConnector::admit() {
 void RedisConnector::settle(bool kill_former) {
     kill_note_.clear();
     const bool restarted =
-        !former_run_id_.empty() && !server_.run_id.empty() && former_run_id_ != server_.run_id;
-    if (restarted && !behind_proxy()) {  // The connections of the old process are gone.
+        !former_run_id_.empty() && !server().run_id.empty() && former_run_id_ != server().run_id;
+    if (restarted && !known_.behind_proxy()) {  // The connections of the old process are gone.
         to_kill_ = 0;
         unkillable_ = false;
         return become_ready(Former::replaced);
     }
-    if ((server_.run_id.empty() || restarted) && to_kill_ != 0) {
+    if ((server().run_id.empty() || restarted) && to_kill_ != 0) {
         to_kill_ = 0;
         unkillable_ = true;
     }
@@ -407,15 +403,14 @@ void RedisConnector::on_kill_reply(const resp::Value& reply) {
 
 void RedisConnector::become_ready(Former former) {
     phase_ = Phase::ready;
-    identified_at_ = env_.event_now();
-    doubted_ = false;
+    known_.on_identified(env_.event_now());
     session_.end_wait();
     to_kill_ = 0;
     unkillable_ = false;
     pacer().on_ready();
     cause_ = {};
-    uri_.last_address = session_.by_name() && !server_.run_id.empty() ? session_.address() : "";
-    name_.start(session_, server_.run_id);
+    uri_.last_address = session_.by_name() && !server().run_id.empty() ? session_.address() : "";
+    name_.start(session_, server().run_id);
     events_.on_ready(former);
 }
 
@@ -593,47 +588,20 @@ void RedisConnector::on_alarm() {
 
 // ---- about the ready connection ----
 
-/// A proxy can keep our connection open while the server behind it restarts (G9).
-bool RedisConnector::same_process(std::string_view info) {
-    if (const std::string_view id = run_id_in(info);
-        id == server_.run_id || one_line(id) == server_.run_id) {
-        identified_at_ = env_.event_now();
-        doubted_ = false;
-        return true;
-    }
-    outlived_a_process_ = true;
-    return false;
-}
-
-/// A new master_replid may mean a promotion (rule G1) or a restart behind a proxy (rule G9). But it
-/// also changes with a first replica or a backup.
-bool RedisConnector::stayed_primary(std::string_view info) {
-    const std::string_view id = info_field(info, "master_replid");
-    if (id == former_.replication_id()) {
-        identified_at_ = env_.event_now();
-        return true;
-    }
-    doubted_ = true;
-    // Without a run_id, only the age in a new handshake can show a restart.
-    if (was_replica(info) || (server_.run_id.empty() && server_.uptime_s >= 0)) return false;
-    former_.set_replication_id(id);
-    return true;
-}
-
 /// A replica disconnects when it is promoted, which may be before anybody announces that (N12).
 bool RedisConnector::lost_a_replica(std::string_view info) {
     if (!watch_) return false;
     const std::int64_t replicas = info_number(info, "connected_slaves", 0);
-    const bool fewer = std::exchange(server_.replicas, replicas) > replicas;
+    const bool fewer = std::exchange(known_.info().replicas, replicas) > replicas;
     const std::optional<std::int64_t> departures = replica_departures(info);
-    const bool left = departures && server_.departures && departures != server_.departures;
+    const bool left = departures && server().departures && departures != server().departures;
     if (!fewer && !left) return false;
     watch_->suspect_failover();
     return true;
 }
 
 void RedisConnector::excuse_failover(Cause& cause) const {
-    const bool moves = watch_ || uri_.in_cluster || (session_.by_name() && former_.known());
+    const bool moves = watch_ || uri_.in_cluster || (session_.by_name() && known_.former().known());
     if (moves && cause.kind == CauseClass::not_primary) cause.kind = CauseClass::busy;
 }
 
@@ -645,7 +613,7 @@ Cause RedisConnector::bad_reply() const {
 }
 
 std::string RedisConnector::remarks() const {
-    std::string all = server_.note;
+    std::string all = server().note;
     add_remark(all, kill_note_);
     if (watch_) add_remark(all, watch_->remark());
     return all;

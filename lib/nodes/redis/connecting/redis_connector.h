@@ -25,6 +25,7 @@
 
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/connecting/known_server.h"
 #include "lib/nodes/redis/connecting/name_watch.h"
 #include "lib/nodes/redis/connecting/other_addresses.h"
 #include "lib/nodes/redis/connecting/primary_watch.h"
@@ -102,9 +103,9 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     RedisSession& session() noexcept { return session_; }
     const RedisSession& session() const noexcept { return session_; }
     /// From the last handshake.
-    const ServerInfo& server() const noexcept { return server_; }
-    /// See Node::identity().
-    std::uint64_t identity() const noexcept { return identity_; }
+    const ServerInfo& server() const noexcept { return known_.info(); }
+    KnownServer& known_server() noexcept { return known_; }
+    const KnownServer& known_server() const noexcept { return known_; }
     /// When the last handshake was sent.
     Instant greeted_at() const noexcept { return greeted_at_; }
     /// The round trip of the last handshake, or a later one from note_round_trip().
@@ -131,33 +132,12 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     /// Likewise for the restart record.
     void keep_record_at(std::string key) { record_key_ = std::move(key); }
     const std::string& record_key() const noexcept { return record_key_; }
-    /// Returns true if this is the server that has the node's vote, or had it last.
-    bool admitted(std::string_view run_id) const noexcept { return former_.run_id() == run_id; }
-    /// There are signs of a proxy, which may keep the connection when the server's process ends.
-    bool behind_proxy() const noexcept {
-        return server_.client_id == 0 || server_.role.empty() || outlived_a_process_;
-    }
-    /// Votes count only once a later INFO has shown the same process. Rule G9.
-    bool doubts_identity() const noexcept {
-        return !server_.run_id.empty() &&
-               (doubted_ || behind_proxy() || options_.refuses_unguarded);
-    }
-    /// Another process may be replying, so votes are doubted until the next same_process().
-    void doubt_identity() noexcept { doubted_ = true; }
-    /// Takes INFO server. Returns false if it is not from the process of the handshake.
-    bool same_process(std::string_view info);
-    /// Takes INFO replication of a primary. Returns false if it was a replica since the handshake,
-    /// or may be another process that cannot be told from the first.
-    bool stayed_primary(std::string_view info);
-    /// Takes INFO replication too. Returns true if a replica has left, and so may have been
-    /// promoted.
+    /// Takes INFO replication. Returns true if a replica has left, and so may have been promoted.
     bool lost_a_replica(std::string_view info);
     /// The server is asked for a vote.
     void on_vote() {
         if (watch_) watch_->on_vote();
     }
-    /// The server no longer allows INFO on this connection.
-    void forget_history() { server_.replication_id.clear(); }
     /// During a failover, the address may still lead to a server that is a replica by now. This
     /// passes by itself, so the cause becomes `busy`.
     void excuse_failover(Cause& cause) const;
@@ -245,7 +225,6 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     env::Timer* cluster_met_ = nullptr;
     std::optional<Instant> failover_since_;
     RedisHandshake handshake_;
-    ServerInfo server_;
     Instant loading_at_ = Instant::min();  ///< When the server was last too busy for a handshake.
     Instant greeted_at_{};
     Instant fresh_until_{};            ///< The end of that handshake's time limit.
@@ -266,12 +245,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     std::string record_key_;        ///< Likewise.
     std::optional<Instant> promoted_at_;  ///< See Candidate.
 
-    FormerServer former_;
-    Instant identified_at_{};  ///< When INFO last showed that it is the same process.
-    bool doubted_ = false;
-    bool outlived_a_process_ = false;  ///< An open connection has led to another process.
-    std::uint64_t identity_ = 0;       ///< Hash of the run_id.
-    std::int64_t to_kill_ = 0;         ///< Id of the former connection, on former_run_id_. 0: none.
+    KnownServer known_{/*always_doubts=*/options_.refuses_unguarded};
+    std::int64_t to_kill_ = 0;  ///< Id of the former connection, on former_run_id_. 0: none.
     std::string former_run_id_;
     bool unkillable_ = false;  ///< The former connection cannot be killed.
     std::string kill_note_;    ///< The warning for a server that refuses CLIENT KILL.
