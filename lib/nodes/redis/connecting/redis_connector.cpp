@@ -72,12 +72,7 @@ void RedisConnector::open() {
 
 void RedisConnector::reconnect(Cause why, Instant last_alive, bool at_once) {
     QL_CHECK(phase_ == Phase::ready);
-    if (server().client_id != 0 && !server().run_id.empty()) {
-        to_kill_ = server().client_id;
-        former_run_id_ = server().run_id;
-    } else {
-        unkillable_ = true;
-    }
+    former_connection_.on_lost(server().client_id, server().run_id);
     session_.drop();
     name_.stop();
     known_.on_lost(last_alive);
@@ -364,49 +359,25 @@ void RedisConnector::admit() {
 /// Kills the former connection. Otherwise an ACQUIRE that is still on its way could run after its
 /// undo (rule N6).
 void RedisConnector::settle(bool kill_former) {
-    kill_note_.clear();
-    const bool restarted =
-        !former_run_id_.empty() && !server().run_id.empty() && former_run_id_ != server().run_id;
-    if (restarted && !known_.behind_proxy()) {  // The connections of the old process are gone.
-        to_kill_ = 0;
-        unkillable_ = false;
-        return become_ready(Former::replaced);
-    }
-    if ((server().run_id.empty() || restarted) && to_kill_ != 0) {
-        to_kill_ = 0;
-        unkillable_ = true;
-    }
-    if (!kill_former || to_kill_ == 0) {
-        return become_ready(kill_former && unkillable_ ? Former::unsure : Former::killed);
-    }
+    const std::optional<Former> fate =
+        former_connection_.settle(server().run_id, known_.behind_proxy(), kill_former);
+    if (fate) return become_ready(*fate);
     phase_ = Phase::settling;  // within the handshake's time limit
-    session_.write(resp::command({"CLIENT", "KILL", "ID", resp::Decimal(to_kill_).view()}));
+    const resp::Decimal id(former_connection_.to_kill());
+    session_.write(resp::command({"CLIENT", "KILL", "ID", id.view()}));
 }
 
 void RedisConnector::on_kill_reply(const resp::Value& reply) {
-    if (reply.type == Type::error && !reply.text.starts_with("ERR No such client")) {
-        const ErrorMeaning& meaning = classify(reply.text);
-        const Cause cause = cause_of(reply.text);
-        if (!meaning.forbidden() && meaning.what != ServerError::other)
-            return address_failed(cause);
-        unkillable_ = true;
-        kill_note_ =
-            "CLIENT KILL is refused, so after a broken connection a lock may be left for "
-            "up to its TTL: " +
-            cause.text;
-    } else if (reply.type != Type::error && reply.type != Type::integer &&
-               reply.type != Type::status) {
-        return address_failed(bad_reply());
-    }
-    become_ready(unkillable_ ? Former::unsure : Former::killed);
+    const std::optional<Former> fate = former_connection_.on_kill_reply(reply);
+    if (fate) return become_ready(*fate);
+    address_failed(reply.type == Type::error ? cause_of(reply.text) : bad_reply());
 }
 
 void RedisConnector::become_ready(Former former) {
     phase_ = Phase::ready;
     known_.on_identified(env_.event_now());
     session_.end_wait();
-    to_kill_ = 0;
-    unkillable_ = false;
+    former_connection_.forget();
     pacer().on_ready();
     cause_ = {};
     uri_.last_address = session_.by_name() && !server().run_id.empty() ? session_.address() : "";
@@ -614,7 +585,7 @@ Cause RedisConnector::bad_reply() const {
 
 std::string RedisConnector::remarks() const {
     std::string all = server().note;
-    add_remark(all, kill_note_);
+    add_remark(all, former_connection_.remark());
     if (watch_) add_remark(all, watch_->remark());
     return all;
 }

@@ -25,6 +25,7 @@
 
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/connecting/former_connection.h"
 #include "lib/nodes/redis/connecting/known_server.h"
 #include "lib/nodes/redis/connecting/name_watch.h"
 #include "lib/nodes/redis/connecting/other_addresses.h"
@@ -246,10 +247,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     std::optional<Instant> promoted_at_;  ///< See Candidate.
 
     KnownServer known_{/*always_doubts=*/options_.refuses_unguarded};
-    std::int64_t to_kill_ = 0;  ///< Id of the former connection, on former_run_id_. 0: none.
-    std::string former_run_id_;
-    bool unkillable_ = false;  ///< The former connection cannot be killed.
-    std::string kill_note_;    ///< The warning for a server that refuses CLIENT KILL.
+    FormerConnection former_connection_;
 
     env::TimerOf<&RedisConnector::on_alarm> alarm_{*this};
 };
