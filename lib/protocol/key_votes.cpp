@@ -26,7 +26,7 @@ KeyVotes::Repair KeyVotes::begin_repair(int node, bool quarantined) noexcept {
                         .adds_obstacle = !obstacles_.has(node)};
     may_hold_.add(node);  // It is undone like an acquire (rule A6).
     if (quarantined) obstacles_.add(node);
-    if (repair.completes) repairing_.add(node);
+    repairing_.add(node);
     if (!repair.completes) {
         accept(node);  // A proof that has begun concerns the former key.
         unproven_.add(node);
@@ -35,7 +35,7 @@ KeyVotes::Repair KeyVotes::begin_repair(int node, bool quarantined) noexcept {
 }
 
 bool KeyVotes::end_repair(int node, Repair repair, NodeVote vote) noexcept {
-    if (repair.completes) repairing_.remove(node);
+    repairing_.remove(node);
     if (repair.completes) on_answer(node, vote);
     const bool may_be_set = vote == NodeVote::granted || vote == NodeVote::unknown;
     if (repair.adds_obstacle && !may_be_set) obstacles_.remove(node);
@@ -43,6 +43,7 @@ bool KeyVotes::end_repair(int node, Repair repair, NodeVote vote) noexcept {
 }
 
 bool KeyVotes::on_present(int node) noexcept {
+    if (repairing_.has(node)) return false;  // This key may go, and the REPAIR set another.
     if (!unproven_.has(node) || present_.has(node)) return false;
     present_.add(node);
     return true;

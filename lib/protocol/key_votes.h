@@ -39,7 +39,7 @@ class KeyVotes {
     bool unproven(int node) const noexcept { return unproven_.has(node); }
     /// Returns true if a successful round would prove a key.
     bool awaits_round() const noexcept { return !present_.empty(); }
-    /// The first REPAIR is on its way there. A second one would make the key unproven.
+    /// A REPAIR is on its way there. A second one could set the key again after its proof.
     NodeSet repairing() const noexcept { return repairing_; }
     /// Returns true while the lock may complete its votes without a proof.
     bool is_new() const noexcept { return is_new_; }
@@ -65,6 +65,7 @@ class KeyVotes {
     NodeSet take_for_release() noexcept { return std::exchange(may_hold_, {}); }
 
     // ---- putting a key back ----
+    /// The node must not be in repairing().
     Repair begin_repair(int node, bool quarantined) noexcept;
     /// Returns true if the key is there and votes at once.
     bool end_repair(int node, Repair repair, NodeVote vote) noexcept;

@@ -70,7 +70,7 @@ struct World {
         keys[node].close_repair(/*may_have_run=*/true);
     }
     void find(int node) {
-        const bool calls = keys[node].proof == Proof::awaits_key;
+        const bool calls = keys[node].proof == Proof::awaits_key && !keys[node].repair;
         EXPECT_EQ(votes.on_present(node), calls);
         if (calls) keys[node].proof = Proof::awaits_round;
     }
@@ -112,7 +112,7 @@ struct World {
             const Key& key = keys[node];
             EXPECT_EQ(votes.standing(node), key.standing());
             EXPECT_EQ(votes.may_hold().has(node), key.may_exist);
-            EXPECT_EQ(votes.repairing().has(node), key.is_first);
+            EXPECT_EQ(votes.repairing().has(node), key.repair.has_value());
             awaits |= key.proof >= Proof::awaits_round;
         }
         EXPECT_EQ(votes.awaits_round(), awaits);

@@ -354,7 +354,7 @@ void Attempt::end() {
 // ---- an extension ----
 
 Extension::Extension(Voters& voters, Pool<Extension>& pool)
-    : Round(voters, Step::extend), pool_(pool), repair_tickets_(replies_.size(), 0) {}
+    : Round(voters, Step::extend), pool_(pool), repairs_(replies_.size()) {}
 
 void Extension::start(Nanos ttl, Nanos time_limit, bool renewal) {
     give_up(false);  // Late answers to the extension before must not count for this one.
@@ -437,10 +437,8 @@ void Extension::repair(NodeSet nodes) {
     // token is not held here, and its end is unknown.
     const bool held = decision() == ExtendDecision::extended && lease_->hold() == Hold::held;
     if (!held || env_.event_now() >= lease_->validity_end()) return;
-    const NodeSet busy = repairing_ | lease_->keys.repairing();
-    (nodes & voters_.settings.repairers).minus(busy).each([&](int node) {
+    (nodes & voters_.settings.repairers).minus(lease_->keys.repairing()).each([&](int node) {
         if (reply(node).vote != NodeVote::absent) return;
-        (void)lease_->keys.begin_repair(node, /*quarantined=*/false);
         const nodes::Ask question{.step = Step::repair,
                                   .resource = lease_->resource(),
                                   .token = &lease_->token(),
@@ -448,7 +446,8 @@ void Extension::repair(NodeSet nodes) {
                                   .note = voters_.notes.in_key(*lease_)};
         const auto i = static_cast<std::uint32_t>(node);
         reply(node).asked_at = env_.event_now();
-        repair_tickets_[i] = voters_.node(node).ask(question, *this, kRepairTag + i);
+        repairs_[i].sent = lease_->keys.begin_repair(node, /*quarantined=*/false);
+        repairs_[i].ticket = voters_.node(node).ask(question, *this, kRepairTag + i);
         repairing_.add(node);
     });
 }
@@ -473,7 +472,7 @@ void Extension::keep_counter() {
 
 void Extension::on_repair_answer(int node, const nodes::Answer& answer) {
     repairing_.remove(node);
-    const KeyVotes::Repair sent{.completes = lease_->keys.repairing().has(node)};
+    const KeyVotes::Repair sent = repairs_[static_cast<std::size_t>(node)].sent;
     if (lease_->keys.end_repair(node, sent, answer.vote)) lease_->add_holder(node);
     if (answer.vote == NodeVote::granted && lease_->keys.on_present(node)) {
         events_->on_key_returned(*lease_);
@@ -493,7 +492,7 @@ void Extension::set_renewal(bool renewal) noexcept {
 void Extension::end() {
     set_renewal(false);
     std::exchange(repairing_, {}).each([&](int node) {
-        voters_.node(node).give_up(repair_tickets_[static_cast<std::size_t>(node)], false);
+        voters_.node(node).give_up(repairs_[static_cast<std::size_t>(node)].ticket, false);
         lease_->keys.abandon_repair(node);
     });
     leave_lease();

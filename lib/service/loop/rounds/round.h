@@ -198,7 +198,11 @@ class Extension final : public Round {
     Nanos ttl_{0};
     Nanos trusted_{0};
     bool renewal_ = false;
-    std::vector<nodes::Ticket> repair_tickets_;
+    struct OpenRepair {
+        nodes::Ticket ticket = 0;
+        protocol::KeyVotes::Repair sent;
+    };
+    std::vector<OpenRepair> repairs_;  ///< By node.
     protocol::ExtendRound machine_;
 };
 
