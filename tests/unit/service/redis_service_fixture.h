@@ -50,6 +50,7 @@ class RedisServiceTest : public ::testing::Test {
             nodes::parse_node_uri(uri).value(),
             nodes::NodeOptions{.connect_timeout = 1s, .max_backlog = 64, .client_name = "ql"},
             env));
+        (void)detail::make_own_nodes(options.nodes, loop, all);
         state = std::make_shared<detail::ServiceState>(
             std::move(runner), env, nullptr, *detail::check_options(options), std::move(all), loop);
         locks.emplace(detail::make_service(state));

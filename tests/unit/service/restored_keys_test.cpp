@@ -2,7 +2,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <string>
+
 #include "tests/support/service_world.h"
+#include "tests/unit/service/redis_service_fixture.h"
 
 namespace quorumlock::testing {
 namespace {
@@ -28,6 +31,33 @@ TEST(RestoredKeys, a_second_repair_does_not_revive_a_broken_lock) {
     slow.wake();
     world.env.advance(1s);
     EXPECT_FALSE(world.after(0s, lock.extend(30s)));
+}
+
+class RestoredRedisKeys : public RedisServiceTest {
+  protected:
+    const char* reply_to(const std::string& command) override {
+        commands += command + "\n";
+        return RedisServiceTest::reply_to(command);
+    }
+    std::string commands;
+};
+
+TEST_F(RestoredRedisKeys, a_set_restores_the_keys_that_it_won_before_a_restart) {
+    const ScriptedNodes others(2);
+    open({.node_timeout = 10s, .nodes = others.factories()});
+    others[0].next = {Mode::normal, Mode::hang};
+    others[1].next = {Mode::normal, Mode::refuse};
+    auto both = locks->acquire_all({"early", "late"}, kTry);
+    env.run();
+    stop_server(Connects::refused);
+    start_server_after(10ms);
+    env.advance(100ms);
+    ASSERT_FALSE(both.done());
+    others[0].wake();
+    env.advance(3s);
+    ASSERT_TRUE(both.get());
+    EXPECT_THAT(commands, ::testing::ContainsRegex("EXTEND[ 1]*early"));
+    close();
 }
 
 }  // namespace

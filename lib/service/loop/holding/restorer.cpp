@@ -72,9 +72,10 @@ void Restorer::send_due() {
             const Job job = its.waiting.extract(its.waiting.begin()).mapped();
             if (is_held(job)) {
                 send(job);
-            } else if (job.lease->token() == job.token &&
-                       Round::is_open(*job.lease, nodes::Step::acquire)) {
-                // The open attempt may still win with a vote that the server has lost.
+            } else if (job.lease->token() == job.token && job.lease->hold() == Hold::none &&
+                       job.lease->operation != nullptr) {
+                // An attempt, a set or an adoption may still win with a vote that the server has
+                // lost.
                 try_later(job);
             }
         }
