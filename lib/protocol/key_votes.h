@@ -85,6 +85,8 @@ class KeyVotes {
             if (is_ready(node)) obstacles_.remove(node);
         });
     }
+    /// The key may have been set during the quarantine that its server is in.
+    void suspect(int node) noexcept { obstacles_.add(node); }
     /// Returns the nodes whose keys this round has turned into votes.
     NodeSet on_success() noexcept;
 

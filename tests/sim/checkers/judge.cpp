@@ -37,7 +37,7 @@ void Judge::extended_by_token(const Attempt& attempt, Time called, Nanos ttl) {
     if (std::ranges::any_of(attempt.votes, &Vote::release_read)) return;
     const Time drift = ttl.count() / kMilli * ledger.plan().drift_ppm + 2 * kMilli;
     cover.demand(verdict, attempt.token, called + ttl.count() - drift,
-                 /*any_key=*/true);
+                 /*any_key=*/ledger.plan().guard != RestartGuard::strict);
 }
 
 void Judge::on_fault(const Fault& fault, bool begins) {

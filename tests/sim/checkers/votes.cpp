@@ -20,7 +20,7 @@ void Votes::extend_read(Attempt& attempt, int node, Link& link, std::int64_t wri
     Standing& its = attempt.votes.at(node).standing;
     const Time from = std::min(its.votes_from, cover_.quarantine_end(node));
     const bool too_early = from > 0 && link.process().clock().when(written) < from;
-    its.found = world_.now();
+    if (!too_early || ledger_.plan().guard != RestartGuard::strict) its.found = world_.now();
     if (too_early || its.unproven_since || promise == 0) return;
     its.voted = std::max(its.voted, written);
     its.promise = std::max(its.promise, promise);

@@ -60,5 +60,40 @@ TEST_F(RestoredRedisKeys, a_set_restores_the_keys_that_it_won_before_a_restart) 
     close();
 }
 
+TEST(RestoredKeys, only_strict_refuses_a_quarantined_vote_to_an_owner_token) {
+    for (const RestartGuard guard : {RestartGuard::automatic, RestartGuard::strict}) {
+        ServiceWorld world(3, {.restart_guard = guard});
+        LockService& locks = world.open();
+        Lock lock = world.try_acquire("r", 30s).value();
+        const auto extend = [&] { return world.after(0s, locks.extend("r", lock.token(), 50s)); };
+        world.nodes[2]->change(/*ready_now=*/false, /*settled_now=*/true);
+        EXPECT_TRUE(extend());
+        EXPECT_EQ(world.nodes[2]->keys.at("r").until, world.env.now() + 50s);
+        world.nodes[1]->mode = Mode::fail;
+        EXPECT_EQ(extend().has_value(), guard != RestartGuard::strict);
+        EXPECT_TRUE(world.after(0s, lock.extend(30s))) << "the holder knows its key";
+        world.nodes[2]->change(/*ready_now=*/true, /*settled_now=*/true);
+        EXPECT_TRUE(extend());
+    }
+}
+
+TEST_F(RestoredRedisKeys, strict_refuses_the_only_server_to_an_owner_token_in_its_quarantine) {
+    open({.restart_guard = RestartGuard::strict});
+    const std::string token(32, 'a');
+    stop_server(Connects::refused);
+    start_server_after(10ms);
+    EXPECT_EQ(time_to_succeed(locks->extend("r", token, 30s)), -1);
+    env.advance(80s);
+    EXPECT_EQ(time_to_succeed(locks->extend("r", token, 30s)), 0);
+}
+
+TEST(RestoredKeys, strict_counts_a_cluster_whose_other_member_has_failed) {
+    ServiceWorld world(1, {.restart_guard = RestartGuard::strict});
+    LockService& locks = world.open();
+    const Lock lock = world.try_acquire("r", 30s).value();
+    world.nodes[0]->change(/*ready_now=*/false, /*settled_now=*/true);
+    EXPECT_TRUE(world.after(0s, locks.extend("r", lock.token(), 30s)));
+}
+
 }  // namespace
 }  // namespace quorumlock::testing

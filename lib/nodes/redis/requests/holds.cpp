@@ -59,7 +59,14 @@ void Extend::encode(const Subject& subject, Wire& wire) const {
 }
 
 Reading Extend::read(const resp::Value& reply, const ReplyContext& context) {
-    if (!is_zero(reply) || !context.quarantined) return done_absent_or_taken(reply);
+    Reading reading = done_absent_or_taken(reply);
+    if (!context.quarantined) return reading;
+    // Only the service can know whether the key has survived the restart (rule G5).
+    const auto& restarted = env::lasting([] {
+        return Cause{CauseClass::quarantined, "restarted"};
+    });
+    if (reading.answer.vote == NodeVote::granted) reading.answer.cause = &restarted;
+    if (!is_zero(reply)) return reading;
     // Rule G1: the restart has lost the key, but the lock may still be valid. Another client's key
     // proves that it is lost.
     const auto& lost = env::lasting([] {

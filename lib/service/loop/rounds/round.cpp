@@ -381,11 +381,20 @@ void Extension::start(Nanos ttl, Nanos time_limit, bool renewal) {
 /// that missed an earlier, longer extension gets the rest of it.
 Nanos Extension::whole_ttl() const { return std::max(ttl_, lease_->expiry() - env_.event_now()); }
 
+/// Only a holder knows which keys it has put back. So under `strict`, an extension by bare token
+/// counts no quarantined server (rule G5).
+bool Extension::suspects(int node, const nodes::Answer& answer) const {
+    const bool is_strict = voters_.settings.options.restart_guard == RestartGuard::strict;
+    if (!is_strict || lease_->hold() != Hold::none || voters_.node(node).ready()) return false;
+    // A cluster may be unready because of another member, so there the answer decides.
+    return voters_.count() > 1 || answer.cause != nullptr;
+}
+
 /// Rules G5 and H4: a key that was put back keeps others away before it is a vote.
 const nodes::Answer& Extension::as_vote(int node, const nodes::Answer& answer) {
     const auto& kPutBack = env::lasting([] {
         return Cause{CauseClass::quarantined,
-                     "restarted and lost this lock, which is back but has no vote yet"};
+                     "has this lock, but has restarted, so it has no vote yet"};
     });
     const auto& kRepaired = env::lasting([] {
         return Cause{CauseClass::busy, "had lost this lock, which is back but has no vote yet"};
@@ -394,6 +403,7 @@ const nodes::Answer& Extension::as_vote(int node, const nodes::Answer& answer) {
     static const nodes::Answer kUnproven{.vote = NodeVote::failed, .cause = &kRepaired};
     if (answer.vote != NodeVote::granted) return answer;
     if (lease_->keys.on_present(node)) events_->on_key_returned(*lease_);
+    if (suspects(node, answer)) lease_->keys.suspect(node);
     const KeyVotes::Standing standing = lease_->keys.standing(node);
     if (standing == KeyVotes::Standing::vote) return answer;
     return standing == KeyVotes::Standing::obstacle ? kObstacle : kUnproven;

@@ -184,6 +184,7 @@ class Extension final : public Round {
     void on_time_limit() override;
     void apply(protocol::ExtendDecision decision);
     Nanos whole_ttl() const;
+    bool suspects(int node, const nodes::Answer& answer) const;
     const nodes::Answer& as_vote(int node, const nodes::Answer& answer);
     void repair(NodeSet nodes);
     void keep_counter();
