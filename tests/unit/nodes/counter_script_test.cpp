@@ -77,6 +77,16 @@ TEST_F(CounterScript, a_clock_that_is_off_starts_no_counter_unless_it_is_trusted
     EXPECT_EQ(server.command({"EXISTS", "r", "c"}), "2");
 }
 
+TEST_F(CounterScript, a_client_in_1970_gets_a_number_from_the_servers_clock) {
+    for (const bool older_client_was_first : {false, true}) {
+        server.command({"DEL", "r", "c"});
+        if (older_client_was_first) store(2);
+        EXPECT_GE(std::stol(server.command({"EVAL", std::string(kAcquireScript), "2", "r", "c",
+                                            "token", "1000000", "20", "0", "1", "120000"})),
+                  now);
+    }
+}
+
 TEST_F(CounterScript, a_counter_ahead_of_the_clock_lasts_until_the_clock_has_passed_it) {
     store(now + kHour);
     EXPECT_EQ(acquire(), now + kHour + 1);

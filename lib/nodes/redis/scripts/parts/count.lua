@@ -21,10 +21,13 @@ if max_age > 60 * SECOND then max_age = 60 * SECOND end
 local number = redis.pcall('INCR', counter)
 local unsure
 if type(number) == 'number' then
-    -- The number shows the counter's age. While it is young, INCR is enough.
+    -- The number shows the counter's age. While it is young, INCR is enough. A counter that
+    -- began at 1 would look young to a client whose clock shows 1970.
     local age = ARGV[3] * SECOND - number
     unsure = number - ARGV[4] < 0
-    if age < max_age and age > -2 * MAX_CLOCK_ERROR and not unsure then return number end
+    if age < max_age and age > -2 * MAX_CLOCK_ERROR and not unsure and number > SECOND then
+        return number
+    end
 end
 --#include errors
 
