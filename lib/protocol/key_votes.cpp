@@ -9,10 +9,17 @@ KeyVotes::Standing KeyVotes::standing(int node) const noexcept {
 
 void KeyVotes::on_answer(int node, NodeVote vote) noexcept {
     if (vote == NodeVote::refused || vote == NodeVote::failed) may_hold_.remove(node);
+    if (vote != NodeVote::unknown) obstacles_.remove(node);
 }
 
 void KeyVotes::on_late_answer(int node, NodeVote vote) noexcept {
-    if (!unproven(node)) on_answer(node, vote);
+    // Nobody checks which process a late grant has come from (rule G9).
+    if (!unproven(node) && vote != NodeVote::granted) on_answer(node, vote);
+}
+
+void KeyVotes::on_granted(NodeSet by, NodeSet all) noexcept {
+    lacks_votes_ = is_new_ = by != all;
+    obstacles_ = may_hold_.minus(by);
 }
 
 NodeSet KeyVotes::on_downgraded(NodeSet may_have_swapped) noexcept {
@@ -36,14 +43,16 @@ KeyVotes::Repair KeyVotes::begin_repair(int node, bool quarantined) noexcept {
 
 bool KeyVotes::end_repair(int node, Repair repair, NodeVote vote) noexcept {
     repairing_.remove(node);
-    if (repair.completes) on_answer(node, vote);
+    if (vote == NodeVote::unknown) obstacles_.add(node);
     const bool may_be_set = vote == NodeVote::granted || vote == NodeVote::unknown;
+    if (repair.completes && !may_be_set) on_answer(node, vote);
     if (repair.adds_obstacle && !may_be_set) obstacles_.remove(node);
     return repair.completes && vote == NodeVote::granted && !obstacles_.has(node);
 }
 
-bool KeyVotes::on_present(int node) noexcept {
+bool KeyVotes::on_present(int node, bool quarantined) noexcept {
     if (repairing_.has(node)) return false;  // This key may go, and the REPAIR set another.
+    if (!quarantined) obstacles_.remove(node);
     if (!unproven_.has(node) || present_.has(node)) return false;
     present_.add(node);
     return true;

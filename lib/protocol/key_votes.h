@@ -6,7 +6,8 @@
 //   meanwhile. So the other nodes must confirm the lock first, in a round that began after the key
 //   was back (rule H4). The first key of a new lock on a node needs no such proof (rule H3).
 // - During a quarantine, a rival's attempt may still count a vote that the restart has lost. So a
-//   key that is set then votes only in rounds that begin after the quarantine (rule G5).
+//   key that is set then votes only in rounds that begin after the quarantine (rule G5). A proxy
+//   may pass a request to a restarted server, so this includes a key that no reply has confirmed.
 #pragma once
 
 #include <cstdint>
@@ -53,7 +54,7 @@ class KeyVotes {
     void on_answer(int node, NodeVote vote) noexcept;
     /// The same after the time limit, when a REPAIR may have followed.
     void on_late_answer(int node, NodeVote vote) noexcept;
-    void on_granted(bool by_all) noexcept { lacks_votes_ = is_new_ = !by_all; }
+    void on_granted(NodeSet by, NodeSet all) noexcept;
     /// Returns true once if the missing votes must be asked for.
     bool take_missing() noexcept { return std::exchange(lacks_votes_, false); }
     void end_newness() noexcept { is_new_ = false; }
@@ -70,21 +71,15 @@ class KeyVotes {
     /// Returns true if the key is there and votes at once.
     bool end_repair(int node, Repair repair, NodeVote vote) noexcept;
     /// Nobody waits for the answer any more.
-    void abandon_repair(int node) noexcept { repairing_.remove(node); }
+    void abandon_repair(int node) noexcept { end_repair(node, {}, NodeVote::unknown); }
     /// A reply shows that the node has the key. Returns true if that calls for a round.
-    bool on_present(int node) noexcept;
+    /// `quarantined`: the server may have been when it was asked.
+    bool on_present(int node, bool quarantined) noexcept;
     /// The key needs no round, because the counter of the only server vouches for it (rule G7).
     void accept(int node) noexcept;
 
     // ---- an extension ----
-    /// `is_ready(node)` is false during a quarantine.
-    template <class F>
-    void begin_round(F is_ready) {
-        proving_ = present_;
-        obstacles_.each([&](int node) {
-            if (is_ready(node)) obstacles_.remove(node);
-        });
-    }
+    void begin_round() noexcept { proving_ = present_; }
     /// The key may have been set during the quarantine that its server is in.
     void suspect(int node) noexcept { obstacles_.add(node); }
     /// Returns the nodes whose keys this round has turned into votes.

@@ -35,7 +35,6 @@ void Cover::restarted(const SimServer& server) {
     const bool waived = plan_.guard == RestartGuard::automatic && servers_.size() == 1;
     const bool hidden = plan_.dapr || plan_.nodes.at(server.index()).no_info;
     if (plan_.guard == RestartGuard::off || waived || hidden) return;
-    if (plan_.nodes.at(server.index()).server.proxy != Proxy::none) return;
     if (host.clock_wrong_until > world_.now()) return;
     host.started = server.wall();
     host.quarantine_end = world_.now() + plan_.processes.front().options.max_ttl.count();

@@ -24,9 +24,9 @@ enum class Proof : std::uint8_t { needless, awaits_key, awaits_round, in_round }
 struct Key {
     bool may_exist = true;
     Proof proof = Proof::needless;
-    bool set_in_quarantine = false;
+    bool set_in_quarantine = false;  ///< Perhaps.
     // Of the open REPAIR.
-    std::optional<KeyVotes::Repair> repair;
+    std::optional<KeyVotes::Repair> repair{};
     bool is_first = false;
     bool sent_in_quarantine = false;
 
@@ -34,9 +34,10 @@ struct Key {
         if (set_in_quarantine || sent_in_quarantine) return Standing::obstacle;
         return proof == Proof::needless ? Standing::vote : Standing::unproven;
     }
-    void close_repair(bool may_have_run) {
-        set_in_quarantine |= sent_in_quarantine && may_have_run;
-        if (is_first) may_exist = may_have_run;
+    void close_repair(NodeVote vote) {
+        set_in_quarantine |=
+            vote == NodeVote::unknown || (sent_in_quarantine && vote == NodeVote::granted);
+        if (is_first) may_exist = vote == NodeVote::granted || vote == NodeVote::unknown;
         repair.reset();
         is_first = sent_in_quarantine = false;
     }
@@ -49,7 +50,7 @@ struct World {
 
     void refuse_late(int node) {
         votes.on_late_answer(node, NodeVote::refused);
-        if (keys[node].proof == Proof::needless) keys[node].may_exist = false;
+        if (keys[node].proof == Proof::needless) keys[node] = {.may_exist = false};
     }
     void repair(int node, bool quarantined) {
         Key& key = keys[node];
@@ -63,27 +64,26 @@ struct World {
         Key& key = keys[node];
         EXPECT_EQ(votes.end_repair(node, key.repair.value_or(KeyVotes::Repair{}), vote),
                   vote == NodeVote::granted && key.is_first && key.standing() == Standing::vote);
-        key.close_repair(vote == NodeVote::granted || vote == NodeVote::unknown);
+        key.close_repair(vote);
     }
     void abandon(int node) {
         votes.abandon_repair(node);
-        keys[node].close_repair(/*may_have_run=*/true);
+        keys[node].close_repair(NodeVote::unknown);
     }
-    void find(int node) {
+    void find(int node, bool quarantined) {
         const bool calls = keys[node].proof == Proof::awaits_key && !keys[node].repair;
-        EXPECT_EQ(votes.on_present(node), calls);
+        EXPECT_EQ(votes.on_present(node, quarantined), calls);
+        if (!quarantined && !keys[node].repair) keys[node].set_in_quarantine = false;
         if (calls) keys[node].proof = Proof::awaits_round;
     }
     void accept(int node) {
         votes.accept(node);
         keys[node].proof = Proof::needless;
     }
-    void begin_round(NodeSet ready) {
-        votes.begin_round([ready](int node) { return ready.has(node); });
-        for (int node = 0; node < kNodes; ++node) {
-            Key& key = keys[node];
+    void begin_round() {
+        votes.begin_round();
+        for (Key& key : keys) {
             if (key.proof == Proof::awaits_round) key.proof = Proof::in_round;
-            if (ready.has(node)) key.set_in_quarantine = key.sent_in_quarantine = false;
         }
     }
     void succeed() {
@@ -141,8 +141,7 @@ class Search {
             now_ = open_.back();
             open_.pop_back();
             for (int node = 0; node < kNodes; ++node) try_events_of(node);
-            for (unsigned ready = 0; ready <= kAll.bits(); ++ready)
-                then(&World::begin_round, NodeSet::from_bits(ready));
+            then(&World::begin_round);
             then(&World::succeed);
             then(&World::age);
             then(&World::downgrade);
@@ -152,7 +151,7 @@ class Search {
 
   private:
     void try_events_of(int node) {
-        then(&World::find, node);
+        for (const bool quarantined : {false, true}) then(&World::find, node, quarantined);
         if (now_.keys[node].repair) {
             for (const NodeVote vote :
                  {NodeVote::granted, NodeVote::refused, NodeVote::failed, NodeVote::unknown})
@@ -184,7 +183,8 @@ class Search {
 TEST(KeyVotes, follows_the_rules_in_every_order_of_events) {
     World world;
     world.votes.on_asked(kAll);
-    world.votes.on_granted(/*by_all=*/false);
+    world.votes.on_granted(NodeSet::first(2), kAll);
+    world.keys[2].set_in_quarantine = true;
     world.is_new = true;
     EXPECT_TRUE(world.votes.take_missing());
     EXPECT_FALSE(world.votes.take_missing());

@@ -95,5 +95,25 @@ TEST(RestoredKeys, strict_counts_a_cluster_whose_other_member_has_failed) {
     EXPECT_TRUE(world.after(0s, locks.extend("r", lock.token(), 30s)));
 }
 
+// A proxy passes a request to a server that has just restarted, so the answer is unknown.
+TEST(RestoredKeys, an_unconfirmed_key_has_no_vote_in_a_quarantine) {
+    for (const bool by_repair : {false, true}) {
+        ServiceWorld world(3);
+        world.open();
+        ScriptedNode& restarted = *world.nodes[2];
+        restarted.next = {Mode::unknown};
+        if (by_repair) restarted.next = {Mode::refuse, Mode::normal, Mode::unknown};
+        Lock lock = world.try_acquire("r", 30s).value();
+        while (!restarted.next.empty()) world.env.advance(1ms);
+        restarted.keys["r"] = world.nodes[0]->keys.at("r");
+        restarted.change(/*ready_now=*/false, /*settled_now=*/true);
+        world.nodes[1]->mode = Mode::fail;
+        world.env.advance(1s);
+        EXPECT_FALSE(world.after(0s, lock.extend(30s)));
+        restarted.change(/*ready_now=*/true, /*settled_now=*/true);
+        EXPECT_TRUE(world.after(0s, lock.extend(30s)));
+    }
+}
+
 }  // namespace
 }  // namespace quorumlock::testing

@@ -75,7 +75,7 @@ void HeldLocks::begin(Lease& lease, const Renewal& renew) {
     if (renew.on) lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
     plan_renewal(lease, &protocol::RenewalPlan::after_success);
     rounds_.notes().on_granted(lease);
-    lease.keys.on_granted(/*by_all=*/lease.holders() == context_.all_nodes());
+    lease.keys.on_granted(lease.holders(), context_.all_nodes());
     watch(lease);
 }
 

@@ -86,10 +86,9 @@ void Restorer::send_due() {
 void Restorer::send(Job job) {
     Lease& lease = *job.lease;
     nodes::Node& node = context_.node(job.node);
-    if (job.step == nodes::Step::repair) {
-        const bool quarantined = !node.ready() && !context_.servers().quarantines().waives_all();
-        job.repair = lease.keys.begin_repair(job.node, quarantined);
-    }
+    job.quarantined = !node.ready() && !context_.servers().quarantines().waives_all();
+    if (job.step == nodes::Step::repair)
+        job.repair = lease.keys.begin_repair(job.node, job.quarantined);
     const Nanos left = lease.expiry() - env_.event_now();
     // An open extension may make the validity longer without this node.
     const bool extending = Round::is_open(lease, nodes::Step::extend);
@@ -158,7 +157,8 @@ void Restorer::on_repaired(Job job, NodeVote vote) {
 }
 
 void Restorer::on_present(const Job& job) {
-    const bool needs_round = job.lease->keys.on_present(job.node) && context_.node_count() > 1;
+    const bool needs_round =
+        job.lease->keys.on_present(job.node, job.quarantined) && context_.node_count() > 1;
     if (needs_round) events_->on_key_returned(*job.lease);
 }
 

@@ -54,6 +54,7 @@ class Restorer final : private nodes::AnswerEvents {
         nodes::Step step = nodes::Step::extend;
         Nanos pause{0};  ///< The pause before its last try.
         protocol::KeyVotes::Repair repair{};
+        bool quarantined = false;  ///< The server may have been, at the last request.
         bool ends_at_refusal = false;
     };
     /// Each node has its own queue of jobs, so that a frozen node does not hold up the others.

@@ -369,7 +369,11 @@ void Extension::start(Nanos ttl, Nanos time_limit, bool renewal) {
     machine_.begin(voters_.count(), env_.event_now(), voters_.settings.terms(trusted_),
                    bare ? Instant::max() : lease_->validity_end());
     lease_->ttl = std::max(lease_->ttl, ttl);
-    lease_->keys.begin_round([this](int node) { return voters_.node(node).ready(); });
+    lease_->keys.begin_round();
+    unready_.clear();
+    voters_.all.each([&](int node) {
+        if (!voters_.node(node).ready()) unready_.add(node);
+    });
     ask({.step = Step::extend,
          .resource = lease_->resource(),
          .token = &lease_->token(),
@@ -385,7 +389,7 @@ Nanos Extension::whole_ttl() const { return std::max(ttl_, lease_->expiry() - en
 /// counts no quarantined server (rule G5).
 bool Extension::suspects(int node, const nodes::Answer& answer) const {
     const bool is_strict = voters_.settings.options.restart_guard == RestartGuard::strict;
-    if (!is_strict || lease_->hold() != Hold::none || voters_.node(node).ready()) return false;
+    if (!is_strict || lease_->hold() != Hold::none || !unready_.has(node)) return false;
     // A cluster may be unready because of another member, so there the answer decides.
     return voters_.count() > 1 || answer.cause != nullptr;
 }
@@ -402,7 +406,7 @@ const nodes::Answer& Extension::as_vote(int node, const nodes::Answer& answer) {
     static const nodes::Answer kObstacle{.vote = NodeVote::failed, .cause = &kPutBack};
     static const nodes::Answer kUnproven{.vote = NodeVote::failed, .cause = &kRepaired};
     if (answer.vote != NodeVote::granted) return answer;
-    if (lease_->keys.on_present(node)) events_->on_key_returned(*lease_);
+    if (lease_->keys.on_present(node, unready_.has(node))) events_->on_key_returned(*lease_);
     if (suspects(node, answer)) lease_->keys.suspect(node);
     const KeyVotes::Standing standing = lease_->keys.standing(node);
     if (standing == KeyVotes::Standing::vote) return answer;
@@ -484,7 +488,7 @@ void Extension::on_repair_answer(int node, const nodes::Answer& answer) {
     repairing_.remove(node);
     const KeyVotes::Repair sent = repairs_[static_cast<std::size_t>(node)].sent;
     if (lease_->keys.end_repair(node, sent, answer.vote)) lease_->add_holder(node);
-    if (answer.vote == NodeVote::granted && lease_->keys.on_present(node)) {
+    if (answer.vote == NodeVote::granted && lease_->keys.on_present(node, /*quarantined=*/false)) {
         events_->on_key_returned(*lease_);
     }
     if (answer.vote == NodeVote::refused && lease_->keys.unproven(node)) {

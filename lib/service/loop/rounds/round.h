@@ -199,6 +199,7 @@ class Extension final : public Round {
     Nanos ttl_{0};
     Nanos trusted_{0};
     bool renewal_ = false;
+    NodeSet unready_;  ///< When the round began.
     struct OpenRepair {
         nodes::Ticket ticket = 0;
         protocol::KeyVotes::Repair sent;

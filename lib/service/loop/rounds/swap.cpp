@@ -60,9 +60,8 @@ void Swap::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
         former_expiry_ = std::max(former_expiry_, now + std::min<Nanos>(left, limits::kMaxMaxTtl));
         counter_ = std::max(counter_, answer.counter);
         if (writes_) lease.add_holder(node);
-    } else if (!decided_) {
-        lease.keys.on_answer(node, vote);
     }
+    if (vote == NodeVote::granted || !decided_) lease.keys.on_answer(node, vote);
     apply(machine_.on_vote(node, vote, now));
     end_if_over(lease);
 }
