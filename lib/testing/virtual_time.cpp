@@ -8,6 +8,16 @@
 
 namespace quorumlock::testing {
 
+namespace {
+
+void delete_service(detail::ServiceState* state) {
+    // A close that did not have to wait has left the observer's last events in the queue.
+    static_cast<SerialRunner&>(state->runner()).drain();
+    delete state;
+}
+
+}  // namespace
+
 VirtualTime::VirtualTime(std::uint64_t seed) : env_(std::make_shared<VirtualEnv>(seed)) {}
 
 VirtualTime::~VirtualTime() { env_->run(); }
@@ -20,8 +30,8 @@ Result<LockService> VirtualTime::open(ServiceOptions options) {
     // A callback may destroy its own service. Free the service only after the callback returns.
     const auto destroy = [](detail::ServiceState* state) {
         auto& env = static_cast<VirtualEnv&>(state->env());
-        if (!env.in_event()) return delete state;
-        env.after_events.push(env::new_task([state] { delete state; }));
+        if (!env.in_event()) return delete_service(state);
+        env.after_events.push(env::new_task([state] { delete_service(state); }));
     };
     return detail::open_service(options, {}, std::move(runner), *env_, nullptr, env_, destroy);
 }

@@ -269,6 +269,28 @@ TEST_F(VirtualTimeTest, a_callback_may_destroy_its_service) {
     }
 }
 
+TEST(virtual_time, an_observer_gets_the_last_events_however_the_test_ends) {
+    struct HoldEnds final : Observer {
+        void on_hold_end(const HoldEvent&) override { ++count; }
+        int count = 0;
+    };
+    for (const std::string_view last : {"open", "drop", "close", "shutdown", "lock outlives"}) {
+        VirtualTime time;
+        const ScriptedNodes nodes(3);
+        const auto ends = std::make_shared<HoldEnds>();
+        {
+            Lock lock;
+            LockService locks = time.open({.observer = ends, .nodes = nodes.factories()}).value();
+            if (last != "open") lock = locks.acquire("r").get().value();
+            if (last != "lock outlives") lock = {};
+            EXPECT_TRUE(last != "close" || locks.close().get());
+            EXPECT_TRUE(last != "shutdown" || locks.shutdown().get());
+        }
+        EXPECT_EQ(ends->count, last == "open" ? 0 : 1) << last;
+        EXPECT_EQ(ends.use_count(), 1) << last;
+    }
+}
+
 TEST(virtual_time, needs_nodes_and_no_loop) {
     VirtualTime time;
     EXPECT_TRUE(fails_with(Errc::invalid_argument, time.open({})));
