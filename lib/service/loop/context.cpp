@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/text.h"
 #include "lib/service/loop/servers/servers.h"
 
 namespace quorumlock::detail {
@@ -42,9 +43,19 @@ void Context::notice(std::string_view text) {
     if (const auto& warn = settings_.options.on_warning) {
         if (voice == Voice::normal)
             runner_.call_back(env::new_task([warn, line = std::string(text)] { warn(line); }));
-    } else if (!observations_) {
+    } else if (warns_on_stderr()) {
         env_.warn(text);
     }
+}
+
+bool Context::warns_on_stderr() const noexcept {
+    return !observations_ && !settings_.options.on_warning;
+}
+
+void Context::warn_about_lock(std::string_view key, std::string_view what) {
+    if (!warns_on_stderr() || std::exchange(warned_about_lock_, true)) return;
+    const std::string name(key.substr(settings_.options.prefix.size()));
+    env_.warn("the lock \"" + printable(name) + "\" " + std::string(what));
 }
 
 }  // namespace quorumlock::detail

@@ -80,6 +80,10 @@ class Context {
     /// Sends a warning to the observer and to on_warning, or else to stderr. Each text is sent
     /// once.
     void notice(std::string_view text);
+    /// Returns true if the program takes warnings in no other way.
+    bool warns_on_stderr() const noexcept;
+    /// Prints the service's first warning about a lock, if warnings go to stderr.
+    void warn_about_lock(std::string_view key, std::string_view what);
     std::uint64_t random() const noexcept { return env_.random_u64(); }
 
     protocol::ServiceLife life;  ///< Only Core and Closer report events to it.
@@ -95,6 +99,7 @@ class Context {
     std::unique_ptr<Observations> observations_;
     std::unique_ptr<Servers> servers_;
     std::vector<std::string> noticed_;
+    bool warned_about_lock_ = false;
 };
 
 }  // namespace quorumlock::detail

@@ -307,8 +307,7 @@ void Closer::warn_of_lingering() {
     const std::string text =
         "the service is closed, but keeps these locks until the program releases them: " + names;
     context_.notice(text);
-    const bool has_listener = context_.observations() || context_.settings().options.on_warning;
-    if (context_.voice == Voice::muted && !has_listener) env_.warn(text);
+    if (context_.voice == Voice::muted && context_.warns_on_stderr()) env_.warn(text);
 }
 
 }  // namespace quorumlock::detail

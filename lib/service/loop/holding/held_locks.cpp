@@ -363,27 +363,22 @@ void HeldLocks::lose(Lease& lease, Hold end) {
     acquirer_.on_free(lease, context_.all_nodes().minus(lease.keys.may_hold()), /*released=*/false);
     const bool watched = context_.front().on_lost(lease);
     if (end != Hold::lost || watched) return;
-    warn_once(lease, lease.renewal.on() || lease.is_long()
-                         ? "was lost, and another client may hold it now"
-                         : "has expired or was removed, and another client may hold it now; to "
-                           "keep a lock for longer than its TTL, set the option renew");
+    context_.warn_about_lock(
+        lease.resource(),
+        lease.renewal.on() || lease.is_long()
+            ? "was lost, and another client may hold it now"
+            : "has expired or was removed, and another client may hold it now; to "
+              "keep a lock for longer than its TTL, set the option renew");
 }
 
 void HeldLocks::warn_of_held() {
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
         if (lease->hold() != Hold::held || lease->use() != Use::handle) continue;
-        return warn_once(*lease,
-                         "is released, because its LockService was destroyed; keep the service "
-                         "for as long as the lock, or call close() first");
+        return context_.warn_about_lock(
+            lease->resource(),
+            "is released, because its LockService was destroyed; keep the service "
+            "for as long as the lock, or call close() first");
     }
-}
-
-/// Warns on stderr, but only if the program has neither an observer nor on_warning.
-void HeldLocks::warn_once(const Lease& lease, std::string_view what) {
-    if (observations_ != nullptr || settings_.options.on_warning || std::exchange(warned_, true))
-        return;
-    const std::string name(lease.resource().substr(settings_.options.prefix.size()));
-    env_.warn("the lock \"" + printable(name) + "\" " + std::string(what));
 }
 
 void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {

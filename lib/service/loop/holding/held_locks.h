@@ -79,7 +79,6 @@ class HeldLocks final : private LeaseEvents,
     void lose(Lease& lease, Hold end = Hold::lost);
     void observe_hold_end(Lease& lease, HoldEnd end);
     void close_lock(Lease& lease, const Closing& how);
-    void warn_once(const Lease& lease, std::string_view what);
 
     Context& context_;
     env::Env& env_;
@@ -94,7 +93,6 @@ class HeldLocks final : private LeaseEvents,
     RestartWatch& restarts_;
     Pool<Downgrade> downgrades_;
     ExitGrace exit_grace_{context_, rounds_};
-    bool warned_ = false;
     std::size_t lingering_ = 0;  ///< How many locks a closed service still renews.
     std::size_t lingering_terms_ = 0;
     env::Timer* lingered_ = nullptr;
