@@ -158,6 +158,11 @@ class Observer {
     virtual void on_election(const ElectionEvent&) {}
 };
 
+namespace detail {
+/// Returns false if it consists only of our observers for metrics and traces.
+bool takes_warnings(const Observer& observer);
+}  // namespace detail
+
 /// Combines several observers. They are called in the order of the vector. Null ones are left out.
 ///
 ///   options.observer = std::make_shared<Observers>(
@@ -180,6 +185,7 @@ class Observers final : public Observer {
     void on_election(const ElectionEvent& event) override;
 
   private:
+    friend bool detail::takes_warnings(const Observer& observer);
     std::vector<std::shared_ptr<Observer>> observers_;
 };
 

@@ -1,6 +1,11 @@
+#include <algorithm>
+#include <typeinfo>
 #include <utility>
 
 #include <quorumlock/observer.h>
+#include <quorumlock/telemetry/otlp.h>
+#include <quorumlock/telemetry/prometheus.h>
+#include <quorumlock/telemetry/tracing.h>
 
 #include "lib/base/text.h"
 
@@ -8,6 +13,21 @@ namespace quorumlock {
 
 const char* hold_end_name(HoldEnd end) noexcept {
     return enum_name(end, {"released", "dropped", "detached", "lost", "closed"});
+}
+
+/// A class that was compiled with -fno-rtti has a null pointer for its type_info, on which
+/// dynamic_cast and operator== would crash. So this compares only addresses. That is enough,
+/// because our observers are final, and only this library defines their type_info.
+bool detail::takes_warnings(const Observer& observer) {
+    const std::type_info* const type = &typeid(observer);
+    if (type == &typeid(Observers)) {
+        return std::ranges::any_of(static_cast<const Observers&>(observer).observers_,
+                                   [](const auto& one) { return takes_warnings(*one); });
+    }
+#ifndef QUORUMLOCK_WITHOUT_OTLP
+    if (type == &typeid(OtlpExporter)) return false;
+#endif
+    return type != &typeid(PrometheusMetrics) && type != &typeid(TracingObserver);
 }
 
 Observers::Observers(std::vector<std::shared_ptr<Observer>> observers)

@@ -3,6 +3,8 @@
 
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include <quorumlock/lock_service.h>
@@ -62,7 +64,12 @@ class ServiceWorld {
     void set_all(ScriptedNode::Mode mode) { scripted.set_all(mode); }
     int holding(const std::string& resource) const { return scripted.holding(resource); }
 
-    VirtualEnv env;
+    struct RecordingEnv final : VirtualEnv {
+        void warn(std::string_view text) override { warnings.emplace_back(text); }
+        std::vector<std::string> warnings;  ///< What a real service would print to stderr.
+    };
+
+    RecordingEnv env;
     ScriptedNodes scripted;
     std::vector<ScriptedNode*> nodes;
     SerialRunner* runner = nullptr;

@@ -17,6 +17,10 @@ std::vector<std::string> labels_of(const Context::Nodes& nodes) {
     return labels;
 }
 
+bool has_listener(const ServiceOptions& options) {
+    return options.on_warning || (options.observer && takes_warnings(*options.observer));
+}
+
 }  // namespace
 
 Context::Context(env::Env& env, env::Runner& runner, Front& front, Settings settings, Nodes nodes)
@@ -30,7 +34,8 @@ Context::Context(env::Env& env, env::Runner& runner, Front& front, Settings sett
                         ? std::make_unique<Observations>(settings_.options.observer, env, runner,
                                                          nodes_, settings_.options.prefix.size())
                         : nullptr),
-      servers_(std::make_unique<Servers>(settings_, labels_)) {}
+      servers_(std::make_unique<Servers>(settings_, labels_)),
+      warns_on_stderr_(!has_listener(settings_.options)) {}
 
 Context::~Context() = default;
 
@@ -46,10 +51,6 @@ void Context::notice(std::string_view text) {
     } else if (warns_on_stderr()) {
         env_.warn(text);
     }
-}
-
-bool Context::warns_on_stderr() const noexcept {
-    return !observations_ && !settings_.options.on_warning;
 }
 
 void Context::warn_about_lock(std::string_view key, std::string_view what) {

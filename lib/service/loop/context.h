@@ -77,11 +77,11 @@ class Context {
     Servers& servers() const noexcept { return *servers_; }
     /// Null if there is no observer.
     Observations* observations() const noexcept { return observations_.get(); }
-    /// Sends a warning to the observer and to on_warning, or else to stderr. Each text is sent
-    /// once.
+    /// Sends a warning to the observer and to on_warning, and to stderr if neither takes it. Each
+    /// text is sent once.
     void notice(std::string_view text);
     /// Returns true if the program takes warnings in no other way.
-    bool warns_on_stderr() const noexcept;
+    bool warns_on_stderr() const noexcept { return warns_on_stderr_; }
     /// Prints the service's first warning about a lock, if warnings go to stderr.
     void warn_about_lock(std::string_view key, std::string_view what);
     std::uint64_t random() const noexcept { return env_.random_u64(); }
@@ -99,6 +99,7 @@ class Context {
     std::unique_ptr<Observations> observations_;
     std::unique_ptr<Servers> servers_;
     std::vector<std::string> noticed_;
+    const bool warns_on_stderr_;
     bool warned_about_lock_ = false;
 };
 

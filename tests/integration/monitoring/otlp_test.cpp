@@ -414,5 +414,11 @@ TEST_F(OtlpTest, a_forked_child_leaves_it_to_its_parent) {
     EXPECT_EQ(spans_of(receiver).size(), 1U);
 }
 
+TEST(OtlpWarnings, stay_on_stderr) {
+    const OtlpReceiver collector;
+    const auto exporter = OtlpExporter::open({.endpoint = collector.endpoint()}).value();
+    EXPECT_FALSE(detail::takes_warnings(*exporter));
+}
+
 }  // namespace
 }  // namespace quorumlock
