@@ -7,7 +7,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A lock was lost while its holder worked.
-          description: The holder had to stop. Its log says whether the lock expired (look for slow servers and pauses) or was removed, as by quorumlock break.
+          description: Another client may have held it at the same time. The holder's log says whether the lock expired (look for slow servers and pauses) or was removed, as by quorumlock break.
       - alert: QuorumlockOutlivedLease
         expr: increase(quorumlock_executes_total{outcome="outlived"}[10m]) > 0
         labels: {severity: critical}

@@ -65,15 +65,15 @@ struct BreakEvent : ObservedEvent {
 
 enum class HoldEnd : std::uint8_t {
     released,  ///< By a call.
-    dropped,   ///< The Lock was destroyed.
+    dropped,   ///< The Lock was destroyed. Nobody checks whether the servers still had it.
     detached,  ///< By Lock::detach(). The servers keep it until its ttl ends.
-    lost,      ///< It expired, or a majority says that it is gone. The holder must stop.
+    lost,      ///< It expired, or a renewal, an extension or the release found that it is gone.
     closed,    ///< The service was closed while the lock was held.
 };
 const char* hold_end_name(HoldEnd end) noexcept;
 
 /// A lock has ended. `duration` is the time for which it was held. `error` is `lost` if it was
-/// lost.
+/// lost. A release can reveal a loss, so this event waits for the result of the release.
 struct HoldEvent : ObservedEvent {
     HoldEnd end = HoldEnd::released;
     /// It was lost before its expiry: somebody broke it, or the servers lost their data.

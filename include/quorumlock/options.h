@@ -155,7 +155,7 @@ struct ServiceOptions {
     /// Gets each warning about the servers once, on the service's callback thread: for example, a
     /// server may evict locks, or a quarantine was waived. Must not throw. Observer::on_notice()
     /// gets them too. If you set neither, they go to stderr, and so does the first lock that is
-    /// lost while nobody watches Lock::lost(). Our observers for metrics and traces don't report
+    /// lost without a report to Lock::lost(). Our observers for metrics and traces don't report
     /// warnings, so they leave this output on.
     std::function<void(std::string_view text)> on_warning{};
     /// All keys on the servers begin with this, such as "app:". Names are given and reported

@@ -37,6 +37,14 @@ def test_a_loss_is_logged_while_the_program_makes_no_call(locks, servers, name, 
     assert not lock.held()
 
 
+def test_a_loss_that_only_the_release_finds_is_logged_and_counted(caplog):
+    with quorumlock.connect("memory:") as locks:
+        with pytest.raises(quorumlock.LockLost), locks.acquire("a") as lock:
+            locks.break_lock("a", lock.token, "operator")
+        eventually(lambda: logged(caplog, "lost"))
+        assert 'quorumlock_holds_total{outcome="lost"} 1\n' in locks.metrics()
+
+
 def test_a_loss_is_logged_although_the_first_acquire_was_interrupted(monkeypatch, caplog):
     def interrupted(_):
         raise InterruptedError

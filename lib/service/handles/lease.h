@@ -199,7 +199,7 @@ class Lease : public ListHook<Lease> {
     bool delays_host : 1 = false;      ///< A stopping host waits for its release.
     std::atomic<std::uint32_t> worker{0};    ///< The tag of the thread that began the work.
     Instant awaited_until = Instant::max();  ///< Its grant. max(): its call had no wait.
-    Instant held_since = Instant::max();     ///< max(): the observer does not count it as held.
+    Instant held_since = Instant::max();     ///< max(): its end is reported, or left to a release.
     Instant kept_until{};  ///< If set, an undo leaves it on the nodes until then (rule R8).
 
   private:

@@ -145,7 +145,10 @@ class OperationState final : public ListHook<OperationState>,
     OperationState* next_extension = nullptr;
     std::unique_ptr<Survey> survey;
     Instant started{};
-    Instant last_try{};
+    union {
+        Instant last_try{};  ///< For Verb::acquire.
+        Instant held_since;  ///< For Verb::release_lock. max(): the hold had ended before.
+    };
     Instant deadline{};
     /// Has the resource's name, if the operation itself has none.
     const Lease* observed = nullptr;

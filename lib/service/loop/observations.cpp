@@ -104,22 +104,14 @@ void Observations::on_renewal(const Lease& lease, const Result<void>& result) {
     add(lease.resource(), event);
 }
 
-void Observations::on_hold(Lease& lease) {
-    ++held_;
-    lease.held_since = env_.event_now();
+void Observations::add_hold(std::string_view resource, const HoldEvent& event) {
+    if (is_silent() && event.end == HoldEnd::closed) report_closed_lock(resource, event);
+    add(resource, event);
 }
 
-bool Observations::on_hold_end(Lease& lease, HoldEnd end) {
-    if (lease.held_since == Instant::max()) return false;
-    --held_;
-    HoldEvent event{{}, end};
-    event.duration = env_.event_now() - std::exchange(lease.held_since, Instant::max());
-    if (end == HoldEnd::lost) event.error = Errc::lost;
-    event.removed = end == HoldEnd::lost && env_.event_now() < lease.validity_end();
-    if (is_silent() && end == HoldEnd::closed) report_closed_lock(lease.resource(), event);
-    add(lease.resource(), event);
-    if (lease.is_term) add_election(lease.resource(), ElectionStep::term_ended, event.error);
-    return true;
+void Observations::on_term_end(const Lease& lease, HoldEnd end) {
+    add_election(lease.resource(), ElectionStep::term_ended,
+                 end == HoldEnd::lost ? std::optional(Errc::lost) : std::nullopt);
 }
 
 /// The other gauges keep their values, so that they don't report the end of the outage.

@@ -40,8 +40,12 @@ class Observations final {
     bool on_start(OperationState& operation);
     bool on_end(const OperationState& operation, const Error* error);
     void on_renewal(const Lease& lease, const Result<void>& result);
-    void on_hold(Lease& lease);
-    bool on_hold_end(Lease& lease, HoldEnd end);
+    void on_term_end(const Lease& lease, HoldEnd end);
+    void add_hold(std::string_view resource, const HoldEvent& event);
+
+    // These only count the held locks, because the event of a hold may follow later.
+    void on_hold() noexcept { ++held_; }
+    void on_hold_end() noexcept { --held_; }
 
     /// A connected server may refuse every lock, for example because it is full. Only its replies
     /// to acquires show that.

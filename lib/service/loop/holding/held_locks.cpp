@@ -9,6 +9,7 @@
 
 #include "lib/protocol/fate_at_close.h"
 #include "lib/service/errors.h"
+#include "lib/service/loop/hold_reports.h"
 
 namespace quorumlock::detail {
 
@@ -71,7 +72,8 @@ void HeldLocks::begin(Lease& lease, const Renewal& renew) {
     lease.is_tracked = true;
     ++rounds_.outage().held_locks;
     restarts_.on_lock_used(lease);
-    if (observations_ != nullptr) observations_->on_hold(lease);
+    lease.held_since = env_.event_now();
+    if (observations_ != nullptr) observations_->on_hold();
     if (renew.on) lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
     plan_renewal(lease, &protocol::RenewalPlan::after_success);
     rounds_.notes().on_granted(lease);
@@ -382,14 +384,17 @@ void HeldLocks::warn_of_held() {
 }
 
 void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
+    if (!lease.is_tracked) return;
     const bool lingered = lingers() && is_in_use(lease);
-    if (lease.is_tracked) --rounds_.outage().held_locks;
+    --rounds_.outage().held_locks;
     lease.is_tracked = false;
     if (lingered && lease.is_term) --lingering_terms_;
     if (lingered && --lingering_ == 0) env_.arm(*lingered_, env_.event_now());
-    if (observations_ == nullptr) return;
+    if (observations_ != nullptr) observations_->on_hold_end();
     if (context_.life.is_ending() && end == HoldEnd::lost) end = HoldEnd::closed;
-    if (observations_->on_hold_end(lease, end)) gauges_.update();
+    report_hold(context_, lease, end);
+    if (observations_ != nullptr && lease.is_term) observations_->on_term_end(lease, end);
+    gauges_.update();
 }
 
 bool HeldLocks::linger(const Closing& how, env::Timer& ended) {

@@ -1,0 +1,62 @@
+#include "lib/service/loop/hold_reports.h"
+
+#include <string_view>
+#include <utility>
+
+#include "lib/service/handles/lease.h"
+#include "lib/service/handles/operation_state.h"
+#include "lib/service/loop/context.h"
+
+namespace quorumlock::detail {
+
+namespace {
+
+constexpr std::string_view kExpiredBeforeRelease =
+    "expired before its release, and another client may have held it at the same time";
+constexpr std::string_view kRemovedBeforeRelease =
+    "was lost before its release: somebody broke it or the servers lost their data, and another "
+    "client may have held it at the same time";
+
+/// After an outage, a missing key does not show that it was missing during the work.
+bool has_found_a_loss(const OperationState& release, const Error* error) {
+    const bool was_retried = release.failed && release.failed->met_outage;
+    return error != nullptr && error->code() == Errc::not_held && !was_retried;
+}
+
+void report_span(Context& context, const Lease& lease, HoldEnd end, Instant since, Instant until) {
+    // After a pause of the process, the holder may give the lock up before its timer has fired.
+    if ((end == HoldEnd::released || end == HoldEnd::dropped) && until >= lease.validity_end())
+        end = HoldEnd::lost;
+    HoldEvent event{{}, end};
+    event.duration = until - since;
+    if (end == HoldEnd::lost) {
+        event.error = Errc::lost;
+        event.removed = until < lease.validity_end();
+        // HeldLocks warns of the losses that it finds while the lock is held.
+        if (lease.hold() == Hold::let_go) {
+            context.warn_about_lock(lease.resource(),
+                                    event.removed ? kRemovedBeforeRelease : kExpiredBeforeRelease);
+        }
+    }
+    if (Observations* const its = context.observations()) its->add_hold(lease.resource(), event);
+}
+
+}  // namespace
+
+void leave_hold_to(OperationState& release) noexcept {
+    release.held_since = std::exchange(release.lease->held_since, Instant::max());
+}
+
+void report_hold(Context& context, OperationState& release, const Error* error) {
+    const Instant since = std::exchange(release.held_since, Instant::max());
+    if (since == Instant::max()) return;
+    const HoldEnd end = has_found_a_loss(release, error) ? HoldEnd::lost : HoldEnd::released;
+    report_span(context, *release.observed, end, since, release.started);
+}
+
+void report_hold(Context& context, Lease& lease, HoldEnd end) {
+    const Instant since = std::exchange(lease.held_since, Instant::max());
+    if (since != Instant::max()) report_span(context, lease, end, since, context.env().event_now());
+}
+
+}  // namespace quorumlock::detail

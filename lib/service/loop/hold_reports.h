@@ -1,0 +1,20 @@
+// Reports once how each hold has ended. A short hold is never renewed, so only its release can show
+// that the lock was lost. Its report therefore waits for the result of that call. On the loop.
+#pragma once
+
+#include <quorumlock/observer.h>
+
+namespace quorumlock::detail {
+
+class Context;
+class Lease;
+class OperationState;
+
+/// A handle's release has started. If it is what ends the hold, nobody else reports that.
+void leave_hold_to(OperationState& release) noexcept;
+/// That release has its result. `error` is null for a success.
+void report_hold(Context& context, OperationState& release, const Error* error);
+/// The hold has ended now. Does nothing if it is reported already, or was left to a release.
+void report_hold(Context& context, Lease& lease, HoldEnd end);
+
+}  // namespace quorumlock::detail
