@@ -100,7 +100,10 @@ void LoopRunner::run_callback_batch(Lock& lock) {
     TaskQueue batch;
     callbacks_.move_to(batch);
     lock.unlock();
-    while (Task* const task = batch.pop()) task->run();
+    while (Task* const task = batch.pop()) {
+        blocked_.on_callback(/*has_more=*/!batch.empty());
+        task->run();
+    }
     lock.lock();
     in_callbacks_.store({}, std::memory_order_relaxed);
 }
