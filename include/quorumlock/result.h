@@ -105,6 +105,13 @@ template <class T>
 concept Condition = !std::is_same_v<T, bool>;
 #endif
 
+/// An argument {} matches an enum better than any class.
+enum class EmptyBraces : bool {};
+template <class Braces, class T>
+concept EmptyBracesFor = std::is_same_v<Braces, EmptyBraces> && requires(void (*take)(T)) {
+    take({});
+};
+
 /// The error if there is one. Otherwise the Result that `next` returns.
 template <class Next>
 std::invoke_result_t<Next> chain(const std::optional<Error>& error, Next next) {
@@ -152,6 +159,15 @@ class [[nodiscard]] Result {
 
     Result(T value) : value_(std::in_place, std::move(value)) {}
     Result(Error error) : error_(std::move(error)) {}
+    /// Holds the error `invalid_argument`. Asio's co_spawn() needs such a placeholder.
+    /// `return {};` does not compile, because it would look like a success.
+    template <class = void>  // Otherwise gcc 12 considers it for an argument {}.
+    explicit Result() : Result(Error(Errc::invalid_argument, "this Result was never set")) {}
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 14
+    /// Result<T>({}) holds an empty T. These compilers would also read {} as a Result to copy.
+    template <detail::EmptyBracesFor<T> Braces = detail::EmptyBraces>
+    Result(Braces) : Result(T{}) {}
+#endif
 
     bool has_value() const& noexcept { return !look(); }
     /// The same as has_value(). A Result<bool> has no such conversion, because `if (result)` would

@@ -133,6 +133,14 @@ TEST_F(Asio, with_lock_releases_after_a_value_an_exception_and_a_loss) {
     EXPECT_EQ(run(1ms, 1ms, true), "invalid_argument");
     EXPECT_EQ(run(500ms, QUORUMLOCK_ASIO_CANCELS ? 3600s : 1s, false), "lost");
 }
+
+net::awaitable<int> count_orders(Lock&) { co_return 7; }
+
+TEST_F(Asio, co_spawn_takes_a_coroutine_that_returns_a_result) {
+    auto count = net::co_spawn(*io, locks->with_lock("r", {}, &count_orders), net::use_future);
+    io->run();
+    EXPECT_EQ(count.get().value(), 7);
+}
 #endif
 
 #if QUORUMLOCK_ASIO_CANCELS

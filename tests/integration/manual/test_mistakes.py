@@ -102,6 +102,7 @@ ERRORS = [
     ('if (named.try_acquire("a").get()) work();', "bool"),
     ('auto lock = locks.acquire("a", {.ttl = 30});', "convert|viable|matching"),
     ('Lock copy = mine;', "deleted"),
+    ("[]() -> Result<int> { return {}; };", "explicit|convert"),
 ]
 # The program says so when it runs. Another client holds "taken".
 AT_RUN_TIME = [

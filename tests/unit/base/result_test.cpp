@@ -30,6 +30,18 @@ TEST(Result, holds_an_error) {
     EXPECT_EQ(result.error().message(), "orders:42 is held by another");
 }
 
+TEST(Result, that_was_never_set_holds_an_error_unless_it_has_no_value_type) {
+    const Result<int> unset;
+    EXPECT_EQ(unset.error().code(), Errc::invalid_argument);
+    EXPECT_TRUE(Result<void>());
+}
+
+TEST(Result, takes_empty_braces_for_an_empty_value) {
+    EXPECT_EQ(Result<std::string>({}).value(), "");
+    const Result<std::unique_ptr<int>> pointer = {{}};
+    EXPECT_EQ(*pointer, nullptr);
+}
+
 TEST(Result, reaches_the_members_of_its_value) {
     Result<std::string> result(std::string("abc"));
     EXPECT_EQ(result->size(), 3U);
