@@ -52,6 +52,8 @@ class AsioLocks {
     /// context, await this on a strand. The work may extend or downgrade the lock, but must keep
     /// it. The compiler warns if the work's value is a future or another coroutine.
     ///
+    /// A cancellation is passed on to running work. You still get the work's value or exception.
+    ///
     /// Errors: those of acquire(), and the work did not start. Or `lost`, after the work has ended.
     ///
     /// Before gcc 13, give `work` a name. The compiler destroys the captures of a lambda twice if

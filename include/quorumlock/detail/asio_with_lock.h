@@ -3,6 +3,7 @@
 
 #include <exception>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -53,6 +54,13 @@ struct AsioWork {
     std::exception_ptr thrown;
 };
 
+inline std::stop_token stopped_if(bool cancelled) {
+    if (!cancelled) return {};
+    std::stop_source source;
+    source.request_stop();
+    return source.get_token();
+}
+
 template <class T, class Locks, class F>
 net::awaitable<Result<T>> asio_with_lock(Locks locks, std::string name, AcquireOptions options,
                                          F work) {
@@ -67,7 +75,18 @@ net::awaitable<Result<T>> asio_with_lock(Locks locks, std::string name, AcquireO
     co_await ended.run(work, *lock);
 #endif
     const bool kept = lock->held();  // The work must not give it up.
+#if QUORUMLOCK_ASIO_CANCELS
+    // After a cancellation, the next co_await would throw, and lose the work's value or exception.
+    const bool throws = co_await net::this_coro::throw_if_cancelled();
+    co_await net::this_coro::throw_if_cancelled(false);
+    const net::cancellation_state state = co_await net::this_coro::cancellation_state;
+    const std::stop_token stop = stopped_if(state.cancelled() != net::cancellation_type::none);
+    const Result<void> verdict =
+        co_await locks.async_get(end_block(*lock, stop), net::use_awaitable);
+    co_await net::this_coro::throw_if_cancelled(throws);
+#else
     const Result<void> verdict = co_await locks.async_get(end_block(*lock), net::use_awaitable);
+#endif
     if (ended.thrown) std::rethrow_exception(ended.thrown);
     // A cancellation only ends the wait for the servers' replies. The work is done by then.
     const bool is_lost = !verdict && verdict.error().code() != Errc::cancelled;

@@ -186,6 +186,45 @@ TEST_F(Asio, the_loss_of_the_lock_and_the_work_cancel_each_other) {
     EXPECT_EQ(short_work, 0U);
     EXPECT_EQ(long_work, 1U);
 }
+
+/// A request that times out while its work commits.
+struct LateRequest {
+    net::awaitable<std::string> work() {
+        co_await net::this_coro::reset_cancellation_state(net::disable_cancellation());
+        co_await net::post(locks.get_executor(), net::use_awaitable);
+        timeout.emit(net::cancellation_type::terminal);
+        if (is_declined) throw std::domain_error("declined");
+        co_return "paid";
+    }
+    net::awaitable<void> serve() {
+        const auto commit = [this](Lock&) { return work(); };
+        try {
+            const auto result = co_await locks.with_lock("r", {.wait = 20s}, commit);
+            reply = result.value_or_throw();
+        } catch (const std::exception& error) {
+            reply = error.what();
+        }
+        co_await net::post(locks.get_executor(), net::use_awaitable);
+        ADD_FAILURE() << "the request is no longer cancelled";
+    }
+    std::string run(net::io_context& io) {
+        net::co_spawn(io, serve(), net::bind_cancellation_slot(timeout.slot(), net::detached));
+        io.restart();
+        io.run();
+        return reply;
+    }
+
+    AsioLocks locks;
+    bool is_declined = false;
+    net::cancellation_signal timeout{};
+    std::string reply{};
+};
+
+TEST_F(Asio, with_lock_returns_the_value_or_exception_of_work_that_was_cancelled) {
+    EXPECT_EQ(LateRequest{*locks}.run(*io), "paid");
+    EXPECT_EQ((LateRequest{.locks = *locks, .is_declined = true}.run(*io)), "declined");
+    EXPECT_EQ(service.inspect("r").get()->holder, "");
+}
 #endif
 
 }  // namespace
