@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <quorumlock/detail/inline_function.h>
+#include <quorumlock/detail/lazy_coroutine.h>
 #include <quorumlock/result.h>
 
 namespace quorumlock {
@@ -153,6 +154,9 @@ class QUORUMLOCK_WARN_IF_UNUSED Operation {
     /// once on this thread. f must not throw (std::terminate). While f blocks, other callbacks
     /// wait, but locks are still renewed. Captures of up to 48 bytes need no allocation.
     ///
+    /// What f returns is discarded. A lazy coroutine, such as a Task, would never start, so the
+    /// compiler warns of it.
+    ///
     /// Throws what copying or moving f throws, and std::bad_alloc. f is then not called.
     template <class F>
     void then(F&& f) {
@@ -161,6 +165,7 @@ class QUORUMLOCK_WARN_IF_UNUSED Operation {
                                       detail::OperationState& done) mutable noexcept {
             Result<T> result = finish(&done);
             detail::expect_a_look(result, true);
+            detail::warn_if_never_started<decltype(fn(std::move(result)))>();
             fn(std::move(result));
         });
         detail::attach(*std::exchange(state_, nullptr), std::move(call));

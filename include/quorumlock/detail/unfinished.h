@@ -6,23 +6,18 @@
 
 #include <quorumlock/detail/standard.h>
 
-#include <coroutine>
 #include <memory>
 #include <optional>
 #include <type_traits>
 #include <utility>
 
+#include <quorumlock/detail/lazy_coroutine.h>
 #include <quorumlock/operation.h>
 #include <quorumlock/time.h>
 
 #define QUORUMLOCK_UNFINISHED "the lock is released before the coroutine or future has finished"
 
 namespace quorumlock::detail {
-
-template <class R>
-concept Coroutine = requires {
-    typename std::coroutine_traits<R>::promise_type;
-};
 
 /// Only members count. A search for a free operator could instantiate incomplete types.
 template <class R>

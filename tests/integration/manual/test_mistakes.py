@@ -55,6 +55,8 @@ template <class T> struct Box {
 };
 template <class T> struct BoxedJob : Awaiter { T content; auto value() { return content.value(); } };
 template <class T> struct Traced { T inner; explicit operator bool() const; auto wait() { return inner.wait(); } };
+template <class Start, class End> struct Job : Awaiter { struct promise_type { Start initial_suspend(); End final_suspend(); }; };
+struct Retry { auto operator()(auto lock) { if (!lock) locks.acquire("a").then(*this); } };
 template <class T> T make();
 template <class T> T make_with(Lock&);
 """
@@ -90,6 +92,7 @@ WARNINGS = [
 BLOCK = '(void)locks.with_lock("a", {}, make_with<TYPE>);'
 EXECUTES = [f'(void)any.{call}("a", make<TYPE>{options});' for call in ("execute", "execute_async") for options in ("", ", {.wait = 1s}")]
 JOB = '(void)locks.once("a", 1h, make<TYPE>);'
+THEN = 'locks.acquire("a").then([](auto) -> TYPE { return make<TYPE>(); });'
 UNFINISHED = ("Lazy", "Future", "std::future<int>", "std::thread", "Maybe<Future>", "std::optional<Task<>>", "Task<Future>",
               "std::vector<Future>", "Result<std::vector<Future>>")
 WARNINGS += [(call.replace("TYPE", each), "before the coroutine") for call, types in [
@@ -141,6 +144,9 @@ CORRECT = [
     *(call.replace("TYPE", each) for call in (BLOCK, *EXECUTES, JOB) for each in ("Maybe<int>", "std::optional<int>", "Result<void>", "Box<int>")),
     *(call.replace("TYPE", each) for call in EXECUTES for each in ("Awaiter", "BoxedJob<int>", "Task<Maybe<int>>")),
     *(BLOCK.replace("TYPE", each) for each in ("Reply", "Message", "std::vector<Reply>", "std::shared_ptr<Link<Incomplete>>", "Page")),
+    *(THEN.replace("TYPE", each) for each in ("std::future<int>", "Operation<void>", "Task<>&", "Traced<int>", "Incomplete&",
+                                              "Job<std::suspend_never, Awaiter>", "Job<std::suspend_always, std::suspend_never>")),
+    'locks.acquire("a").then(Retry());',
 ]
 
 
@@ -177,8 +183,16 @@ class TestCpp:
         self.expect("warning", [(code, "before the coroutine")], "-DQUORUMLOCK_STANDALONE_ASIO", "-DASIO_HAS_CO_AWAIT",
                     "-DASIO_HAS_STD_COROUTINE", "-include", "quorumlock/asio.h")
 
+    def test_the_compiler_warns_of_a_coroutine_that_then_never_starts(self):
+        calls = ['locks.acquire("a").then([](Result<Lock>) -> Task<> { co_return; });', THEN.replace("TYPE", "Task<int>")]
+        for compiler, ended in self.compile(calls, "-fsyntax-only"):
+            assert ended.returncode == 0, (compiler, ended.stderr)
+            assert len(re.findall("warning: .*never starts", ended.stderr)) == len(calls), (compiler, ended.stderr)
+            assert "case0:1" in ended.stderr and "case1:1" in ended.stderr
+
     def test_without_warnings_no_member_of_a_result_is_compiled(self):
         calls = [call.replace("TYPE", each) for call in (BLOCK, *EXECUTES, JOB) for each in ("Traced<int>", "Future")]
+        calls.append(THEN.replace("TYPE", "Task<>"))
         for compiler, ended in self.compile(calls, "-DQUORUMLOCK_NO_MISTAKE_WARNINGS", "-Werror"):
             assert ended.returncode == 0, (compiler, ended.stderr)
 
