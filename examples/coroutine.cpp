@@ -14,8 +14,8 @@ namespace {
 /// Task is for programs that have no coroutine type. An Operation can be awaited in any coroutine.
 Task<bool> update(quorumlock::LockService& locks, std::stop_token stop) {
     auto lock = co_await locks.acquire("accounts:7", {.ttl = 30s, .wait = 5s}, stop);
-    // From here on this runs on the service's callback thread (or in your libuv loop): don't block,
-    // and use co_await instead of get(), which returns would_deadlock here.
+    // From here on this may run on the service's callback thread (or in your libuv loop): don't
+    // block, and use co_await instead of get(), which returns would_deadlock there.
     if (!lock) {
         std::printf("not acquired: %s\n", lock.error().message().c_str());
         co_return false;

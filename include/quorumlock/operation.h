@@ -186,7 +186,9 @@ class QUORUMLOCK_WARN_IF_UNUSED Operation {
         return future;
     }
 
-    /// Suspends the coroutine until the operation is done. It resumes where then() would call back.
+    /// Suspends the coroutine until the operation is done. If it is done already, the coroutine
+    /// continues on this thread, perhaps while a callback runs. Otherwise it resumes where then()
+    /// would call back. If your code needs its framework's thread, switch back to that executor.
     auto operator co_await() noexcept { return Awaiter{std::exchange(state_, nullptr)}; }
 
   private:

@@ -74,7 +74,8 @@ class TaskPromise<void> final : public TaskPromiseBase {
 
 /// A coroutine that starts when it is awaited, and returns a T or throws. T is an object type or
 /// void. Await it once. It starts on the thread that awaits it. After `co_await` of an Operation it
-/// continues on the service's callback thread. Destroying it ends it, wherever it waits.
+/// continues on the service's callback thread, or on the same thread if the result was ready.
+/// Destroying it ends it, wherever it waits.
 template <class T>
 class [[nodiscard]] Task {
   public:
