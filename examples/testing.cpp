@@ -7,7 +7,8 @@
 #include <quorumlock/lock_service.h>
 #include <quorumlock/testing.h>
 
-using namespace quorumlock;
+// Not `using namespace quorumlock`, which makes GoogleTest's `testing::` ambiguous.
+using quorumlock::Errc, quorumlock::LockService;
 using namespace quorumlock::testing;
 using namespace std::chrono_literals;
 
@@ -33,7 +34,7 @@ TEST(Pay, waits_for_five_seconds) {
     ScriptedNodes servers(3);
     LockService locks = time.open({.nodes = servers.factories()}).value();
     auto other = locks.acquire("invoice:7", {.ttl = 60s}).get().value();
-    const Instant before = time.now();
+    const auto before = time.now();
     EXPECT_EQ(pay(locks, "7"), "being paid");
     EXPECT_LE(time.now() - before, 5s);
 }
@@ -51,6 +52,6 @@ TEST(Lock, is_lost_when_the_servers_fail) {
 }
 
 int main(int argc, char** argv) {
-    ::testing::InitGoogleTest(&argc, argv);
+    testing::InitGoogleTest(&argc, argv);
     return RUN_ALL_TESTS();
 }
