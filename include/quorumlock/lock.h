@@ -3,7 +3,7 @@
 //   Result<Lock> lock = locks.acquire("orders:42", {.ttl = 30s}).get();
 //   if (!lock) return report(lock.error());
 //   if (lock->held()) write_order(lock->fence());
-//   lock->release().get();
+//   if (auto released = lock->release().get(); !released) report(released.error());
 #pragma once
 
 #include <quorumlock/detail/standard.h>

@@ -3,7 +3,8 @@
 //   auto locks = NamedLocks::open("redis://10.0.0.1");
 //   if (locks->try_acquire("orders:42", 60s).get().value()) {
 //       ship_order();
-//       locks->release("orders:42").get();
+//       auto released = locks->release("orders:42").get();
+//       if (!released.has_value()) report(released.error());
 //   }
 //   auto shipped = locks->execute("orders:42", [] { ship_order(); }, {.wait = 5s});
 //   if (!shipped || !shipped->ran()) retry_later();
