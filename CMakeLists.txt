@@ -209,4 +209,12 @@ if(QUORUMLOCK_INSTALL)
     if(QUORUMLOCK_PACKAGES)
         include(cmake/packages.cmake)
     endif()
+elseif(library_type STREQUAL "SHARED_LIBRARY" AND NOT PROJECT_IS_TOP_LEVEL)
+    # The parent may not know: fetching hiredis, for example, turns BUILD_SHARED_LIBS on.
+    set(cause BUILD_SHARED_LIBS)
+    if(QUORUMLOCK_SELF_CONTAINED)
+        set(cause QUORUMLOCK_SELF_CONTAINED)
+    endif()
+    message(STATUS "quorumlock is a shared library, because ${cause} is on. To install it with your program, "
+                   "write set(QUORUMLOCK_INSTALL ON) before you add quorumlock.")
 endif()

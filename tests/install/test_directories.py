@@ -37,6 +37,17 @@ def test_pkg_config_names_absolute_and_relative_directories(directory):
             assert {f"-I{root / includedir}", f"-L{root / libdir}"} <= found
 
 
+def test_cmake_says_how_to_install_a_shared_copy(directory):
+    (directory / "CMakeLists.txt").write_text(f"""
+        cmake_minimum_required(VERSION 3.22)
+        project(app CXX)
+        add_subdirectory("{ROOT}" quorumlock)""")
+    for shared, installs in [(False, False), (True, False), (True, True)]:
+        printed = output_of("cmake", "-B", "out", *UNOPTIMISED, f"-DBUILD_SHARED_LIBS={shared}", f"-DQUORUMLOCK_INSTALL={installs}",
+                            cwd=directory)
+        assert ("set(QUORUMLOCK_INSTALL ON)" in printed) == (shared and not installs)
+
+
 @pytest.mark.full
 def test_programs_link_a_library_in_absolute_directories(directory, servers):
     build, libdir = directory / "build", directory / "LIBDIR"
