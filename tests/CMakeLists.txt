@@ -49,6 +49,8 @@ function(quorumlock_tests label)
     quorumlock_entries(${name} ${label} "-Full*:${arg_EXCEPT}" ${arg_TIMEOUT})
 endfunction()
 
+# The time limit of a test that only computes. It must end a hang, and never a run on a busy machine.
+set(computing_seconds 900)
 set(cli_parts $<TARGET_NAME_IF_EXISTS:quorumlock_cli_parts>)
 
 file(CONFIGURE OUTPUT script_entries.cmake @ONLY CONTENT [[

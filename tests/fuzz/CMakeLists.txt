@@ -30,7 +30,7 @@ foreach(source IN LISTS fuzz_targets)
         quorumlock_test_code(fuzz_${target}_replay)
         add_test(NAME fuzz.${target}
                  COMMAND fuzz_${target}_replay ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${target})
-        set_tests_properties(fuzz.${target} PROPERTIES LABELS fuzz TIMEOUT 120)
+        set_tests_properties(fuzz.${target} PROPERTIES LABELS fuzz TIMEOUT ${computing_seconds})
         list(APPEND fuzz_programs fuzz_${target}_replay)
     endif()
 endforeach()

@@ -3,7 +3,7 @@ if(QUORUMLOCK_SANITIZE)
     return()
 endif()
 file(GLOB of_code CONFIGURE_DEPENDS loan_*.cpp queue_*.cpp)
-quorumlock_tests(model TIMEOUT 600 SOURCES ${of_code})
+quorumlock_tests(model TIMEOUT ${computing_seconds} SOURCES ${of_code})
 target_precompile_headers(model_tests PRIVATE <gmock/gmock.h> <gtest/gtest.h>)
 
 # No change of the library can fail these, so only tools/test --full builds and runs them.

@@ -47,7 +47,7 @@ else()
 endif()
 
 file(GLOB sources CONFIGURE_DEPENDS self/*.cpp truth/*.cpp)
-quorumlock_tests(sim TIMEOUT 120 SOURCES ${sources} LIBRARIES quorumlock_sim_world)
+quorumlock_tests(sim TIMEOUT ${computing_seconds} SOURCES ${sources} LIBRARIES quorumlock_sim_world)
 quorumlock_test_code(sim_tests)
 
 # The tests of our scripts again, under Lua 5.4. Its library must come before that of 5.1.

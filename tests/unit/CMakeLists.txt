@@ -1,5 +1,5 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
-quorumlock_tests(unit TIMEOUT 60 SOURCES ${sources} LIBRARIES ${cli_parts})
+quorumlock_tests(unit TIMEOUT ${computing_seconds} SOURCES ${sources} LIBRARIES ${cli_parts})
 quorumlock_test_code(unit_tests)
 # These use the same words, each for its own machine; and one needs the kernel's header of TCP.
 file(GLOB protocol_tests CONFIGURE_DEPENDS protocol/*.cpp)
@@ -10,7 +10,7 @@ endif()
 
 add_test(NAME unit.out_of_memory COMMAND out_of_memory)
 # What was broken off half way may leak.
-set_tests_properties(unit.out_of_memory PROPERTIES LABELS unit TIMEOUT 60 ENVIRONMENT ASAN_OPTIONS=detect_leaks=0)
+set_tests_properties(unit.out_of_memory PROPERTIES LABELS unit TIMEOUT ${computing_seconds} ENVIRONMENT ASAN_OPTIONS=detect_leaks=0)
 
 # Under the address sanitizer in the builds of both compilers: gcc 12 destroys some temporaries twice.
 # Some systems, such as RHEL, have the sanitizer's library in a package of its own.
@@ -24,5 +24,5 @@ elseif(NOT QUORUMLOCK_SANITIZE AND NOT QUORUMLOCK_COVERAGE)
     target_compile_options(coroutine_forms PRIVATE ${quick_to_build} -fsanitize=address)
     target_link_options(coroutine_forms PRIVATE -fsanitize=address)
     add_test(NAME frameworks.coroutine_forms COMMAND coroutine_forms)
-    set_tests_properties(frameworks.coroutine_forms PROPERTIES LABELS frameworks TIMEOUT 60)
+    set_tests_properties(frameworks.coroutine_forms PROPERTIES LABELS frameworks TIMEOUT ${computing_seconds})
 endif()
