@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import json
 import os
+import shutil
 import socket
 import sqlite3
 import subprocess
@@ -12,12 +13,11 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from cache import cached
-from project import BIN, COMMAND, lacks, output_of, until
+from cache import JOBS, cached
+from project import BUILD, COMMAND, ROOT, lacks, output_of, until
 from redis_servers import HOST, Servers, free_port
 
 pytestmark = [pytest.mark.ci, pytest.mark.weekly]
-PROGRAM = BIN / "examples/grpc_server"
 GRPCIO = "grpcio==1.85.1"
 POOL_THREADS = 4
 # The triggers are the judge's witness. A holder's work begins with its INSERT, even a rejected one, and ends with its write.
@@ -29,9 +29,20 @@ SCHEMA = """
 
 
 @pytest.fixture(scope="module")
-def grpc():
-    if not PROGRAM.exists():
+def program(tmp_path_factory):
+    """A copy of the example, built against the installed library."""
+    if not shutil.which("grpc_cpp_plugin"):
         lacks("gRPC: see examples/README.md")
+    place = tmp_path_factory.mktemp("grpc")
+    output_of("cmake", "--install", BUILD, "--prefix", place / "prefix", "--component", "development")
+    copy = shutil.copytree(ROOT / "examples/grpc", place / "my server")
+    output_of("cmake", "-B", "build", "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={place}/prefix", cwd=copy)
+    output_of("cmake", "--build", "build", JOBS, cwd=copy)
+    return copy / "build/grpc_server"
+
+
+@pytest.fixture(scope="module")
+def grpc():
     packages = cached("grpcio", (GRPCIO, sys.version), lambda to: output_of(
         sys.executable, "-m", "pip", "install", "--quiet", "--target", to, GRPCIO))
     with pytest.MonkeyPatch.context() as patch:
@@ -49,11 +60,11 @@ def outcome(call):
 
 
 class Instance:
-    def __init__(self, grpc, servers, database):
+    def __init__(self, program, grpc, servers, database):
         self.port = free_port()
         self.log_file = database.with_name(f"{self.port}.log")
         with self.log_file.open("w") as log:
-            self.process = subprocess.Popen([PROGRAM, f"{HOST}:{self.port}", database], stderr=log,
+            self.process = subprocess.Popen([program, f"{HOST}:{self.port}", database], stderr=log,
                                             env={**os.environ, "QUORUMLOCK_NODES": servers.nodes})
         until(lambda: self.listens() or self.process.poll() is not None)
         assert self.listens(), self.log()
@@ -86,11 +97,12 @@ class Instance:
 class Shop:
     """Instances with one database."""
 
-    def __init__(self, grpc, directory, stack):
+    def __init__(self, program, grpc, directory, stack):
+        self.program = program
         self.grpc, self.file, self.stack, self.db = grpc, directory / "orders.db", stack, None
 
     def start(self, servers):
-        instance = self.stack.enter_context(contextlib.closing(Instance(self.grpc, servers, self.file)))
+        instance = self.stack.enter_context(contextlib.closing(Instance(self.program, self.grpc, servers, self.file)))
         if not self.db:
             self.db = self.stack.enter_context(contextlib.closing(sqlite3.connect(self.file, timeout=90, isolation_level=None)))
             self.db.executescript(SCHEMA)
@@ -122,9 +134,9 @@ class Shop:
 
 
 @pytest.fixture
-def shop(grpc, directory):
+def shop(program, grpc, directory):
     with contextlib.ExitStack() as stack:
-        yield Shop(grpc, directory, stack)
+        yield Shop(program, grpc, directory, stack)
 
 
 def locks_on(servers):
