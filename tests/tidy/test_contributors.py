@@ -19,4 +19,5 @@ def test_the_dev_preset_has_a_command_for_every_file(tmp_path):
     known = {Path(entry["file"]) for entry in json.loads((tmp_path / "compile_commands.json").read_text())}
     sources = {path for directory in ("lib", "tools", "tests", "examples", "benchmarks", "bindings")
                for pattern in ("*.cpp", "*.c") for path in (ROOT / directory).rglob(pattern)}
+    sources.remove(ROOT / "examples/grpc/server.cpp")  # It is a project of its own.
     assert {path for path in sources - known if path.parent != ROOT / "lib/env/os/windows"} == set()  # Only MinGW compiles these.
