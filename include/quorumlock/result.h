@@ -105,6 +105,13 @@ template <class T>
 concept Condition = !std::is_same_v<T, bool>;
 #endif
 
+/// From gcc 13 on, even an explicit default constructor makes f({}) ambiguous if f is overloaded
+/// for a Result<T> and another class. So there Result<T>() exists only after quorumlock/asio.h.
+struct UnsetResult {};
+#if !defined(__GNUC__) || defined(__clang__) || __GNUC__ < 13
+void is_available(UnsetResult);
+#endif
+
 /// An argument {} matches an enum better than any class.
 enum class EmptyBraces : bool {};
 template <class Braces, class T>
@@ -161,7 +168,8 @@ class [[nodiscard]] Result {
     Result(Error error) : error_(std::move(error)) {}
     /// Holds the error `invalid_argument`. Asio's co_spawn() needs such a placeholder.
     /// `return {};` does not compile, because it would look like a success.
-    template <class = void>  // Otherwise gcc 12 considers it for an argument {}.
+    /// With gcc 13 or newer, it needs quorumlock/asio.h.
+    template <class Unset = detail::UnsetResult, class = decltype(is_available(Unset{}))>
     explicit Result() : Result(Error(Errc::invalid_argument, "this Result was never set")) {}
 #if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 14
     /// Result<T>({}) holds an empty T. These compilers would also read {} as a Result to copy.

@@ -22,6 +22,11 @@
 #endif
 
 namespace quorumlock::detail {
+
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ >= 13
+void is_available(UnsetResult);  // co_spawn() needs Result<T>().
+#endif
+
 inline namespace QUORUMLOCK_ASIO_KIND {
 
 #ifdef QUORUMLOCK_STANDALONE_ASIO
