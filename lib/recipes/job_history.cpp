@@ -34,12 +34,6 @@ std::optional<Error> check_run(const Run& run) {
     return Error(Errc::invalid_argument, "run.counts_for must be above 0 and at most 366 days");
 }
 
-std::vector<std::string> history_names(const std::string& job) {
-    std::vector<std::string> names{job, last_name(job), success_name(job), failure_name(job)};
-    for (std::size_t i = 0; i < JobHistory::kMaxRuns; ++i) names.push_back(history_name(job, i));
-    return names;
-}
-
 bool has_result(const StoredRun& run) {
     return run.outcome == RunOutcome::succeeded || run.outcome == RunOutcome::failed;
 }

@@ -76,16 +76,21 @@ Instant RecordSet::latest_end(const std::vector<std::string>& names) const {
     return end;
 }
 
-/// Without this, servers that restart one after another would lose the record for good (rule O4).
-Operation<void> RecordSet::restore() const {
+std::vector<MarkWrite> RecordSet::missing_copies() const {
     const NodeSet reached = NodeSet::first(service_.node_count()).minus(replies_.silent);
-    MarkRequest request;
+    std::vector<MarkWrite> writes;
     for (const Version& version : versions_) {
         const NodeSet lacking = reached.minus(version.nodes);
         if (lacking.empty() || newest(version.name) != &version) continue;
         if (version.mark.until <= now_) continue;
-        request.writes.push_back({version.name, version.mark, lacking});
+        writes.push_back({version.name, version.mark, lacking});
     }
+    return writes;
+}
+
+/// Without this, servers that restart one after another would lose the record for good (rule O4).
+Operation<void> RecordSet::restore() const {
+    MarkRequest request{.writes = missing_copies()};
     if (request.writes.empty()) return service_.done(Result<void>());
     const auto judge = [](Result<MarkReplies> replies) -> Result<void> {
         if (!replies) return std::move(replies).error();

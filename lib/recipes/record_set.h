@@ -45,6 +45,8 @@ class RecordSet {
     Operation<void> restore() const;
 
   private:
+    std::vector<MarkWrite> missing_copies() const;
+
     ServiceRef service_;
     MarkReplies replies_;
     Instant now_;

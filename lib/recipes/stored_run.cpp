@@ -70,6 +70,12 @@ std::string history_name(std::string_view job, std::uint64_t number) {
     return record_name(job, std::to_string(number % JobHistory::kMaxRuns));
 }
 
+std::vector<std::string> history_names(const std::string& job) {
+    std::vector<std::string> names{job, last_name(job), success_name(job), failure_name(job)};
+    for (std::size_t i = 0; i < JobHistory::kMaxRuns; ++i) names.push_back(history_name(job, i));
+    return names;
+}
+
 std::string key_name(std::string_view job, std::string_view key) {
     return record_name(job, "key=" + escaped_key(key));
 }

@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <quorumlock/jobs.h>
 #include <quorumlock/node.h>
@@ -55,6 +56,8 @@ std::string last_name(std::string_view job);
 std::string success_name(std::string_view job);
 std::string failure_name(std::string_view job);
 std::string history_name(std::string_view job, std::uint64_t number);
+/// Returns the names of all records of a job, except those of its run keys.
+std::vector<std::string> history_names(const std::string& job);
 std::string key_name(std::string_view job, std::string_view key);
 
 std::string key_hash(std::string_view key);
