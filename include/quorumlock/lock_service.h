@@ -240,8 +240,8 @@ class LockService {
     static constexpr AcquireOptions kOnce{
         .ttl = std::chrono::seconds(30), .wait = std::chrono::hours(24), .renew = true};
     /// The run of `job` that counts now, or none. Only while you hold the lock on `job` is "none"
-    /// an answer that lasts. For earlier runs, and those with a key, see jobs.h. Errors:
-    /// `no_quorum`, `unsupported`, `closed`.
+    /// an answer that lasts. For earlier runs, and those with a key, see jobs.h. Unlike in once(),
+    /// a later run never shortens `counts_for`. Errors: `no_quorum`, `unsupported`, `closed`.
     Operation<std::optional<Run>> last_run(std::string_view job);
     /// Records a run on all nodes. It then counts for `run.counts_for` from now. Call this before
     /// you release the lock. Errors: `no_quorum`, `unsupported`, `closed`, `invalid_argument`.

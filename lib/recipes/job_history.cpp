@@ -43,11 +43,13 @@ std::vector<StoredRun> runs_in(const RecordSet& records, std::string_view job) {
     std::vector<StoredRun> runs;
     for (const RecordSet::Version& version : records.versions()) {
         if (!version.run) continue;
-        const auto known = std::ranges::find(runs, version.run->id, &StoredRun::id);
+        StoredRun run = *version.run;
+        if (records.is_replaced(version)) run.counts = Nanos{0};
+        const auto known = std::ranges::find(runs, run.id, &StoredRun::id);
         if (known == runs.end()) {
-            runs.push_back(*version.run);
-        } else if (has_result(*version.run)) {
-            *known = *version.run;
+            runs.push_back(std::move(run));
+        } else if (has_result(run)) {
+            *known = std::move(run);
         }
     }
     if (auto plain = records.plain_run(job)) {

@@ -18,6 +18,9 @@ using namespace std::chrono_literals;
 /// Of two versions of a record, a node may keep the one that expires later. So each version expires
 /// at least this much later than the one before.
 constexpr Nanos kVersionStep = 10ms;
+/// The same for the record of 0.2.0, which goes only by expiry. It allows for a new reading of a
+/// server's clock during the run.
+constexpr Nanos kExpiryStep = 100ms;
 /// The record of a run key outlives its period by this long, because a standby may read it long
 /// after it was invoked.
 constexpr Nanos kKeyGrace = 10min;
@@ -140,7 +143,8 @@ JobRun::JobRun(Invocation invocation, JobLocks locks, const RecordSet& records)
     : call(std::move(invocation)),
       lock(std::move(locks.job)),
       on_loss_(locks.key ? lock.lost() : std::stop_token(), LetKeyExpire{locks.key}),
-      until_(history_end(call, records)) {
+      until_(history_end(call, records)),
+      plain_copies_(records.copies_of(call.job)) {
     run_.number = next_number(call, records);
     run_.id = (locks.key ? *locks.key : lock).token().substr(0, 8);
     if (locks.key) run_.key_hash = key_hash(call.options.key);
@@ -197,8 +201,15 @@ MarkRequest JobRun::finish(const JobResult& result) {
     // The expiry follows from the run's start, not its end. So a runner that has lost its lock
     // replaces no later run (rule O5).
     add_history(request, call, run_, std::max<Instant>(until_ + kVersionStep, now + 24h));
-    if (const Nanos life = plain_mark_life(run_, now); counts() && !keyed && life > Nanos{0}) {
-        add_write(request, call, call.job, plain_mark_of({run_.by, run_.started, life}, now));
+    if (!counts() || keyed) return request;
+    const nodes::Mark plain =
+        plain_mark_of({run_.by, run_.started, plain_mark_life(run_, now)}, now);
+    if (plain.until > now) add_write(request, call, call.job, plain);
+    // A node keeps an earlier run's record that expires later, which would then pass for a run of
+    // 0.2.0. Its expiry cannot be shortened, but it can name this run instead (rule O6).
+    for (const MarkWrite& copy : plain_copies_) {
+        if (copy.mark.until < plain.until) continue;
+        request.writes.push_back({call.job, {copy.mark.until + kExpiryStep, plain.text}, copy.to});
     }
     return request;
 }

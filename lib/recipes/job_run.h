@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <stop_token>
+#include <vector>
 
 #include <quorumlock/detail/job_turn.h>
 
@@ -36,7 +37,8 @@ class JobRun {
     std::stop_callback<LetKeyExpire> on_loss_;
     std::stop_source finishing_;
     StoredRun run_;
-    Instant until_;  ///< When the records of the run's start expire.
+    Instant until_;                        ///< When the records of the run's start expire.
+    std::vector<MarkWrite> plain_copies_;  ///< The record of 0.2.0, as earlier runs have left it.
 };
 
 /// Adds a run to the history that has only a record in the format of 0.2.0. Call it while the lock

@@ -100,11 +100,22 @@ std::optional<StoredRun> covering_run(const Invocation& call, const RecordSet& r
     const std::string& key = call.options.key;
     for (const RecordSet::Version& version : records.versions()) {
         if (!version.run || !version.run->covers(call.at)) continue;
+        if (records.is_replaced(version)) continue;
         if (key.empty() ? version.run->key.empty() : version.name == key_name(call.job, key)) {
             return version.run;
         }
     }
     return std::nullopt;
+}
+
+/// Returns true if the caller seems covered by a run other than the last one. Only the whole
+/// history shows whether that run was replaced (rule O3).
+bool needs_history(const Invocation& call, const RecordSet& records) {
+    if (!call.options.key.empty()) return false;
+    const std::optional<StoredRun> run = covering_run(call, records);
+    if (!run) return records.plain_run(call.job).has_value();
+    const std::optional<StoredRun>& last = records.versions().front().run;
+    return last && last->number != run->number;
 }
 
 /// Returns the turn of a caller that need not run the job.
@@ -177,6 +188,10 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
         // holder works on a later period or on another key.
         auto reading = read_records(service, names_to_read(*call), pause);
         Result<RecordSet> records = co_await reading;
+        if (records && needs_history(*call, *records)) {
+            reading = read_records(service, history_names(call->job));
+            records = co_await reading;
+        }
         if (!records) co_return answer.complete(std::move(records).error());
         if (stop.stop_requested()) co_return answer.complete(cancelled_error());
         Result<JobTurn> turn = decide(*call, std::move(lock), *records);

@@ -1,7 +1,9 @@
 #include "lib/recipes/record_set.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -15,6 +17,18 @@ auto age_order(const RecordSet::Version& version) {
     const std::optional<StoredRun>& run = version.run;
     return std::tuple(run ? run->number : 0, run && run->outcome != RunOutcome::running,
                       version.mark.until);
+}
+
+/// The numbers restart from a runner's wall clock if the records are lost. So numbers that are far
+/// apart may be unrelated, and the servers' clocks must confirm their order.
+bool is_later_run(const StoredRun& run, const StoredRun& than) {
+    constexpr std::uint64_t kMaxGap = 10'000;
+    if (run.number <= than.number) return false;
+    return run.number - than.number <= kMaxGap || run.invoked > than.invoked;
+}
+
+bool counts_without_key(const RecordSet::Version& version) {
+    return version.run && version.run->key.empty() && version.run->counts > Nanos{0};
 }
 
 std::string complete_nodes_text(const MarkReplies& replies) {
@@ -57,15 +71,64 @@ const RecordSet::Version* RecordSet::newest(std::string_view name) const {
     return found == versions_.end() ? nullptr : &*found;
 }
 
-std::optional<StoredRun> RecordSet::plain_run(std::string_view job) const {
-    const Version* const plain = newest(job);
-    if (plain == nullptr) return std::nullopt;
-    StoredRun run = stored_run_of_plain(plain->mark, now_, service_.wall_now());
-    const bool known = std::ranges::any_of(versions_, [&run](const Version& other) {
-        return other.run && other.run->started == run.started && other.run->counts > Nanos{0};
+bool RecordSet::is_replaced(const Version& version) const {
+    return std::ranges::any_of(versions_, [&version](const Version& other) {
+        if (!version.run || !other.run || !is_later_run(*other.run, *version.run)) return false;
+        if (version.run->key.empty()) return counts_without_key(other);
+        // Long keys are truncated, so only the name of a key's own record identifies it.
+        return other.name == version.name && other.run->key == version.run->key &&
+               other.run->counts > Nanos{0};
     });
-    if (known) return std::nullopt;
-    return run;
+}
+
+const RecordSet::Version* RecordSet::full_record_of(const Version& plain) const {
+    const Nanos started = plain_run_in(plain.mark, now_).started;
+    const auto found = std::ranges::find_if(versions_, [started](const Version& other) {
+        return counts_without_key(other) && other.run->started == started;
+    });
+    return found == versions_.end() ? nullptr : &*found;
+}
+
+/// Only the runners' wall clocks can show this, so all runs of a full history must agree (rule O6).
+bool RecordSet::has_left_history(const Version& plain) const {
+    const Nanos started = plain_run_in(plain.mark, now_).started;
+    // A caller of record_run() may pass a placeholder, such as 0.
+    if (started < service_.wall_now() - kLongestPeriod) return false;
+    std::set<std::uint64_t> later;
+    for (const Version& other : versions_) {
+        if (other.run && other.run->started > started) later.insert(other.run->number);
+    }
+    return later.size() >= JobHistory::kMaxRuns &&
+           std::ranges::any_of(versions_, [started](const Version& other) {
+               return counts_without_key(other) && other.run->started > started;
+           });
+}
+
+bool RecordSet::is_outdated(const Version& plain) const {
+    const Version* const full = full_record_of(plain);
+    if (full == nullptr || !full->run) return has_left_history(plain);
+    return is_replaced(*full) || !full->run->covers(now_);
+}
+
+std::optional<StoredRun> RecordSet::plain_run(std::string_view job) const {
+    for (const Version& plain : versions_) {
+        if (plain.name != job) continue;
+        if (full_record_of(plain) == nullptr && !has_left_history(plain))
+            return stored_run_of_plain(plain.mark, now_, service_.wall_now());
+        // On a minority, a version may expire last only because of a wrong clock.
+        if (plain.nodes.size() >= service_.quorum()) break;
+    }
+    return std::nullopt;
+}
+
+std::vector<MarkWrite> RecordSet::copies_of(std::string_view name) const {
+    std::vector<MarkWrite> copies = missing_copies();
+    for (const MarkCopy& copy : replies_.copies) {
+        copies.push_back({copy.name, copy.mark, {}});
+        copies.back().to.add(copy.node);
+    }
+    std::erase_if(copies, [name](const MarkWrite& copy) { return copy.name != name; });
+    return copies;
 }
 
 Instant RecordSet::latest_end(const std::vector<std::string>& names) const {
@@ -83,6 +146,7 @@ std::vector<MarkWrite> RecordSet::missing_copies() const {
         const NodeSet lacking = reached.minus(version.nodes);
         if (lacking.empty() || newest(version.name) != &version) continue;
         if (version.mark.until <= now_) continue;
+        if (!version.run && is_outdated(version)) continue;
         writes.push_back({version.name, version.mark, lacking});
     }
     return writes;

@@ -33,9 +33,13 @@ class RecordSet {
     const std::vector<Version>& versions() const noexcept { return versions_; }
     /// Returns null if no node has the record.
     const Version* newest(std::string_view name) const;
-    /// Returns the run in the record under the job's own name, unless another record has that run.
+    /// Returns true if a later run counts instead of this version's run (rule O3).
+    bool is_replaced(const Version& version) const;
+    /// Returns the run in the record under the job's own name, unless the history has or had it.
     /// 0.2.0 and LockService::record_run() write only this record.
     std::optional<StoredRun> plain_run(std::string_view job) const;
+    /// Returns the copies of a record that were read, and those that restore() adds.
+    std::vector<MarkWrite> copies_of(std::string_view name) const;
     /// Returns the latest expiry of these records on any node. A new version must expire later to
     /// be sure to replace them.
     Instant latest_end(const std::vector<std::string>& names) const;
@@ -46,6 +50,11 @@ class RecordSet {
 
   private:
     std::vector<MarkWrite> missing_copies() const;
+
+    // `plain` is a version in the format of 0.2.0, which has no number.
+    const Version* full_record_of(const Version& plain) const;
+    bool has_left_history(const Version& plain) const;
+    bool is_outdated(const Version& plain) const;
 
     ServiceRef service_;
     MarkReplies replies_;

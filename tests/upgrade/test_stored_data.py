@@ -73,6 +73,21 @@ def test_both_continue_one_job_history(call, writer, reader):
     assert json.loads(call(writer, "jobs --json"))["jobs"] == []
 
 
+def test_an_extra_run_with_a_shorter_period_counts_for_both(call, writer, reader):
+    call(writer, "run j --once-per 24h -- true")
+    call(writer, "run j --once-per 1h --again -- true")
+    call(reader, "run j --once-per 1h -- false")  # It is skipped.
+    call(writer, "run j --once-per 1s --again -- true")
+    until(lambda: call(reader, "run j --once-per 1s -- echo ran") == "ran\n")
+
+
+def test_a_run_key_whose_period_was_shortened_runs_once(call, writer, reader):
+    call(writer, "run j --run-key k --once-per 24h -- true")
+    call("new", "run j --run-key k --once-per 1s --again -- true")
+    until(lambda: call(writer, "run j --run-key k --once-per 1h -- echo ran") == "ran\n")
+    call(reader, "run j --run-key k --once-per 1h -- false")  # It is skipped.
+
+
 def test_a_lock_is_handed_over_to_one_receiver(programs, call, servers, writer, reader):
     text = output_of(programs / writer).strip()
     with subprocess.Popen([programs / reader, text], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as receiver:

@@ -41,6 +41,21 @@ class OnceTest : public ::testing::Test {
     bool runs_with(const std::string& key) {
         return locks.once("job", 24h, [] {}, {.key = key}).value().ran;
     }
+    /// Calls the job with a period of a minute, a minute from now.
+    bool runs_next_minute(const OnceOptions& options = {}) {
+        time.advance(1min);
+        const bool ran = locks
+                             .once(
+                                 "job", 1min, [] {}, options)
+                             .value()
+                             .ran;
+        time.run();
+        return ran;
+    }
+    void set_clock_back(int node, Nanos by) {
+        time.run();
+        for (auto& [name, mark] : nodes[node].marks) mark.until += by;
+    }
     JobHistory history() { return job_history(locks, "job").get().value(); }
     /// Sets the mode of a majority of the nodes.
     void set_most(Mode mode) { nodes[1].mode = nodes[2].mode = mode; }
@@ -319,13 +334,78 @@ TEST_F(OnceTest, a_run_that_lost_its_lock_is_abandoned_and_replaces_no_later_run
 
 TEST_F(OnceTest, a_server_whose_clock_was_set_back_does_not_decide) {
     ASSERT_TRUE(once());
-    time.run();
-    for (auto& [name, mark] : nodes[0].marks) mark.until += 10h;
+    set_clock_back(0, 10h);
     time.advance(21h);
     EXPECT_TRUE(once()->ran);
     time.run();
     EXPECT_EQ(nodes[0].marks["job#quorumlock:success"].text,
               nodes[1].marks["job#quorumlock:success"].text);
+}
+
+TEST_F(OnceTest, a_shorter_period_applies_from_an_extra_run) {
+    ASSERT_TRUE(once());
+    EXPECT_FALSE(runs_next_minute());
+    ASSERT_TRUE(runs_next_minute({.again = true}));
+    EXPECT_FALSE(once()->ran);
+    EXPECT_TRUE(runs_next_minute());
+    EXPECT_EQ(history().runs.at(2).counts_for, 0s);
+    for (int i = 0; i < 15; ++i) EXPECT_TRUE(runs_next_minute()) << i;
+}
+
+TEST_F(OnceTest, an_extra_run_replaces_that_of_an_old_client_whose_clock_is_ahead) {
+    ASSERT_TRUE(locks.record_run("job", {"old", 90 * 365 * 24h, 20h}).get());
+    ASSERT_TRUE(runs_next_minute({.again = true}));
+    EXPECT_TRUE(locks.last_run("job").get().value()) << "0.2.0 reads this record";
+    EXPECT_TRUE(runs_next_minute());
+}
+
+TEST_F(OnceTest, a_run_of_an_old_client_whose_clock_is_behind_counts) {
+    const Nanos first = locks.once("job", 1min, [] {}).value().run.started;
+    ASSERT_TRUE(locks.record_run("job", {"old", first - 1h, 90s}).get());
+    EXPECT_FALSE(runs_next_minute());
+    for (int i = 0; i < 15; ++i) ASSERT_TRUE(runs_next_minute());
+    ASSERT_TRUE(locks.record_run("job", {"no clock", 0s, 90s}).get());
+    EXPECT_FALSE(runs_next_minute());
+}
+
+TEST_F(OnceTest, only_a_run_that_counts_for_the_same_callers_replaces_another) {
+    ASSERT_TRUE(once());
+    ASSERT_TRUE(begin({.again = true}, 1min).get()->end({}).get());
+    ASSERT_TRUE(runs_next_minute({.key = "k"}));
+    EXPECT_FALSE(runs_next_minute());
+}
+
+TEST_F(OnceTest, a_run_stays_replaced_after_later_failures) {
+    ASSERT_TRUE(once());
+    ASSERT_TRUE(begin({.again = true}, 1min).get()->end({.counts_anyway = true}).get());
+    ASSERT_TRUE(begin({.again = true}, 1min).get()->end({}).get());
+    EXPECT_TRUE(runs_next_minute());
+}
+
+TEST_F(OnceTest, a_server_that_was_suspended_skips_no_run) {
+    for (const int missed : {1, 15}) {
+        ASSERT_TRUE(runs_next_minute());
+        const auto suspended = nodes[0].marks;
+        for (int i = 0; i < missed; ++i) ASSERT_TRUE(runs_next_minute());
+        nodes[0].marks = suspended;
+        set_clock_back(0, 1h);
+        if (missed > 1) {  // On Redis, a read replaces all its records, except that of 0.2.0.
+            std::erase_if(nodes[0].marks, [](const auto& each) { return each.first != "job"; });
+        }
+        EXPECT_TRUE(runs_next_minute()) << missed;
+        EXPECT_LT(nodes[1].marks["job"].until, time.now() + 1min) << "the wrong expiry has spread";
+    }
+}
+
+TEST_F(OnceTest, a_larger_number_from_before_a_loss_of_data_replaces_no_run) {
+    ASSERT_TRUE(runs_next_minute());
+    auto earlier = nodes[0].marks["job#quorumlock:success"];
+    earlier.text.replace(0, 5, "run1 9");  // Its runner's clock was far ahead.
+    time.advance(1min);
+    ASSERT_TRUE(once()->ran);
+    time.run();
+    nodes[0].marks["job#quorumlock:success"] = earlier;
+    EXPECT_FALSE(runs_next_minute());
 }
 
 TEST_F(OnceTest, restores_a_record_by_its_name) {
