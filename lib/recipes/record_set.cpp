@@ -31,6 +31,24 @@ bool counts_without_key(const RecordSet::Version& version) {
     return version.run && version.run->key.empty() && version.run->counts > Nanos{0};
 }
 
+/// Returns the record with the median of the nodes' expiries, so that no single clock dates a run.
+/// Between two middle values, the wall clocks of the runner and of this machine decide (rule O3).
+nodes::Mark median_mark(const std::string& text, const std::map<int, Instant>& expiries,
+                        const ServiceRef& service) {
+    std::vector<Instant> copies;
+    copies.reserve(expiries.size());
+    for (const auto& [node, until] : expiries) copies.push_back(until);
+    std::ranges::sort(copies);
+    const std::size_t middle = copies.size() / 2;
+    nodes::Mark mark{copies[middle], text};
+    const std::optional<StoredRun> run = stored_run_in(mark);
+    if (!run || copies.size() % 2 != 0) return mark;
+    const Nanos age = std::clamp(service.wall_now() - run->started, Nanos{0}, kLongestPeriod);
+    const Instant halfway = run->invoked - (mark.until - copies[middle - 1]) / 2;
+    if (service.now() - age - run->waited < halfway) mark.until = copies[middle - 1];
+    return mark;
+}
+
 std::string complete_nodes_text(const MarkReplies& replies) {
     return std::to_string(replies.complete.size()) + " of " +
            std::to_string(replies.reports.size()) + " nodes";
@@ -41,14 +59,17 @@ std::string complete_nodes_text(const MarkReplies& replies) {
 RecordSet::RecordSet(ServiceRef service, MarkReplies replies)
     : service_(std::move(service)), replies_(std::move(replies)), now_(service_.now()) {
     std::map<std::pair<std::string, std::string>, std::vector<const MarkCopy*>> equal;
+    // Several records have the same text. All date the run together, because a node that has missed
+    // a later run is alone with its version of one of them.
+    std::map<std::string_view, std::map<int, Instant>> expiries;
     for (const MarkCopy& copy : replies_.copies) {
         equal[std::pair(copy.name, copy.mark.text)].push_back(&copy);
+        expiries[copy.mark.text].emplace(copy.node, copy.mark.until);
     }
-    for (auto& [text, copies] : equal) {
-        std::ranges::sort(copies, {}, [](const MarkCopy* copy) { return copy->mark.until; });
+    for (const auto& [text, copies] : equal) {
         Version& version = versions_.emplace_back();
         version.name = text.first;
-        version.mark = copies[copies.size() / 2]->mark;
+        version.mark = median_mark(text.second, expiries[text.second], service_);
         version.run = stored_run_in(version.mark);
         for (const MarkCopy* copy : copies) version.nodes.add(copy->node);
     }

@@ -408,6 +408,25 @@ TEST_F(OnceTest, a_larger_number_from_before_a_loss_of_data_replaces_no_run) {
     EXPECT_FALSE(runs_next_minute());
 }
 
+TEST_F(OnceTest, a_wrong_clock_does_not_decide_after_its_server_has_missed_a_failure) {
+    ASSERT_TRUE(runs_next_minute());
+    const auto suspended = nodes[0].marks;
+    ASSERT_TRUE(begin({.again = true}).get()->end({}).get());
+    time.run();
+    nodes[0].marks = suspended;
+    set_clock_back(0, 1h);
+    EXPECT_TRUE(runs_next_minute());
+}
+
+TEST_F(OnceTest, the_machines_clocks_decide_between_two_servers) {
+    nodes[2].mode = Mode::fail;
+    ASSERT_TRUE(runs_next_minute());
+    set_clock_back(0, 1h);
+    EXPECT_TRUE(runs_next_minute());
+    set_clock_back(0, -1h);
+    EXPECT_FALSE(once()->ran);
+}
+
 TEST_F(OnceTest, restores_a_record_by_its_name) {
     ASSERT_TRUE(runs_with("k"));
     const std::string name = "job#quorumlock:key=k";
