@@ -134,7 +134,8 @@ std::optional<JobTurn> skip(const Invocation& call, const RecordSet& records, bo
 /// The caller runs the job only if it holds the lock, a majority has answered, and no record covers
 /// it. A minority could have missed the last run (rule O1).
 Result<JobTurn> decide(const Invocation& call, Result<JobLocks> lock, const RecordSet& records) {
-    (void)records.restore();
+    // The date of a minority may be wrong, and would replace that of the nodes that have failed.
+    if (!records.check()) (void)records.restore();
     if (auto skipped = skip(call, records, lock.has_value())) return *std::move(skipped);
     if (!lock) return std::move(lock).error();
     if (auto unknown = records.check()) return *std::move(unknown);
@@ -195,6 +196,10 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
         if (!records) co_return answer.complete(std::move(records).error());
         if (stop.stop_requested()) co_return answer.complete(cancelled_error());
         Result<JobTurn> turn = decide(*call, std::move(lock), *records);
+        // A minority may have only a run that was replaced, so wait for more replies (rule O1).
+        if (auto few = records->check();
+            turn && few && !records->hopeless() && deadline.keeps_waiting(*few, now))
+            turn = *std::move(few);
         // If an outage has begun after the acquire, start again: the next acquire waits for its end
         // (rule A10).
         const bool has_grace = !turn && turn.error().code() == Errc::no_quorum &&

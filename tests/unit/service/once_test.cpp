@@ -427,6 +427,15 @@ TEST_F(OnceTest, the_machines_clocks_decide_between_two_servers) {
     EXPECT_FALSE(once()->ran);
 }
 
+TEST_F(OnceTest, waits_for_a_majority_before_it_skips) {
+    ASSERT_TRUE(runs_next_minute());
+    nodes[1].next = nodes[2].next = {Mode::normal, Mode::fail};
+    EXPECT_FALSE(begin({.wait = 0s}).get().value().must_run()) << "unless it cannot wait";
+    set_clock_back(0, 1h);
+    nodes[1].next = nodes[2].next = {Mode::normal, Mode::fail, Mode::fail, Mode::fail};
+    EXPECT_TRUE(runs_next_minute());
+}
+
 TEST_F(OnceTest, restores_a_record_by_its_name) {
     ASSERT_TRUE(runs_with("k"));
     const std::string name = "job#quorumlock:key=k";
