@@ -15,6 +15,7 @@
 #include "tests/sim/checkers/ticks.h"
 #include "tests/sim/plan/schedule_plan.h"
 #include "tests/sim/record/entry.h"
+#include "tests/sim/simulation/schedule_changes.h"
 #include "tests/sim/simulation/stage.h"
 
 namespace quorumlock::sim {
@@ -46,6 +47,7 @@ class Schedule final : private FaultEvents {
         stage_.run_until(now() + kPeriod, &verdict_);
         ticks_.at_the_end();
         check_history();
+        changes_.run(machines_);
         return take_apart();
     }
 
@@ -267,6 +269,7 @@ class Schedule final : private FaultEvents {
     Random luck_;
     Verdict verdict_{stage_.world};
     Ticks ticks_{verdict_, SchedulePlan::kTicks};
+    ScheduleChanges changes_{plan_, stage_, verdict_};
     FaultDriver faults_;
     std::array<int, SchedulePlan::kMachines> machines_{};  ///< The process of each.
     std::array<int, SchedulePlan::kTicks> failures_{};

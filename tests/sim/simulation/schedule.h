@@ -1,5 +1,5 @@
 // Runs the schedule of a seed: machines that are late, jobs that fail, are slow or are killed, and
-// faults of the servers.
+// faults of the servers. schedule_changes.h has its second part.
 #pragma once
 
 #include <cstdint>

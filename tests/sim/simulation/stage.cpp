@@ -41,6 +41,7 @@ void Stage::run_until(Time end, const Verdict* verdict) {
 void Stage::on_command(SimServer& server, Link* link, std::int64_t /*written*/,
                        const std::vector<std::string_view>& words) {
     if (link == nullptr) return;
+    if (on_request) on_request(server, words);
     trace.note(world.now(), Mark::sent, static_cast<std::uint64_t>(server.index()), words[0], [&] {
         std::string text = server.name() + " reads from " + link->process().name();
         for (const auto word : words) text += " " + in_words(word);

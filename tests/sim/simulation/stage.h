@@ -41,6 +41,8 @@ class Stage final : private ServerEvents {
     std::function<void(int server, int process, std::string_view key)> on_set;
     std::function<void(std::string_view key)> on_gone;  ///< Likewise.
     Cover* cover = nullptr;  ///< If set, it follows all keys by their names.
+    /// Called before a server executes or refuses a command of a process. May be empty.
+    std::function<void(SimServer& server, const std::vector<std::string_view>& words)> on_request;
 
   private:
     struct Action final : Event {

@@ -1,0 +1,69 @@
+#include "tests/sim/checkers/jobs.h"
+
+#include <cstdint>
+#include <sstream>
+
+namespace quorumlock::sim {
+
+namespace {
+
+/// By how much right clocks may disagree about a run of this age: their speeds differ by up to 5 %,
+/// and reading one takes time.
+Time dating_error(Time age) { return age / 16 + 200 * kMilli; }
+
+}  // namespace
+
+void Jobs::invoked(const Call& call) {
+    call_ = call;
+    replied_.clear();
+    with_record_.clear();
+    behind_.clear();
+}
+
+void Jobs::read(SimServer& server, std::string_view record, Time now) {
+    replied_.insert(server.index());
+    const auto cover = covers_.find(call_.key);
+    const std::string* const value = server.redis().value(record, server.wall());
+    if (cover == covers_.end() || value == nullptr) return;
+    if (!call_.key.empty() && record.find(":key=") == record.npos) return;
+    std::istringstream fields(*value);
+    std::string format, number, id, outcome;
+    std::int64_t expiry_ms = 0, exit_code = 0, life_ms = 0;
+    fields >> expiry_ms >> format >> number >> id >> outcome >> exit_code >> life_ms;
+    if (!fields || format != "run1" || exit_code != cover->second.number) return;
+    with_record_.insert(server.index());
+    const Time age = now - cover->second.invoked;
+    const Time shown_age = server.wall() * kMicro - (expiry_ms - life_ms) * kMilli;
+    if (shown_age < age - dating_error(age)) behind_.insert(server.index());
+}
+
+void Jobs::decided(bool runs, Time now) {
+    if (replied_.size() < quorum_) report("is decided although only a minority has replied");
+    const auto found = covers_.find(call_.key);
+    if (call_.again || found == covers_.end()) {
+        if (!runs) report("is skipped although no run can cover it");
+        return;
+    }
+    const Cover& cover = found->second;
+    // The error counts twice: for the run, and for the caller.
+    const Time error = dating_error(now - cover.invoked) + dating_error(now - call_.invoked);
+    if (runs && call_.invoked < cover.end - error) report("runs although the last run covers it");
+    if (!runs && call_.invoked > cover.end + error && !wrong_clock_decides())
+        report("is skipped although the last run no longer covers it");
+}
+
+void Jobs::counted(Time now) {
+    const Time end = call_.key.empty() ? call_.invoked + call_.period * 5 / 6 : now + call_.period;
+    covers_[call_.key] = {call_.number, call_.invoked, end};
+}
+
+bool Jobs::wrong_clock_decides() const {
+    const std::size_t right = with_record_.size() - behind_.size();
+    return behind_.size() > right || (odd_clocks_ && right > 0 && behind_.size() == right);
+}
+
+void Jobs::report(const char* what) {
+    verdict_.report("jobs", "call " + std::to_string(call_.number) + " " + what);
+}
+
+}  // namespace quorumlock::sim
