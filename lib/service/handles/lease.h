@@ -125,6 +125,7 @@ class Lease : public ListHook<Lease> {
         delays_host = false;
         is_tracked = false;
         has_note = false;
+        released_by_token = false;
         note_at = Instant::max();
         worker.store(0, std::memory_order_relaxed);
         use_.store(Use::handle, std::memory_order_relaxed);
@@ -195,8 +196,9 @@ class Lease : public ListHook<Lease> {
     bool with_successors : 1 = false;  ///< Its rounds concern its token's family (rule P5).
     bool has_note : 1 = false;         ///< Its note was written beside the key.
     bool release_queued : 1 = false;   ///< Its release waits in the BurstQueue.
-    bool is_tracked : 1 = false;       ///< It was granted, and the loop has not seen its end.
-    bool delays_host : 1 = false;      ///< A stopping host waits for its release.
+    bool released_by_token : 1 = false;      ///< By this service, while it was held.
+    bool is_tracked : 1 = false;             ///< It was granted, and the loop has not seen its end.
+    bool delays_host : 1 = false;            ///< A stopping host waits for its release.
     std::atomic<std::uint32_t> worker{0};    ///< The tag of the thread that began the work.
     Instant awaited_until = Instant::max();  ///< Its grant. max(): its call had no wait.
     Instant held_since = Instant::max();     ///< max(): its end is reported, or left to a release.

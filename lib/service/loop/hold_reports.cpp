@@ -20,7 +20,8 @@ constexpr std::string_view kRemovedBeforeRelease =
 /// After an outage, a missing key does not show that it was missing during the work.
 bool has_found_a_loss(const OperationState& release, const Error* error) {
     const bool was_retried = release.failed && release.failed->met_outage;
-    return error != nullptr && error->code() == Errc::not_held && !was_retried;
+    return error != nullptr && error->code() == Errc::not_held && !was_retried &&
+           !release.observed->released_by_token;
 }
 
 void report_span(Context& context, const Lease& lease, HoldEnd end, Instant since, Instant until) {

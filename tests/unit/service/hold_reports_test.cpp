@@ -81,6 +81,17 @@ TEST_F(HoldReports, a_second_release_and_a_stale_token_are_not_losses) {
     EXPECT_EQ(ends(), "released;");
 }
 
+TEST_F(HoldReports, the_services_own_release_by_token_is_not_a_loss_but_its_break_is) {
+    Lock lock = hold();
+    EXPECT_TRUE(world.after(0s, world.locks->release("r", lock.token())));
+    EXPECT_TRUE(fails_with(Errc::not_held, world.after(0s, lock.release())));
+    EXPECT_EQ(ends(), "released;");
+    lock = hold();
+    EXPECT_TRUE(world.after(0s, world.locks->break_lock("r", lock.token(), "operator")));
+    EXPECT_TRUE(fails_with(Errc::not_held, world.after(0s, lock.release())));
+    EXPECT_EQ(ends(), "lost early;");
+}
+
 TEST_F(HoldReports, a_release_that_is_retried_in_an_outage_is_not_a_loss) {
     Lock lock = hold();
     world.env.advance(2s);

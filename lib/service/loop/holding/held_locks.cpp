@@ -24,6 +24,7 @@ constexpr Nanos kBetweenProofs = std::chrono::milliseconds(50);
 /// Confirmations are timed like default renewals.
 constexpr protocol::RenewalPlan kConfirmations{};
 constexpr int kRetriesPerTtl = 100;
+constexpr int kMaxSearchedLeases = 1000;
 
 /// A confirmation is an extension that leaves the expiry alone. A lock needs one if it outlasts
 /// max_ttl, which is all that a quarantine covers (rule E8), or to make a restored key a vote
@@ -300,12 +301,16 @@ void HeldLocks::on_release(Lease& lease) {
     env_.disarm(WatchedLease::of(lease));
 }
 
-/// A shutdown must not wait for a handle whose lock the program has released by its token.
+/// A shutdown must not wait for a handle whose lock the program has released by its token, and
+/// that handle's own release has found no loss. Only a shutdown is worth a long search.
 void HeldLocks::on_released_by_token(const Lease& bare) {
-    if (!lingers()) return;
+    int left = bare.with_successors ? 0 : kMaxSearchedLeases;  // A break is a loss.
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        if (lease->hold() == Hold::held && lease->token() == bare.token())
-            return lose(*lease, Hold::closed);
+        if (--left < 0 && !lingers()) return;
+        if (lease->hold() != Hold::held || lease->token() != bare.token()) continue;
+        lease->released_by_token = true;
+        if (lingers()) lose(*lease, Hold::closed);
+        return;
     }
 }
 
