@@ -155,8 +155,8 @@ struct ServiceOptions {
     /// Gets each warning about the servers once, on the service's callback thread: for example, a
     /// server may evict locks, or a quarantine was waived. Must not throw. Observer::on_notice()
     /// gets them too. If you set neither, they go to stderr, and so does the first lock that is
-    /// lost without a report to Lock::lost(). Our observers for metrics and traces don't report
-    /// warnings, so they leave this output on.
+    /// lost while nobody watches Lock::lost(). Our observers for metrics and traces don't report
+    /// warnings, so they leave this output on, also for a loss that you watch.
     std::function<void(std::string_view text)> on_warning{};
     /// All keys on the servers begin with this, such as "app:". Names are given and reported
     /// without it. Clients that share locks need the same prefix. Up to 256 printable ASCII

@@ -45,6 +45,15 @@ TEST_F(WarningsOnStderr, stay_with_metrics_and_traces) {
     EXPECT_EQ(printed_with({.observer = combined({metrics_, combined({traces, nullptr})})}), usual);
 }
 
+TEST_F(WarningsOnStderr, name_the_cause_of_a_watched_loss_that_the_metrics_count) {
+    ServiceWorld world(1, {.observer = metrics_});
+    Lock lock = world.after(0s, world.open().acquire("r", {.ttl = 1s, .renew = true})).value();
+    EXPECT_FALSE(lock.lost().stop_requested());
+    world.nodes[0]->forget("r");
+    world.env.advance(1s);
+    EXPECT_THAT(world.env.warnings, ::testing::ElementsAre(::testing::HasSubstr("was removed")));
+}
+
 TEST_F(WarningsOnStderr, give_way_to_a_log_an_own_observer_and_on_warning) {
     using ::testing::IsEmpty;
     struct Own final : Observer {};

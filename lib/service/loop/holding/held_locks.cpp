@@ -37,6 +37,17 @@ bool is_extending(const Lease& lease) {
 }
 bool is_in_use(const Lease& lease) { return lease.is_tracked && lease.use() != Use::closed; }
 
+std::string_view loss_text(const Lease& lease, Instant now) {
+    if (!lease.renewal.on() && !lease.is_long()) {
+        return "has expired or was removed, and another client may hold it now; to keep a lock for "
+               "longer than its TTL, set the option renew";
+    }
+    return now < lease.validity_end()
+               ? "was lost, and another client may hold it now; it was removed before its expiry"
+               : "was lost, and another client may hold it now; it expired before it could be "
+                 "renewed";
+}
+
 protocol::WorkAtClose work_at(const Closing& how) {
     using protocol::WorkAtClose;
     if (how.kind == Closing::Kind::out_of_memory) return WorkAtClose::unaware;
@@ -369,13 +380,10 @@ void HeldLocks::lose(Lease& lease, Hold end) {
     observe_hold_end(lease, end == Hold::closed ? HoldEnd::closed : HoldEnd::lost);
     acquirer_.on_free(lease, context_.all_nodes().minus(lease.keys.may_hold()), /*released=*/false);
     const bool watched = context_.front().on_lost(lease);
-    if (end != Hold::lost || watched) return;
-    context_.warn_about_lock(
-        lease.resource(),
-        lease.renewal.on() || lease.is_long()
-            ? "was lost, and another client may hold it now"
-            : "has expired or was removed, and another client may hold it now; to "
-              "keep a lock for longer than its TTL, set the option renew");
+    // An alert from the metrics sends its reader to the log, even if the program has stopped its
+    // work.
+    if (end != Hold::lost || (watched && observations_ == nullptr)) return;
+    context_.warn_about_lock(lease.resource(), loss_text(lease, env_.event_now()));
 }
 
 void HeldLocks::warn_of_held() {
