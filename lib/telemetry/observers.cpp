@@ -7,6 +7,7 @@
 #include <quorumlock/telemetry/prometheus.h>
 #include <quorumlock/telemetry/tracing.h>
 
+#include "lib/base/observer_check.h"
 #include "lib/base/text.h"
 
 namespace quorumlock {
@@ -32,6 +33,7 @@ bool detail::takes_warnings(const Observer& observer) {
 
 Observers::Observers(std::vector<std::shared_ptr<Observer>> observers)
     : observers_(std::move(observers)) {
+    detail::observer_check = detail::takes_warnings;
     std::erase(observers_, nullptr);
 }
 

@@ -11,6 +11,7 @@
 #include <quorumlock/telemetry/otlp.h>
 #include <quorumlock/telemetry/tracing.h>
 
+#include "lib/base/observer_check.h"
 #include "lib/base/text.h"
 #include "lib/env/loop_runner.h"
 #include "lib/telemetry/otlp_sender.h"
@@ -386,7 +387,9 @@ Result<std::shared_ptr<OtlpExporter>> OtlpExporter::open(OtlpOptions options) {
     return std::shared_ptr<OtlpExporter>(new OtlpExporter(std::move(state)));
 }
 
-OtlpExporter::OtlpExporter(std::shared_ptr<State> state) : state_(std::move(state)) {}
+OtlpExporter::OtlpExporter(std::shared_ptr<State> state) : state_(std::move(state)) {
+    detail::observer_check = detail::takes_warnings;
+}
 
 OtlpExporter::~OtlpExporter() {
     if (state_->runner().forked()) {

@@ -6,6 +6,7 @@
 
 #include <quorumlock/telemetry/prometheus.h>
 
+#include "lib/base/observer_check.h"
 #include "lib/base/text.h"
 #include "lib/telemetry/figures.h"
 
@@ -138,6 +139,7 @@ struct PrometheusMetrics::State {
 };
 
 PrometheusMetrics::PrometheusMetrics(MetricOptions options) : state_(std::make_unique<State>()) {
+    detail::observer_check = detail::takes_warnings;
     options.max_groups = std::clamp<std::size_t>(options.max_groups, 1, 1000);
     state_->options = std::move(options);
     if (!state_->options.group) state_->begin({});

@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "lib/base/observer_check.h"
+
 namespace quorumlock {
 
 namespace {
@@ -42,7 +44,9 @@ class SpanOf {
 
 }  // namespace
 
-TracingObserver::TracingObserver(std::shared_ptr<Tracer> tracer) : tracer_(std::move(tracer)) {}
+TracingObserver::TracingObserver(std::shared_ptr<Tracer> tracer) : tracer_(std::move(tracer)) {
+    detail::observer_check = detail::takes_warnings;
+}
 
 void TracingObserver::on_acquire(const AcquireEvent& event) {
     SpanOf("DistributedLock.Acquire", event)

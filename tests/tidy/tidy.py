@@ -94,6 +94,8 @@ WINDOWS_ONLY = re.compile(
 FRONT = {"atomic", "mutex", "recursive_mutex"}
 FRONT_FILES = {
     "lib/base/error.cpp",
+    "lib/base/observer_check.cpp",
+    "lib/base/observer_check.h",
     "lib/base/unread.cpp",
     "lib/service/handles/lease.h",
     "lib/service/handles/lingering.cpp",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/observer_check.h"
 #include "lib/base/text.h"
 #include "lib/service/loop/servers/servers.h"
 
@@ -18,7 +19,9 @@ std::vector<std::string> labels_of(const Context::Nodes& nodes) {
 }
 
 bool has_listener(const ServiceOptions& options) {
-    return options.on_warning || (options.observer && takes_warnings(*options.observer));
+    const auto check = observer_check.load();
+    return options.on_warning ||
+           (options.observer && (check == nullptr || check(*options.observer)));
 }
 
 }  // namespace
