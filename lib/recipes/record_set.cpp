@@ -20,11 +20,13 @@ auto age_order(const RecordSet::Version& version) {
 }
 
 /// The numbers restart from a runner's wall clock if the records are lost. So numbers that are far
-/// apart may be unrelated, and the servers' clocks must confirm their order.
+/// apart may be unrelated, and the servers' clocks must confirm their order. An old snapshot
+/// repeats near numbers, so those need the confirmation of either kind of clock.
 bool is_later_run(const StoredRun& run, const StoredRun& than) {
     constexpr std::uint64_t kMaxGap = 10'000;
     if (run.number <= than.number) return false;
-    return run.number - than.number <= kMaxGap || run.invoked > than.invoked;
+    if (run.invoked > than.invoked) return true;
+    return run.number - than.number <= kMaxGap && run.started >= than.started;
 }
 
 bool counts_without_key(const RecordSet::Version& version) {

@@ -14,6 +14,8 @@
 #include <quorumlock/testing/scripted_node.h>
 #include <quorumlock/testing/virtual_time.h>
 
+#include "lib/recipes/stored_run.h"
+
 namespace quorumlock::testing {
 namespace {
 
@@ -400,11 +402,27 @@ TEST_F(OnceTest, a_server_that_was_suspended_skips_no_run) {
 TEST_F(OnceTest, a_larger_number_from_before_a_loss_of_data_replaces_no_run) {
     ASSERT_TRUE(runs_next_minute());
     auto earlier = nodes[0].marks["job#quorumlock:success"];
-    earlier.text.replace(0, 5, "run1 9");  // Its runner's clock was far ahead.
+    // Its runner's clock was far ahead.
+    detail::StoredRun run = detail::stored_run_in(earlier).value_or(detail::StoredRun{});
+    run.number += 1'000'000;
+    run.started += 1h;
+    earlier = detail::mark_of(run, earlier.until);
     time.advance(1min);
     ASSERT_TRUE(once()->ran);
     time.run();
     nodes[0].marks["job#quorumlock:success"] = earlier;
+    EXPECT_FALSE(runs_next_minute());
+}
+
+TEST_F(OnceTest, a_larger_number_that_a_snapshot_has_lost_replaces_no_run) {
+    ASSERT_TRUE(runs_next_minute());
+    const auto snapshot = nodes[0].marks;
+    ASSERT_TRUE(runs_next_minute() && runs_next_minute());
+    nodes[0].mode = Mode::fail;
+    nodes[1].marks = nodes[2].marks = snapshot;
+    time.advance(1min);
+    ASSERT_TRUE(once()->ran);
+    nodes[0].mode = Mode::normal;
     EXPECT_FALSE(runs_next_minute());
 }
 
