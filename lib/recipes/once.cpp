@@ -111,7 +111,7 @@ std::optional<StoredRun> covering_run(const Invocation& call, const RecordSet& r
 /// Returns true if the caller seems covered by a run other than the last one. Only the whole
 /// history shows whether that run was replaced (rule O3).
 bool needs_history(const Invocation& call, const RecordSet& records) {
-    if (!call.options.key.empty()) return false;
+    if (!call.options.key.empty() || call.options.again) return false;
     const std::optional<StoredRun> run = covering_run(call, records);
     if (!run) return records.plain_run(call.job).has_value();
     const std::optional<StoredRun>& last = records.versions().front().run;
@@ -155,6 +155,14 @@ bool is_standby(const Invocation& call, const RecordSet& records) {
     return run && run->outcome == RunOutcome::running && run->key == call.options.key;
 }
 
+Task<Result<RecordSet>> read_for_turn(const Invocation* call, Nanos pause) {
+    auto reading = read_records(call->service, names_to_read(*call), pause);
+    Result<RecordSet> records = co_await reading;
+    if (!records || !needs_history(*call, *records)) co_return records;
+    reading = read_records(call->service, history_names(call->job));
+    co_return co_await reading;
+}
+
 Unawaited await_turn(std::unique_ptr<const Invocation> call,
                      std::unique_ptr<Cancellation> cancellation, std::stop_token host_stops,
                      OpenOperation<JobTurn> answer) {
@@ -163,6 +171,7 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
     StandbyDeadline deadline(call->at, call->options.wait);
     Nanos pause{0};
     Nanos slice_while_stopping{0};
+    std::optional<JobTurn> unsure;  // A minority's skip, in case no majority returns.
     for (;;) {
         // When the host stops, a single try shows whether there is another holder (rule R11).
         const bool is_stopping = host_stops.stop_requested();
@@ -183,23 +192,21 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
             // generator, is not cured by waiting.
             const bool waited = now - service.now() < 1s;
             if (waited && deadline.keeps_waiting(lock.error(), now)) continue;
+            if (unsure && waited && !stop.stop_requested())
+                co_return answer.complete(*std::move(unsure));
             co_return answer.complete(std::move(lock).error());
         }
         // Read the records even without the lock. This caller may be covered already, while the
         // holder works on a later period or on another key.
-        auto reading = read_records(service, names_to_read(*call), pause);
-        Result<RecordSet> records = co_await reading;
-        if (records && needs_history(*call, *records)) {
-            reading = read_records(service, history_names(call->job));
-            records = co_await reading;
-        }
+        Result<RecordSet> records = co_await read_for_turn(call.get(), pause);
         if (!records) co_return answer.complete(std::move(records).error());
         if (stop.stop_requested()) co_return answer.complete(cancelled_error());
         Result<JobTurn> turn = decide(*call, std::move(lock), *records);
         // A minority may have only a run that was replaced, so wait for more replies (rule O1).
-        if (auto few = records->check();
-            turn && few && !records->hopeless() && deadline.keeps_waiting(*few, now))
-            turn = *std::move(few);
+        const std::optional<Error> few = records->check();
+        if (!few) unsure.reset();
+        if (turn && few && !records->has_refusal() && deadline.keeps_waiting(*few, now))
+            unsure = *std::exchange(turn, *few);
         // If an outage has begun after the acquire, start again: the next acquire waits for its end
         // (rule A10).
         const bool has_grace = !turn && turn.error().code() == Errc::no_quorum &&

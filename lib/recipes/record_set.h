@@ -28,6 +28,8 @@ class RecordSet {
     std::optional<Error> check() const;
     /// Returns true if asking again cannot help.
     bool hopeless() const;
+    /// Returns true if a node will not answer until somebody changes it.
+    bool has_refusal() const noexcept { return !replies_.refusing.empty(); }
 
     /// Newest first.
     const std::vector<Version>& versions() const noexcept { return versions_; }

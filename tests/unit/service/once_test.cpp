@@ -454,6 +454,13 @@ TEST_F(OnceTest, waits_for_a_majority_before_it_skips) {
     EXPECT_TRUE(runs_next_minute());
 }
 
+TEST_F(OnceTest, skips_by_a_minority_if_no_majority_returns) {
+    ASSERT_TRUE(runs_next_minute());
+    set_most(Mode::fail);
+    nodes[1].next = nodes[2].next = {Mode::normal};
+    EXPECT_FALSE(begin({.wait = 5s}).get().value().must_run());
+}
+
 TEST_F(OnceTest, restores_a_record_by_its_name) {
     ASSERT_TRUE(runs_with("k"));
     const std::string name = "job#quorumlock:key=k";
