@@ -44,7 +44,12 @@ std::vector<StoredRun> runs_in(const RecordSet& records, std::string_view job) {
     for (const RecordSet::Version& version : records.versions()) {
         if (!version.run) continue;
         StoredRun run = *version.run;
-        if (records.is_replaced(version)) run.counts = Nanos{0};
+        const auto repeats_its_key = [&run](const StoredRun& later) {
+            return later.key == run.key && later.number > run.number && later.counts > Nanos{0};
+        };
+        if (records.is_replaced(version) ||
+            (has_whole_key(run) && std::ranges::any_of(runs, repeats_its_key)))
+            run.counts = Nanos{0};
         const auto known = std::ranges::find(runs, run.id, &StoredRun::id);
         if (known == runs.end()) {
             runs.push_back(std::move(run));

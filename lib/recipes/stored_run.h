@@ -65,6 +65,8 @@ std::string key_lock_name(std::string_view job, std::string_view hash);
 std::string numbering_lock_name(std::string_view job);
 
 nodes::Mark mark_of(const StoredRun& run, Instant until);
+/// Returns false if the run has no key, or if its record may have truncated it.
+bool has_whole_key(const StoredRun& run);
 /// Returns nullopt if the mark has another format.
 std::optional<StoredRun> stored_run_in(const nodes::Mark& mark);
 

@@ -354,6 +354,15 @@ TEST_F(OnceTest, a_shorter_period_applies_from_an_extra_run) {
     for (int i = 0; i < 15; ++i) EXPECT_TRUE(runs_next_minute()) << i;
 }
 
+TEST_F(OnceTest, the_history_shows_only_the_last_run_of_a_key_as_counting) {
+    ASSERT_TRUE(runs_with("k") && runs_with("other"));
+    OnceOptions extra{.key = "k"};
+    extra.again = true;
+    ASSERT_TRUE(runs_next_minute(extra));
+    EXPECT_GT(history().runs.at(1).counts_for, 0s);
+    EXPECT_EQ(history().runs.at(2).counts_for, 0s);
+}
+
 TEST_F(OnceTest, an_extra_run_replaces_that_of_an_old_client_whose_clock_is_ahead) {
     ASSERT_TRUE(locks.record_run("job", {"old", 90 * 365 * 24h, 20h}).get());
     ASSERT_TRUE(runs_next_minute({.again = true}));
