@@ -51,7 +51,11 @@ void Cover::excuse_clock(int node, Time until) {
 }
 
 bool Cover::covers(const SimServer& server, const Key& key, Time until, bool any_key) const {
-    if (key.first_set <= hosts_.at(server.index()).clock_wrong_until) return true;
+    if (const Time wrong = hosts_.at(server.index()).clock_wrong_until; key.first_set <= wrong) {
+        Nanos longest = plan_.processes.front().options.max_ttl;
+        for (const Nanos ttl : plan_.ttls) longest = std::max(longest, ttl);
+        if (until <= wrong + longest.count()) return true;
+    }
     const Time from = std::min(key.covers_from, quarantine_end(server.index()));
     if (!any_key && world_.now() < from) return false;
     return server.wall_at(until) <= std::max(key.there ? key.expires : 0, key.lost_expires);

@@ -1,12 +1,13 @@
 // While a lock is promised, a majority of the servers would keep any rival out until the promise
-// ends, whether or not a rival comes: rules T3, G1 and G5.
+// ends, whether or not a rival comes: rules T3 and G5.
 //
 // A server covers a lock if it has a key that lasts long enough. A key that first came during a
 // quarantine covers nothing until that is over, because a rival may still count a vote that the
 // restart has lost.
 //
 // No client can know that a restart or a stranger has removed its key, so such a key counts until
-// it would have expired. A key on a server whose clock has broken assumption 1 counts too.
+// it would have expired. A server whose clock has broken assumption 1 counts for the promises of
+// that time.
 #pragma once
 
 #include <array>
