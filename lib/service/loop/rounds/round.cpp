@@ -398,7 +398,7 @@ bool Extension::suspects(int node, const nodes::Answer& answer) const {
 const nodes::Answer& Extension::as_vote(int node, const nodes::Answer& answer) {
     const auto& kPutBack = env::lasting([] {
         return Cause{CauseClass::quarantined,
-                     "has this lock, but has restarted, so it has no vote yet"};
+                     "has this lock, but is quarantined after a restart, so it has no vote yet"};
     });
     const auto& kRepaired = env::lasting([] {
         return Cause{CauseClass::busy, "had lost this lock, which is back but has no vote yet"};
