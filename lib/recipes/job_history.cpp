@@ -45,7 +45,7 @@ std::vector<StoredRun> runs_in(const RecordSet& records, std::string_view job) {
         if (!version.run) continue;
         StoredRun run = *version.run;
         const auto repeats_its_key = [&run](const StoredRun& later) {
-            return later.key == run.key && later.number > run.number && later.counts > Nanos{0};
+            return later.key == run.key && is_later_run(later, run) && later.counts > Nanos{0};
         };
         if (records.is_replaced(version) ||
             (has_whole_key(run) && std::ranges::any_of(runs, repeats_its_key)))

@@ -19,16 +19,6 @@ auto age_order(const RecordSet::Version& version) {
                       version.mark.until);
 }
 
-/// The numbers restart from a runner's wall clock if the records are lost. So numbers that are far
-/// apart may be unrelated, and the servers' clocks must confirm their order. An old snapshot
-/// repeats near numbers, so those need the confirmation of either kind of clock.
-bool is_later_run(const StoredRun& run, const StoredRun& than) {
-    constexpr std::uint64_t kMaxGap = 10'000;
-    if (run.number <= than.number) return false;
-    if (run.invoked > than.invoked) return true;
-    return run.number - than.number <= kMaxGap && run.started >= than.started;
-}
-
 bool counts_without_key(const RecordSet::Version& version) {
     return version.run && version.run->key.empty() && version.run->counts > Nanos{0};
 }
@@ -57,6 +47,16 @@ std::string complete_nodes_text(const MarkReplies& replies) {
 }
 
 }  // namespace
+
+/// The numbers restart from a runner's wall clock if the records are lost. So numbers that are far
+/// apart may be unrelated, and the servers' clocks must confirm their order. An old snapshot
+/// repeats near numbers, so those need the confirmation of either kind of clock.
+bool is_later_run(const StoredRun& run, const StoredRun& than) {
+    constexpr std::uint64_t kMaxGap = 10'000;
+    if (run.number <= than.number) return false;
+    if (run.invoked > than.invoked) return true;
+    return run.number - than.number <= kMaxGap && run.started >= than.started;
+}
 
 RecordSet::RecordSet(ServiceRef service, MarkReplies replies)
     : service_(std::move(service)), replies_(std::move(replies)), now_(service_.now()) {

@@ -69,6 +69,8 @@ Operation<RecordSet> read_records(const ServiceRef& service, std::vector<std::st
 
 /// Returns true if so many nodes refuse that asking again cannot bring a majority.
 bool is_hopeless(const ServiceRef& service, const MarkReplies& replies);
+/// Returns true if the numbers and a clock agree that `run` came later (rule O3).
+bool is_later_run(const StoredRun& run, const StoredRun& than);
 /// The error if too few nodes have stored the result of a run.
 Error not_recorded_error(const MarkReplies& replies, bool run_counts);
 

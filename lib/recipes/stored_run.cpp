@@ -92,13 +92,13 @@ std::string_view job_of_record(std::string_view name) noexcept {
     return name.substr(0, name.rfind(kRecordInfix));
 }
 
-/// "run1 NUMBER ID OUTCOME EXIT_CODE LIFE WAITED DURATION PERIOD COUNTS STARTED =KEY BY". Times are
-/// in ms, and "-" is no value. LIFE is the time from the invocation to the end of the mark. The
-/// ID of a parallel run ends in "@KEY_HASH".
 bool has_whole_key(const StoredRun& run) {
     return !run.key.empty() && escaped_key(run.key).size() <= kMaxShownKey;
 }
 
+/// "run1 NUMBER ID OUTCOME EXIT_CODE LIFE WAITED DURATION PERIOD COUNTS STARTED =KEY BY". Times are
+/// in ms, and "-" is no value. LIFE is the time from the invocation to the end of the mark. The
+/// ID of a parallel run ends in "@KEY_HASH".
 nodes::Mark mark_of(const StoredRun& run, Instant until) {
     std::string text(kRunFormat);
     const auto add = [&text](std::string_view field) { text.append(" ").append(field); };
