@@ -214,6 +214,7 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
                                service.now() < service.retries_end(call->at, call->options.ttl);
         if (turn || records->hopeless() ||
             !(has_grace || deadline.keeps_waiting(turn.error(), now))) {
+            if (!turn && unsure) turn = *std::move(unsure);
             co_return answer.complete(std::move(turn));
         }
         if (is_stopping && turn.error().code() == Errc::contended && is_standby(*call, *records)) {
