@@ -298,9 +298,10 @@ TEST_F(RedisNodeFence, a_restarted_server_counts_where_it_still_has_the_key) {
     EXPECT_THAT(take_outcomes(),
                 ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::quarantined}));
     redis.reply(":1\r\n:0\r\n:-1\r\n");
-    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{2, NodeVote::granted, -1},
-                                             Heard{3, NodeVote::failed, 0, CauseClass::quarantined},
-                                             Heard{4, NodeVote::refused, -1}))
+    EXPECT_THAT(take_outcomes(),
+                ElementsAre(Heard{2, NodeVote::granted, -1, CauseClass::quarantined},
+                            Heard{3, NodeVote::failed, 0, CauseClass::quarantined},
+                            Heard{4, NodeVote::refused, -1}))
         << "a lost key is not a sign of a lost lock, but another client's key is";
 }
 
