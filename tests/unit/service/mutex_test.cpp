@@ -107,7 +107,7 @@ TEST_F(MutexTest, another_object_of_the_same_name_waits_for_as_long_as_it_is_tol
 static_assert(detail::kTimedLockMargin == protocol::kLastTry);
 
 TEST_F(MutexTest, a_timed_call_fails_only_after_its_time_and_at_most_10_ms_later) {
-    for (const Mode mode : {ScriptedNode::Mode::refuse, ScriptedNode::Mode::hang}) {
+    for (const auto mode : {ScriptedNode::Mode::refuse, ScriptedNode::Mode::hang}) {
         for (const Nanos limit : std::vector<Nanos>{1ns, 5ms, 10ms, 11ms, 30ms}) {
             for (const bool shared : {false, true}) {
                 VirtualTime time;
