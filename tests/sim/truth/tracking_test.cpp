@@ -99,7 +99,7 @@ TEST_F(TruthTracking, a_refused_acquire_subscribes_and_a_granted_one_does_not) {
     const Command acquire{
         "EVAL",  std::string(nodes::kAcquireScript), "2", "k", "f", kToken, "100000", "0", "0", "1",
         "900000"};
-    same({"SET", "f", "41"});
+    same({"SET", "f", "4100000"});
     listen();
     cached(1, acquire);
     same(2, {"EVAL", std::string(nodes::kExtendScript), "1", "k", kToken, "200000"});
