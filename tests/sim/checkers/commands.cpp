@@ -34,6 +34,7 @@ std::int64_t Commands::promise_of(std::int64_t written, Nanos ttl) const noexcep
 void Commands::read(SimServer& server, Link* link, std::int64_t written,
                     const std::vector<std::string_view>& words) {
     if (!sidecar_) changing_ = {};
+    acquiring_ = false;
     if (link == nullptr) return;
     if (words[0] == "SET") {
         read_set(server, *link, written, words);
@@ -106,6 +107,7 @@ void Commands::read_acquire(SimServer& server, Link& link, std::int64_t written,
                                         attempt->name() + " twice");
     }
     vote.set_read = true;
+    acquiring_ = true;
     attempt->written = std::min(attempt->written, written);
     changing_ = attempt->token;
     promise_ = promise_of(written, milliseconds(ttl));
@@ -235,7 +237,7 @@ Attempt* Commands::key_set(SimServer& server, Link* link, std::string_view, std:
     vote.last_expiry = expires;
     const Time end = server.clock().when(expires * kMicro);
     if (!vote.there) {  // The key was set for the first time, or put back by a REPAIR.
-        if (link != nullptr) votes_.key_comes(*attempt, server.index(), *link);
+        if (link != nullptr) votes_.key_comes(*attempt, server.index(), *link, acquiring_);
         vote.set_at = world_.now();
         vote.set_link = link != nullptr ? link->number() : 0;
         vote.set_for = end - world_.now();

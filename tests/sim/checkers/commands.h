@@ -78,6 +78,7 @@ class Commands {
     Verdict& verdict_;
     std::string_view changing_;  ///< The token of the command that is being executed.
     bool sidecar_ = false;       ///< One of our sidecars executes the command.
+    bool acquiring_ = false;     ///< That command is an ACQUIRE.
     std::int64_t promise_ = 0;   ///< Until when the command lets its client hold the lock.
     int sets_ = 0;
 };

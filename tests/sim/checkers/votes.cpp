@@ -5,12 +5,12 @@
 
 namespace quorumlock::sim {
 
-void Votes::key_comes(Attempt& attempt, int node, Link& link) {
+void Votes::key_comes(Attempt& attempt, int node, Link& link, bool by_acquire) {
     Vote& vote = attempt.votes.at(node);
     vote.standing.votes_from = cover_.quarantine_end(node);
     const bool counter_proves =
         ledger_.nodes() == 1 && ledger_.plan().guard == RestartGuard::automatic;
-    if (vote.state == Vote::State::none || counter_proves) return;
+    if (vote.state == Vote::State::none || by_acquire || counter_proves) return;
     vote.standing.unproven_since = link.process().clock().at(world_.now());
 }
 

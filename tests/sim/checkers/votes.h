@@ -1,7 +1,8 @@
 // Each successful extension has found a majority of keys that may vote.
 //
 // - Rule H4: a key that came back votes only after a majority of voting keys has been found by
-//   requests that were written later. A server's first key of a token needs no such proof.
+//   requests that were written later. A server's first key of a token needs no such proof, nor
+//   does that of an ACQUIRE, which may follow a plain SET that was no vote (rule F9).
 // - Rule G5: a key that was set during a quarantine votes only for requests that are written after
 //   that quarantine.
 //
@@ -21,7 +22,7 @@ class Votes {
         : world_(world), ledger_(ledger), cover_(cover), verdict_(verdict) {}
 
     /// The server sets a key that it lacks. Call it before the ledger changes.
-    void key_comes(Attempt& attempt, int node, Link& link);
+    void key_comes(Attempt& attempt, int node, Link& link, bool by_acquire);
     /// The server reads an EXTEND. `promise` is that of rule T3, or 0 if another service sent it.
     void extend_read(Attempt& attempt, int node, Link& link, std::int64_t written,
                      std::int64_t promise);
