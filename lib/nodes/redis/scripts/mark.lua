@@ -13,27 +13,11 @@ local function rank(record)
     return number and 2 * tonumber(number) + (outcome == 'running' and 0 or 1)
 end
 
--- When the run was invoked by the server's clock, and when it started by the runner's.
-local function dates(record)
-    local ends, life, started =
-        string.match(record, '^(%d+) run1 %S+ %S+ %S+ %S+ (%d+) %S+ %S+ %S+ %S+ (%d+)')
-    return ends and ends - life or 0, tonumber(started or 0)
-end
-
 local function replaces(new, old)
     local of_run_key = string.find(key, '#quorumlock:key=', 1, true)
     local new_rank, old_rank = rank(new), rank(old)
     if new_rank and old_rank and new_rank ~= old_rank and not of_run_key then
         return new_rank > old_rank
-    end
-    -- A later run of a key may have a shorter period. Distant numbers may be unrelated, and an old
-    -- snapshot repeats near ones, so a clock must confirm the order (rule O3).
-    local MAX_GAP = 2 * 10000
-    local gap = new_rank and old_rank and new_rank - old_rank or 0
-    if gap > 0 and gap <= MAX_GAP then
-        local invoked, started = dates(new)
-        local old_invoked, old_started = dates(old)
-        if invoked > old_invoked or started > old_started then return true end
     end
     return tonumber(expiry) > tonumber(string.match(old, '^%d+') or 0)
 end
