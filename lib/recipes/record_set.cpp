@@ -95,12 +95,16 @@ const RecordSet::Version* RecordSet::newest(std::string_view name) const {
 }
 
 bool RecordSet::is_replaced(const Version& version) const {
-    return std::ranges::any_of(versions_, [&version](const Version& other) {
-        if (!version.run || !other.run || !is_later_run(*other.run, *version.run)) return false;
-        if (version.run->key.empty()) return counts_without_key(other);
+    return std::ranges::any_of(versions_, [&](const Version& other) {
+        if (!version.run || !other.run || other.run->counts == Nanos{0}) return false;
+        if (other.run->key != version.run->key) return false;
+        const bool is_later = is_later_run(*other.run, *version.run);
+        if (version.run->key.empty()) return is_later;
         // Long keys are truncated, so only the name of a key's own record identifies it.
-        return other.name == version.name && other.run->key == version.run->key &&
-               other.run->counts > Nanos{0};
+        if (other.name != version.name) return false;
+        // No history dates the earlier run of a key, so a majority confirms the order too.
+        return is_later ||
+               (other.run->number > version.run->number && other.nodes.size() >= service_.quorum());
     });
 }
 

@@ -354,6 +354,42 @@ TEST_F(OnceTest, a_shorter_period_applies_from_an_extra_run) {
     for (int i = 0; i < 15; ++i) EXPECT_TRUE(runs_next_minute()) << i;
 }
 
+TEST_F(OnceTest, a_shorter_period_of_a_key_applies_from_an_extra_run) {
+    ASSERT_TRUE(runs_with("k"));
+    OnceOptions extra{.key = "k"};
+    extra.again = true;
+    ASSERT_TRUE(runs_next_minute(extra));
+    EXPECT_FALSE(runs_with("k"));
+    time.advance(1s);
+    EXPECT_TRUE(runs_next_minute({.key = "k"}));
+}
+
+TEST_F(OnceTest, a_majority_replaces_the_run_of_a_key_although_no_clock_agrees) {
+    ASSERT_TRUE(runs_next_minute({.key = "k"}));
+    auto earlier = nodes[0].marks["job#quorumlock:key=k"];
+    detail::StoredRun run = detail::stored_run_in(earlier).value_or(detail::StoredRun{});
+    run.started += 1h;
+    earlier = detail::mark_of(run, earlier.until);
+    time.advance(1s);
+    ASSERT_TRUE(runs_next_minute({.key = "k"}));
+    nodes[0].marks["job#quorumlock:key=k"] = earlier;
+    set_clock_back(0, 1h);
+    time.advance(1s);
+    EXPECT_TRUE(runs_next_minute({.key = "k"}));
+}
+
+TEST_F(OnceTest, a_lost_run_of_a_key_with_a_larger_number_replaces_no_run) {
+    ASSERT_TRUE(runs_next_minute());
+    const auto snapshot = nodes[0].marks;
+    ASSERT_TRUE(runs_next_minute() && runs_next_minute({.key = "k"}));
+    nodes[0].mode = Mode::fail;
+    nodes[1].marks = nodes[2].marks = snapshot;
+    time.advance(1min);
+    ASSERT_TRUE(runs_with("k"));
+    nodes[0].mode = Mode::normal;
+    for (int i = 0; i < 2; ++i) EXPECT_FALSE(runs_next_minute({.key = "k"}));
+}
+
 TEST_F(OnceTest, the_history_shows_only_the_last_run_of_a_key_as_counting) {
     ASSERT_TRUE(runs_with("k") && runs_with("other"));
     OnceOptions extra{.key = "k"};
