@@ -45,9 +45,10 @@ class Jobs {
 
   private:
     struct Cover {
-        int number = 0;
         Time invoked = 0;
         Time end = 0;
+        std::set<int> with_record{};  ///< The servers that have shown this run to the caller.
+        std::set<int> behind{};       ///< Those of them by whose clocks it is too young.
     };
 
     bool wrong_clock_decides() const;
@@ -56,11 +57,10 @@ class Jobs {
     Verdict& verdict_;
     const std::size_t quorum_;
     const bool odd_clocks_;
-    std::map<std::string, Cover> covers_;  ///< By run key.
+    /// The runs that have counted, by run key and number.
+    std::map<std::string, std::map<int, Cover>> covers_;
     Call call_;
     std::set<int> replied_;
-    std::set<int> with_record_;  ///< The servers that have shown the last run that counts.
-    std::set<int> behind_;       ///< Those of them by whose clocks it is too young.
 };
 
 }  // namespace quorumlock::sim
