@@ -1,4 +1,5 @@
 #include <map>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -92,6 +93,7 @@ class CallsInOutage {
 
     void take(int process, const std::string& name, Time ttl) {
         const bool shared = drill_.luck.chance(1, 4);
+        if (shared && process == kServer) read_locks_.insert(name);
         expect("an acquire", kSecond,
                service(process).locks().acquire(name, {.ttl = Nanos(ttl), .shared = shared}),
                [this, name](Result<Lock>& lock) {
@@ -115,11 +117,14 @@ class CallsInOutage {
     }
 
     /// The release of a block may still be under way, but the next acquire must not overtake it.
+    /// The exception is a server that stops being busy between two readers' releases (rule N9).
     void lock_again() {
-        const auto try_again = [this](const Result<void>& verdict) {
+        const bool excused = servers_.mishap() == Mishap::busy && read_locks_.contains("again") &&
+                             read_locks_.size() > 1;
+        const auto try_again = [this, excused](const Result<void>& verdict) {
             expect("a try after its own block", kGrace, service(kServer).locks().acquire("again"),
-                   [](const Result<Lock>& lock) {
-                       return lock || lock.error().code() != Errc::contended;
+                   [excused](const Result<Lock>& lock) {
+                       return lock || lock.error().code() != Errc::contended || excused;
                    });
             return verdict.has_value();
         };
@@ -190,6 +195,7 @@ class CallsInOutage {
     Drill drill_;
     HiccupServers servers_;
     std::map<std::string, Lock> locks_;
+    std::set<std::string> read_locks_;
     std::stop_source stop_;
     int open_calls_ = 0;
     bool over_ = false;
