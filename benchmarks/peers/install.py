@@ -22,7 +22,7 @@ LANGUAGES = {
         sed -n 's/^#define QUORUMLOCK_VERSION_STRING "/quorumlock v/p' "$ROOT/include/quorumlock/version.h" |
             tr -d '"' > versions
         echo "hiredis v$(pkg-config --modversion hiredis)" >> versions""", ["./driver"]),
-    "redis++": (["red_mutex.cpp", "workers.h"], """
+    "redis++": (["red_mutex.cpp", "red_mutex.h", "workers.h"], """
         c++ -std=c++20 -O2 red_mutex.cpp $(pkg-config --cflags --libs redis++) \
             -Wl,-rpath,"$(pkg-config --variable=libdir redis++)" -o driver
         echo "redis-plus-plus v$(pkg-config --modversion redis++)" > versions""", ["./driver"]),
