@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import re
 import statistics
 
 import tables
-from measuring import ROOT
 from ratios import Results
 from report import OURS, is_other_library
 
-VERSION = re.findall(r'VERSION_STRING "(.*)"', (ROOT / "include/quorumlock/version.h").read_text())[0]
 LANGUAGES = ("C++", "Java", ".NET", "Node.js", "Python")
 # Title -> the workload, and whether the column shows quorumlock.
 COLUMNS = {"one server": ("single-work", True), "five servers": ("work", True), "five servers, 1 ms away": ("delay", True),
@@ -34,6 +31,5 @@ def markdown(results: Results, versions: dict[str, str]) -> str:
     found = {language: [fastest(results, language, *column) for column in COLUMNS.values()] for language in LANGUAGES}
     rows = [[language, *map(cell, row)] for language, row in found.items() if any(row)]
     shown = [each[1] for row in found.values() for each in row if each]
-    libraries = {OURS: VERSION, **{name: versions[name] for name in shown if name != OURS and name in versions}}
-    footer = ", ".join([tables.machine(), *(f"{name} {version}" for name, version in libraries.items())])
-    return f"{tables.markdown(['language', *COLUMNS], rows)}\n\nMeasured on {footer}." if rows else ""
+    footer = tables.origin(*(f"{name} {versions[name]}" for name in dict.fromkeys(shown) if name != OURS and name in versions))
+    return f"{tables.markdown(['language', *COLUMNS], rows)}\n\n{footer}" if rows else ""

@@ -115,6 +115,18 @@ def test_memory_is_measured_and_published(tmp_path):
     assert (docs / "internals/peers.md").read_text().count("\n") == (ROOT / "docs/internals/peers.md").read_text().count("\n")
 
 
+def test_a_published_table_has_its_own_date_and_leaves_the_others(tmp_path):
+    def dates(docs):
+        return [line for line in (docs / "internals/performance.md").read_text().splitlines() if line.startswith("Measured on")]
+
+    docs = shutil.copytree(ROOT / "docs", tmp_path / "docs")
+    shutil.copy(ROOT / "README.md", tmp_path)
+    tables.save(tmp_path, "fleet.md", "| new |")
+    tables.publish(tmp_path, docs)
+    assert f"| new |\n\n{tables.origin()}\n" in (docs / "internals/performance.md").read_text()
+    assert dates(docs)[:-1] == dates(ROOT / "docs")[:-1] != []
+
+
 def test_a_steady_cycle_allocates_nothing():
     assert len(re.findall(r"(?m)^memory ", output_of(BIN / "quorumlock_alloc_count"))) == 3
 
@@ -169,11 +181,11 @@ def test_each_weak_case_is_measured(tmp_path):
 def test_the_readme_gets_our_time_and_that_of_the_fastest_peer_in_the_language(tmp_path):
     times = {"quorumlock (Python)": 300, "slow (Python)": 1200, "fast (Python)": 600, "faster (Go)": 200}
     tables.save(tmp_path, "headline.md", headline.markdown({("work", name): [{"p50": p50}] for name, p50 in times.items()},
-                                                           {"slow": "1.0", "fast": "2.0"}))
+                                                           {"slow": "1.0", "fast": "2.0"}), has_date=True)
     shutil.copy(ROOT / "README.md", tmp_path)
     tables.publish(tmp_path, tmp_path / "docs")
     assert "| Python |  | 0.30 ms |  |  | 0.60 ms (fast) |" in (tmp_path / "README.md").read_text()
-    assert f"quorumlock {headline.VERSION}, fast 2.0.\n" in (tmp_path / "README.md").read_text()
+    assert f"quorumlock {tables.VERSION}, fast 2.0.\n" in (tmp_path / "README.md").read_text()
 
 
 def test_the_default_run_measures_every_column_of_the_readme():
