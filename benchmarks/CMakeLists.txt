@@ -9,6 +9,15 @@ quorumlock_program(quorumlock_steps SOURCES steps.cpp)
 quorumlock_program(quorumlock_sets SOURCES contention/sets.cpp)
 quorumlock_program(quorumlock_alloc_count SOURCES alloc_count.cpp alloc_count_malloc.cpp LIBRARIES ${wire_libraries})
 
+quorumlock_program(quorumlock_quorum SOURCES quorum/quorum.cpp LIBRARIES benchmark::benchmark)
+if(PKG_CONFIG_FOUND)
+    pkg_check_modules(QUORUMLOCK_RIVAL QUIET IMPORTED_TARGET redis++)
+endif()
+if(QUORUMLOCK_RIVAL_FOUND)
+    target_link_libraries(quorumlock_quorum PRIVATE PkgConfig::QUORUMLOCK_RIVAL)
+    target_compile_definitions(quorumlock_quorum PRIVATE QUORUMLOCK_RIVAL_VERSION="${QUORUMLOCK_RIVAL_VERSION}")
+endif()
+
 file(GLOB micro_sources CONFIGURE_DEPENDS micro_*.cpp)
 quorumlock_program(quorumlock_micro SOURCES ${micro_sources}
                    LIBRARIES benchmark::benchmark benchmark::benchmark_main ${wire_libraries})

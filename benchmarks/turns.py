@@ -9,7 +9,6 @@ import pathlib
 import statistics
 import subprocess
 import sys
-import threading
 from typing import Any
 
 import tables
@@ -41,18 +40,10 @@ class InTurns:
     columns: dict[str, tuple[str, float]]  #: Title -> key in the JSON, and its unit.
     seconds: float
     rounds: int
-    freeze: bool = False  #: One server is paused early in each run.
     floor: bool = False  #: quorumlock_floor runs each case too, which adds the keys p50_ratio and rate_ratio.
 
     def once(self, servers: MeasuredServers, command: list[str], seconds: float) -> dict[str, Any]:
-        freeze = threading.Timer(0.2 * seconds, servers[-1].freeze)
-        if self.freeze:
-            freeze.start()
-        try:
-            result = measure([*command, "--json", "--nodes", servers.nodes, "--seconds", str(seconds)], seconds + 300)
-        finally:
-            freeze.cancel()
-            servers[-1].resume()
+        result = measure([*command, "--json", "--nodes", servers.nodes, "--seconds", str(seconds)], seconds + 300)
         servers.delete_counters()
         if result["errors"]:
             print(f"{' '.join(command)}: {result['errors']} errors: {result['stderr']}", file=sys.stderr)
@@ -67,9 +58,6 @@ class InTurns:
         results: dict[str, list[Runs]] = {title: [[] for _ in builds] for title in self.cases}
         keys = ["errors", *(key for key, _ in self.columns.values())]
         with MeasuredServers(5) as servers:
-            if self.freeze:  # New servers grant nothing until a client has seen all of them.
-                subprocess.run([options.bin / "quorumlock", "run", "first", "--wait", "1m", "--nodes", servers.nodes, "--", "true"],
-                               capture_output=True, check=False)
             for number in range(options.rounds or self.rounds):
                 order = -1 if number % 2 else 1  # So a slow minute hits all alike.
                 for title, words in self.cases.items():

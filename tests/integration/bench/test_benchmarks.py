@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import time
+from xml.etree import ElementTree
 
 import pytest
 from project import BIN, ROOT, output_of, until
@@ -26,6 +27,8 @@ from contention.history import History
 from measuring import MeasuredServers
 from fleet.workload import recovered_at
 from outages.workload import Call, Outcome, outcome
+from quorum import chart
+from quorum import workload as quorum
 from servers import DelayedRedis
 
 pytestmark = [pytest.mark.ci, pytest.mark.weekly]
@@ -40,11 +43,54 @@ def run(workload, directory, *options, miss=None):
     return json.loads((directory / f"{workload}.json").read_text())
 
 
-@pytest.mark.parametrize(("workload", "cases", "builds"), [("floor", 6, 1), ("stalled", 2, 2)])
+@pytest.mark.parametrize(("workload", "cases", "builds"), [("floor", 6, 1), ("speed", 8, 2)])
 def test_each_case_of_each_build_has_figures(workload, cases, builds, tmp_path):
-    figures = run(workload, tmp_path, "--seconds", "0.5", "--against", BIN)
+    figures = run(workload, tmp_path, "--seconds", "0.2", "--against", BIN)
     rates = [each["throughput"] for case in figures.values() for [each] in case]
     assert len(rates) == cases * builds and min(rates) > 0
+
+
+def test_the_quorum_is_measured_and_published(tmp_path):
+    found = quorum.figures(run("quorum", tmp_path, "--seconds", "0.001")["benchmarks"])
+    ours = {key[1:]: each for key, each in found.items() if key[0] == "quorumlock"}
+    assert set(ours) == {*((place, count, 1) for place in ("loopback", "1ms") for count in (1, 3, 5, 7)),
+                         ("frozen", 5, 1), *((place, 5, 32) for place in ("loopback", "1ms", "frozen"))}
+    for (place, _, _), each in ours.items():  # A lock takes two round trips.
+        assert (2000 if place == "1ms" else 0) < each["p50_us"] <= each["p99_us"] <= each["max_us"]
+    assert found.get(("redis-plus-plus", "frozen", 5, 1)) is None  # If it is installed, it gives up at a frozen server.
+    docs = shutil.copytree(ROOT / "docs", tmp_path / "docs")
+    shutil.copy(ROOT / "README.md", tmp_path)
+    tables.publish(tmp_path, docs)
+    assert f"| two frozen | {ours['frozen', 5, 1]['p50_us'] / 1000:.2f} |" in (docs / "internals/performance.md").read_text()
+    assert tables.machine().partition(", ")[2] in "".join(ElementTree.parse(docs / "pictures/speed.svg").getroot().itertext())
+
+
+def test_a_part_of_the_quorum_prints_json_and_draws_no_chart(tmp_path):
+    output = output_of(ROOT / "benchmarks/run", "--benchmark_format=json", "stalled", "--bin", BIN, "--seconds", "0.001", "--save", tmp_path)
+    assert {each["name"].split("/")[1] for each in json.loads(output)["benchmarks"]} == {"frozen"}
+    assert [path.name for path in tmp_path.iterdir()] == ["stalled.json"]
+
+
+@pytest.mark.parametrize("threads", [1, 4])
+def test_a_failed_lock_is_an_error_and_has_no_time(threads):
+    with MeasuredServers(3) as servers:
+        case = f"majority {threads} {servers.nodes} {servers[0].process.pid} {servers[1].process.pid}"
+        ended = subprocess.run([BIN / "quorumlock_quorum", "--benchmark_format=json", "--benchmark_filter=quorumlock", case],
+                               text=True, capture_output=True, check=False)
+    [found] = json.loads(ended.stdout)["benchmarks"]
+    assert ended.returncode == 1 and found["error_occurred"] and "p50_us" not in found
+
+
+def test_the_chart_has_the_median_of_the_repetitions_and_no_bar_for_a_failure():
+    def result(library, count, ms, **more):
+        return {"run_name": f"{library}/1ms/servers:{count}/manual_time", "threads": 1, "p50_us": 1000 * ms, **more}
+
+    runs = [result("quorumlock", 5, 9), result("quorumlock", 5, 3, aggregate_name="median"), result("quorumlock", 5, 1, aggregate_name="stddev"),
+            result("redis-plus-plus", 5, 12), result("redis-plus-plus", 7, 0, error_occurred=True), result("redis-plus-plus", 7, 17)]
+    picture = chart.draw(quorum.figures(runs), "")
+    assert re.findall(r">([\d.]+)<", picture) == ["3.0", "12.0"]
+    ours, theirs = map(float, re.findall(r'width="36" height="([\d.]+)"', picture))
+    assert theirs == 4 * ours
 
 
 @pytest.mark.parametrize(("workload", "case", "figure"), [
