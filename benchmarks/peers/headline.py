@@ -9,9 +9,7 @@ from ratios import Results
 from report import OURS, is_other_library
 
 LANGUAGES = ("C++", "Java", ".NET", "Node.js", "Python")
-# Title -> the workload, and whether the column shows quorumlock.
-COLUMNS = {"one server": ("single-work", True), "five servers": ("work", True), "five servers, 1 ms away": ("delay", True),
-           "fastest other library measured in that language, one server": ("single-work", False), "the same, five servers": ("work", False)}
+COLUMNS = {"one server": "single-work", "five servers": "work"}  # Title -> the workload.
 
 
 def fastest(results: Results, language: str, workload: str, ours: bool) -> tuple[float, str] | None:
@@ -20,16 +18,14 @@ def fastest(results: Results, language: str, workload: str, ours: bool) -> tuple
                 if its == workload and f"({language}" in name and (OURS in name if ours else is_other_library(name))), default=None)
 
 
-def cell(found: tuple[float, str] | None) -> str:
-    if not found:
-        return ""
-    microseconds, library = found
-    return f"{microseconds / 1000:.2f} ms" + ("" if library == OURS else f" ({library})")
+def cell(ours: tuple[float, str] | None, other: tuple[float, str] | None) -> str:
+    return " ".join([*([f"**{ours[0] / 1000:.2f}**"] if ours else []), *([f"({other[1]} {other[0] / 1000:.2f})"] if other else [])])
 
 
 def markdown(results: Results, versions: dict[str, str]) -> str:
-    found = {language: [fastest(results, language, *column) for column in COLUMNS.values()] for language in LANGUAGES}
-    rows = [[language, *map(cell, row)] for language, row in found.items() if any(row)]
-    shown = [each[1] for row in found.values() for each in row if each]
-    footer = tables.origin(*(f"{name} {versions[name]}" for name in dict.fromkeys(shown) if name != OURS and name in versions))
-    return f"{tables.markdown(['language', *COLUMNS], rows)}\n\n{footer}" if rows else ""
+    found = {language: [(fastest(results, language, workload, ours=True), fastest(results, language, workload, ours=False))
+                        for workload in COLUMNS.values()] for language in LANGUAGES}
+    rows = [[language, *(cell(*pair) for pair in row)] for language, row in found.items() if any(map(any, row))]
+    shown = dict.fromkeys(other[1] for row in found.values() for _, other in row if other)
+    footer = tables.origin(*(f"{name} {versions[name]}" for name in shown if name in versions))
+    return f"{tables.markdown(['milliseconds', *COLUMNS], rows)}\n\n{footer}" if rows else ""

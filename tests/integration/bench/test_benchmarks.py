@@ -230,20 +230,20 @@ def test_the_readme_gets_our_time_and_that_of_the_fastest_peer_in_the_language(t
                                                            {"slow": "1.0", "fast": "2.0"}), has_date=True)
     shutil.copy(ROOT / "README.md", tmp_path)
     tables.publish(tmp_path, tmp_path / "docs")
-    assert "| Python |  | 0.30 ms |  |  | 0.60 ms (fast) |" in (tmp_path / "README.md").read_text()
+    assert "| Python |  | **0.30** (fast 0.60) |" in (tmp_path / "README.md").read_text()
     assert f"quorumlock {tables.VERSION}, fast 2.0.\n" in (tmp_path / "README.md").read_text()
 
 
 def test_the_default_run_measures_every_column_of_the_readme():
     published = runpy.run_path(str(ROOT / "benchmarks/peers/peers"))["PUBLISHED"].split(",")
-    assert {workload for workload, _ in headline.COLUMNS.values()} <= set(published)
+    assert set(headline.COLUMNS.values()) <= set(published)
 
 
-@pytest.mark.parametrize(("rivals", "cell", "ratio"), [({"rival (C++)": 600}, "0.60 ms (rival)", "0.50"), ({}, "", "")])
+@pytest.mark.parametrize(("rivals", "cell", "ratio"), [({"rival (C++)": 600}, " (rival 0.60)", "0.50"), ({}, "", "")])
 def test_our_own_clients_never_count_as_other_libraries(rivals, cell, ratio):
     times = {"quorumlock (C++)": 300, report.PLAIN: 200, report.FLOOR: 100, **rivals}
     results = {("work", name): [{"p50": p50}] for name, p50 in times.items()}
-    assert f"| C++ |  | 0.30 ms |  |  | {cell} |" in headline.markdown(results, {})
+    assert f"| C++ |  | **0.30**{cell} |" in headline.markdown(results, {})
     assert [ratios.ratio(results, "C++", word, "work", "p50") for word in ("", "C++", report.PLAIN)] == [ratio, ratio, "1.50"]
 
 
