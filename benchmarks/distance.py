@@ -77,9 +77,5 @@ def workload(name: str, options: argparse.Namespace) -> bool:
         raise RunFailed(f"--case: {name} has only these: {'; '.join(CASES)}")
     lines = [row for title, found in results.items() for row in rows(title, found)]
     print(tables.markdown(["", "round trips to acquire, p99", "release", "acquire and release, p50, ms", "ratio"], lines))
-    # The docs take their times from the workload `peers`.
-    tables.save(options.save, f"{name}.md", tables.markdown(
-        ["", "round trips to acquire, p99", "time, not awaited / awaited"],
-        [[title, trips, ratio] for title, trips, ending, _, ratio in lines if ending == ENDINGS["drop"]]))
     tables.save(options.save, f"{name}.json", json.dumps(results))
     return True

@@ -52,8 +52,6 @@ def workload(name: str, options: argparse.Namespace) -> bool:
             with contextlib.ExitStack() as cleanup:
                 fleet = Fleet(Library(name, [str(place / "quorumlock_contender")], servers), cleanup)
                 found.append(CASES[title](fleet, place) / TRIP)
-    table = tables.markdown(["", *builds], [[title, *(f"{each:.1f}" for each in found)] for title, found in results.items()])
-    print(table)
-    tables.save(options.save, f"{name}.md", table)
+    print(tables.markdown(["", *builds], [[title, *(f"{each:.1f}" for each in found)] for title, found in results.items()]))
     tables.save(options.save, f"{name}.json", json.dumps(results))
     return True

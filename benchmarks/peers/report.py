@@ -1,4 +1,4 @@
-"""What `peers` has measured: figures, tables and pictures."""
+"""What `peers` has measured: figures and tables."""
 
 import collections
 import math
@@ -86,7 +86,6 @@ TABLES = {
     "frozen": (False, [("ms to acquire and release", "frozen", "p50", 1000),
                        ("longest, ms", "frozen", "longest", 1000)]),
 }
-PICTURES = {"work": "Microseconds to acquire and release a lock around 3 ms of work: shorter is better"}
 FLOOR = "the floor (a raw client)"
 OURS = "quorumlock"
 OTHER_BUILD = "quorumlock (C++, other build)"
@@ -141,23 +140,3 @@ def failures(results, workload):
             lines.append("- %s: %d tries failed, most of them with `%s`" % (
                 label(name), sum(errors.values()), errors.most_common(1)[0][0]))
     return [""] + sorted(lines) if lines else []
-
-
-def picture(results, table):
-    """Bars, on a background of its own so that it can be read in dark mode too."""
-    bars = [(name, statistics.median(cells[0])) for name, cells in rows(results, table)]
-    longest = max(value for _, value in bars)
-    height = 50 + 26 * len(bars)
-    parts = ['<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 960 %d" width="960" height="%d" '
-             'role="img" font-family="sans-serif" font-size="14" fill="#1f2328">' % (height, height),
-             "<title>%s</title>" % PICTURES[table],
-             '<rect width="960" height="%d" rx="10" fill="#f6f8fa"/>' % height,
-             '<text x="20" y="28" font-size="16" font-weight="bold">%s</text>' % PICTURES[table]]
-    for i, (name, value) in enumerate(bars):
-        ours, y, width = OURS in name, 44 + 26 * i, max(2, 420 * value / longest)
-        parts += ['<text x="435" y="%d" text-anchor="end"%s>%s</text>' % (
-                      y + 14, ' font-weight="bold"' if ours else "", label(name)),
-                  '<rect x="445" y="%d" width="%.0f" height="18" rx="3" fill="%s"/>' % (
-                      y, width, "#1a7f37" if ours else "#8c959f"),
-                  '<text x="%.0f" y="%d">%s</text>' % (452 + width, y + 14, number(value))]
-    return "\n".join(parts + ["</svg>", ""])

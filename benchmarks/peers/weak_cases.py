@@ -20,15 +20,14 @@ ROWS = {"dropped": "one worker thread, with the destructor",
         "single-bursts": "32 threads, equal pauses",
         "pool": "32 threads, random pauses, five servers",
         "bursts": "32 threads, equal pauses, five servers"}
-HEAD = ["", "quorumlock, p50, µs", "our minimal client, p50, µs", "ratio", "ratios of all rounds",
-        "quorumlock, p99, µs", "our minimal client, p99, µs"]
+HEAD = ["", "quorumlock, p50, µs", "our minimal client, p50, µs", "ratio", "ratios of all rounds"]
 
 
 def cells(results: Results, workload: str, name: str) -> list[str]:
     both = results[workload, name], results[workload, PLAIN]
-    p50, p99 = ([report.number(statistics.median(turn[metric] for turn in turns)) for turns in both] for metric in ("p50", "p99"))
+    p50 = [report.number(statistics.median(turn["p50"] for turn in turns)) for turns in both]
     ratios = [ours["p50"] / theirs["p50"] for ours, theirs in zip(*both)]
-    return [*p50, f"{statistics.median(ratios):.2f}", f"{min(ratios):.2f} to {max(ratios):.2f}", *p99]
+    return [*p50, f"{statistics.median(ratios):.2f}", f"{min(ratios):.2f} to {max(ratios):.2f}"]
 
 
 def markdown(results: Results) -> str:

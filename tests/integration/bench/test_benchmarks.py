@@ -109,7 +109,6 @@ def test_a_release_that_is_not_awaited_saves_its_round_trip(tmp_path):
     [cycles] = run("distance", tmp_path, "--case", "20 ms, one", "--rounds", "10").values()
     assert min(release for _, release, _ in cycles["drop"]) < 0.02 <= min(release for _, release, _ in cycles["release"])
     assert min(trips for _, _, trips in cycles["drop"]) == 1
-    assert re.fullmatch(r"\| 20 ms, one server \| \d+ \| [\d.]+ \|", (tmp_path / "distance.md").read_text().splitlines()[2])
 
 
 @pytest.mark.full
@@ -211,8 +210,8 @@ def test_a_ratio_is_that_to_the_best_peer_of_the_language():
 
 def test_a_weak_case_has_the_median_of_the_ratios_within_its_rounds():
     times = {"quorumlock (C++)": [300, 400, 900], weak_cases.PLAIN: [200, 100, 900]}
-    results = {("main", name): [{"p50": p50, "p99": 1000, "errors": []} for p50 in rounds] for name, rounds in times.items()}
-    assert weak_cases.markdown(results).endswith("| the main thread, alone | 400 | 200 | 1.50 | 1.00 to 4.00 | 1,000 | 1,000 |")
+    results = {("main", name): [{"p50": p50, "errors": []} for p50 in rounds] for name, rounds in times.items()}
+    assert weak_cases.markdown(results).endswith("| the main thread, alone | 400 | 200 | 1.50 | 1.00 to 4.00 |")
 
 
 @pytest.mark.full
@@ -247,9 +246,9 @@ def test_our_own_clients_never_count_as_other_libraries(rivals, cell, ratio):
     assert [ratios.ratio(results, "C++", word, "work", "p50") for word in ("", "C++", report.PLAIN)] == [ratio, ratio, "1.50"]
 
 
-def test_tables_and_pictures_label_the_minimal_client_as_ours():
+def test_tables_label_the_minimal_client_as_ours():
     results = {("work", report.PLAIN): [{"p50": 200, "errors": [], "requests": {"SET": 1}}]}
-    for text in (report.markdown(results, "work"), report.picture(results, "work"), wire.markdown(results)):
+    for text in (report.markdown(results, "work"), wire.markdown(results)):
         assert "our minimal hiredis client (C++, one server after another)" in text
 
 
