@@ -47,4 +47,10 @@ inline constexpr const char* kDatabaseFirst =
     "first check that the node URI has the database that your other clients use, or a lock can "
     "have two holders; only if it has, ";
 
+/// The advice for two URIs that lead to one server. Leaving one out would leave a single host.
+inline constexpr const char* kOneUri =
+    "a cluster's members, or one primary's Sentinels, belong in one URI, as in "
+    "redis+cluster://HOST:PORT,HOST:PORT or redis+sentinel://HOST:PORT,HOST:PORT/NAME (rediss+ for "
+    "TLS)";
+
 }  // namespace quorumlock::phrase

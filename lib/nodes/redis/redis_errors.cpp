@@ -27,6 +27,9 @@ constexpr std::string_view kAllow =
 constexpr std::string_view kAllowKeys =
     "allow this user the lock's key, and its keys among quorumlock:fence:*, quorumlock:done:*, "
     "quorumlock:readers:* and quorumlock:writer:*";
+constexpr std::string_view kListMembers =
+    "a cluster's members belong in one URI: write redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT or "
+    "rediss+cluster:// for TLS";
 constexpr std::string_view kPassCommand =
     "the server, and any proxy before it, must have the command";
 constexpr std::string_view kRename =
@@ -72,8 +75,8 @@ constexpr Row kRows[] = {
       "primary"}},
     {"READONLY", {E::readonly, C::not_primary, true, "name a primary: replicas never vote"}},
     {"REDIRECT ", {E::readonly, C::not_primary, true, "name a primary: replicas never vote"}},
-    {"MOVED", {E::moved, C::not_primary, true, "write redis+cluster:// instead of redis://"}},
-    {"ASK ", {E::moved, C::not_primary, true, "write redis+cluster:// instead of redis://"}},
+    {"MOVED", {E::moved, C::not_primary, true, kListMembers}},
+    {"ASK ", {E::moved, C::not_primary, true, kListMembers}},
     {"CLUSTERDOWN", {E::cluster, C::busy, true, "the cluster waits for servers that are missing"}},
     {"CROSSSLOT",
      {E::cluster, C::rejected, true,
@@ -122,7 +125,8 @@ constexpr Row kRows[] = {
      {E::database, C::rejected, true, "check the database number of the node URI"}},
     {"ERR SELECT is not allowed in cluster mode",
      {E::database, C::rejected, true,
-      "a cluster has only database 0; write redis+cluster:// instead of redis://"}},
+      "a cluster has only database 0, and its members belong in one URI: write "
+      "redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT or rediss+cluster:// for TLS"}},
 };
 
 constexpr ErrorMeaning kOther{};

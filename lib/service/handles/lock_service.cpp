@@ -9,6 +9,7 @@
 #include <quorumlock/lock_service.h>
 
 #include "lib/base/line_end.h"
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/env/loop_runner.h"
 #include "lib/env/secrets.h"
@@ -59,8 +60,9 @@ Result<std::vector<nodes::NodeUri>> parse_uris(const std::vector<std::string>& u
         if (!node) return std::move(node).error();
         const std::string identity = node->identity();
         if (!identity.empty() && !seen.insert(identity).second) {
-            return Error(Errc::duplicate_node,
-                         "the node " + node->label + " was given twice: each server has one vote");
+            std::string why = " was given twice: each server has one vote";
+            if (!node->seeds.empty()) add_remark(why, phrase::kOneUri);
+            return Error(Errc::duplicate_node, "the node " + node->label + why);
         }
         node->secrets = secrets;
         if (auto error = nodes::check_files(*node)) return *std::move(error);

@@ -190,7 +190,8 @@ class FailoverJudge {
                 failure.advice += "; Redis does not replicate users and passwords";
             return {failure};
         }
-        if (auto wrong = its.wrong_mode(server.label); !wrong.empty() && server.kind != "cluster")
+        if (auto wrong = its.wrong_mode(node_.tls.has_value());
+            !wrong.empty() && server.kind != "cluster")
             return {{index_, "endpoint", Severity::warning, std::move(wrong), ""}};
         if (is_out_of_sync(its, facts_)) {
             all.push_back({index_, "endpoint", Severity::warning,

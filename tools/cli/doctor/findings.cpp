@@ -68,7 +68,7 @@ void judge_redis(int index, const DoctorNode& node, const DoctorTerms& terms, bo
             diagnosed(index, "writes", "grants nothing: ", facts.writes_refused.text, terms));
     }
     judge_server(index, node, terms, alone, findings);
-    if (node.kind == "cluster" || node.redis->wrong_mode(node.label).empty()) {
+    if (node.kind == "cluster" || node.redis->wrong_mode(node.tls.has_value()).empty()) {
         judge_rights(index, *node.redis, terms, findings);
     }
 }

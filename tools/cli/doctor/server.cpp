@@ -24,7 +24,7 @@ class ServerJudge {
     void judge() {
         reach();
         transport();
-        if (auto wrong = facts_.wrong_mode(node_.label);
+        if (auto wrong = facts_.wrong_mode(node_.tls.has_value());
             !wrong.empty() && node_.kind != "cluster") {
             return say("role", Severity::error, std::move(wrong));
         }

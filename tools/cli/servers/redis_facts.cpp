@@ -58,9 +58,7 @@ std::optional<bool> RedisFacts::saves_data() const {
     return save && count("aof_enabled") ? std::optional(false) : std::nullopt;
 }
 
-std::string RedisFacts::wrong_mode(std::string_view place) const {
-    return nodes::wrong_mode(info, place);
-}
+std::string RedisFacts::wrong_mode(bool tls) const { return nodes::wrong_mode(info, tls); }
 
 bool RedisFacts::too_old() const { return !new_enough(field("redis_version")); }
 

@@ -136,7 +136,7 @@ struct RedisFacts {
     /// Whether it writes its keys to a disk. nullopt: not known.
     std::optional<bool> saves_data() const;
     /// Why this is not a plain server, but a Sentinel or a member of a cluster. Empty if it is.
-    std::string wrong_mode(std::string_view place) const;
+    std::string wrong_mode(bool tls) const;
     bool too_old() const;
 };
 

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "lib/base/phrases.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/endpoints/endpoint_watch.h"
 #include "lib/nodes/uri_forms.h"
@@ -82,7 +83,9 @@ Result<std::vector<nodes::NodeUri>> searchable_servers(const std::vector<std::st
             return Error(Errc::unsupported, uri.label + ": " + why);
         }
         if (const std::string id = uri.identity(); !id.empty() && !seen.insert(id).second) {
-            return Error(Errc::duplicate_node, "the node " + uri.label + " was given twice");
+            std::string why = " was given twice";
+            if (!uri.seeds.empty()) add_remark(why, phrase::kOneUri);
+            return Error(Errc::duplicate_node, "the node " + uri.label + why);
         }
     }
     return uris;

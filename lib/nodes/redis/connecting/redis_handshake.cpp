@@ -73,11 +73,16 @@ bool is_cluster_member(std::string_view info) {
     return mode_in(info) == "cluster" && !info_field(info, "role").empty();
 }
 
-std::string wrong_mode(std::string_view info, std::string_view place) {
-    const std::string at(place);
-    if (is_cluster_member(info)) return "is a member of a cluster: write redis+cluster://" + at;
+std::string wrong_mode(std::string_view info, bool tls) {
+    const std::string write = tls ? "write rediss" : "write redis";
+    if (is_cluster_member(info)) {
+        return "is a member of a cluster, and its members belong in one URI: " + write +
+               "+cluster://HOST:PORT,HOST:PORT,HOST:PORT";
+    }
     if (mode_in(info) == "sentinel") {
-        return "is a Sentinel: write redis+sentinel://" + at + "/NAME, with the primary's name";
+        return "is a Sentinel, and the Sentinels belong in one URI: " + write +
+               "+sentinel://HOST:PORT,HOST:PORT,HOST:PORT/NAME with the primary's name, and the "
+               "same login and database";
     }
     return {};
 }
@@ -127,7 +132,7 @@ bool append_auth(std::string& to, const NodeUri& uri, std::string_view password)
 std::string RedisHandshake::begin(const NodeUri& uri, std::string_view password,
                                   const std::string& client_name, std::string_view record_key) {
     in_cluster_ = uri.in_cluster;
-    place_ = uri.address();
+    tls_ = uri.tls.has_value();
     parts_.clear();
     next_ = 0;
     server_ = {};
@@ -274,7 +279,7 @@ bool RedisHandshake::take_replication(std::string_view info) {
 
 bool RedisHandshake::has_right_mode(std::string_view info) {
     server_.in_cluster = is_cluster_member(info);
-    const std::string wrong = wrong_mode(info, place_);
+    const std::string wrong = wrong_mode(info, tls_);
     return wrong.empty() || in_cluster_ || fail(CauseClass::not_primary, wrong);
 }
 

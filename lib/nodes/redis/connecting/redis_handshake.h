@@ -51,8 +51,8 @@ std::string replica_now(std::string_view info);
 bool is_cluster_member(std::string_view info);
 
 /// INFO server and replication: an error message if this is a Sentinel or a member of a cluster,
-/// with the URI that would work. `place` is its host and port. Empty: it is a plain server.
-std::string wrong_mode(std::string_view info, std::string_view place);
+/// with the form of the URI that would work. Empty: it is a plain server.
+std::string wrong_mode(std::string_view info, bool tls);
 
 /// Returns true from 6.0 on, which the scripts need, and if the version cannot be read.
 bool new_enough(std::string_view version);
@@ -139,7 +139,7 @@ class RedisHandshake {
 
     bool in_cluster_ = false;
     const ClusterIds* cluster_ = nullptr;
-    std::string place_;           ///< For messages.
+    bool tls_ = false;            ///< For messages.
     std::string server_section_;  ///< The reply to INFO server.
     std::vector<Part> parts_;
     std::size_t next_ = 0;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "lib/base/phrases.h"
+
 namespace quorumlock::detail {
 
 namespace {
@@ -36,7 +38,7 @@ nodes::Admission Servers::on_handshake(int node, const nodes::ServerIdentity& id
         if (known_[other].run_id != identity.run_id) continue;
         // Rule G2: the node that was connected first has the vote.
         const std::string why = "is the same server as " + labels_[other] +
-                                ", and each server has one vote: name another, or leave one out";
+                                ", and each server has one vote: list it once; " + phrase::kOneUri;
         if (!opened_ && !duplicate_) {
             duplicate_ = Error(Errc::duplicate_node, "the node " + labels_[index] + " " + why);
         }

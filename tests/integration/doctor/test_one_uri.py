@@ -1,0 +1,106 @@
+"""Follows the advice for a cluster's members and for Sentinels until locking works, and then stops a host."""
+
+import contextlib
+import json
+import re
+import subprocess
+
+import pytest
+from project import COMMAND, output_of, until
+from redis_servers import HOST, Server, Servers
+
+pytestmark = pytest.mark.ci
+
+QUICK_SYNC = ("--repl-diskless-sync-delay", "0")
+FORM = re.compile(r"rediss?\+(?:cluster|sentinel)://HOST:PORT(?:,HOST:PORT)+(?:/NAME)?")
+
+
+def call(nodes, *words):
+    return subprocess.run([COMMAND, "--nodes", nodes, "--connect-timeout", "20s", "--node-timeout", "10s", *words],
+                          capture_output=True, text=True, check=False, timeout=120)
+
+
+def lock(nodes):
+    return call(nodes, "run", "job", "--", "true")
+
+
+def findings(nodes, check):
+    found = json.loads(call(nodes, "doctor", "--json").stdout)["findings"]
+    return [each for each in found if each["check"] == check and each["severity"] != "ok"]
+
+
+def hosts(servers):
+    return [f"[{each.host}]:{each.port}" if ":" in each.host else f"{each.host}:{each.port}" for each in servers]
+
+
+def each_alone(form, servers):
+    return ",".join(form.format(host) for host in hosts(servers))
+
+
+def filled(form, servers):
+    return re.sub("HOST:PORT(,HOST:PORT)+", ",".join(hosts(servers)), form).replace("NAME", "main")
+
+
+@contextlib.contextmanager
+def cluster(*options, **more):
+    """Three primaries, of which the first does not have the lock "job". The others go on without it."""
+    with Servers(3, "--cluster-enabled", "yes", "--cluster-require-full-coverage", "no", *options, **more) as members:
+        for member, slots in zip(members, [(0, 0), (1, 9000), (9001, 16383)], strict=True):
+            member.command("CLUSTER", "ADDSLOTSRANGE", *slots)
+        for member in members[1:]:
+            member.command("CLUSTER", "MEET", members[0].host, members[0].port)
+        until(lambda: all("cluster_state:ok" in each and "slots_ok:16384" in each for each in members.command("CLUSTER", "INFO")))
+        yield members
+
+
+@contextlib.contextmanager
+def sentinels(directory, *lines):
+    """Three Sentinels of a primary with a replica."""
+    with contextlib.ExitStack() as stack:
+        primary = stack.enter_context(Server(*QUICK_SYNC))
+        stack.enter_context(Server("--replicaof", HOST, str(primary.port)))
+        until(lambda: "state=online" in primary.command("INFO"))
+        watchers = []
+        for index in range(3):
+            (directory / f"{index}.conf").write_text("\n".join([f"sentinel monitor main {HOST} {primary.port} 2", *lines, ""]))
+            watchers.append(stack.enter_context(Server(directory / f"{index}.conf", "--sentinel")))
+        until(lambda: all("sentinels=3" in each.command("INFO") for each in watchers))
+        yield watchers
+
+
+@pytest.fixture
+def secure_cluster(directory):
+    """A cluster with TLS, and the query that trusts it."""
+    output_of("openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", "/CN=locks",
+              "-addext", f"subjectAltName=IP:{HOST}", "-keyout", "key.pem", "-out", "cert.pem", cwd=directory)
+    with cluster("--tls-cluster", "yes", "--tls-ca-cert-file", directory / "cert.pem", tls=(directory / "cert.pem", directory / "key.pem")) as members:
+        yield members, f"?ca={directory}/cert.pem"
+
+
+@pytest.mark.parametrize("database", ["", "/3"])
+def test_the_members_of_a_cluster_belong_in_one_uri(database):
+    with cluster() as members:
+        nodes = each_alone("redis://{}" + database, members)
+        [form] = set(FORM.findall(lock(nodes).stderr))
+        assert form in call(nodes, "doctor").stdout
+        members[0].kill()
+        assert lock(filled(form, members)).returncode == 0
+
+
+def test_the_advised_uri_keeps_tls(secure_cluster):
+    members, query = secure_cluster
+    nodes = each_alone("rediss://{}" + query, members)
+    [form] = set(FORM.findall(lock(nodes).stderr))
+    assert form in call(nodes, "doctor").stdout
+    assert lock(filled(form, members) + query).returncode == 0
+
+
+def test_sentinels_belong_in_one_uri(directory):
+    with sentinels(directory) as watchers:
+        other_name = f"redis+sentinel://localhost:{watchers[1].port}/main"
+        mistakes = [each_alone("redis://{}", watchers), "redis+auto://" + ",".join(hosts(watchers)),
+                    each_alone("redis+sentinel://{}/main", watchers), each_alone("redis+sentinel://{}/main,", watchers[:1]) + other_name]
+        forms = [re.search(FORM.pattern + "(?<=/NAME)", lock(nodes).stderr)[0] for nodes in mistakes]
+        watchers[0].kill()
+        for form in forms:
+            assert lock(filled(form, watchers)).returncode == 0
