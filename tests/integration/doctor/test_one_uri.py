@@ -104,3 +104,31 @@ def test_sentinels_belong_in_one_uri(directory):
         watchers[0].kill()
         for form in forms:
             assert lock(filled(form, watchers)).returncode == 0
+
+
+def advised(nodes, check):
+    [advice] = {each["advice"] for each in findings(nodes, check)}
+    return advice.split()[-1]
+
+
+@pytest.mark.parametrize(("scheme", "rights"), [("redis+cluster", "+@all"), ("redis+auto", "+@all"), ("redis+cluster", "-info")])
+def test_doctor_joins_the_uris_of_one_cluster(scheme, rights):
+    with cluster() as members:
+        members.command("ACL", "SETUSER", "app", "on", ">hu@sh", "~*", "&*", "+@all", rights)
+        nodes = each_alone(scheme + "://app:hu@sh@{}", members)
+        assert [each["severity"] for each in findings(nodes, "duplicate")] == ["error", "error"]
+        joined = advised(nodes, "duplicate")
+        assert joined == f"{scheme}://app:PASSWORD@" + ",".join(hosts(members))
+        members[0].kill()
+        assert lock(joined.replace("PASSWORD", "hu@sh")).returncode == 0
+
+
+def test_doctor_keeps_two_clusters_apart():
+    with cluster() as first, cluster() as second:
+        assert not findings(each_alone("redis+cluster://{}", [first[0], second[0]]), "duplicate")
+
+
+def test_doctor_joins_the_sentinels_of_one_primary(directory):
+    with sentinels(directory) as watchers:
+        joined = advised(each_alone("redis+sentinel://{}/main/3", watchers), "duplicate")
+        assert joined == "redis+sentinel://" + ",".join(hosts(watchers)) + "/main/3"

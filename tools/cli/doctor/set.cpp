@@ -7,6 +7,7 @@
 #include <cstdlib>
 
 #include "lib/base/bounds.h"
+#include "lib/base/phrases.h"
 #include "lib/protocol/quarantine.h"
 #include "lib/service/long_quarantine_text.h"
 #include "lib/service/settings.h"
@@ -142,12 +143,13 @@ class SetJudge {
             for (std::size_t j = 0; j < i; ++j) {
                 const bool same_uri =
                     !nodes_[i].identity.empty() && nodes_[i].identity == nodes_[j].identity;
-                if (!same_uri && (run_id(i).empty() || run_id(i) != run_id(j))) continue;
+                if (!same_uri && !share_a_server(i, j)) continue;
                 found = true;
                 say(static_cast<int>(i), "duplicate", Severity::error,
-                    shown(i) + " and " + shown(j) +
-                        " are the same server, which must not have two votes",
-                    "name another server, or leave one of the two out");
+                    shown(i) + " and " + shown(j) + " are the same " +
+                        (nodes_[i].kind == "cluster" ? "cluster" : "server") +
+                        ", which must not have two votes",
+                    duplicate_advice(i));
                 break;
             }
         }
@@ -164,6 +166,31 @@ class SetJudge {
     std::string_view run_id(std::size_t i) const {
         return facts(i) != nullptr ? facts(i)->run_id()
                                    : std::string_view(nodes_[i].reported.run_id);
+    }
+    bool share_a_server(std::size_t i, std::size_t j) const {
+        if (!run_id(i).empty() && run_id(i) == run_id(j)) return true;
+        for (const DoctorNode& one : nodes_[i].members) {
+            const std::string_view id = one.redis ? one.redis->run_id() : "";
+            for (const DoctorNode& other : nodes_[j].members) {
+                // Without INFO, the addresses that the cluster announces still show it.
+                if (one.label == other.label) return true;
+                if (!id.empty() && other.redis && id == other.redis->run_id()) return true;
+            }
+        }
+        return false;
+    }
+
+    /// To leave out a cluster's member or a Sentinel would end in a URI with a single host.
+    std::string duplicate_advice(std::size_t node) const {
+        std::optional<UriWithHosts> joined;
+        for (std::size_t i = 0; i < nodes_.size(); ++i) {
+            if (nodes_[i].uri.hosts.empty() || !share_a_server(node, i)) continue;
+            if (!joined) joined = nodes_[i].uri;
+            joined->add(nodes_[i].uri.hosts);
+        }
+        if (joined) return "these hosts belong in one URI: write only " + joined->text();
+        if (!nodes_[node].uri.hosts.empty()) return phrase::kOneUri;
+        return "name another server, or leave one of the two out";
     }
 
     void kinds() {

@@ -251,6 +251,8 @@ Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
         node.label = uri.label;
         node.kind = kind_of(uri);
         node.identity = uri.identity();
+        if (uri.is_cluster() || uri.by_sentinel())
+            node.uri = uri_with_hosts(settings.nodes[i], uri);
         node.is_list = uri.automatic && uri.seeds.size() > 1;
         checkups.start_seeds(i, uri, settings.service.connect_timeout);
         if (uri.tls) node.tls = uri.tls->verify;

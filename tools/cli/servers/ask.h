@@ -12,6 +12,7 @@
 
 #include "tools/cli/common/context.h"
 #include "tools/cli/servers/redis_facts.h"
+#include "tools/cli/servers/uris.h"
 
 namespace quorumlock::cli {
 
@@ -70,6 +71,7 @@ struct DoctorNode {
     bool needs_every_sentinel = false;  ///< See SentinelView::none_spare.
     /// The first Sentinel that has a quorum, but does not reach all Sentinels that it remembers.
     std::optional<SentinelView> misses_sentinels;
+    UriWithHosts uri;  ///< Only for a cluster and for Sentinels.
 
     bool answered() const;
 };

@@ -116,6 +116,42 @@ std::string socket_path_of(const std::string& text) {
     return uri ? uri->path : "";
 }
 
+void UriWithHosts::add(const std::vector<HostAndPort>& more) {
+    constexpr std::size_t kMaxLength = 800;  // one_line() cuts a message at 1000 bytes.
+    for (const HostAndPort& host : more) {
+        if (std::ranges::count(hosts, host) == 0 && text().size() + host.text().size() < kMaxLength)
+            hosts.push_back(host);
+    }
+}
+
+std::string UriWithHosts::text() const {
+    std::string list;
+    for (const HostAndPort& host : hosts) list.append(list.empty() ? "" : ",").append(host.text());
+    return before + list + after;
+}
+
+UriWithHosts uri_with_hosts(std::string_view text, const nodes::NodeUri& uri) {
+    const Cut parts = cut(nodes::unwrapped(text), '?');
+    const std::string_view body = parts.before, query = parts.after;
+    const std::size_t start = body.find("://") + 3;
+    const Cut rest = cut(body.substr(start), '/');
+    UriWithHosts result{std::string(body.substr(0, start)),
+                        (rest.found ? "/" : "") + std::string(rest.after), uri.seeds};
+    if (const std::size_t sign = rest.before.rfind('@'); sign != text.npos) {
+        const Cut login = cut(rest.before.substr(0, sign), ':');
+        result.before.append(login.before).append(login.after.empty() ? "@" : ":PASSWORD@");
+    }
+    const char* separator = "?";
+    for (const std::string_view option : split(query, '&')) {
+        const Cut pair = cut(option, '=');
+        const std::string key = nodes::own_option(pair.before, "").key;
+        if (key.empty()) continue;  // It is for another client, and may have a secret.
+        result.after.append(std::exchange(separator, "&")).append(pair.before).append("=");
+        result.after.append(key.ends_with("password") ? "PASSWORD" : pair.after);
+    }
+    return result;
+}
+
 bool uses_tls(std::string_view uri) {
     std::string scheme(uri.substr(0, uri.find("://")));
     for (char& c : scheme) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));

@@ -7,6 +7,8 @@
 
 #include <quorumlock/result.h>
 
+#include "lib/base/text.h"
+
 namespace quorumlock::nodes {
 struct NodeUri;
 }
@@ -28,6 +30,18 @@ Result<void> check_files_of(const std::vector<std::string>& texts);
 std::vector<std::string> warnings_about(const std::vector<std::string>& texts);
 /// Empty unless the URI names a unix socket.
 std::string socket_path_of(const std::string& text);
+
+/// A URI with Sentinels or members of a cluster, to be printed with other hosts.
+struct UriWithHosts {
+    std::string before, after;  ///< The word PASSWORD stands for each password.
+    std::vector<HostAndPort> hosts;
+
+    /// Skips those that it has, and those for which a message has no room.
+    void add(const std::vector<HostAndPort>& more);
+    std::string text() const;
+};
+/// `uri` was parsed from `text`, and has seeds.
+UriWithHosts uri_with_hosts(std::string_view text, const nodes::NodeUri& uri);
 
 /// Looks only at the text, so the URI may have its password hidden, and need not be valid.
 bool uses_tls(std::string_view uri);
