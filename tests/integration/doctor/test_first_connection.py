@@ -195,7 +195,7 @@ def in_own_network(test):
         if "IN_OWN_NETWORK" not in os.environ:
             if subprocess.run(["unshare", "-rnm", "ip", "link"], capture_output=True, check=False).returncode != 0:
                 pytest.skip("this test needs user namespaces and ip")
-            output_of("unshare", "-rnm", sys.executable, "-m", "pytest", f"{__file__}::{test.__name__}",
+            output_of("unshare", "-rnm", sys.executable, "-m", "pytest", f"{test.__code__.co_filename}::{test.__name__}",
                       env={**os.environ, "IN_OWN_NETWORK": "1"})
             return
         output_of("ip", "link", "set", "lo", "up")

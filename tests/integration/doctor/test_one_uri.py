@@ -7,7 +7,9 @@ import subprocess
 
 import pytest
 from project import COMMAND, output_of, until
+from redis_proxy import Proxy
 from redis_servers import HOST, Server, Servers
+from test_first_connection import in_own_network
 
 pytestmark = pytest.mark.ci
 
@@ -132,3 +134,73 @@ def test_doctor_joins_the_sentinels_of_one_primary(directory):
     with sentinels(directory) as watchers:
         joined = advised(each_alone("redis+sentinel://{}/main/3", watchers), "duplicate")
         assert joined == "redis+sentinel://" + ",".join(hosts(watchers)) + "/main/3"
+
+
+BY_NAME = ("--cluster-announce-hostname", "localhost", "--cluster-preferred-endpoint-type", "hostname")
+
+
+@pytest.mark.parametrize(("scheme", "written", "bound", "options"), [
+    ("redis+cluster", HOST, HOST, ()), ("redis+auto", "localhost", HOST, ()), ("redis+cluster", HOST, HOST, BY_NAME),
+    ("redis+cluster", "[0:0::1]", "::1", ())])
+def test_doctor_lists_the_other_members(scheme, written, bound, options):
+    with cluster(*options, host=bound) as members:
+        until(lambda: not options or str(members[0].command("CLUSTER", "SLOTS")).count("localhost") == 3)
+        nodes = f"{scheme}://{written}:{members[0].port}"
+        whole = advised(nodes, "endpoint")
+        assert whole.startswith(nodes + ",") and whole.count(",") == 2
+        assert not findings(whole, "endpoint")
+        assert call(nodes, "doctor").returncode == call(whole, "doctor").returncode
+        members[0].kill()
+        assert lock(whole).returncode == 0
+
+
+def test_the_list_keeps_the_options_but_no_password(secure_cluster):
+    members, query = secure_cluster
+    members.command("ACL", "SETUSER", "app", "on", ">hush", "~*", "&*", "+@all")
+    whole = advised(f"rediss+cluster://{hosts(members)[0]}{query}&username=app&password=hush&socket_timeout=5", "endpoint")
+    assert whole == f"rediss+cluster://{','.join(hosts(members))}{query}&username=app&password=PASSWORD"
+    assert lock(whole.replace("PASSWORD", "hush")).returncode == 0
+
+
+def test_doctor_lists_the_other_sentinels(directory):
+    with sentinels(directory, "user app on >hush &* +@all") as watchers:
+        nodes = f"redis+sentinel://localhost:{watchers[0].port}/main/3?sentinel_user=app&sentinel_password=hush"
+        whole = advised(nodes, "endpoint")
+        assert whole.count(",") == 2 and whole.endswith("/main/3?sentinel_user=app&sentinel_password=PASSWORD")
+        whole = whole.replace("PASSWORD", "hush")
+        assert "one server may fail" not in findings(nodes, "size")[0]["means"]
+        assert "one server may fail" in findings(whole, "size")[0]["means"]
+        watchers[0].kill()
+        assert lock(whole).returncode == 0
+
+
+def test_a_load_balancer_is_not_a_single_host(directory):
+    with sentinels(directory) as watchers, cluster() as members:
+        for form, server in (("redis+sentinel://{}/main", watchers[0]), ("redis+cluster://{}", members[0])):
+            with Proxy(server.port, summarises=False) as balancer:
+                nodes = balancer.uri.removeprefix("redis://")
+                assert lock(form.format(nodes)).returncode == 0
+                assert not findings(form.format(nodes), "endpoint")
+
+
+@in_own_network
+def test_a_name_for_several_sentinels_is_not_a_single_host(directory):
+    with sentinels(directory) as watchers:
+        port = watchers[0].command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main")[1]
+        (directory / "twin.conf").write_text(f"sentinel monitor main {HOST} {port} 2\nsentinel announce-ip 127.0.0.2\n")
+        with Server(directory / "twin.conf", "--sentinel", host="127.0.0.2", port=watchers[0].port):
+            until(lambda: all("sentinels=4" in each.command("INFO") for each in watchers))
+            nodes = f"redis+sentinel://locks.test:{watchers[0].port}/main"
+            assert findings(nodes, "endpoint")
+            (directory / "hosts").write_text(f"{HOST} locks.test\n127.0.0.2 locks.test\n")
+            assert not findings(nodes, "endpoint")
+
+
+def test_an_endpoint_with_a_second_port_for_reads_is_not_a_single_host():
+    with Servers(2, "--cluster-enabled", "yes", *QUICK_SYNC) as (primary, replica):
+        primary.command("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        replica.command("CLUSTER", "MEET", HOST, primary.port)
+        until(lambda: "cluster_state:ok" in replica.command("CLUSTER", "INFO") and "cluster_state:ok" in primary.command("CLUSTER", "INFO"))
+        replica.command("CLUSTER", "REPLICATE", primary.command("CLUSTER", "MYID"))
+        until(lambda: primary.command("INCR", "writes") and len(primary.command("CLUSTER", "SLOTS")[0]) == 4)
+        assert not findings(f"redis+cluster://{HOST}:{primary.port}", "endpoint")

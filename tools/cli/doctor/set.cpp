@@ -45,6 +45,7 @@ const char* what_may_fail(const DoctorNode& node) {
     if (node.kind == "cluster" && node.members.size() < 3)
         return "with fewer than three primaries, one may fail only if you or a provider promote "
                "its replica";
+    if (!node.other_hosts.empty()) return "a server may fail unless it is the URI's only host";
     return "one server may fail";
 }
 
@@ -58,6 +59,7 @@ class SetJudge {
         quorum();
         size();
         duplicates();
+        single_hosts();
         kinds();
         clocks();
         drift();
@@ -191,6 +193,31 @@ class SetJudge {
         if (joined) return "these hosts belong in one URI: write only " + joined->text();
         if (!nodes_[node].uri.hosts.empty()) return phrase::kOneUri;
         return "name another server, or leave one of the two out";
+    }
+
+    /// Only a note, because locks work, and running programs know the other hosts.
+    void single_hosts() {
+        // The advice for a duplicate has a URI already.
+        const auto is_duplicate = [](const Finding& each) {
+            return each.check == "duplicate" && each.severity == Severity::error;
+        };
+        if (std::ranges::any_of(findings_, is_duplicate)) return;
+        for (std::size_t i = 0; i < nodes_.size(); ++i) {
+            const DoctorNode& node = nodes_[i];
+            if (node.other_hosts.empty()) continue;
+            UriWithHosts all = node.uri;
+            all.add(node.other_hosts);
+            const std::string& host = all.hosts.front().host;
+            const bool is_address =
+                cut(host, ':').found || host.find_first_not_of("0123456789.") == host.npos;
+            say(static_cast<int>(i), "endpoint", Severity::note,
+                "the URI's only host leads to one of " +
+                    std::to_string(node.other_hosts.size() + 1) +
+                    (node.kind == "cluster" ? " members" : " Sentinels") +
+                    ": while that one is down, a program that starts cannot use this node" +
+                    (is_address ? "" : ", unless the name moves to another"),
+                "list the others too: " + all.text());
+        }
     }
 
     void kinds() {

@@ -14,6 +14,7 @@
 #include "tools/cli/doctor/text.h"
 #include "tools/cli/doctor/trial_locks.h"
 #include "tools/cli/jobs/records.h"
+#include "tools/cli/servers/other_hosts.h"
 #include "tools/cli/servers/pause_watch.h"
 #include "tools/cli/verbs.h"
 
@@ -46,7 +47,11 @@ Result<Examination> examine(const Settings& settings, bool fence,
     Settings reached = settings;  // Don't wait for the others again.
     reached.nodes.clear();
     for (std::size_t i = 0; i < nodes->size(); ++i) {
-        if ((*nodes)[i].answered()) reached.nodes.push_back(settings.nodes[i]);
+        DoctorNode& node = (*nodes)[i];
+        if (!node.answered()) continue;
+        reached.nodes.push_back(settings.nodes[i]);
+        if (node.uri.hosts.size() == 1)
+            node.other_hosts = other_hosts(settings.nodes[i], settings.service.connect_timeout);
     }
     const bool has_records = may_lose_records(*nodes) && has_job_records(reached);
     const DoctorTerms terms{settings.service, fence,

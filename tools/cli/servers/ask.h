@@ -71,7 +71,8 @@ struct DoctorNode {
     bool needs_every_sentinel = false;  ///< See SentinelView::none_spare.
     /// The first Sentinel that has a quorum, but does not reach all Sentinels that it remembers.
     std::optional<SentinelView> misses_sentinels;
-    UriWithHosts uri;  ///< Only for a cluster and for Sentinels.
+    UriWithHosts uri;                      ///< Only for a cluster and for Sentinels.
+    std::vector<HostAndPort> other_hosts;  ///< Those that a URI with a single host leaves out.
 
     bool answered() const;
 };
