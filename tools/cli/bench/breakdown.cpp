@@ -33,6 +33,27 @@ std::string role_text(const char* name, BenchRecord& role, double seconds) {
            latency_line("  release", role.release);
 }
 
+std::string figures_of(const ServerRecord& server) {
+    const LatencyHistogram latency = server.answers.total();
+    if (latency.count() == 0) return "no answers";
+    return "p50 " + latency_text(latency.quantile(0.5)) + ", p99 " +
+           latency_text(latency.quantile(0.99)) + ", max " + latency_text(latency.max());
+}
+
+std::string lines_of(const char* noun, const std::vector<ServerRecord>& servers,
+                     const std::vector<ServerVerdict>& verdicts) {
+    std::size_t width = 0;
+    for (const ServerRecord& server : servers) width = std::max(width, server.name.size());
+    std::string text;
+    for (std::size_t i = 0; i < servers.size(); ++i) {
+        text += noun + one_line(servers[i].name) + ": ";
+        text.append(width - servers[i].name.size(), ' ').append(figures_of(servers[i]));
+        if (!verdicts[i].text.empty()) text.append("\n  <- ").append(verdicts[i].text);
+        text += "\n";
+    }
+    return text;
+}
+
 }  // namespace
 
 std::string breakdown_text(const BenchReport& report, BenchRecord& record, const BenchPlan& plan) {
@@ -55,23 +76,7 @@ std::string breakdown_text(const BenchReport& report, BenchRecord& record, const
 }
 
 std::string servers_text(const BenchRecord& record, const Conclusion& conclusion) {
-    const std::vector<ServerRecord>& servers = record.servers;
-    std::size_t width = 0;
-    for (const ServerRecord& server : servers) width = std::max(width, server.name.size());
-    std::string text;
-    for (std::size_t i = 0; i < servers.size(); ++i) {
-        const LatencyHistogram latency = servers[i].answers.total();
-        text += "server " + one_line(servers[i].name) + ": ";
-        text.append(width - servers[i].name.size(), ' ');
-        text += latency.count() == 0 ? "no answers"
-                                     : "p50 " + latency_text(latency.quantile(0.5)) + ", p99 " +
-                                           latency_text(latency.quantile(0.99)) + ", max " +
-                                           latency_text(latency.max());
-        const std::string& verdict = conclusion.servers[i].text;
-        if (!verdict.empty()) text.append("\n  <- ").append(verdict);
-        text += "\n";
-    }
-    return text;
+    return lines_of("server ", record.servers, conclusion.servers);
 }
 
 }  // namespace quorumlock::cli

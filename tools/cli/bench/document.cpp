@@ -86,6 +86,19 @@ ordered_json role_json(BenchRecord& role, double seconds, std::int64_t run) {
             {"release", latency_json(role.release, run, /*exact=*/true)}};
 }
 
+void put_replies(ordered_json& object, ServerRecord& server, const ServerVerdict& verdict,
+                 std::int64_t run) {
+    object["verdict"] = verdict.text;
+    object["down_seconds"] = to_seconds(verdict.down);
+    object["quarantined_seconds"] = to_seconds(verdict.quarantined);
+    object["unanswered"] = server.unanswered;
+    object["unanswered_at"] = ordered_json::array();  // The starts of these slices.
+    for (const auto& [begin, latencies] : server.failures.even_slices(run)) {
+        object["unanswered_at"].push_back(static_cast<double>(begin) / 1e9);
+    }
+    object.update(latency_json(server.answers, run, false));
+}
+
 ordered_json servers_json(BenchRecord& record, const Conclusion& conclusion,
                           const std::vector<std::string>& uris, std::int64_t run) {
     ordered_json servers = ordered_json::array();
@@ -99,15 +112,7 @@ ordered_json servers_json(BenchRecord& record, const Conclusion& conclusion,
         object["kind"] = server.kind;
         object["version"] = server.version;
         const ServerVerdict& verdict = conclusion.servers[i];
-        object["verdict"] = verdict.text;
-        object["down_seconds"] = to_seconds(verdict.down);
-        object["quarantined_seconds"] = to_seconds(verdict.quarantined);
-        object["unanswered"] = server.unanswered;
-        object["unanswered_at"] = ordered_json::array();  // The starts of these slices.
-        for (const auto& [begin, latencies] : server.failures.even_slices(run)) {
-            object["unanswered_at"].push_back(static_cast<double>(begin) / 1e9);
-        }
-        object.update(latency_json(server.answers, run, false));
+        put_replies(object, server, verdict, run);
         servers.push_back(std::move(object));
     }
     return servers;

@@ -80,6 +80,14 @@ ServerRecord server_from_json(const json& all) {
 
 }  // namespace
 
+void ServerRecord::merge(const ServerRecord& other) {
+    answers.merge(other.answers.slices());
+    failures.merge(other.failures.slices());
+    unanswered += other.unanswered;
+    if (failure.text.empty() || needs_help(other.failure.kind)) failure = other.failure;
+    absences.insert(absences.end(), other.absences.begin(), other.absences.end());
+}
+
 void BenchRecord::add(const CycleTimes& times, bool well, BenchRole role) {
     add(times, well);
     if (roles.empty()) return;
@@ -151,13 +159,7 @@ void BenchRecord::merge(BenchRecord& other) {
         return;
     }
     for (std::size_t i = 0; i < std::min(servers.size(), other.servers.size()); ++i) {
-        servers[i].answers.merge(other.servers[i].answers.slices());
-        servers[i].failures.merge(other.servers[i].failures.slices());
-        servers[i].unanswered += other.servers[i].unanswered;
-        if (servers[i].failure.text.empty() || needs_help(other.servers[i].failure.kind))
-            servers[i].failure = other.servers[i].failure;
-        const std::vector<Absence>& more = other.servers[i].absences;
-        servers[i].absences.insert(servers[i].absences.end(), more.begin(), more.end());
+        servers[i].merge(other.servers[i]);
     }
 }
 

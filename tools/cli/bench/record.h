@@ -57,6 +57,8 @@ struct ServerRecord {
     std::vector<Absence> absences{};  ///< Including the warm-up. Those of processes may overlap.
     std::optional<NodeReport> failed_renewal{};  ///< Of a lock that it did not renew later.
 
+    /// Adds the record that another process has of the same server.
+    void merge(const ServerRecord& other);
     bool is_cluster() const { return kind == "cluster"; }
 };
 
