@@ -34,6 +34,8 @@ std::string role_text(const char* name, BenchRecord& role, double seconds) {
 }
 
 std::string figures_of(const ServerRecord& server) {
+    // A cluster is named after the first member in its URI, which may not be the slow one.
+    if (!server.shards.empty()) return count_text(server.shards.size(), "shard") + " in use";
     const LatencyHistogram latency = server.answers.total();
     if (latency.count() == 0) return "no answers";
     return "p50 " + latency_text(latency.quantile(0.5)) + ", p99 " +
@@ -49,7 +51,7 @@ std::string lines_of(const char* noun, const std::vector<ServerRecord>& servers,
         text += noun + one_line(servers[i].name) + ": ";
         text.append(width - servers[i].name.size(), ' ').append(figures_of(servers[i]));
         if (!verdicts[i].text.empty()) text.append("\n  <- ").append(verdicts[i].text);
-        text += "\n";
+        text.append("\n").append(lines_of("shard ", servers[i].shards, verdicts[i].shards));
     }
     return text;
 }

@@ -16,6 +16,7 @@
 
 #include <quorumlock/version.h>
 
+#include "lib/base/text.h"
 #include "tools/cli/bench/ramp.h"
 #include "tools/cli/bench/recovery.h"
 #include "tools/cli/common/durations.h"
@@ -113,6 +114,17 @@ ordered_json servers_json(BenchRecord& record, const Conclusion& conclusion,
         object["version"] = server.version;
         const ServerVerdict& verdict = conclusion.servers[i];
         put_replies(object, server, verdict, run);
+        std::string text = verdict.text;
+        object["shards"] = ordered_json::array();
+        for (std::size_t s = 0; s < server.shards.size(); ++s) {
+            ordered_json shard{{"node", server.shards[s].name}};
+            put_replies(shard, server.shards[s], verdict.shards[s], run);
+            object["shards"].push_back(std::move(shard));
+            if (verdict.shards[s].text.empty()) continue;
+            add_remark(text, "has a fault in the shard " + server.shards[s].name + " (" +
+                                 verdict.shards[s].text + ")");
+        }
+        object["verdict"] = text;
         servers.push_back(std::move(object));
     }
     return servers;

@@ -70,6 +70,8 @@ std::string bench_page(ordered_json document, BenchRecord& record) {
     }
     for (std::size_t i = 0; i < record.servers.size(); ++i) {
         prepare(document["servers"][i], record.servers[i].answers);
+        for (std::size_t s = 0; s < record.servers[i].shards.size(); ++s)
+            prepare(document["servers"][i]["shards"][s], record.servers[i].shards[s].answers);
     }
     return page_of(kReportFiles[1], std::move(document));
 }

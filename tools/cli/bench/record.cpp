@@ -56,6 +56,8 @@ json server_to_json(const ServerRecord& server) {
     for (const Absence& each : server.absences) {
         absences.push_back({each.from, each.until, each.state, each.cause.kind, each.cause.text});
     }
+    json shards = json::array();
+    for (const ServerRecord& shard : server.shards) shards.push_back(server_to_json(shard));
     return {server.name,
             server.kind,
             server.version,
@@ -64,7 +66,8 @@ json server_to_json(const ServerRecord& server) {
             slices_json(server.failures.slices()),
             server.failure.kind,
             server.failure.text,
-            std::move(absences)};
+            std::move(absences),
+            std::move(shards)};
 }
 
 ServerRecord server_from_json(const json& all) {
@@ -75,6 +78,7 @@ ServerRecord server_from_json(const json& all) {
     for (const json& each : all[8]) {
         server.absences.push_back({each[0], each[1], each[2], {each[3], each[4]}});
     }
+    for (const json& each : all[9]) server.shards.push_back(server_from_json(each));
     return server;
 }
 
@@ -86,6 +90,13 @@ void ServerRecord::merge(const ServerRecord& other) {
     unanswered += other.unanswered;
     if (failure.text.empty() || needs_help(other.failure.kind)) failure = other.failure;
     absences.insert(absences.end(), other.absences.begin(), other.absences.end());
+    for (const ServerRecord& each : other.shards) shard(each.name).merge(each);
+}
+
+ServerRecord& ServerRecord::shard(const std::string& its_name) {
+    const auto at = std::ranges::lower_bound(shards, its_name, {}, &ServerRecord::name);
+    if (at != shards.end() && at->name == its_name) return *at;
+    return *shards.insert(at, {its_name, "shard", "", {}});
 }
 
 void BenchRecord::add(const CycleTimes& times, bool well, BenchRole role) {

@@ -56,9 +56,12 @@ struct ServerRecord {
     Cause failure{};                  ///< Why the first did, or the first that needs a person.
     std::vector<Absence> absences{};  ///< Including the warm-up. Those of processes may overlap.
     std::optional<NodeReport> failed_renewal{};  ///< Of a lock that it did not renew later.
+    std::vector<ServerRecord> shards{};  ///< The primaries of a cluster that were asked, by name.
 
-    /// Adds the record that another process has of the same server.
+    /// Adds the record that another process has of the same server, or another part of the run.
     void merge(const ServerRecord& other);
+    /// Adds the shard if it is new.
+    ServerRecord& shard(const std::string& its_name);
     bool is_cluster() const { return kind == "cluster"; }
 };
 
@@ -128,6 +131,8 @@ struct BenchRecord {
     void add_failure(const CycleTimes& times);
     /// Counts the cycles that have failed until `now`: the time of a grant, or the end of the run.
     void settle(std::int64_t now);
+    /// Whether cycles started on a schedule, and so also while others were stuck.
+    bool has_rate() const { return pace.rate > 0 || !steps.empty(); }
     /// Whether they succeeded or not.
     LatencyHistogram all_cycles() const;
     /// Successful cycles per second, in a run of this length.

@@ -58,6 +58,13 @@ std::string in_a_shard(const ServerRecord& server) {
     return server.is_cluster() ? " in at least one shard" : "";
 }
 
+/// Without a rate, the workers all wait for one shard, so no other one shows that the network
+/// works.
+std::string or_the_network(const BenchRecord& record, const ServerRecord& server) {
+    const bool unsure = server.kind == "shard" && !record.has_rate();
+    return unsure ? " (or the network was; --rate tells them apart)" : "";
+}
+
 void add_fault(ServerVerdict& verdict, ServerFault fault, const std::string& text) {
     verdict.fault = std::max(verdict.fault, fault);
     verdict.text.append(verdict.text.empty() ? "" : "; ").append(text);
@@ -148,7 +155,8 @@ std::vector<ServerVerdict> judge_servers(const BenchRecord& record, const Stalls
             slow && slowest_reply(replies.own) - replies.p50 < std::min(replies.p50, kByChance);
         if (!replies.own.empty() && !only_jitter) {
             add_fault(verdict, ServerFault::stalls,
-                      stalls_text(record, stalls, replies.own) + in_a_shard(record.servers[i]));
+                      stalls_text(record, stalls, replies.own) + in_a_shard(record.servers[i]) +
+                          or_the_network(record, record.servers[i]));
         }
         if (!was_absent) judge_failures(record.servers[i], until, verdict);
     }

@@ -20,6 +20,7 @@ struct ServerVerdict {
     std::string plural{};                   ///< The same, said of several servers.
     std::int64_t down = 0;                  ///< Nanoseconds without a connection or a reply.
     std::int64_t quarantined = 0;
+    std::vector<ServerVerdict> shards{};  ///< Filled by conclude(), in the order of the record's.
 };
 
 /// A verdict for each server, in order. Requests that failed after `until` don't count.

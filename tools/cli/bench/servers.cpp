@@ -6,6 +6,7 @@
 
 #include "lib/base/text.h"
 #include "tools/cli/bench/plan.h"
+#include "tools/cli/servers/slot_owners.h"
 
 namespace quorumlock::cli {
 
@@ -36,12 +37,15 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         : node_(std::move(node)),
           env_(env),
           to_boot_clock_(clock_offset(env)),
+          watch_(watch),
+          record_(record),
           log_(record, watch.counted, watch.pauses) {}
 
     nodes::Ticket ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) override {
         if (free_ == nullptr) return ask_with_more_room(ask, to, tag);
         Question& question = *std::exchange(free_, free_->next_free);
         question.to = &to;
+        question.shard = cluster_ != nullptr ? shard_for(ask.resource) : nullptr;
         question.ticket = node_->ask(ask, question, tag);
         question.asked = now();
         question.step = ask.step;
@@ -50,6 +54,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
             question.lock = std::hash<std::string_view>{}(ask.resource);
         }
         log_.on_ask(question.asked);
+        if (question.shard != nullptr) question.shard->on_ask(question.asked);
         return reinterpret_cast<std::uintptr_t>(&question);
     }
 
@@ -87,6 +92,10 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
     std::size_t pending_undos() const noexcept override { return node_->pending_undos(); }
     void close() override {
         log_.finish(now());
+        for (Shard& shard : shards_) {
+            shard.log.finish(now());
+            record_.shard(shard.record.name).merge(shard.record);
+        }
         node_->close();
     }
     nodes::NodeStatus status() const override { return node_->status(); }
@@ -101,6 +110,8 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
             if (step == NodeStep::extend)
                 node.log_.on_renewal(lock, asked, node.now(), node.renewal_ttl_, answer.vote,
                                      answer.cause);
+            if (shard != nullptr)
+                shard->on_answer(asked, node.now(), step, answer.vote, answer.cause);
             node.log_.on_answer(std::exchange(asked, kNeverYet), node.now(), step, answer.vote,
                                 answer.cause);
             to->on_answer(tag, answer);
@@ -108,12 +119,37 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
 
         TimedNode& node;
         nodes::AnswerEvents* to = nullptr;
+        ServerLog* shard = nullptr;  ///< Only in a cluster.
         nodes::Ticket ticket = 0;
         std::int64_t asked = kNeverYet;  ///< kNeverYet: it is not open.
         NodeStep step = NodeStep::acquire;
         std::size_t lock = 0;  ///< Only for a renewal.
         Question* next_free = nullptr;
     };
+
+    /// A primary of a cluster, for as long as it has `slot`.
+    struct Shard {
+        Shard(const nodes::Node& its, int its_slot, const ServerWatch& watch)
+            : primary(&its), slot(its_slot), log(record, watch.counted, watch.pauses) {
+            record.name = its.label();
+        }
+
+        const nodes::Node* primary;  ///< Null: it has lost the slot.
+        int slot;
+        ServerRecord record;
+        ServerLog log;
+    };
+
+    ServerLog* shard_for(std::string_view resource) {
+        const int slot = slot_of_key(resource);
+        const nodes::Node* const primary = primary_of(*cluster_, slot);
+        if (primary == nullptr) return nullptr;
+        const auto known = std::ranges::find(shards_, primary, &Shard::primary);
+        if (known != shards_.end()) return &known->log;
+        Shard& shard = shards_.emplace_back(*primary, slot, watch_);
+        read_state(*primary, shard.log);
+        return &shard.log;
+    }
 
     void on_node_changed(int index) override {
         read_state();
@@ -150,6 +186,18 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         std::int64_t oldest = kNeverYet;
         for (const Question& question : questions_) oldest = std::min(oldest, question.asked);
         log_.on_state(now(), node_->ready(), node_->settled(), status.cause, oldest);
+        cluster_ = cluster_in(*node_);
+        for (Shard& shard : shards_) {
+            if (shard.primary == nullptr) continue;
+            read_state(*shard.primary, shard.log);
+            if (primary_of(*cluster_, shard.slot) == shard.primary) continue;
+            // A former primary is not at fault for granting no locks.
+            shard.log.finish(now());
+            shard.primary = nullptr;
+        }
+    }
+    void read_state(const nodes::Node& primary, ServerLog& log) {
+        log.on_state(now(), primary.ready(), primary.settled(), primary.status().cause);
     }
 
     /// On bench_now()'s clock.
@@ -169,13 +217,18 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         if (question.step == NodeStep::extend)
             log_.on_renewal(question.lock, question.asked, now(), renewal_ttl_, NodeVote::unknown,
                             &timeout_cause());
+        if (question.shard != nullptr) question.shard->on_timeout(question.asked, now());
         log_.on_timeout(std::exchange(question.asked, kNeverYet), now());
     }
 
     const std::unique_ptr<nodes::Node> node_;
     env::Env& env_;
     const std::int64_t to_boot_clock_;
+    const ServerWatch& watch_;
+    ServerRecord& record_;
     ServerLog log_;
+    const nodes::ClusterNode* cluster_ = nullptr;
+    std::deque<Shard> shards_;
     nodes::NodeEvents* events_ = nullptr;
     nodes::AnswerEvents& nobody_ = nodes::nobody();
     std::deque<Question> questions_;
@@ -192,10 +245,14 @@ std::unique_ptr<nodes::Node> ServerWatch::watch(std::unique_ptr<nodes::Node> nod
 
 void ServerWatch::move_to(BenchRecord& record) {
     pauses.move_to(record, counted.from, counted.until);
-    for (const auto& server : records) {
-        for (Absence& absence : server->absences)
+    const auto leave_out_start = [this](ServerRecord& server) {
+        for (Absence& absence : server.absences)
             absence.from = std::max(absence.from, warmup_began);
-        std::erase_if(server->absences, [](const Absence& it) { return it.from >= it.until; });
+        std::erase_if(server.absences, [](const Absence& it) { return it.from >= it.until; });
+    };
+    for (const auto& server : records) {
+        leave_out_start(*server);
+        std::ranges::for_each(server->shards, leave_out_start);
         record.servers.push_back(std::move(*server));
     }
 }

@@ -113,11 +113,18 @@ std::string servers_sentence(const BenchRecord& record, const std::vector<Server
                              ServerFault fault) {
     std::map<std::string, std::vector<std::string>> names_by_verdict;
     std::vector<const ServerVerdict*> in_order;
+    const auto add = [&](const ServerVerdict& verdict, const std::string& name) {
+        if (verdict.fault != fault) return;
+        std::vector<std::string>& names = names_by_verdict[verdict.text];
+        if (names.empty()) in_order.push_back(&verdict);
+        names.push_back(one_line(name));
+    };
     for (std::size_t i = 0; i < servers.size(); ++i) {
-        if (servers[i].fault != fault) continue;
-        std::vector<std::string>& names = names_by_verdict[servers[i].text];
-        if (names.empty()) in_order.push_back(&servers[i]);
-        names.push_back(is_one_cluster(record) ? "The cluster" : one_line(record.servers[i].name));
+        const std::vector<ServerVerdict>& shards = servers[i].shards;
+        for (std::size_t s = 0; s < shards.size(); ++s)
+            add(shards[s], record.servers[i].shards[s].name);
+        if (std::ranges::count(shards, fault, &ServerVerdict::fault) > 0) continue;
+        add(servers[i], is_one_cluster(record) ? "The cluster" : record.servers[i].name);
     }
     std::string text;
     for (const ServerVerdict* verdict : in_order) {
@@ -148,6 +155,22 @@ std::optional<std::int64_t> judged_until(const BenchRecord& record) {
     return overloaded ? std::optional(last.began) : std::nullopt;
 }
 
+/// Judges the shards of each cluster as if they were independent servers. Returns the longest stall
+/// that is known to be a single shard's.
+std::int64_t judge_shards(const BenchRecord& record, Conclusion& result) {
+    std::int64_t longest_stall = 0;
+    for (std::size_t i = 0; i < record.servers.size(); ++i) {
+        if (record.servers[i].shards.empty()) continue;
+        BenchRecord cluster = record;
+        cluster.servers = record.servers[i].shards;
+        const Stalls stalls = find_stalls(cluster, result.outages, judged_until(record));
+        result.servers[i].shards = judge_servers(cluster, stalls, judged_until(record));
+        for (const ServerStalls& shard : stalls.servers)
+            longest_stall = std::max(longest_stall, slowest_reply(shard.own));
+    }
+    return record.has_rate() ? longest_stall : 0;
+}
+
 }  // namespace
 
 Conclusion conclude(const BenchRecord& record) {
@@ -163,7 +186,8 @@ Conclusion conclude(const BenchRecord& record) {
     const auto say_of_servers = [&](const char* kind, ServerFault fault) {
         say(kind, servers_sentence(record, result.servers, fault));
     };
-    std::int64_t longest_stall = slowest_reply(stalls.of_all);
+    const std::int64_t shard_stall = judge_shards(record, result);
+    std::int64_t longest_stall = std::max(shard_stall, slowest_reply(stalls.of_all));
     for (const ServerStalls& server : stalls.servers) {
         longest_stall = std::max(longest_stall, slowest_reply(server.own));
     }
@@ -181,7 +205,8 @@ Conclusion conclude(const BenchRecord& record) {
     say_of_servers("server_slow", ServerFault::slow);
     if (pause_is_worse) say("client_paused", pause_sentence(record));
     const auto say_stall_of_all = [&] { say("all_stalled", stall_sentence(record, stalls)); };
-    const bool all_is_worse = slowest_reply(stalls.of_all) == longest_stall;
+    const bool all_is_worse =
+        slowest_reply(stalls.of_all) == longest_stall && shard_stall < longest_stall;
     if (all_is_worse) say_stall_of_all();
     say_of_servers("server_stalled", ServerFault::stalls);
     if (!all_is_worse) say_stall_of_all();

@@ -39,6 +39,8 @@ class AutoNode final : public Node {
     }
     Abilities abilities() const noexcept override { return kRedisAbilities; }
     const std::string& label() const noexcept override { return uri_.label; }
+    /// Null unless it has met a cluster.
+    const ClusterNode* cluster() const noexcept { return cluster_.get(); }
 
     // The remaining methods only forward to the current node.
     bool ready() const noexcept override { return node_->ready(); }
