@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import socket
 import socketserver
 import threading
@@ -25,10 +26,11 @@ def _frame(stream: IO[bytes]) -> bytes:
 
 
 def _summary(reply: bytes) -> bytes:
-    """Since 1.37, INFO always describes a cluster, and says nothing of replication."""
+    """Since 1.37, INFO always describes a cluster, and says nothing of replication or of other databases."""
     sections = reply.partition(b"\r\n")[2][:-2].split(b"\r\n\r\n")
     text = b"\r\n\r\n".join(each for each in sections if not each.startswith(b"# Replication"))
     text = text.replace(b"redis_mode:standalone", b"redis_mode:cluster")
+    text = re.sub(rb"\r\ndb[1-9][^\r]*", b"", text)
     return b"$%d\r\n%s\r\n" % (len(text), text)
 
 
@@ -51,9 +53,15 @@ class _Session(socketserver.StreamRequestHandler):
         self.upstream, self.selected = None, _FIRST_DATABASE
 
     def reply_to(self, command: bytes) -> bytes:
-        name = command.split(b"\r\n")[2].upper()
-        if name in (b"CLIENT", b"SUBSCRIBE"):
+        words = command.split(b"\r\n")[2::2]
+        name = words[0].upper()
+        if name == b"CLIENT" and self.server.summarises:
+            refusal = b"-ERR CLIENT subcommand '%s' is not supported by the proxy\r\n" % words[1]
+            return b"+OK\r\n" if words[1] == b"SETNAME" else refusal
+        if name in (b"CLIENT", b"SUBSCRIBE") or (name == b"SCRIPT" and not self.server.summarises):
             return b"-ERR unknown command '%s'\r\n" % name
+        if name.startswith(b"EVAL") and len(words) < 4:  # The fourth word chooses the server.
+            return b"-wrong number of arguments for '%s' command\r\n" % name
         if self.server.scripts_lack_time:  # No script may call SAVE, so Redis itself words the refusal.
             command = command.replace(b"call('TIME')", b"call('SAVE')")
         if name == b"SELECT":
@@ -86,7 +94,7 @@ class _Session(socketserver.StreamRequestHandler):
 
 
 class Proxy(socketserver.ThreadingTCPServer):
-    """Use it in a `with` statement. It is Envoy 1.36, or 1.37 if it `summarises` INFO."""
+    """Use it in a `with` statement. It is Envoy 1.36, or 1.40 if it `summarises` INFO."""
 
     daemon_threads = True
     allow_reuse_address = True

@@ -11,7 +11,7 @@ from redis_proxy import Proxy
 from redis_servers import Server
 
 
-@pytest.mark.parametrize("summarises", [False, True], ids=["1.36", "1.37"])
+@pytest.mark.parametrize("summarises", [False, True], ids=["1.36", "1.40"])
 def test_servers_that_restart_behind_a_proxy_do_not_grant_a_held_lock(summarises):
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(Server()) for _ in range(3)]
