@@ -64,6 +64,7 @@ class _Session(socketserver.StreamRequestHandler):
             return b"-wrong number of arguments for '%s' command\r\n" % name
         if self.server.scripts_lack_time:  # No script may call SAVE, so Redis itself words the refusal.
             command = command.replace(b"call('TIME')", b"call('SAVE')")
+        self.server.plain_infos += name == b"INFO"
         if name == b"SELECT":
             self.server.select = command
         # Envoy has noticed a closed connection before the next command. Here that takes a try.
@@ -103,6 +104,7 @@ class Proxy(socketserver.ThreadingTCPServer):
         super().__init__((HOST, free_port()), _Session)
         self.upstream_port, self.summarises = upstream_port, summarises
         self.handshakes = 0
+        self.plain_infos = 0  #: Each costs Envoy as much as 30 other commands.
         self.scripts_lack_time = False  #: Set it to imitate a provider that refuses TIME in scripts.
         self.select = _FIRST_DATABASE
         self.uri = f"redis://{HOST}:{self.server_address[1]}"

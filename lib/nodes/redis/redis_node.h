@@ -174,6 +174,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void on_reply_to(requests::Asking, const resp::Value& reply);
     void on_reply_to(requests::History, const resp::Value& reply);
     void on_reply_to(requests::Identify, const resp::Value& reply);
+    void on_reply_to(requests::ScriptedInfo request, const resp::Value& reply);
     void on_reply_to(requests::UpdateRecord, const resp::Value& reply);
     void on_reply_to(requests::FindDeletion, const resp::Value& reply);
     void on_reply_to(requests::Caching, const resp::Value& reply) { on_subscription_reply(reply); }

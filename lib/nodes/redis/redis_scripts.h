@@ -33,6 +33,7 @@ extern const std::string_view kReadMarkScript;
 
 extern const std::string_view kPromotionScript;
 extern const std::string_view kSelectScript;
+extern const std::string_view kInfoScript;
 extern const std::string_view kRecordScript;
 
 }  // namespace quorumlock::nodes

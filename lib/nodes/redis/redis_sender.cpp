@@ -24,7 +24,7 @@ constexpr Nanos kReplicaCountLasts = std::chrono::milliseconds(50);
 Outstanding& RedisSender::ask(const Ask& ask, bool alone) {
     const requests::Any request = choose(ask, alone);
     if ((traits_of(ask.step).votes && ask.step != Step::release) || ask.step == Step::read_mark)
-        ask_history();
+        ask_history(key_for_info(ask.step, ask.resource));
     const bool subscribes = ask.wake && wakeups_.tracking();
     if (subscribes) subscribe(ask, request);
     if (!ask.note.empty() && traits_of(ask.step).sets_key &&
@@ -182,6 +182,30 @@ bool RedisSender::on_error(const ErrorMeaning& error) {
     return false;
 }
 
+/// A server may refuse the script, or a proxy may pass it to another server than INFO. Then this
+/// connection uses plain INFO from now on (rule G9). One pair of them follows all open votes, and
+/// replaces all open scripts.
+bool RedisSender::fall_back_to_info(requests::ScriptedInfo request, const resp::Value& reply) {
+    const bool ran = reply.type == resp::Type::string;
+    const bool same = ran && run_id_in(reply.text) == connector_.server().run_id;
+    if (request.repeated && same) return false;
+    if (!info_script_failed_) {
+        // A busy or missing server has not refused the script.
+        if (same || (reply.type == resp::Type::error && is_unavailable(reply.text))) return false;
+        info_script_failed_ = true;
+        // Otherwise the INFO would vouch for another process, if the proxy has switched back since.
+        info_key_ = pipeline_.front().resource.view();
+        if (ran) send_info_script({.key = info_key_, .repeated = true});
+        if (!connector_.server().replication_id.empty()) {
+            asked_at_ = env_.event_now();
+            send_housekeeping(requests::History{connector_.uri().locates_primary()});
+        }
+        identify();
+    }
+    pipeline_.pop();
+    return true;
+}
+
 // ---- housekeeping commands ----
 
 void RedisSender::ping() {
@@ -196,13 +220,34 @@ void RedisSender::ping() {
 /// Rule G1: a server may become a replica, replace its locks by its primary's data and be promoted,
 /// while its connections stay open. So INFO is sent before commands that need its vote, and on an
 /// idle connection instead of a ping. The quarantine begins when the change is noticed.
-void RedisSender::ask_history() {
+void RedisSender::ask_history(std::string_view key) {
     const Instant now = env_.event_now();
     const Nanos pause = now - last_asked();
     if (pause <= kHistoryLasts || connector_.server().replication_id.empty()) return;
     asked_at_ = now;
     const bool full = pause > kReplicaCountLasts && connector_.uri().locates_primary();
-    send_housekeeping(requests::History{full});
+    if (key.empty()) {
+        send_housekeeping(requests::History{full});
+    } else {
+        send_info_script({.key = key, .section = full ? "default" : "replication"});
+    }
+}
+
+/// Behind a proxy, INFO goes in a script that names the vote's key, so that it reaches the vote's
+/// server. Returns that key, or an empty text for a plain INFO.
+std::string_view RedisSender::key_for_info(Step step, std::string_view resource) {
+    const ServerInfo& server = connector_.server();
+    if (!server.may_be_pooled || server.run_id.empty() || connector_.uri().in_cluster ||
+        info_script_failed_)
+        return {};
+    if (step == Step::read_mark) return info_key_ = commands_.prefix() + mark_key(resource);
+    return info_key_ = resource;
+}
+
+Outstanding& RedisSender::send_info_script(const requests::ScriptedInfo& request) {
+    Outstanding& entry = send_housekeeping(request);
+    entry.resource.assign(request.key);
+    return entry;
 }
 
 /// Asks for the run_id after a vote, if the server process may have changed unnoticed (rule G9).
@@ -210,11 +255,14 @@ void RedisSender::ask_history() {
 /// makes `entry` invalid.
 bool RedisSender::identify_after(const Outstanding& entry) {
     if (!entry.needs_identity() || !known_server().doubts_identity()) return false;
-    identify();
+    identify(key_for_info(*entry.step, entry.resource.view()));
     return true;
 }
 
-void RedisSender::identify() { pipeline_.mark_identify(send_housekeeping(requests::Identify{})); }
+void RedisSender::identify(std::string_view key) {
+    pipeline_.mark_identify(key.empty() ? send_housekeeping(requests::Identify{})
+                                        : send_info_script({key}));
+}
 
 void RedisSender::update_record(std::span<const RecordEntry> entries) {
     const std::string command = record_command(connector_.record_key(), entries,
@@ -301,7 +349,7 @@ void RedisSender::write(std::string_view bytes) {
 /// Sends the commands that have waited for this connection, except those that nobody waits for any
 /// more. None of them was sent before.
 void RedisSender::on_ready() {
-    sent_shared_script_ = sent_line_script_ = false;
+    sent_shared_script_ = sent_line_script_ = info_script_failed_ = false;
     wire_.database.reset();
     if (connector_.server().pins_database) wire_.database = connector_.uri().database;
     written_ = session().accepted();

@@ -45,6 +45,9 @@ class RedisSender {
     bool fall_back();
     /// The reply to the oldest request is an error. Returns true if its fallback was sent.
     bool on_error(const ErrorMeaning& error);
+    /// Takes the reply to the oldest request. Returns true if a plain INFO must decide instead. The
+    /// request has then left the pipeline.
+    bool fall_back_to_info(requests::ScriptedInfo request, const resp::Value& reply);
 
     void ping();
     /// Makes sure that an Identify follows the oldest request, to confirm which server process has
@@ -87,8 +90,11 @@ class RedisSender {
     bool by_text() const noexcept { return !connector_.server().loads_scripts; }
     void write_caching();
     void subscribe(const Ask& ask, const requests::Any& request);
-    void ask_history();
-    void identify();
+    std::string_view key_for_info(Step step, std::string_view resource);
+    // With a `key`, these two send a ScriptedInfo.
+    void ask_history(std::string_view key = {});
+    void identify(std::string_view key = {});
+    Outstanding& send_info_script(const requests::ScriptedInfo& request);
     bool identify_after(const Outstanding& entry);
     RedisSession& session() noexcept { return connector_.session(); }
     const KnownServer& known_server() const noexcept { return connector_.known_server(); }
@@ -111,6 +117,8 @@ class RedisSender {
     bool sent_line_script_ = false;  ///< The text of the line's script was sent on this connection.
     /// The text of a reader's RELEASE was sent on this connection, or waits for the next one.
     bool sent_shared_release_ = false;
+    bool info_script_failed_ = false;  ///< On this connection: see fall_back_to_info().
+    std::string info_key_;             ///< The key of the next ScriptedInfo.
     protocol::NameGuess names_;
     /// Our locks have had a note in their value: see choose_release().
     bool writes_notes_ = false;

@@ -10,6 +10,8 @@ from project import COMMAND, output_of, until
 from redis_proxy import Proxy
 from redis_servers import Server
 
+PATIENT = ("--connect-timeout", "20s", "--node-timeout", "5s")
+
 
 @pytest.mark.parametrize("summarises", [False, True], ids=["1.36", "1.40"])
 def test_servers_that_restart_behind_a_proxy_do_not_grant_a_held_lock(summarises):
@@ -29,6 +31,26 @@ def test_servers_that_restart_behind_a_proxy_do_not_grant_a_held_lock(summarises
         until(lambda: waiter.poll() is not None or all(proxies[i].handshakes > seen[i] for i in range(2)))
         time.sleep(1)
         assert waiter.poll() is None
+
+
+def bench(proxy, cycles):
+    """Returns how many plain INFO commands the proxy got for these locks, which must all succeed."""
+    before = proxy.plain_infos
+    output_of(COMMAND, "--nodes", proxy.uri, "bench", "--cycles", str(cycles), "--warmup", "1", *PATIENT)
+    return proxy.plain_infos - before
+
+
+@pytest.mark.parametrize("summarises", [False, True], ids=["1.36", "1.40"])
+def test_a_vote_costs_the_proxy_no_info(summarises):
+    with Server() as server, Proxy(server.port, summarises) as proxy:
+        assert bench(proxy, 300) < 100
+
+
+def test_a_user_without_eval_gets_locks_and_is_not_refused_for_each_vote():
+    with Server() as server, Proxy(server.port, summarises=True) as proxy:
+        server.command("ACL", "SETUSER", "default", "-eval")
+        assert bench(proxy, 300) >= 300
+        assert sum(entry[1] for entry in server.command("ACL", "LOG") if "eval" in entry) < 100
 
 
 def test_a_proxy_that_hides_failovers_gives_locks_with_a_warning_and_strict_refuses_it():

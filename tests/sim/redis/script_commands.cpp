@@ -54,7 +54,7 @@ class ScriptRun final : public ScriptHost {
 
   private:
     bool declares_keys_of(const CommandRow& row, const Words& words) const {
-        if (row.name == "select") return true;
+        if (row.name == "select" || row.name == "info") return true;  // They have no key.
         const bool several = row.name == "del" || row.keys == KeyWords::all;
         const std::size_t end = several ? words.size() : std::min<std::size_t>(words.size(), 2);
         for (std::size_t i = 1; i < end; ++i) {

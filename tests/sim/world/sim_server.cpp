@@ -73,6 +73,7 @@ SimServer::SimServer(World& world, std::uint64_t seed, int index, const ServerTr
 void SimServer::on_command(ClientId by, const std::vector<std::string_view>& words) {
     if (words.size() > 3 && words[1].starts_with(nodes::kBeforeDatabase))
         return on_command(by, without_pin(words));
+    if (words.size() > 3 && words[1] == nodes::kInfoScript) return on_command(by, {"INFO"});
     if (words.size() > 1 && words[1] == "KILL") may_have_closed_ = true;
     // Four SCRIPT commands end the handshake.
     if (serving_ != nullptr && !serving_->handshake_done && words[0] == "SCRIPT") {

@@ -124,6 +124,8 @@ void FakeRedis::on_sent(FakeConnection& connection) {
 
 void FakeRedis::handle(std::size_t index, const std::vector<std::string>& words) {
     std::string line = joined(words);
+    if (words.size() > 3 && words[1] == nodes::kInfoScript)
+        line = "INFO_SCRIPT " + joined({words.begin() + 3, words.end()});
     Session& session = sessions_[index];
     std::string answer;
     session.address = env_.connections[index]->to.address;
@@ -165,10 +167,11 @@ bool FakeRedis::handshake(Session& session, const std::string& line, std::string
     } else if (begins("CLIENT ID")) {
         if (session.id == 0) session.id = next_id++;
         reply = ":" + std::to_string(session.id) + "\r\n";
-    } else if (line == "INFO server") {
+    } else if (line == "INFO server" || begins("INFO_SCRIPT")) {
         const auto other = run_ids.find(session.address);
-        reply = bulk("# Server\r\nredis_version:" + version + "\r\nrun_id:" +
-                     (other == run_ids.end() ? run_id : other->second) + "\r\n" + server_lines);
+        reply = bulk("# Server\r\nredis_version:" + version +
+                     "\r\nrun_id:" + (other == run_ids.end() ? run_id : other->second) + "\r\n" +
+                     server_lines + (line.ends_with(" replication") ? replication : ""));
     } else if (line == "INFO") {
         reply = bulk("# Stats\r\n" + stats + "# Replication\r\n" + replication);
     } else if (line == "INFO replication") {

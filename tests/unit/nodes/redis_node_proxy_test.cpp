@@ -5,6 +5,7 @@ namespace quorumlock::nodes {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
@@ -30,9 +31,12 @@ class RedisNodeProxy : public RedisNodeTest {
         redis.reply(before + "+OK\r\n");
         return ticket;
     }
-    void expect_no_vote() {
-        EXPECT_THAT(take_heard(), IsEmpty());
-        redis.reply(info("run_id:run-2\r\n"));
+    /// Another process replies to INFO. If that is `scripted`, it is then asked twice more.
+    void expect_no_vote(bool scripted = false) {
+        for (int replies = scripted ? 3 : 1; replies > 0; --replies) {
+            EXPECT_THAT(take_heard(), IsEmpty());
+            redis.reply(info("run_id:run-2\r\n"));
+        }
         EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::busy}));
         EXPECT_FALSE(node->ready());
     }
@@ -43,7 +47,7 @@ TEST_F(RedisNodeProxy, a_vote_counts_once_the_same_process_has_replied_after_it)
     open_by_hand();
     ask(Step::acquire, 'a', 1, s(10), true);
     env.run();
-    EXPECT_THAT(redis.handshakes, ElementsAre("1: INFO server")) << "in the same write";
+    EXPECT_THAT(redis.handshakes, ElementsAre("1: INFO_SCRIPT r")) << "in the same write";
     redis.reply("*4\r\n:0\r\n:7\r\n$0\r\n\r\n$6\r\nholder\r\n");
     EXPECT_THAT(take_heard(), IsEmpty());
     redis.reply(info("run_id:run-1\r\n"));
@@ -55,7 +59,77 @@ TEST_F(RedisNodeProxy, a_process_that_takes_over_just_before_a_vote_gives_none) 
     refuse_client();
     open_by_hand();
     grant();
+    expect_no_vote(/*scripted=*/true);
+}
+
+TEST_F(RedisNodeProxy, a_proxy_that_switches_away_for_a_vote_and_back_gives_none) {
+    refuse_client();
+    open_by_hand();
+    grant();
+    redis.reply(info("run_id:run-2\r\n") + info("run_id:run-1\r\n") + info("run_id:run-1\r\n"));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::busy}));
+}
+
+TEST_F(RedisNodeProxy, a_script_that_keeps_reaching_another_server_than_info_costs_no_vote) {
+    refuse_client();
+    open_by_hand();
+    grant();
+    redis.reply(info("run_id:shard\r\n") + info("run_id:shard\r\n") + info("run_id:run-1\r\n"));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::granted}));
+}
+
+TEST_F(RedisNodeProxy, a_refused_script_costs_no_vote_and_is_not_sent_again) {
+    refuse_client();
+    open_by_hand();
+    acquire('a', 1);
+    acquire('b', 2);
+    env.run();
+    redis.reply("+OK\r\n-NOPERM no eval\r\n+OK\r\n" + info("run_id:run-1\r\n"));
+    EXPECT_THAT(take_heard(), IsEmpty()) << "the second script does not vouch for the first vote";
+    redis.reply(info("run_id:run-1\r\n"));
+    EXPECT_THAT(take_outcomes(),
+                ElementsAre(Heard{1, NodeVote::granted}, Heard{2, NodeVote::granted}));
+    grant();
+    EXPECT_THAT(redis.handshakes, ElementsAre("1: INFO_SCRIPT r", "1: INFO_SCRIPT r",
+                                              "1: INFO server", "1: INFO server"));
     expect_no_vote();
+}
+
+TEST_F(RedisNodeProxy, a_busy_server_has_not_refused_the_script) {
+    refuse_client();
+    open_by_hand();
+    acquire('a', 1);
+    env.run();
+    redis.reply("-BUSY script\r\n-BUSY script\r\n");
+    grant();
+    EXPECT_THAT(redis.handshakes, ElementsAre("1: INFO_SCRIPT r", "1: INFO_SCRIPT r"));
+}
+
+TEST_F(RedisNodeProxy, a_former_replica_gives_no_vote_whether_or_not_the_script_is_refused) {
+    refuse_client();
+    redis.replication = primary("one");
+    const std::string promoted =
+        info("run_id:run-1\r\nrole:master\r\nmaster_replid:two\r\nmaster_replid2:other\r\n");
+    const std::string refused = "-NOPERM no eval\r\n+OK\r\n-NOPERM no eval\r\n";
+    for (const std::string& replies :
+         {promoted + "+OK\r\n", refused + promoted, refused + info("role:slave\r\n")}) {
+        redis.answers = true;
+        open_by_hand();
+        env.advance(ms(2));
+        acquire('a', 1);
+        env.run();
+        EXPECT_THAT(redis.handshakes,
+                    ElementsAre(EndsWith("INFO_SCRIPT r replication"), EndsWith("INFO_SCRIPT r")));
+        redis.reply(replies + info("run_id:run-1\r\n"));
+        EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::busy}));
+    }
+}
+
+TEST_F(RedisNodeProxy, a_server_whose_acl_refuses_client_id_gets_plain_info) {
+    redis.instead["CLIENT ID"] = "-NOPERM no\r\n";
+    open_by_hand();
+    grant();
+    EXPECT_THAT(redis.handshakes, ElementsAre("1: INFO server"));
 }
 
 TEST_F(RedisNodeProxy, strict_suspects_a_proxy_everywhere) {
@@ -136,7 +210,7 @@ TEST_F(RedisNodeProxy, a_cluster_without_a_role_is_a_proxy_that_strict_refuses) 
     open_by_hand();
     ASSERT_TRUE(node->ready());
     grant();
-    expect_no_vote();
+    expect_no_vote(/*scripted=*/true);
 }
 
 TEST_F(RedisNodeProxy, strict_refuses_a_database_that_no_script_can_select) {

@@ -38,6 +38,17 @@ struct Identify {
     static void encode(Wire& wire) { wire.command("INFO", "server"); }
 };
 
+/// Identify or History in a script. A plain INFO costs Envoy as much as 30 other commands. Rule G9.
+struct ScriptedInfo {
+    std::string_view key;        ///< That of the vote. Valid until it is encoded.
+    std::string_view section{};  ///< That of History, as a literal. Empty: this is an Identify.
+    bool repeated = false;       ///< The first reply was from another process.
+    void encode(Wire& wire) const {
+        if (section.empty()) return wire.command("EVAL", kInfoScript, "0", key);
+        wire.command("EVAL", kInfoScript, "0", key, section);
+    }
+};
+
 /// Updates the restart record. Rules G3 and G4.
 struct UpdateRecord {
     std::string_view command;  ///< See record_text.h. Valid until it is encoded.

@@ -21,10 +21,10 @@ concept ForStep = requires {
     T::kStep;
 };
 
-using Any = std::variant<Ping, LogIn, Asking, History, Identify, UpdateRecord, FindDeletion,
-                         Caching, Tracking, SetAcquire, ScriptAcquire, PlainAcquire, Raise,
-                         RestoreCounter, Extend, Repair, Swap, Downgrade, Release, DeleteIfEqual,
-                         Inspect, ReadMark, WriteMark, ReadNote, WriteNote, Announce, TrackBell,
-                         PeekAtLine, MoveInLine, SurveySlots, WatchSlots>;
+using Any = std::variant<Ping, LogIn, Asking, History, Identify, ScriptedInfo, UpdateRecord,
+                         FindDeletion, Caching, Tracking, SetAcquire, ScriptAcquire, PlainAcquire,
+                         Raise, RestoreCounter, Extend, Repair, Swap, Downgrade, Release,
+                         DeleteIfEqual, Inspect, ReadMark, WriteMark, ReadNote, WriteNote, Announce,
+                         TrackBell, PeekAtLine, MoveInLine, SurveySlots, WatchSlots>;
 
 }  // namespace quorumlock::nodes::requests
