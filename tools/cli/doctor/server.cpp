@@ -89,11 +89,7 @@ class ServerJudge {
     }
 
     void database() {
-        const std::string& no_id =
-            facts_.refused[static_cast<std::size_t>(nodes::Right::client_id)];
-        const bool by_proxy = (!no_id.empty() && !no_id.starts_with("NOPERM")) ||
-                              (!facts_.info.empty() && info("role").empty());
-        if (!by_proxy || !facts_.scripts_select) return;
+        if (!facts_.behind_proxy() || !facts_.scripts_select) return;
         const bool refused =
             !*facts_.scripts_select && terms_.service.restart_guard == RestartGuard::strict;
         say("database", refused ? Severity::error : Severity::warning,

@@ -9,6 +9,15 @@
 
 namespace quorumlock::nodes {
 
+bool seems_behind_proxy(std::string_view no_id, std::string_view info) {
+    return (!no_id.empty() && !no_id.starts_with("NOPERM")) ||
+           (!info.empty() && info_field(info, "role").empty());
+}
+
+bool RedisFacts::behind_proxy() const {
+    return seems_behind_proxy(refused[static_cast<std::size_t>(Right::client_id)], info);
+}
+
 std::string_view RedisFacts::field(std::string_view key) const { return info_field(info, key); }
 
 std::optional<std::int64_t> RedisFacts::count(std::string_view key) const {

@@ -53,6 +53,9 @@ std::string_view right_name(Right right) noexcept;
 /// Part of the error for a command that no script may call.
 inline constexpr std::string_view kNotFromScripts = "not allowed from script";
 
+/// `no_id`: the error reply to CLIENT ID, if any. `info` is empty if it was refused.
+bool seems_behind_proxy(std::string_view no_id, std::string_view info);
+
 /// The server's clock, compared with ours.
 struct ClockSample {
     Nanos ahead{0};  ///< Ahead of this machine's wall clock, in the middle of the round trip.
@@ -138,6 +141,7 @@ struct RedisFacts {
     /// Why this is not a plain server, but a Sentinel or a member of a cluster. Empty if it is.
     std::string wrong_mode(bool tls) const;
     bool too_old() const;
+    bool behind_proxy() const;
 };
 
 /// The two parts of the text of a cause. The advice may be empty. `limit` is connect_timeout.
