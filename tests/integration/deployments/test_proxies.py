@@ -89,3 +89,14 @@ def test_doctor_says_that_a_proxy_may_forget_the_database():
         assert "may forget the database" in doctor(f"{proxy.uri}/3")
         assert "may forget the database" not in doctor(proxy.uri)
         assert "may forget the database" not in doctor(f"redis://127.0.0.1:{server.port}/3")
+
+
+@pytest.mark.parametrize("has_record", ["proxied", "direct"])
+def test_wait_ready_selects_no_other_database_behind_a_proxy(has_record):
+    with Server() as hidden, Server() as direct, Proxy(hidden.port, summarises=False) as proxy:
+        server = hidden if has_record == "proxied" else direct
+        output_of(COMMAND, "--nodes", f"{server.uri}/5", "run", "pay", "--once-per", "7d", *PATIENT, "--", "true")
+        unselected = proxy.select
+        said = output_of(COMMAND, "--nodes", f"{proxy.uri},{direct.uri}", "nodes", "--wait-ready", "--max-ttl", "1s", "--json", *PATIENT[:2])
+        assert proxy.select == unselected
+        assert any("restored only in the database" in each for each in json.loads(said)["notices"])

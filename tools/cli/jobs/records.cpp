@@ -128,7 +128,9 @@ Result<std::vector<NamedJob>> read_jobs(LockService& service, const std::set<std
     return jobs;
 }
 
-std::vector<NodeReport> restore_records(const Settings& settings, LockService& service) {
+std::vector<NodeReport> restore_records(const Settings& settings, LockService& service,
+                                        std::string& notice) {
+    notice.clear();
     std::map<RecordScope, std::set<std::string>> by_scope;
     auto searched =
         search_all_records(settings, [&](const RecordScope& scope, std::string_view name) {
@@ -136,8 +138,15 @@ std::vector<NodeReport> restore_records(const Settings& settings, LockService& s
             return AfterRecord::go_on;
         });
     if (!searched) return {};  // Nodes of this kind have no records.
-    std::vector<NodeReport> obstacles = *std::move(searched);
+    std::vector<NodeReport> obstacles = std::move(searched->failed);
+    if (!searched->proxy.empty() && searched->has_other_databases) {
+        notice = one_line(searched->proxy) +
+                 " seems to be behind a proxy, so records of jobs (--once-per) were restored only "
+                 "in the database that the URIs name";
+    }
     for (const auto& [scope, names] : by_scope) {
+        // Its service would select that database on all servers.
+        if (scope.database && searched->may_share_database > 0) continue;
         const bool is_own = !scope.database && scope.prefix == settings.service.prefix;
         const auto more =
             is_own ? restore_each(service, names) : restore_in_scope(settings, scope, names);

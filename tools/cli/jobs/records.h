@@ -21,8 +21,9 @@ bool has_job_records(const Settings& settings);
 Result<std::vector<NamedJob>> read_jobs(LockService& service, const std::set<std::string>& names);
 
 /// Copies the records of every application to the servers that lack them. Returns what has kept it
-/// from that, if anything.
-std::vector<NodeReport> restore_records(const Settings& settings, LockService& service);
+/// from that, if anything. `notice` says which records it has left out on purpose, or is empty.
+std::vector<NodeReport> restore_records(const Settings& settings, LockService& service,
+                                        std::string& notice);
 
 /// Deletes the records of these jobs, and returns those that had any. Errors: no_quorum unless all
 /// servers reply, because one copy would restore the others.

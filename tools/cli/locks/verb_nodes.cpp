@@ -174,7 +174,7 @@ class RestartWait {
     /// Restores the records of jobs, which no client renews. Returns the nodes to wait for.
     std::vector<NodeReport> restore(const Context& context, LockService& service) {
         ++connections_;
-        std::vector<NodeReport> obstacles = restore_records(settings_, service);
+        std::vector<NodeReport> obstacles = restore_records(settings_, service, left_out_);
         // Waiting does not give this user a permission.
         if (!obstacles.empty() &&
             std::ranges::all_of(obstacles, needs_a_person, &NodeReport::kind)) {
@@ -188,10 +188,12 @@ class RestartWait {
         return obstacles;
     }
 
-    /// Shows the errors of the last not_yet() that were no reason to wait.
+    /// Shows the errors of the last not_yet() that were no reason to wait, and what restore() has
+    /// left out.
     void report(std::vector<NodeInfo>& nodes, std::vector<std::string>& notices) const {
         for (std::size_t i = 0; i < nodes.size(); ++i)
             report_odd_errors(checks_[i], nodes[i], notices);
+        if (!left_out_.empty()) notices.push_back(left_out_);
     }
 
     /// A second for each connection to a server since the last call, because TLS handshakes are
@@ -209,7 +211,7 @@ class RestartWait {
     std::vector<WriteCheck> checks_;
     MissingLocks missing_locks_;
     int connections_ = 0;
-    std::string last_broken_;
+    std::string last_broken_, left_out_;
     steady_clock::time_point repaired_{};
 };
 

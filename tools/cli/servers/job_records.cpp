@@ -13,6 +13,7 @@
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
 #include "tools/cli/common/own_loop.h"
+#include "tools/cli/servers/redis_facts.h"
 #include "tools/cli/servers/redis_questions.h"
 #include "tools/cli/servers/uris.h"
 
@@ -48,6 +49,7 @@ struct RecordScans {
     const std::string pattern;
     const bool every_database;
     OwnLoop& loop;
+    RecordSearch found{};
     int open = 0;
     bool stopped = false;
 
@@ -66,6 +68,7 @@ class RecordScan final : private nodes::QuestionEvents {
           in_cluster_(in_cluster),
           questions_(std::move(uri), all.time_limit, all.loop.env(), *this) {
         ++all_.open;
+        ++all_.found.may_share_database;
         questions_.start();
     }
 
@@ -75,15 +78,22 @@ class RecordScan final : private nodes::QuestionEvents {
             questions_.ask({"SELECT", resp::Decimal(database).view()});
         }
         cursor_ = "0";
-        awaits_info_ = all_.every_database;
-        if (awaits_info_) questions_.ask({"INFO", "keyspace"});
+        awaits_id_ = awaits_info_ = all_.every_database;
+        if (awaits_id_) questions_.ask({"CLIENT", "ID"});
+        if (awaits_info_) questions_.ask({"INFO"});
         next_batch();
     }
 
     void on_answer(std::size_t index, const resp::Value& reply) override {
         const bool is_select = index == 0 && questions_.uri().database != 0;
-        if (!is_select && std::exchange(awaits_info_, false)) return take_databases(reply.text);
-        if (reply.type == resp::Type::error) return end(refusal(reply.text));
+        const bool refused = reply.type == resp::Type::error;
+        if (!is_select && std::exchange(awaits_id_, false)) {
+            no_id_ = refused ? reply.text : "";
+            return;
+        }
+        if (!is_select && std::exchange(awaits_info_, false))
+            return take_databases(refused ? "" : reply.text);
+        if (refused) return end(refusal(reply.text));
         if (reply.type != resp::Type::array || reply.size != 2) return;  // SELECT, DEL
         if (reply.elements[0].text != "0") cursor_ = std::string(reply.elements[0].text);
         awaits_keys_ = false;
@@ -121,12 +131,19 @@ class RecordScan final : private nodes::QuestionEvents {
         return cause;
     }
 
-    /// Lines such as "db3:keys=7". A refusal has none.
+    /// Lines such as "db3:keys=7".
     void take_databases(std::string_view info) {
         for (const std::string_view line : split(info, '\n')) {
             if (!line.starts_with("db")) continue;
             const auto number = parse_number<int>(cut(line.substr(2), ':').before);
             if (number && *number != questions_.uri().database) other_databases_.push_back(*number);
+        }
+        if (!other_databases_.empty()) all_.found.has_other_databases = true;
+        if (nodes::seems_behind_proxy(no_id_, info)) {
+            other_databases_.clear();
+            all_.found.proxy = questions_.uri().label;
+        } else {
+            --all_.found.may_share_database;
         }
     }
 
@@ -155,7 +172,8 @@ class RecordScan final : private nodes::QuestionEvents {
     std::vector<std::string> to_remove_;
     std::vector<int> other_databases_;  ///< Those that are still to be searched.
     std::optional<int> database_;       ///< nullopt: that of the URI.
-    bool awaits_keys_ = false, awaits_info_ = false;
+    std::string no_id_;                 ///< The error reply to CLIENT ID.
+    bool awaits_keys_ = false, awaits_id_ = false, awaits_info_ = false;
 };
 
 /// Scans each primary of a cluster.
@@ -187,8 +205,8 @@ class ClusterRecordScan final : private nodes::SeedQuestion::Events {
     std::list<RecordScan> scans_;
 };
 
-Result<std::vector<NodeReport>> scan_for_records(const Settings& settings, bool every_scope,
-                                                 const OnRecord& on_record) {
+Result<RecordSearch> scan_for_records(const Settings& settings, bool every_scope,
+                                      const OnRecord& on_record) {
     auto uris = parse_nodes(settings.nodes);
     if (!uris) return uris.error();
     find_clusters(*uris, settings.service.connect_timeout);
@@ -218,25 +236,27 @@ Result<std::vector<NodeReport>> scan_for_records(const Settings& settings, bool 
         }
     }
     if (all.open > 0) loop.run();
-    std::vector<NodeReport> reports;
     for (std::size_t i = 0; i < failures.size(); ++i) {
         if (failures[i].kind == CauseClass::none) continue;
-        reports.push_back({(*uris)[i].label, NodeVote::failed, failures[i].text, failures[i].kind});
+        all.found.failed.push_back(
+            {(*uris)[i].label, NodeVote::failed, failures[i].text, failures[i].kind});
     }
-    return reports;
+    return std::move(all.found);
 }
 
 }  // namespace
 
 Result<std::vector<NodeReport>> search_records(
     const Settings& settings, const std::function<AfterRecord(std::string_view name)>& on_record) {
-    return scan_for_records(settings, false, [&](const RecordScope& scope, std::string_view name) {
-        return scope.prefix == settings.service.prefix ? on_record(name) : AfterRecord::go_on;
-    });
+    auto found =
+        scan_for_records(settings, false, [&](const RecordScope& scope, std::string_view name) {
+            return scope.prefix == settings.service.prefix ? on_record(name) : AfterRecord::go_on;
+        });
+    if (!found) return std::move(found).error();
+    return std::move(found->failed);
 }
 
-Result<std::vector<NodeReport>> search_all_records(const Settings& settings,
-                                                   const OnRecord& on_record) {
+Result<RecordSearch> search_all_records(const Settings& settings, const OnRecord& on_record) {
     return scan_for_records(settings, true, on_record);
 }
 

@@ -32,9 +32,17 @@ struct RecordScope {
 };
 using OnRecord = std::function<AfterRecord(const RecordScope& scope, std::string_view name)>;
 
+struct RecordSearch {
+    std::vector<NodeReport> failed;  ///< The nodes that could not be searched to their end.
+    /// How many servers are behind a proxy, or have not shown that they aren't. A proxy may apply a
+    /// SELECT to all its clients.
+    int may_share_database = 0;
+    std::string proxy;  ///< A node that seems to be behind a proxy. Empty: none.
+    bool has_other_databases = false;
+};
+
 /// The same for the records of every prefix. If all URIs name the same database, it searches the
-/// other databases too.
-Result<std::vector<NodeReport>> search_all_records(const Settings& settings,
-                                                   const OnRecord& on_record);
+/// other databases too, except behind a proxy.
+Result<RecordSearch> search_all_records(const Settings& settings, const OnRecord& on_record);
 
 }  // namespace quorumlock::cli
