@@ -118,6 +118,7 @@ constexpr Row kRows[] = {
     {"ERR Unknown subcommand", {E::unknown_command, C::rejected, true, kPassCommand}},  // 6.2
     // Envoy
     {"unsupported command", {E::unknown_command, C::rejected, true, kPassCommand}},
+    {"ERR CLIENT subcommand", {E::unknown_command, C::rejected, true, kPassCommand}},  // 1.40
     {"no upstream host", {E::busy, C::busy, true, "the proxy has no server to pass it to"}},
     {"ERR DB index is out of range",
      {E::database, C::rejected, true, "check the database number of the node URI"}},

@@ -33,6 +33,11 @@ def test_servers_that_restart_behind_a_proxy_do_not_grant_a_held_lock(summarises
         assert waiter.poll() is None
 
 
+def said_by(proxy, *words):
+    return subprocess.run([COMMAND, "--nodes", proxy.uri, *words, *PATIENT], text=True, check=False,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+
+
 def bench(proxy, cycles):
     """Returns how many plain INFO commands the proxy got for these locks, which must all succeed."""
     before = proxy.plain_infos
@@ -100,3 +105,9 @@ def test_wait_ready_selects_no_other_database_behind_a_proxy(has_record):
         said = output_of(COMMAND, "--nodes", f"{proxy.uri},{direct.uri}", "nodes", "--wait-ready", "--max-ttl", "1s", "--json", *PATIENT[:2])
         assert proxy.select == unselected
         assert any("restored only in the database" in each for each in json.loads(said)["notices"])
+
+
+def test_doctor_reports_the_client_commands_that_a_proxy_refuses():
+    with Server() as server, Proxy(server.port, summarises=True) as proxy:
+        said = said_by(proxy, "doctor")
+        assert all(f"lacks +client|{each}" in said for each in ("id", "kill", "caching")), said

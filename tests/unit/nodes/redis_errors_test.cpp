@@ -82,6 +82,8 @@ constexpr Case kMeanings[] = {
     {"ERR Unknown subcommand or wrong number of arguments for 'ID'", ServerError::unknown_command,
      CauseClass::rejected, true},
     {"unsupported command 'INFO'", ServerError::unknown_command, CauseClass::rejected, true},
+    {"ERR CLIENT subcommand 'ID' is not supported by the proxy", ServerError::unknown_command,
+     CauseClass::rejected, true},
     {"no upstream host", ServerError::busy, CauseClass::busy, true},
     {"upstream failure", ServerError::other, CauseClass::broken, false},
     {"ERR max number of clients + cluster connections reached", ServerError::max_clients,

@@ -369,8 +369,9 @@ void RedisCheckup::take_right(Right right, const resp::Value& reply) {
         facts_.scripts_refused = cause_of(reply.text).text;
         return;
     }
-    // These two cannot fail in any other way, and each server has its own words for a refusal.
-    const bool cannot_fail = right == Right::client_tracking || right == Right::script_load;
+    // These cannot fail in any other way, and each server has its own words for a refusal.
+    const bool cannot_fail = right == Right::client_tracking || right == Right::script_load ||
+                             right == Right::client_id || right == Right::client_kill;
     const bool unknown = cannot_fail && meaning.what == ServerError::other;
     switch (unknown ? ServerError::unknown_command : meaning.what) {
         case ServerError::noperm:
