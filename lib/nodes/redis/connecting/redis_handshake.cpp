@@ -1,6 +1,7 @@
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 
 #include <charconv>
+#include <iterator>
 #include <utility>
 
 #include "lib/base/bounds.h"
@@ -180,6 +181,15 @@ RedisHandshake::Progress RedisHandshake::on_reply(const resp::Value& reply) {
     return next_ == parts_.size() ? Progress::done : Progress::more;
 }
 
+/// Without its arguments, which may be secret.
+std::string RedisHandshake::command_of(Part part) {
+    constexpr const char* kCommands[] = {"AUTH",          "SELECT", "CLIENT SETNAME", "CLIENT ID",
+                                         "INFO",          "INFO",   "INFO",           "SCRIPT LOAD",
+                                         "CLUSTER SLOTS", "GET"};
+    static_assert(std::size(kCommands) == static_cast<std::size_t>(Part::record) + 1);
+    return kCommands[static_cast<std::size_t>(part)];
+}
+
 bool RedisHandshake::take_error(Part part, std::string_view text) {
     const ErrorMeaning& meaning = classify(text);
     const Cause cause = cause_of(text);
@@ -188,7 +198,12 @@ bool RedisHandshake::take_error(Part part, std::string_view text) {
         part == Part::set_name || part == Part::client_id || part >= Part::info_memory;
     const bool harmless = meaning.forbidden() ? is_info || is_optional
                                               : is_optional && meaning.what == ServerError::other;
-    if (!harmless) return fail(cause.kind, cause.text);
+    if (!harmless) {
+        // A known error names the command itself, or concerns the whole server.
+        const bool is_known = meaning.what != ServerError::other;
+        return fail(cause.kind,
+                    is_known ? cause.text : command_of(part) + " failed: " + cause.text);
+    }
     if (part == Part::load_script) {  // Rule N9
         server_.loads_scripts = false;
     } else if (part == Part::client_id) {  // Rule N6: undos are repeated instead.
@@ -215,8 +230,10 @@ bool RedisHandshake::take(Part part, const resp::Value& reply) {
         part == Part::client_id
             ? reply.type == resp::Type::integer && reply.integer > 0
             : reply.type == (part < Part::client_id ? resp::Type::status : resp::Type::string);
-    if (!expected)
-        return fail(CauseClass::broken, "the handshake was answered by a reply of the wrong type");
+    if (!expected) {
+        return fail(CauseClass::broken,
+                    "in the handshake, " + command_of(part) + " got a reply of the wrong type");
+    }
     if (part == Part::client_id) server_.client_id = reply.integer;
     if (part == Part::info_server) return take_server(reply.text);
     return part != Part::info_replication || take_replication(reply.text);

@@ -129,6 +129,7 @@ class RedisHandshake {
         record,
     };
 
+    static std::string command_of(Part part);
     bool take(Part part, const resp::Value& reply);
     bool take_error(Part part, std::string_view text);
     bool take_slots(const resp::Value& reply);
