@@ -7,6 +7,7 @@ import re
 import socket
 import socketserver
 import threading
+import zlib
 from typing import IO
 
 from redis_servers import HOST, free_port
@@ -65,6 +66,11 @@ class _Session(socketserver.StreamRequestHandler):
         if self.server.scripts_lack_time:  # No script may call SAVE, so Redis itself words the refusal.
             command = command.replace(b"call('TIME')", b"call('SAVE')")
         self.server.plain_infos += name == b"INFO"
+        if self.server.second_shard and name == b"SCAN":
+            return b"*4\r\n" + self.forward(command)[4:] + self.ask_second_shard(command)[4:]
+        key = words[3:4] if name.startswith(b"EVAL") else words[1:2]
+        if self.server.second_shard and name not in (b"INFO", b"SCRIPT") and zlib.crc32(b"".join(key)) % 2:
+            return self.ask_second_shard(command)
         if name == b"SELECT":
             self.server.select = command
         # Envoy has noticed a closed connection before the next command. Here that takes a try.
@@ -77,6 +83,11 @@ class _Session(socketserver.StreamRequestHandler):
             self.server.handshakes += b"\r\nmemory\r\n" in command
             return _summary(reply) if self.server.summarises and name == b"INFO" and reply[:1] == b"$" else reply
         return b"-upstream failure\r\n"
+
+    def ask_second_shard(self, command: bytes) -> bytes:
+        with socket.create_connection((HOST, self.server.second_shard)) as connection, connection.makefile("rb") as replies:
+            connection.sendall(command)
+            return _frame(replies)
 
     def forward(self, command: bytes) -> bytes:
         if not self.upstream:
@@ -106,6 +117,7 @@ class Proxy(socketserver.ThreadingTCPServer):
         self.handshakes = 0
         self.plain_infos = 0  #: Each costs Envoy as much as 30 other commands.
         self.scripts_lack_time = False  #: Set it to imitate a provider that refuses TIME in scripts.
+        self.second_shard = 0  #: Set it to the port of a server that gets half of the keys.
         self.select = _FIRST_DATABASE
         self.uri = f"redis://{HOST}:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, daemon=True).start()

@@ -111,3 +111,15 @@ def test_doctor_reports_the_client_commands_that_a_proxy_refuses():
     with Server() as server, Proxy(server.port, summarises=True) as proxy:
         said = said_by(proxy, "doctor")
         assert all(f"lacks +client|{each}" in said for each in ("id", "kill", "caching")), said
+
+
+def test_a_proxy_that_shards_is_named_and_still_gives_locks():
+    with Server() as first, Server() as second, Proxy(first.port, summarises=True) as proxy:
+        assert "shards" not in said_by(proxy, "doctor")
+        proxy.second_shard = second.port
+        for subcommand in ("list", "jobs"):
+            assert "a proxy shards the keys" in said_by(proxy, subcommand)
+        assert "is a proxy that shards" in said_by(proxy, "doctor")
+        for name in "ad":
+            output_of(COMMAND, "--nodes", proxy.uri, "acquire", name, "--ttl", "1m", *PATIENT)
+        assert [server.command("EXISTS", "a", "d") for server in (first, second)] == [1, 1]

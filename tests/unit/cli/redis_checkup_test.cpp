@@ -99,7 +99,7 @@ TEST_F(Checkup, looks_at_the_clock_twice_and_ends) {
     start();
     env_.last().open();
     env_.run();
-    answer(kFirst);
+    answer(kFirst, "+role:master\r\n");
     for (int i = 0; i < 3; ++i) answer(1, "*2\r\n$1\r\n0\r\n$1\r\n0\r\n");
     EXPECT_TRUE(facts().first_clock);
     EXPECT_FALSE(facts().last_clock);

@@ -81,6 +81,13 @@ class ServerJudge {
     }
 
     void address() {
+        if (facts_.shards.size() > 1) {
+            say("address", Severity::warning,
+                "is a proxy that shards or balances over at least " +
+                    std::to_string(facts_.shards.size()) +
+                    " servers: a restart of one may not be noticed, so a lock can get two holders",
+                nodes::kOneServerPerProxy);
+        }
         if (facts_.primaries < 2) return;
         say("address", Severity::error,
             "leads to " + std::to_string(facts_.primaries) +

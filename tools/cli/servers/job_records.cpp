@@ -94,7 +94,8 @@ class RecordScan final : private nodes::QuestionEvents {
         if (!is_select && std::exchange(awaits_info_, false))
             return take_databases(refused ? "" : reply.text);
         if (refused) return end(refusal(reply.text));
-        if (reply.type != resp::Type::array || reply.size != 2) return;  // SELECT, DEL
+        if (reply.type != resp::Type::array) return;  // SELECT, DEL
+        if (reply.size != 2) return end({CauseClass::broken, nodes::odd_scan_text(reply)});
         if (reply.elements[0].text != "0") cursor_ = std::string(reply.elements[0].text);
         awaits_keys_ = false;
         const resp::Value& keys = reply.elements[1];

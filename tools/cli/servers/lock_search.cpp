@@ -310,7 +310,7 @@ void LockSearch::take_key(std::size_t index, const resp::Value& reply) {
 }
 
 void LockSearch::refuse(const resp::Value& reply) {
-    Cause cause{CauseClass::broken, "a reply of the wrong type"};
+    Cause cause{CauseClass::broken, odd_scan_text(reply)};
     if (reply.type == resp::Type::error) cause = cause_of(reply.text);
     if (classify(reply.text).what == ServerError::noperm) {
         cause.text = one_line(reply.text) +

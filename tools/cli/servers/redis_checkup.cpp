@@ -26,6 +26,7 @@ namespace {
 constexpr int kLooks = 3;  ///< Readings of a clock in a row. The quickest one counts.
 constexpr std::string_view kScanStep = "500";
 constexpr std::size_t kKeysAStep = 500;
+constexpr int kShardProbes = 16;  ///< The second of two shards is missed once in 32,768 times.
 
 constexpr std::array<std::string_view, kRights> kNames{"+ping",
                                                        "+set",
@@ -217,6 +218,10 @@ void RedisCheckup::ask_last() {
     // This lists a renamed command by its original name. A user without PUBSUB would be refused.
     if (facts_.config_unknown && facts_.sentinels && facts_.field("role") == "slave")
         ask({Part::config_name}, {"COMMAND", "LIST", "FILTERBY", "PATTERN", "config"});
+    if (facts_.behind_proxy() && facts_.refused[static_cast<std::size_t>(Right::info)].empty()) {
+        for (int i = 0; i < kShardProbes; ++i)
+            ask({Part::shard}, {"EVAL", kInfoScript, "0", probe_key_ + std::to_string(i)});
+    }
     ask({Part::right, Right::subscribe}, {"SUBSCRIBE", "__redis__:invalidate"});
     questions_.send();
 }
@@ -263,6 +268,9 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
             break;
         case Part::user:
             if (reply.type == resp::Type::string) facts_.user = reply.text;
+            break;
+        case Part::shard:
+            if (const auto id = run_id_in(reply.text); !id.empty()) facts_.shards.emplace(id);
             break;
         case Part::config_name:
             facts_.config_removed = reply.type == resp::Type::array && reply.size == 0;
@@ -431,7 +439,7 @@ void RedisCheckup::take_record(std::string_view value) {
 
 void RedisCheckup::take_keys(const resp::Value& reply) {
     if (reply.type != resp::Type::array || reply.size != 2) {
-        facts_.scan_refused = "SCAN was answered by a reply of the wrong type";
+        facts_.scan_refused = odd_scan_text(reply);
         return;
     }
     cursor_ = std::string(reply.elements[0].text);

@@ -77,6 +77,7 @@ class RedisCheckup final : private QuestionEvents {
         no_failover,
         config_name,
         user,
+        shard,
         sentinels,
         record,
         record_write,

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -52,6 +53,9 @@ std::string_view right_name(Right right) noexcept;
 
 /// Part of the error for a command that no script may call.
 inline constexpr std::string_view kNotFromScripts = "not allowed from script";
+
+inline constexpr const char* kOneServerPerProxy =
+    "connect directly, or give each server its own proxy address";
 
 /// `no_id`: the error reply to CLIENT ID, if any. `info` is empty if it was refused.
 bool seems_behind_proxy(std::string_view no_id, std::string_view info);
@@ -125,6 +129,8 @@ struct RedisFacts {
     std::vector<OddKey> odd_keys;
     std::vector<RecordEntry> record;  ///< The restart record.
     std::size_t primaries = 0;  ///< How many were seen behind its name or address. 0: not known.
+    /// Behind a proxy: the run_ids of the servers that scripts for various keys have reached.
+    std::set<std::string> shards;
 
     /// A field of INFO. Empty if the server did not report it.
     std::string_view field(std::string_view key) const;

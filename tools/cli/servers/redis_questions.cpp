@@ -10,6 +10,7 @@
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
+#include "tools/cli/servers/redis_facts.h"
 
 namespace quorumlock::nodes {
 
@@ -37,6 +38,14 @@ std::string writes_stall_text(const std::string& limit) {
     return "answers reads, but has not answered a write within " + limit +
            " (writes may be paused by CLIENT PAUSE, which CLIENT UNPAUSE ends, or by a FAILOVER; "
            "or the server has just stalled)";
+}
+
+/// Envoy joins the replies of its servers.
+std::string odd_scan_text(const resp::Value& reply) {
+    if (reply.type != resp::Type::array || reply.size < 4 || reply.size % 2 != 0)
+        return "SCAN got a reply of the wrong type";
+    return "SCAN was answered by " + std::to_string(reply.size / 2) +
+           " servers, so a proxy shards the keys (" + kOneServerPerProxy + ")";
 }
 
 std::vector<ClusterPrimary> primaries_in(const resp::Value& reply, const NodeUri& seed,

@@ -23,6 +23,9 @@ namespace quorumlock::nodes {
 /// The text of a cause, for a server that has answered all questions before the first write.
 std::string writes_stall_text(const std::string& limit);
 
+/// The text of a cause, for a reply to SCAN that is neither an error nor a cursor with its keys.
+std::string odd_scan_text(const resp::Value& reply);
+
 struct ClusterPrimary {
     NodeUri uri;
     std::string tag;  ///< The hash tag of one of its slots.
