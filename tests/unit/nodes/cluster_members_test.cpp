@@ -107,7 +107,10 @@ class ClusterWaiter : public ClusterMembers {
 
 TEST_F(ClusterWaiter, subscribes_again_when_its_slot_has_moved) {
     move_slot("r");
-    EXPECT_THAT(woken, ::testing::ElementsAre(""));
+    ASSERT_EQ(woken.size(), 1U);
+    ASSERT_TRUE(ends_subscriptions(woken[0]));
+    EXPECT_TRUE(ends_subscription_to(woken[0], "r"));
+    EXPECT_FALSE(ends_subscription_to(woken[0], "other"));
 }
 
 TEST_F(ClusterWaiter, sends_nothing_when_another_slot_has_moved) {

@@ -6,6 +6,7 @@
 #include <set>
 #include <stop_token>
 
+#include "lib/nodes/redis/cluster/moved_slots.h"
 #include "tests/support/waiters.h"
 
 namespace quorumlock::testing {
@@ -210,6 +211,24 @@ TEST(service_waiting, a_notification_of_any_wakes_every_queue) {
     EXPECT_EQ(waiters.done(), "0");
     ASSERT_TRUE(other.done());
     EXPECT_TRUE(other.get());
+}
+
+TEST(service_waiting, a_moved_slot_wakes_only_its_own_queues) {
+    Waiters waiters(1);
+    waiters.open(true);
+    ScriptedNode& node = *waiters.world.nodes[0];
+    waiters.hold_elsewhere();
+    node.keys["s"] = node.keys["r"];
+    waiters.wait();
+    auto other = waiters.world.locks->acquire("s", {.ttl = 10s, .wait = 1min});
+    waiters.world.env.run();
+    node.keys.clear();
+    std::string moved(nodes::kClusterSlots, nodes::kSlotStays);
+    moved[static_cast<std::size_t>(nodes::cluster_slot("r"))] = nodes::kSlotMoved;
+    node.notify(moved);
+    waiters.world.env.run();
+    EXPECT_EQ(waiters.done(), "0");
+    EXPECT_FALSE(other.done());
 }
 
 TEST(service_waiting, a_notification_of_any_wakes_many_queues_in_waves) {

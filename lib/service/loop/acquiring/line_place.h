@@ -32,7 +32,7 @@ class LinePlace final : private nodes::AnswerEvents, private Lines::Member {
     LinePlace(Lines& lines, Events& events);
     /// `resource`: the lock's key, or the key of a slot without its number. `slots`: 0 for a lock.
     void begin(std::string_view resource, int slots);
-    std::string_view key() const noexcept { return key_; }
+    std::string_view key() const noexcept override { return key_; }
 
     bool entered() const noexcept { return place_.entered(); }
     /// Others come first.

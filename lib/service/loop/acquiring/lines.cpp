@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/text.h"
+#include "lib/nodes/redis/cluster/moved_slots.h"
 #include "lib/protocol/quorum.h"
 #include "lib/resp/writer.h"
 #include "lib/service/loop/rounds/round.h"
@@ -44,9 +45,10 @@ void Lines::name_member(std::string& name, std::size_t number, int permits, int 
 }
 
 void Lines::on_change(int node, std::string_view key) {
-    // An empty key means that the node has lost all its subscriptions.
-    if (key.empty()) {
-        for (Member* const member : members_) member->on_unsubscribed(node);
+    if (nodes::ends_subscriptions(key)) {
+        for (Member* const member : members_) {
+            if (nodes::ends_subscription_to(key, member->key())) member->on_unsubscribed(node);
+        }
         return;
     }
     const auto number = parse_number<std::size_t>(key.substr(key.rfind('-') + 1));

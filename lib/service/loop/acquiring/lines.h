@@ -22,6 +22,7 @@ class Lines final : private nodes::AnswerEvents {
   public:
     class Member {
       public:
+        virtual std::string_view key() const noexcept = 0;
         virtual void on_bell(int node, std::string_view bell) = 0;
         virtual void on_unsubscribed(int node) = 0;
 
