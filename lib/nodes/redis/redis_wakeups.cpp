@@ -39,8 +39,9 @@ RedisWakeups::RedisWakeups(const NodeUri& uri, const std::string& client_name, N
     session_.pacer().mark_server_known();
 }
 
-void RedisWakeups::start(std::string_view run_id) {
+void RedisWakeups::start(std::string_view run_id, const RedisSession& first) {
     stop();
+    session_.share_tls_with(first);
     run_id_ = run_id;
     unknown_errors_ = 0;
     backoff_.reset();

@@ -37,7 +37,8 @@ class RedisWakeups final : private SessionEvents {
                  WakeupEvents& events);
 
     /// Connects, and reconnects after a loss, but only to the server with this run_id.
-    void start(std::string_view run_id);
+    /// It resumes the TLS session of the `first` connection, which spares a full handshake.
+    void start(std::string_view run_id, const RedisSession& first);
     /// No event follows.
     void stop();
     /// Stops, and wakes all waiters. The server forgets its tracking with the first connection.

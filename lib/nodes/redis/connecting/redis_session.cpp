@@ -71,6 +71,11 @@ bool RedisSession::take_other_form() {
     return true;
 }
 
+void RedisSession::share_tls_with(const RedisSession& other) {
+    tls_ = other.tls_;
+    borrows_session_ = tls_ != nullptr;
+}
+
 void RedisSession::connect(const std::string& only) { dial(only, /*is_beside_silence=*/false); }
 void RedisSession::connect_beside_silence() { dial({}, /*is_beside_silence=*/true); }
 
@@ -143,6 +148,7 @@ void RedisSession::on_accepted_by(const std::string& address) {
 void RedisSession::on_open() {
     settle();
     ++number_;
+    borrows_session_ = false;
     heard_before_ = heard_;
     replied_ = false;
     reader_ = std::make_unique<resp::Reader>();
@@ -217,13 +223,23 @@ void RedisSession::explain_close(std::string_view why) {
     restart_wait();
 }
 
+/// Redis with client certificates and `tls-session-caching no` issues sessions, but ends a
+/// handshake that offers one. A session is offered only once, so a second handshake is a full one.
+bool RedisSession::may_refuse_session() {
+    return dialer_->accepted() && std::exchange(borrows_session_, false);
+}
+
 void RedisSession::on_closed(std::string_view why) {
+    if (may_refuse_session()) return connect();
     pacer_.on_closed(/*by_peer=*/stream() != nullptr);
     if (std::exchange(greeting_, false) && unheard() && !tls_) return explain_close(why);
     end(one_line(why));
 }
 
-void RedisSession::on_rejected(std::string_view why) { end(one_line(why), CauseClass::rejected); }
+void RedisSession::on_rejected(std::string_view why) {
+    if (may_refuse_session()) return connect();
+    end(one_line(why), CauseClass::rejected);
+}
 
 void RedisSession::end(const std::string& why, CauseClass kind) {
     settle();

@@ -99,6 +99,9 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     const std::string& password() const noexcept { return password_; }
     /// Null without TLS, and before connect().
     const std::shared_ptr<env::TlsServer>& tls() const noexcept { return tls_; }
+    /// The next connections resume the TLS sessions of `other`, which must have the same options.
+    /// A connection that needs another name in the certificate does not (rule N23).
+    void share_tls_with(const RedisSession& other);
     /// All addresses of the name. address() is the one in use.
     const std::vector<std::string>& addresses() const noexcept { return dialer_->addresses(); }
     const std::string& address() const noexcept { return dialer_->endpoint().address; }
@@ -127,6 +130,7 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     void on_data(const char* bytes, std::size_t size) override;
     void on_closed(std::string_view why) override;
     void on_rejected(std::string_view why) override;
+    bool may_refuse_session();
     void on_silence();
     void explain_close(std::string_view why);
     bool explains_close() const noexcept { return probe_ && !tls_; }
@@ -145,6 +149,7 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     env::Env& env_;
     SessionEvents& events_;
     std::shared_ptr<env::TlsServer> tls_;
+    bool borrows_session_ = false;  ///< From share_tls_with() until the next TLS handshake ends.
     env::TimerOf<&RedisSession::on_silence> probe_timer_{*this};
     std::unique_ptr<PlainProbe> probe_;
     std::unique_ptr<Dialer> dialer_;
