@@ -95,6 +95,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     /// For a cluster member. See RedisConnector.
     void expect_cluster(const ClusterIds& ids) noexcept { connector_.expect_cluster(ids); }
     void mark_server_known() noexcept { session().pacer().mark_server_known(); }
+    void share_tls_with(const RedisSession& other) { session().share_tls_with(other); }
     void set_named(bool named) { connector_.set_named(named); }
     /// The member has no slots any more. If it is silent or down, `heir` gets its undos.
     void pass_undos_to(Node& heir);

@@ -62,6 +62,11 @@ void SeedQuestion::probe_if_silent(Urgency urgency) {
     for (Call& call : calls_) call.session.probe_if_silent(urgency);
 }
 
+const RedisSession* SeedQuestion::session_at(const HostAndPort& place) const {
+    const auto call = std::ranges::find(calls_, place, &Call::place);
+    return call != calls_.end() ? &call->session : nullptr;
+}
+
 void SeedQuestion::ask_next() {
     if (asked_ >= places_.size()) return;
     const HostAndPort& place = places_[(first_ + asked_++) % places_.size()];

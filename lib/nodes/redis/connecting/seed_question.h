@@ -48,6 +48,8 @@ class SeedQuestion final {
     void keep_connections() noexcept { keeps_connections_ = true; }
     /// See RedisSession::probe_if_silent().
     void probe_if_silent(Urgency urgency);
+    /// Null if this server has not been asked.
+    const RedisSession* session_at(const HostAndPort& place) const;
     /// No event follows.
     void stop();
     bool asking() const noexcept { return asking_; }
