@@ -56,12 +56,15 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     ~RedisNode() override;
 
     void open(int index, NodeEvents& events) override;
-    /// Instant::max() unless it is unresponsive.
-    Instant unresponsive_since() const noexcept {
-        return silence_.unresponsive() ? silence_.unresponsive_since() : Instant::max();
+    /// It is connected, and not unresponsive.
+    bool replies() const noexcept { return connector_.ready() && !silence_.unresponsive(); }
+    /// For a node that does not reply. False if the server has replied, but cannot vote.
+    bool awaits_server() const noexcept {
+        return connector_.ready() ||
+               (!session().was_turned_down() && connector_.cause().kind != CauseClass::busy);
     }
-    /// Returns true if its connection has had no reply since then. If so, an idle one is pinged.
-    bool check_silence_since(Instant since);
+    /// Asks a cluster member for the slot map. Returns false unless it replies().
+    bool ask_for_slots(requests::Slots::Events& to);
     /// Also false while the server is unresponsive or quarantined.
     bool ready() const noexcept override {
         return takes_commands() && !silence_.unresponsive() && !quarantined();
@@ -182,6 +185,10 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void on_reply_to(requests::Tracking, const resp::Value& reply) { on_subscription_reply(reply); }
     /// The script that follows meets the same errors.
     void on_reply_to(requests::TrackBell, const resp::Value& /*reply*/) { finish({}); }
+    void on_reply_to(requests::Slots request, const resp::Value& reply) {
+        finish({});
+        request.to->on_slots(index_, reply);
+    }
     void on_reading(const requests::Reading& reading, const resp::Value& reply);
     void on_error_reply(std::string_view text);
     void on_bad_reply();

@@ -56,6 +56,7 @@ class RedisSender {
         if (!pipeline_.has_identify()) identify();
     }
     void log_in(std::string_view command) { send_housekeeping(requests::LogIn{command}); }
+    void ask_for_slots(requests::Slots::Events& to) { send_housekeeping(requests::Slots{&to}); }
     void update_record(std::span<const RecordEntry> entries);
     /// The next command is for a slot that this cluster member is importing.
     void asking();

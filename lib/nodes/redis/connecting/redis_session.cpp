@@ -114,6 +114,7 @@ void RedisSession::settle() {
 }
 
 void RedisSession::drop() {
+    if (wait_timer_.armed() && stream() != nullptr && !unheard()) turned_down_ = true;
     ++number_;
     settle();
     env_.disarm(wait_timer_);
@@ -285,6 +286,7 @@ void RedisSession::end_silence() {
 }
 
 void RedisSession::end_wait() {
+    turned_down_ = false;
     env_.disarm(wait_timer_);
     reconnect_probes_.stop();
     pacer_.on_working();

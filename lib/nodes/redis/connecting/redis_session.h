@@ -72,6 +72,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     void probe();
     /// Likewise, but only after a silence, and at most once in `urgency.silence_timeout`.
     void probe_if_silent(Urgency urgency);
+    /// Since the last end_wait(), the owner has given up a connection on which it got a reply.
+    bool was_turned_down() const noexcept { return turned_down_; }
     bool was_slow() const noexcept { return pacer_.was_slow(env_.event_now()); }
     /// The attempt has failed. During the pacer's pause, connect() fails with `cause` again, and
     /// opens no connection.
@@ -166,6 +168,7 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     // The wait for the server.
     bool keeps_slow_ = false;
     bool is_beside_silence_ = false;
+    bool turned_down_ = false;
     env::TimerOf<&RedisSession::on_wait_timer> wait_timer_{*this};  ///< Armed during a wait.
     ReconnectPacer pacer_{[this] { return env_.random_u64(); }};
     ReconnectProbes reconnect_probes_;

@@ -39,6 +39,7 @@ void SeedQuestion::ask() {
     doubts_list_ = places_.size() > named_ && env_.event_now() - listed_at_ > kListLasts;
     first_ = doubts_list_ ? 0 : ++turn_;
     asked_ = failed_ = 0;
+    owner_waits_ = false;
     cause_ = {};
     ask_next();
 }
@@ -62,6 +63,20 @@ void SeedQuestion::probe_if_silent(Urgency urgency) {
     for (Call& call : calls_) call.session.probe_if_silent(urgency);
 }
 
+void SeedQuestion::take_reply(const HostAndPort& place, const resp::Value& reply) {
+    for (Call& call : calls_) {
+        if (call.phase != Call::Phase::delegated || call.place() != place) continue;
+        return call.on_reply(reply);
+    }
+}
+
+void SeedQuestion::expect_no_reply(const HostAndPort& place) {
+    for (Call& call : calls_) {
+        if (call.phase == Call::Phase::delegated && call.place() == place)
+            env_.arm(call.alarm, env_.event_now());
+    }
+}
+
 const RedisSession* SeedQuestion::session_at(const HostAndPort& place) const {
     const auto call = std::ranges::find(calls_, place, &Call::place);
     return call != calls_.end() ? &call->session : nullptr;
@@ -81,7 +96,7 @@ void SeedQuestion::on_failed(const Cause& cause) {
     keep_best_cause(cause_, cause);
     if (++failed_ < places_.size()) return ask_next();
     end_question();
-    events_.on_no_seed(cause_);
+    events_.on_no_seed(owner_waits_ ? Cause{} : cause_);
 }
 
 // ---- the question to one server ----
@@ -97,7 +112,8 @@ SeedQuestion::Call::Call(SeedQuestion& owner, const HostAndPort& place)
 void SeedQuestion::Call::start() {
     awaited = true;
     if (phase == Phase::off) return connect();
-    if (std::exchange(phase, Phase::asking) == Phase::asking) return;  // Its reply will do.
+    if (phase != Phase::idle) return;  // Its reply will do.
+    phase = Phase::asking;
     all.env_.disarm(alarm);
     session.begin_wait();
     session.write(all.command_);
@@ -106,9 +122,14 @@ void SeedQuestion::Call::start() {
 void SeedQuestion::Call::connect() {
     phase = Phase::asking;
     reused_until.reset();
-    // A stalled server would pay for this handshake when it resumes, so it fails now (rule N25).
-    if (seed.tls && all.events_.may_be_stalled(place()))
-        return all.env_.arm(alarm, all.env_.event_now());
+    logging_in = false;
+    // A second connection would double the handshakes of a server that is slow (rules N23, N25).
+    const auto own = seed.tls ? all.events_.ask_on_own_connection(place()) : OwnConnection::none;
+    if (own != OwnConnection::none) {
+        phase = Phase::delegated;
+        const Nanos limit = own == OwnConnection::asked ? all.limit_ : Nanos{0};
+        return all.env_.arm(alarm, all.env_.event_now() + limit);
+    }
     Cause why;
     // A missing password is reported only if no server replies without one.
     if (!session.read_password(why)) all.cause_ = why;
@@ -116,6 +137,10 @@ void SeedQuestion::Call::connect() {
 }
 
 void SeedQuestion::Call::become_idle() {
+    if (phase == Phase::delegated) {
+        phase = Phase::off;
+        return all.env_.disarm(alarm);
+    }
     phase = Phase::idle;
     session.end_wait();
     // A name of the URI may lead to another cluster by now, which only a new connection shows.
@@ -175,6 +200,11 @@ void SeedQuestion::Call::on_overdue(const Cause& /*cause*/) {
 
 void SeedQuestion::Call::on_alarm() {
     if (phase == Phase::idle) return stop();
+    if (phase == Phase::delegated) {
+        phase = Phase::off;
+        all.owner_waits_ = all.owner_waits_ || awaited;
+        return report({});
+    }
     fail({CauseClass::unresponsive, std::string(phrase::kNoAnswer) + " from " + session.where()});
 }
 

@@ -21,15 +21,23 @@ inline constexpr Nanos kSeedMoment = std::chrono::milliseconds(100);
 
 class SeedQuestion final {
   public:
+    enum class OwnConnection : std::uint8_t {
+        none,
+        asked,    ///< take_reply() or expect_no_reply() follows.
+        waiting,  ///< It waits for the server, which a second connection would only slow down.
+    };
     class Events {
       public:
         /// `seed` is the server that replied. Return false if the reply does not help, to ask the
         /// next server.
         virtual bool on_seed_reply(const resp::Value& reply, const NodeUri& seed) = 0;
         /// No reply has helped. `cause` is from the first server that could be reached, if any.
+        /// It is empty if one of the owner's connections waits for a server, and so knows more.
         virtual void on_no_seed(const Cause& cause) = 0;
-        /// Returns true if another connection waits for this server, which may have stalled.
-        virtual bool may_be_stalled(const HostAndPort& /*place*/) { return false; }
+        /// Called before each new TLS connection. The owner may have one to this server already.
+        virtual OwnConnection ask_on_own_connection(const HostAndPort& /*place*/) {
+            return OwnConnection::none;
+        }
 
       protected:
         ~Events() = default;
@@ -48,6 +56,9 @@ class SeedQuestion final {
     void keep_connections() noexcept { keeps_connections_ = true; }
     /// See RedisSession::probe_if_silent().
     void probe_if_silent(Urgency urgency);
+    /// See OwnConnection::asked. Both are ignored if no such question is open.
+    void take_reply(const HostAndPort& place, const resp::Value& reply);
+    void expect_no_reply(const HostAndPort& place);
     /// Null if this server has not been asked.
     const RedisSession* session_at(const HostAndPort& place) const;
     /// No event follows.
@@ -79,7 +90,8 @@ class SeedQuestion final {
         NodeUri seed;
         RedisSession session;
         env::TimerOf<&Call::on_alarm> alarm{*this};
-        enum class Phase : std::uint8_t { off, asking, idle } phase = Phase::off;
+        /// `delegated`: it is left to the owner's connection, and `session` has none.
+        enum class Phase : std::uint8_t { off, delegated, asking, idle } phase = Phase::off;
         bool logging_in = false;
         bool awaited = false;                 ///< The open question waits for this server.
         std::optional<Instant> reused_until;  ///< Set by the connection's first reply.
@@ -104,6 +116,7 @@ class SeedQuestion final {
     Instant listed_at_{};
     bool doubts_list_ = false;
     bool asking_ = false;
+    bool owner_waits_ = false;  ///< For a server of this question.
     bool keeps_connections_ = false;
     bool has_answer_ = false;          ///< An earlier question has been answered.
     const Call* reporting_ = nullptr;  ///< The last call that has had an event.

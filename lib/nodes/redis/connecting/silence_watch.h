@@ -33,9 +33,6 @@ class SilenceWatch {
         : limit_(limit), env_(env), pacer_(pacer), alarm_(alarm), probe_(uri, limit, env, alarm) {}
 
     bool unresponsive() const noexcept { return unresponsive_; }
-    Instant unresponsive_since() const noexcept { return unresponsive_since_; }
-    /// When bytes last arrived, or the connection became ready.
-    Instant heard_at() const noexcept { return heard_at_; }
     /// When bytes last arrived, or when waiting for a reply began.
     Instant quiet_since() const noexcept { return quiet_since_; }
 
@@ -44,7 +41,7 @@ class SilenceWatch {
     void start(bool may_fail_over, Nanos round_trip) {
         probe_after_ = kProbeAfter + 4 * round_trip;
         may_fail_over_ = may_fail_over;
-        heard_at_ = quiet_since_ = env_.event_now();
+        quiet_since_ = env_.event_now();
         env_.arm(alarm_, quiet_since_ + std::min(limit_, ping_after_));
     }
     void stop() {
@@ -64,7 +61,6 @@ class SilenceWatch {
     /// Any byte proves that the server responds. Returns true if it was unresponsive.
     bool on_heard() {
         const Instant silent_since = std::exchange(quiet_since_, env_.event_now());
-        heard_at_ = quiet_since_;
         if (!std::exchange(unresponsive_, false)) return false;
         if (probe_.has_dialed()) pacer_.on_needless_ping(silent_since, quiet_since_);
         probe_.stop();
@@ -137,7 +133,6 @@ class SilenceWatch {
     Nanos probe_after_{0};
     Nanos ping_after_ = kIdle;
     Instant quiet_since_{};
-    Instant heard_at_{};
     bool unresponsive_ = false;
 };
 

@@ -24,6 +24,19 @@ struct Asking {
     static void encode(Wire& wire) { wire.command("ASKING"); }
 };
 
+/// Asks a cluster member for the slot map. Rule N23.
+struct Slots {
+    class Events {
+      public:
+        virtual void on_slots(int member, const resp::Value& reply) = 0;
+
+      protected:
+        ~Events() = default;
+    };
+    Events* to = nullptr;
+    static void encode(Wire& wire) { wire.command("CLUSTER", "SLOTS"); }
+};
+
 /// Was the server a replica in the meantime? Rules G1 and N12.
 struct History {
     bool full = false;

@@ -25,6 +25,6 @@ using Any = std::variant<Ping, LogIn, Asking, History, Identify, ScriptedInfo, U
                          FindDeletion, Caching, Tracking, SetAcquire, ScriptAcquire, PlainAcquire,
                          Raise, RestoreCounter, Extend, Repair, Swap, Downgrade, Release,
                          DeleteIfEqual, Inspect, ReadMark, WriteMark, ReadNote, WriteNote, Announce,
-                         TrackBell, PeekAtLine, MoveInLine, SurveySlots, WatchSlots>;
+                         TrackBell, PeekAtLine, MoveInLine, SurveySlots, WatchSlots, Slots>;
 
 }  // namespace quorumlock::nodes::requests
