@@ -174,6 +174,16 @@ TEST(service_waiting, nobody_is_watched_before_somebody_has_to_wait) {
     for (const auto* node : waiters.world.nodes) EXPECT_TRUE(node->watched);
 }
 
+TEST(service_waiting, a_missing_quorum_opens_no_connections_for_notifications) {
+    Waiters waiters;
+    waiters.open(true);
+    waiters.world.set_all(Mode::fail);
+    waiters.wait();
+    waiters.world.env.advance(1s);
+    EXPECT_GT(waiters.asked(), 3U);
+    for (const auto* node : waiters.world.nodes) EXPECT_FALSE(node->watched);
+}
+
 TEST(service_waiting, subscribed_it_asks_nothing_and_a_notification_wakes_it) {
     Waiters waiters;
     waiters.open(true);

@@ -273,7 +273,8 @@ void WaitQueues::on_refused(OperationState& operation, protocol::Refusal why,
     why.key = index_in(queue, operation.resource.view());
     queue.plan.on_refused(operation.waiter, why, now, context_.random());
     if (!operation.waiter.waits) return advance(queue);
-    lines_.prepare_wake();
+    // Without a quorum, more connections would only add to the servers' trouble (rule N23).
+    if (why.refused) lines_.prepare_wake();
     end_asking(queue, why.refused);
     if (refusal_ends_wait(operation) || now >= operation.deadline) return give_up(operation);
     advance(queue);
