@@ -184,6 +184,22 @@ TEST(service_waiting, a_missing_quorum_opens_no_connections_for_notifications) {
     for (const auto* node : waiters.world.nodes) EXPECT_FALSE(node->watched);
 }
 
+TEST(service_waiting, its_error_does_not_blame_a_quarantine_that_is_over) {
+    for (const CauseClass kind : {CauseClass::quarantined, CauseClass::unreachable}) {
+        Waiters waiters(1);
+        waiters.open(true);
+        ScriptedNode& node = *waiters.world.nodes[0];
+        node.cause = {kind, "not now"};
+        node.next = {Mode::fail};
+        node.mode = Mode::hang;
+        auto& waiter = waiters.wait(100ms);
+        waiters.world.env.advance(100ms);
+        ASSERT_TRUE(waiter.done());
+        EXPECT_EQ(waiter.get().error().code(),
+                  kind == CauseClass::quarantined ? Errc::timed_out : Errc::no_quorum);
+    }
+}
+
 TEST(service_waiting, subscribed_it_asks_nothing_and_a_notification_wakes_it) {
     Waiters waiters;
     waiters.open(true);

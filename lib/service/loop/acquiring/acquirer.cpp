@@ -263,6 +263,13 @@ void Acquirer::on_settled(OperationState& operation) {
 
 // ---- an acquire in a queue ----
 
+/// Returns true if the error blames a quarantine, and all of those are over.
+bool Acquirer::is_outdated(const Error& error) const {
+    const auto lasts = [](const auto& node) { return node->status().quarantined > Nanos{0}; };
+    return std::ranges::count(error.nodes(), CauseClass::quarantined, &NodeReport::kind) > 0 &&
+           std::ranges::none_of(context_.nodes(), lasts);
+}
+
 void Acquirer::report_to_queue(Attempt& attempt) {
     Lease& lease = attempt.lease();
     const protocol::AcquireDecision decision = attempt.decision();
@@ -306,7 +313,8 @@ void Acquirer::report_to_queue(Attempt& attempt) {
     const std::optional<Error>& last = operation.waiter.queue->last_error;
     // A vague error does not replace an earlier, more informative one. For example, split votes for
     // one slot say nothing about the others, and a full backlog says nothing about the lock.
-    const bool vague = error.code() == Errc::timed_out || (why.no_quorum && lines_.congested()) ||
+    const bool vague = (error.code() == Errc::timed_out && !(last && is_outdated(*last))) ||
+                       (why.no_quorum && lines_.congested()) ||
                        (unproven && last && last->code() == Errc::timed_out) ||
                        (unproven && cut && last && last->code() == Errc::contended) ||
                        (operation.slots > 1 && why.refused && error.code() != Errc::contended);

@@ -63,6 +63,7 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     void on_stalled(Lease& lease) override;
     void on_first_failed(Lease& lease, int node, const nodes::Answer& answer) override;
     void on_try_failed(Attempt& attempt);
+    bool is_outdated(const Error& error) const;
     void report_to_queue(Attempt& attempt);
     std::optional<Nanos> settle(Attempt& attempt);
     bool lost_connections(Attempt& attempt) const;
