@@ -3,6 +3,7 @@
 #include "tests/sim/plan/schedule_plan.h"
 #include "tests/sim/simulation/call_limits.h"
 #include "tests/sim/simulation/closings.h"
+#include "tests/sim/simulation/cluster_fleet.h"
 #include "tests/sim/simulation/crowd.h"
 #include "tests/sim/simulation/deployments.h"
 #include "tests/sim/simulation/drill.h"
@@ -42,6 +43,7 @@ constexpr Scenario kScenarios[] = {
     {"partitions", has_partition, run_partition},
     {"hiccups", has_hiccup, run_hiccup},
     {"fleets", has_fleet, run_fleet},
+    {"cluster-fleets", has_cluster_fleet, run_cluster_fleet},
     {"stalls", has_tls_stall, run_tls_stall},
     {"secrets", has_unreadable_secrets, run_unreadable_secrets},
 };

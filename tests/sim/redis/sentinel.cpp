@@ -1,8 +1,10 @@
 #include "tests/sim/redis/sentinel.h"
 
+#include <cstdint>
 #include <initializer_list>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace quorumlock::sim {
 
@@ -39,15 +41,26 @@ void answer_as_sentinel(const SentinelView& view, std::string_view id, const Wor
 }
 
 void answer_cluster_slots(const std::vector<KnownPeer>& shard, ReplyWriter& reply) {
-    reply.array(1);
-    reply.array(2 + shard.size());
-    reply.integer(0);
-    reply.integer(16383);
+    std::vector<std::vector<KnownPeer>> shards(1);
     for (const KnownPeer& member : shard) {
-        reply.array(3);
-        reply.bulk(member.address);
-        reply.integer(6379);
-        reply.bulk(member.run_id);
+        if (member.address.empty()) {
+            shards.emplace_back();
+        } else {
+            shards.back().push_back(member);
+        }
+    }
+    const auto count = static_cast<std::int64_t>(shards.size());
+    reply.array(shards.size());
+    for (std::int64_t number = 0; const std::vector<KnownPeer>& members : shards) {
+        reply.array(2 + members.size());
+        reply.integer(16384 * number / count);
+        reply.integer(16384 * ++number / count - 1);
+        for (const KnownPeer& member : members) {
+            reply.array(3);
+            reply.bulk(member.address);
+            reply.integer(6379);
+            reply.bulk(member.run_id);
+        }
     }
 }
 

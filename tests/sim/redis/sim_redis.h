@@ -114,7 +114,7 @@ struct SimRedisState {
     int replicas = 0;                      ///< connected_slaves in INFO
     int syncs = 0;                         ///< sync_full in INFO
     std::optional<SentinelView> sentinel;  ///< With it, the server has the command SENTINEL.
-    /// For CLUSTER SLOTS: the primary that has all slots, and then its replicas.
+    /// For CLUSTER SLOTS: a primary, and then its replicas. An empty peer begins the next shard.
     std::vector<KnownPeer> shard;
 };
 
