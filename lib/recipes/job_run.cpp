@@ -144,7 +144,6 @@ JobRun::JobRun(Invocation invocation, JobLocks locks, const RecordSet& records)
       lock(std::move(locks.job)),
       on_loss_(locks.key ? lock.lost() : std::stop_token(), LetKeyExpire{locks.key}),
       until_(history_end(call, records)),
-      key_until_(records.latest_end({key_name(call.job, call.options.key)})),
       plain_copies_(records.copies_of(call.job)) {
     run_.number = next_number(call, records);
     run_.id = (locks.key ? *locks.key : lock).token().substr(0, 8);
@@ -196,10 +195,8 @@ MarkRequest JobRun::finish(const JobResult& result) {
         run_.counts = keyed ? now + run_.period - run_.invoked : counts_for(run_.period);
     }
     if (counts() && keyed) {
-        // It must expire after an earlier run's record, which may have a longer period (rule O5).
-        const Instant until = std::clamp(key_until_ + std::min(run_.period, kKeyGrace),
-                                         now + run_.period + kKeyGrace, now + 10 * kLongestPeriod);
-        add_write(request, call, key_name(call.job, run_.key), mark_of(run_, until));
+        add_write(request, call, key_name(call.job, run_.key),
+                  mark_of(run_, now + run_.period + kKeyGrace));
     }
     // The expiry follows from the run's start, not its end. So a runner that has lost its lock
     // replaces no later run (rule O5).

@@ -38,7 +38,6 @@ class JobRun {
     std::stop_source finishing_;
     StoredRun run_;
     Instant until_;                        ///< When the records of the run's start expire.
-    Instant key_until_;                    ///< When the run key's earlier record expires.
     std::vector<MarkWrite> plain_copies_;  ///< The record of 0.2.0, as earlier runs have left it.
 };
 

@@ -108,6 +108,14 @@ bool RecordSet::is_replaced(const Version& version) const {
     });
 }
 
+/// An old snapshot repeats numbers, so a copy could overwrite the later run of a key (rule O4).
+bool RecordSet::is_disputed(const Version& version) const {
+    return is_key_name(version.name) && std::ranges::any_of(versions_, [&](const Version& other) {
+               return other.name == version.name && other.run &&
+                      other.run->number < version.run->number && !is_replaced(other);
+           });
+}
+
 const RecordSet::Version* RecordSet::full_record_of(const Version& plain) const {
     const Nanos started = plain_run_in(plain.mark, now_).started;
     const auto found = std::ranges::find_if(versions_, [started](const Version& other) {
@@ -173,7 +181,7 @@ std::vector<MarkWrite> RecordSet::missing_copies() const {
         const NodeSet lacking = reached.minus(version.nodes);
         if (lacking.empty() || newest(version.name) != &version) continue;
         if (version.mark.until <= now_) continue;
-        if (!version.run && is_outdated(version)) continue;
+        if (version.run ? is_disputed(version) : is_outdated(version)) continue;
         writes.push_back({version.name, version.mark, lacking});
     }
     return writes;

@@ -52,6 +52,7 @@ class RecordSet {
 
   private:
     std::vector<MarkWrite> missing_copies() const;
+    bool is_disputed(const Version& version) const;
 
     // `plain` is a version in the format of 0.2.0, which has no number.
     const Version* full_record_of(const Version& plain) const;

@@ -80,6 +80,10 @@ std::string key_name(std::string_view job, std::string_view key) {
     return record_name(job, "key=" + escaped_key(key));
 }
 
+bool is_key_name(std::string_view name) {
+    return name.substr(job_of_record(name).size()).starts_with(key_name("", ""));
+}
+
 std::string key_hash(std::string_view key) { return to_hex(stable_hash(key), 16); }
 
 std::string key_lock_name(std::string_view job, std::string_view hash) {

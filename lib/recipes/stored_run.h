@@ -59,6 +59,7 @@ std::string history_name(std::string_view job, std::uint64_t number);
 /// Returns the names of all records of a job, except those of its run keys.
 std::vector<std::string> history_names(const std::string& job);
 std::string key_name(std::string_view job, std::string_view key);
+bool is_key_name(std::string_view name);
 
 std::string key_hash(std::string_view key);
 std::string key_lock_name(std::string_view job, std::string_view hash);

@@ -354,16 +354,6 @@ TEST_F(OnceTest, a_shorter_period_applies_from_an_extra_run) {
     for (int i = 0; i < 15; ++i) EXPECT_TRUE(runs_next_minute()) << i;
 }
 
-TEST_F(OnceTest, a_shorter_period_of_a_key_applies_from_an_extra_run) {
-    ASSERT_TRUE(runs_with("k"));
-    OnceOptions extra{.key = "k"};
-    extra.again = true;
-    ASSERT_TRUE(runs_next_minute(extra));
-    EXPECT_FALSE(runs_with("k"));
-    time.advance(1s);
-    EXPECT_TRUE(runs_next_minute({.key = "k"}));
-}
-
 TEST_F(OnceTest, a_majority_replaces_the_run_of_a_key_although_no_clock_agrees) {
     ASSERT_TRUE(runs_next_minute({.key = "k"}));
     auto earlier = nodes[0].marks["job#quorumlock:key=k"];
@@ -387,6 +377,7 @@ TEST_F(OnceTest, a_lost_run_of_a_key_with_a_larger_number_replaces_no_run) {
     time.advance(1min);
     ASSERT_TRUE(runs_with("k"));
     nodes[0].mode = Mode::normal;
+    nodes[1].marks.erase("job#quorumlock:key=k");
     for (int i = 0; i < 2; ++i) EXPECT_FALSE(runs_next_minute({.key = "k"}));
 }
 

@@ -19,6 +19,10 @@ local function replaces(new, old)
     if new_rank and old_rank and new_rank ~= old_rank and not of_run_key then
         return new_rank > old_rank
     end
+    -- A later run of a key may have a shorter period. Distant numbers may be unrelated (rule O3).
+    local MAX_GAP = 2 * 10000
+    local gap = new_rank and old_rank and new_rank - old_rank or 0
+    if gap > 0 and gap <= MAX_GAP then return true end
     return tonumber(expiry) > tonumber(string.match(old, '^%d+') or 0)
 end
 
