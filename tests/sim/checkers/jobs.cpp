@@ -32,10 +32,14 @@ void Jobs::read(SimServer& server, std::string_view record, Time now) {
     fields >> expiry_ms >> format >> number >> id >> outcome >> exit_code >> life_ms;
     if (!fields || format != "run1" || !covers_[call_.key].contains(exit_code)) return;
     Cover& cover = covers_[call_.key][exit_code];
+    for (int skipped = 0; skipped < 4; ++skipped) fields >> outcome;
+    fields >> cover.started_ms;
     cover.with_record.insert(server.index());
     const Time age = now - cover.invoked;
     const Time shown_age = server.wall() * kMicro - (expiry_ms - life_ms) * kMilli;
-    if (shown_age < age - dating_error(age)) cover.behind.insert(server.index());
+    const Time error = dating_error(age) + dating_error(now - call_.invoked);
+    const bool covers = call_.invoked + shown_age - age < cover.end + error;
+    if (covers && shown_age < age - dating_error(age)) cover.behind.insert(server.index());
 }
 
 void Jobs::decided(bool runs, Time now) {
@@ -64,7 +68,8 @@ bool Jobs::wrong_clock_decides() const {
     const bool majority_replaces = !call_.key.empty() && last.with_record.size() >= quorum_;
     return odd_clocks_ && std::ranges::any_of(covers, [&](const auto& each) {
                const Cover& cover = each.second;
-               if (cover.behind.empty() || (majority_replaces && &cover != &last)) return false;
+               const bool replaced = majority_replaces || cover.started_ms <= last.started_ms;
+               if (cover.behind.empty() || (replaced && &cover != &last)) return false;
                return 2 * cover.behind.size() >= cover.with_record.size();
            });
 }

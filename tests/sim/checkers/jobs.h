@@ -47,8 +47,9 @@ class Jobs {
     struct Cover {
         Time invoked = 0;
         Time end = 0;
+        std::int64_t started_ms = 0;  ///< By the runner's clock, as its record shows.
         std::set<int> with_record{};  ///< The servers that have shown this run to the caller.
-        std::set<int> behind{};       ///< Those of them by whose clocks it is too young.
+        std::set<int> behind{};       ///< Those of them by whose wrong clocks it covers the caller.
     };
 
     bool wrong_clock_decides() const;
