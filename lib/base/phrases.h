@@ -52,5 +52,9 @@ inline constexpr const char* kOneUri =
     "a cluster's members, or one primary's Sentinels, belong in one URI, as in "
     "redis+cluster://HOST:PORT,HOST:PORT or redis+sentinel://HOST:PORT,HOST:PORT/NAME (rediss+ for "
     "TLS)";
+/// Follows kOneUri if only the URIs' texts are alike.
+inline constexpr const char* kNeverJoin =
+    "but never join the Sentinels of different primaries: give those different names, or list "
+    "another host first";
 
 }  // namespace quorumlock::phrase

@@ -62,6 +62,7 @@ Result<std::vector<nodes::NodeUri>> parse_uris(const std::vector<std::string>& u
         if (!identity.empty() && !seen.insert(identity).second) {
             std::string why = " was given twice: each server has one vote";
             if (!node->seeds.empty()) add_remark(why, phrase::kOneUri);
+            if (node->by_sentinel()) add_remark(why, phrase::kNeverJoin);
             return Error(Errc::duplicate_node, "the node " + node->label + why);
         }
         node->secrets = secrets;

@@ -130,6 +130,16 @@ def test_doctor_keeps_two_clusters_apart():
         assert not findings(each_alone("redis+cluster://{}", [first[0], second[0]]), "duplicate")
 
 
+def test_the_sentinels_of_different_primaries_are_not_joined(directory):
+    for name in "ab":
+        (directory / name).mkdir()
+    with sentinels(directory / "a") as first, sentinels(directory / "b") as second:
+        nodes = ",".join(f"redis+sentinel://{','.join(hosts(group))}/main" for group in (first, second))
+        assert "never join" in lock(nodes).stderr
+        [found] = findings(nodes, "duplicate")
+        assert "never join" in found["advice"]
+
+
 def test_doctor_joins_the_sentinels_of_one_primary(directory):
     with sentinels(directory) as watchers:
         joined = advised(each_alone("redis+sentinel://{}/main/3", watchers), "duplicate")

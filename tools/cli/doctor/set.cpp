@@ -151,7 +151,7 @@ class SetJudge {
                     shown(i) + " and " + shown(j) + " are the same " +
                         (nodes_[i].kind == "cluster" ? "cluster" : "server") +
                         ", which must not have two votes",
-                    duplicate_advice(i));
+                    duplicate_advice(i, j));
                 break;
             }
         }
@@ -183,15 +183,18 @@ class SetJudge {
     }
 
     /// To leave out a cluster's member or a Sentinel would end in a URI with a single host.
-    std::string duplicate_advice(std::size_t node) const {
+    std::string duplicate_advice(std::size_t node, std::size_t twin) const {
+        // Only the URIs look alike. One URI for different primaries could give two holders.
+        if (!nodes_[node].uri.hosts.empty() && !share_a_server(node, twin))
+            return std::string(phrase::kOneUri) + "; " + phrase::kNeverJoin;
         std::optional<UriWithHosts> joined;
         for (std::size_t i = 0; i < nodes_.size(); ++i) {
             if (nodes_[i].uri.hosts.empty() || !share_a_server(node, i)) continue;
             if (!joined) joined = nodes_[i].uri;
             joined->add(nodes_[i].uri.hosts);
         }
-        if (joined) return "these hosts belong in one URI: write only " + joined->text();
-        if (!nodes_[node].uri.hosts.empty()) return phrase::kOneUri;
+        if (joined)
+            return "these hosts belong in one URI: replace these nodes by " + joined->text();
         return "name another server, or leave one of the two out";
     }
 

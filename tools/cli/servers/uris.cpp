@@ -85,6 +85,7 @@ Result<std::vector<nodes::NodeUri>> searchable_servers(const std::vector<std::st
         if (const std::string id = uri.identity(); !id.empty() && !seen.insert(id).second) {
             std::string why = " was given twice";
             if (!uri.seeds.empty()) add_remark(why, phrase::kOneUri);
+            if (uri.by_sentinel()) add_remark(why, phrase::kNeverJoin);
             return Error(Errc::duplicate_node, "the node " + uri.label + why);
         }
     }
