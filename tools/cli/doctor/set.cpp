@@ -185,8 +185,11 @@ class SetJudge {
     /// To leave out a cluster's member or a Sentinel would end in a URI with a single host.
     std::string duplicate_advice(std::size_t node, std::size_t twin) const {
         // Only the URIs look alike. One URI for different primaries could give two holders.
-        if (!nodes_[node].uri.hosts.empty() && !share_a_server(node, twin))
-            return std::string(phrase::kOneUri) + "; " + phrase::kNeverJoin;
+        if (!nodes_[node].uri.hosts.empty() && !share_a_server(node, twin)) {
+            std::string advice = phrase::kOneUri;
+            if (nodes_[node].kind == "sentinel") add_remark(advice, phrase::kNeverJoin);
+            return advice;
+        }
         std::optional<UriWithHosts> joined;
         for (std::size_t i = 0; i < nodes_.size(); ++i) {
             if (nodes_[i].uri.hosts.empty() || !share_a_server(node, i)) continue;
@@ -194,7 +197,8 @@ class SetJudge {
             joined->add(nodes_[i].uri.hosts);
         }
         if (joined)
-            return "these hosts belong in one URI: replace these nodes by " + joined->text();
+            return "these hosts belong in one URI: replace the URIs that name them by " +
+                   joined->text();
         return "name another server, or leave one of the two out";
     }
 
