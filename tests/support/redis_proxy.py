@@ -8,6 +8,7 @@ import socket
 import socketserver
 import threading
 import zlib
+from collections.abc import Callable
 from typing import IO
 
 from redis_servers import HOST, free_port
@@ -69,7 +70,7 @@ class _Session(socketserver.StreamRequestHandler):
         if self.server.second_shard and name == b"SCAN":
             return b"*4\r\n" + self.forward(command)[4:] + self.ask_second_shard(command)[4:]
         key = words[3:4] if name.startswith(b"EVAL") else words[1:2]
-        if self.server.second_shard and name not in (b"INFO", b"SCRIPT") and zlib.crc32(b"".join(key)) % 2:
+        if self.server.second_shard and name not in (b"INFO", b"SCRIPT") and self.server.is_in_second_shard(b"".join(key)):
             return self.ask_second_shard(command)
         if name == b"SELECT":
             self.server.select = command
@@ -118,6 +119,7 @@ class Proxy(socketserver.ThreadingTCPServer):
         self.plain_infos = 0  #: Each costs Envoy as much as 30 other commands.
         self.scripts_lack_time = False  #: Set it to imitate a provider that refuses TIME in scripts.
         self.second_shard = 0  #: Set it to the port of a server that gets half of the keys.
+        self.is_in_second_shard: Callable[[bytes], bool] = lambda key: zlib.crc32(key) % 2 == 1
         self.select = _FIRST_DATABASE
         self.uri = f"redis://{HOST}:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, daemon=True).start()

@@ -221,6 +221,9 @@ void RedisCheckup::ask_last() {
     if (facts_.behind_proxy() && facts_.refused[static_cast<std::size_t>(Right::info)].empty()) {
         for (int i = 0; i < kShardProbes; ++i)
             ask({Part::shard}, {"EVAL", kInfoScript, "0", probe_key_ + std::to_string(i)});
+        // A proxy may choose the server by the beginning of the lock's name.
+        if (!options_.resource.empty())
+            ask({Part::shard}, {"EVAL", kInfoScript, "0", options_.prefix + options_.resource});
     }
     ask({Part::right, Right::subscribe}, {"SUBSCRIBE", "__redis__:invalidate"});
     questions_.send();
