@@ -106,7 +106,7 @@ concept Condition = !std::is_same_v<T, bool>;
 #endif
 
 /// From gcc 13 on, even an explicit default constructor makes f({}) ambiguous if f is overloaded
-/// for a Result<T> and another class. So there Result<T>() exists only for co_spawn().
+/// for a Result<T> and another class. So there only a co_spawn() enables Result<T>().
 struct UnsetResult {};
 #if !defined(__GNUC__) || defined(__clang__) || __GNUC__ < 13
 void is_available(UnsetResult);
@@ -168,7 +168,7 @@ class [[nodiscard]] Result {
     Result(Error error) : error_(std::move(error)) {}
     /// Holds the error `invalid_argument`. Asio's co_spawn() needs such a placeholder.
     /// `return {};` does not compile, because it would look like a success.
-    /// With gcc 13 or newer, only co_spawn() can use it, after quorumlock/asio.h.
+    /// With gcc 13 or newer, it needs quorumlock/asio.h, and a co_spawn() of a Result in that file.
     template <class Unset = detail::UnsetResult, class = decltype(is_available(Unset{}))>
     explicit Result() : Result(Error(Errc::invalid_argument, "this Result was never set")) {}
 #if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 14
