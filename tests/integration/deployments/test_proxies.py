@@ -125,9 +125,9 @@ def test_a_proxy_that_shards_is_named_and_still_gives_locks():
         assert [server.command("EXISTS", "a", "d") for server in (first, second)] == [1, 1]
 
 
-def test_doctor_reports_a_proxy_that_passes_the_locks_to_another_server_than_info():
+def test_doctor_reports_a_proxy_that_passes_info_and_the_locks_to_different_servers():
     with Server() as first, Server() as second, Proxy(first.port, summarises=True) as proxy:
         proxy.second_shard, proxy.is_in_second_shard = second.port, lambda key: key.startswith(b"locks:")
-        assert "another run_id" not in said_by(proxy, "doctor", "--prefix", "other:")
-        assert "another run_id in INFO" in said_by(proxy, "doctor", "--prefix", "locks:")
+        assert "different run_ids" not in said_by(proxy, "doctor", "--prefix", "other:")
+        assert "different run_ids" in said_by(proxy, "doctor", "--prefix", "locks:")
         assert "is a proxy that shards" in said_by(proxy, "doctor", "--resource", "locks:a")

@@ -90,8 +90,8 @@ class ServerJudge {
         } else if (!facts_.shards.empty() && !facts_.run_id().empty() &&
                    *facts_.shards.begin() != facts_.run_id()) {
             say("address", Severity::warning,
-                "shows another run_id in INFO than the server that gets the locks: a restart of "
-                "that server is not noticed, so a lock can get two holders",
+                "passes INFO and the locks to servers with different run_ids: a restart of the "
+                "locks' server is not noticed, so a lock can get two holders",
                 "connect directly, or let all routes of the proxy lead to one server");
         }
         if (facts_.primaries < 2) return;

@@ -197,7 +197,7 @@ class SetJudge {
             joined->add(nodes_[i].uri.hosts);
         }
         if (joined)
-            return "these hosts belong in one URI: replace the URIs that name them by " +
+            return "these hosts belong in one URI: replace the URIs that name them with " +
                    joined->text();
         return "name another server, or leave one of the two out";
     }
