@@ -39,9 +39,13 @@ TEST_F(UvEnvTest, timers_fire_in_order_also_when_an_earlier_one_is_armed_last) {
     Call first([&] { order += '1'; });
     Call second([&] { order += '2'; });
     Call third([&] { order += '3'; });
-    const Instant now = env->now();
-    env->arm(third, now + 30ms);
-    env->turn(false);  // now the descriptor is armed for the third timer
+    Instant now{};
+    while (!third.armed()) {  // On a busy machine, it may be due in this turn already.
+        order.clear();
+        now = env->now();
+        env->arm(third, now + 30ms);
+        env->turn(false);  // now the descriptor is armed for the third timer
+    }
     env->arm(first, now + 10ms);
     env->arm(second, now + 20ms);
     EXPECT_TRUE(run_until([&] { return order.size() == 3; }));
@@ -56,10 +60,14 @@ TEST_F(UvEnvTest, a_wake_up_for_a_disarmed_timer_fires_nothing_and_loses_nothing
         ++fired;
         at = env->now();
     });
-    const Instant when = env->now() + 20ms;
-    env->arm(gone, env->now() + 2ms);
-    env->arm(kept, when);
-    env->turn(false);
+    Instant when{};
+    while (!gone.armed() || !kept.armed()) {  // On a busy machine, they may be due in this turn.
+        fired = 0;
+        when = env->now() + 20ms;
+        env->arm(gone, when - 18ms);
+        env->arm(kept, when);
+        env->turn(false);
+    }
     env->disarm(gone);
     EXPECT_TRUE(run_until([&] { return fired != 0; }));
     EXPECT_EQ(fired, 1);
