@@ -42,15 +42,15 @@ TEST_F(CallersLoopTest, streams_timers_and_tasks_work_without_turn) {
     Listener listener;
     User user;
     Descriptor server;
-    user.then_open = [&] {
-        server = listener.accept();
-        user.stream->write("ping");
-    };
     Call answer([&] {
         EXPECT_EQ(server.receive(4), "ping");
         server.send("pong");
     });
-    env->arm(answer, env->now() + 5ms);
+    user.then_open = [&] {
+        server = listener.accept();
+        user.stream->write("ping");
+        env->arm(answer, env->now() + 5ms);
+    };
     Call end([&] { uv_stop(&loop); });
     user.then_data = [&] { env->post(end); };
     user.stream = env->connect(listener.endpoint(), user);
