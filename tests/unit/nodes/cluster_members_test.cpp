@@ -105,6 +105,32 @@ class ClusterWaiter : public ClusterMembers {
     int maps = 0;
 };
 
+/// Asks for the lock "r" in the turn in which a member's first handshake ends. Rule N5.
+class ClusterNewcomer : public ClusterMembers {
+  protected:
+    Admission on_handshake(int, const ServerIdentity&) override {
+        env.post(call);
+        return {};
+    }
+    void acquire() {
+        scripted = true;
+        cluster->ask({.step = Step::acquire, .resource = "r", .token = &next, .ttl = s(9)}, *this,
+                     1);
+    }
+
+    const Token former = token('a'), next = token('b');
+    env::TaskOf<&ClusterNewcomer::acquire> call{*this};
+};
+
+TEST_F(ClusterNewcomer, follows_the_undo_that_has_waited_for_the_member) {
+    cluster = std::make_unique<ClusterNode>(parse_node_uri("redis+cluster://10.0.0.1").value(),
+                                            options, env);
+    cluster->open(3, *this);
+    cluster->undo("r", former, s(9));
+    env.run();
+    EXPECT_THAT(env.last().take(), ::testing::ContainsRegex("a{32}.*b{32}"));
+}
+
 TEST_F(ClusterWaiter, subscribes_again_when_its_slot_has_moved) {
     move_slot("r");
     ASSERT_EQ(woken.size(), 1U);
