@@ -119,6 +119,16 @@ Time Leftovers::orphan_since(Attempt& attempt) {
     return std::max(decided + known.lag.count(), known.looked_at[i]);
 }
 
+/// Rule N23: after BUSY or LOADING, the client pings at the pace of its back-off.
+bool Leftovers::was_handshake_refused(int process, int node) const {
+    const Time at = ways_.handshake_at(process, node);
+    return std::ranges::any_of(ledger_.plan().faults, [&](const Fault& fault) {
+        return (fault.kind == FaultKind::busy || fault.kind == FaultKind::loading) &&
+               (fault.nodes >> node & 1U) != 0 && fault.start <= at &&
+               at <= fault.start + fault.length;
+    });
+}
+
 Time Leftovers::allowed_until(Attempt& attempt, int node, Time since) {
     if (ledger_.plan().dapr) return allowed_behind_sidecar(attempt, node, since);
     const SimProcess& client = *known_[static_cast<std::size_t>(attempt.process)].process;
@@ -131,7 +141,8 @@ Time Leftovers::allowed_until(Attempt& attempt, int node, Time since) {
         attempt.belief != nullptr && options.max_backlog <= 16 &&
         std::none_of(attempt.votes.begin(), attempt.votes.end(), was_released);
     const Time queued = may_be_queued ? std::max(options.connect_timeout.count(), kSecond) : 0;
-    const Time until = std::max(since, in_order) + kUndone + queued;
+    const Time pinging = was_handshake_refused(attempt.process, node) ? kFound : 0;
+    const Time until = std::max(since, in_order + pinging) + kUndone + queued;
     const NodePlan& plan = ledger_.plan().nodes[static_cast<std::size_t>(node)];
     if (!plan.no_kill && !plan.no_info) return until;
     const Vote& vote = attempt.votes[static_cast<std::size_t>(node)];

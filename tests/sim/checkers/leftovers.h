@@ -7,7 +7,8 @@
 //   of the round, or the release; the end of every fault between this process and this server; the
 //   handshake of the current connection (rule N6). kUndone covers round trips of at most a few ms,
 //   a script that has to be sent as text (rule N9), and the 250 ms after which an undo is repeated
-//   that a server could not execute.
+//   that a server could not execute. If the server refused that handshake with BUSY or LOADING,
+//   the client repeats it within kFound.
 // - If CLIENT KILL is refused, or the run_id that makes it safe, a SET of a former connection may
 //   come after the undo. The undo is repeated 1 s and ttl after that handshake (rule N6). A SET
 //   that comes after both stays until its lease ends.
@@ -76,6 +77,7 @@ class Leftovers {
     };
 
     Time orphan_since(Attempt& attempt);
+    bool was_handshake_refused(int process, int node) const;
     Time allowed_until(Attempt& attempt, int node, Time orphan_since);
     Time allowed_behind_sidecar(const Attempt& attempt, int node, Time orphan_since);
     bool came_too_late(const Attempt& attempt, int node) const;
