@@ -131,6 +131,19 @@ TEST_F(ClusterNewcomer, follows_the_undo_that_has_waited_for_the_member) {
     EXPECT_THAT(env.last().take(), ::testing::ContainsRegex("a{32}.*b{32}"));
 }
 
+TEST_F(ClusterMembers, a_question_after_the_close_does_not_wait_for_a_member) {
+    primary = "10.0.0.3";
+    silent = {primary};
+    open_cluster("10.0.0.1");
+    ASSERT_FALSE(cluster->settled());
+    cluster->close();
+    const Token mine = token('a');
+    cluster->ask({.step = Step::acquire, .resource = "r", .token = &mine, .ttl = s(9)}, *this, 1);
+    env.run();
+    ASSERT_EQ(heard.size(), 1U);
+    EXPECT_EQ(heard[0].cause, CauseClass::closed);
+}
+
 TEST_F(ClusterWaiter, subscribes_again_when_its_slot_has_moved) {
     move_slot("r");
     ASSERT_EQ(woken.size(), 1U);
