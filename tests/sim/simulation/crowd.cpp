@@ -247,9 +247,7 @@ class Crowd {
 
     void check_order(const Worker& winner) {
         for (const Worker& other : workers_) {
-            // Rule U1: the winner may still count the clock of a quarantined server.
-            const Time margin =
-                quarantined_ ? kMuchEarlier + clocks_differ_ : much_earlier(other, winner);
+            const Time margin = much_earlier(other, winner);
             if (!waits(other) || other.called + margin > winner.called) continue;
             if (other.called < outage_until_) continue;
             // Rule U7: a writer cannot tell the key of new readers from the one that cut it off.
@@ -367,7 +365,6 @@ class Crowd {
         away_ = &server;
         kind == 6 ? demote(server) : stop(server, kind == 4);
         away_ = nullptr;
-        quarantined_ = kind != 4;
         pass(kAfterOutage + 1'500 * kMilli);
     }
 
@@ -455,7 +452,6 @@ class Crowd {
     const SimServer* away_ = nullptr;
     Time clear_at_ = 0, cut_off_at_ = 0;  ///< When a minority last had no key, and a lasting one.
     std::string line_, slots_line_;
-    bool quarantined_ = false;  ///< A server is, for longer than this run lasts.
     bool has_dead_ = false, may_linger_ = false, hit_server_ = false, over_ = false;
 };
 

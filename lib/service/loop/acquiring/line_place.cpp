@@ -99,6 +99,11 @@ void LinePlace::move_to(const Claim& claim, int spare) {
         place_.clock() = lines_.clock;
         place_.clock().set_own(env_.wall_now(), env_.now());
     }
+    // Rule U1: the entry would fail there, but a grant may come before that answer. A cluster that
+    // is not ready may serve this key anyway.
+    lines_.keepers().each([&](int node) {
+        if (context_.node_count() > 1 && !context_.node(node).ready()) place_.clock().forget(node);
+    });
     place_.on_moved(claim, behind, now);
     spare_ = behind ? spare : 0;
     note_at_ = Instant::max();
