@@ -141,7 +141,7 @@ Time Leftovers::allowed_until(Attempt& attempt, int node, Time since) {
         attempt.belief != nullptr && options.max_backlog <= 16 &&
         std::none_of(attempt.votes.begin(), attempt.votes.end(), was_released);
     const Time queued = may_be_queued ? std::max(options.connect_timeout.count(), kSecond) : 0;
-    const Time pinging = was_handshake_refused(attempt.process, node) ? kFound : 0;
+    const Time pinging = was_handshake_refused(attempt.process, node) ? kPinged : 0;
     const Time until = std::max(since, in_order + pinging) + kUndone + queued;
     const NodePlan& plan = ledger_.plan().nodes[static_cast<std::size_t>(node)];
     if (!plan.no_kill && !plan.no_info) return until;

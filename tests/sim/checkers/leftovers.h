@@ -8,7 +8,8 @@
 //   handshake of the current connection (rule N6). kUndone covers round trips of at most a few ms,
 //   a script that has to be sent as text (rule N9), and the 250 ms after which an undo is repeated
 //   that a server could not execute. If the server refused that handshake with BUSY or LOADING,
-//   the client repeats it within kFound.
+//   the client repeats it within kPinged: a pause of up to 5 s, jittered by a quarter, by the
+//   slowest clock.
 // - If CLIENT KILL is refused, or the run_id that makes it safe, a SET of a former connection may
 //   come after the undo. The undo is repeated 1 s and ttl after that handshake (rule N6). A SET
 //   that comes after both stays until its lease ends.
@@ -37,6 +38,7 @@ namespace quorumlock::sim {
 
 inline constexpr Time kUndone = 500 * kMilli;
 inline constexpr Time kAskedAgain = 6'500 * kMilli;
+inline constexpr Time kPinged = 7'600 * kMilli;
 inline constexpr Time kFound = 16 * kSecond;
 
 class Leftovers {

@@ -114,6 +114,8 @@ class Link final : public Input {
     int service = 0;              ///< The service of its process that made it.
     int scripts = 0;              ///< Scripts loaded so far.
     bool handshake_done = false;  ///< The handshake was executed.
+    /// The last handshake got BUSY or LOADING.
+    bool handshake_refused = false;
     /// The number of commands of rounds that the server has read, without releases.
     std::size_t asks = 0;
     bool subscribes = false;  ///< It is subscribed to the server's notifications.

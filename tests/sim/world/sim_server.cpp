@@ -75,10 +75,12 @@ void SimServer::on_command(ClientId by, const std::vector<std::string_view>& wor
         return on_command(by, without_pin(words));
     if (words.size() > 3 && words[1] == nodes::kInfoScript) return on_command(by, {"INFO"});
     if (words.size() > 1 && words[1] == "KILL") may_have_closed_ = true;
-    // Four SCRIPT commands end the handshake.
-    if (serving_ != nullptr && !serving_->handshake_done && words[0] == "SCRIPT") {
-        serving_->handshake_done = ++serving_->scripts == 4;
-        if (serving_->handshake_done) events_.on_handshake(*serving_);
+    // Four SCRIPT commands end the handshake. The client repeats one that got BUSY or LOADING.
+    if (serving_ != nullptr && (!serving_->handshake_done || serving_->handshake_refused) &&
+        words[0] == "SCRIPT" && ++serving_->scripts % 4 == 0) {
+        serving_->handshake_done = true;
+        serving_->handshake_refused = redis_.state.busy || redis_.state.loading;
+        events_.on_handshake(*serving_);
     }
     if (serving_ != nullptr && words[0] == "SUBSCRIBE" && traits_.proxy < Proxy::envoy)
         serving_->subscribes = true;
