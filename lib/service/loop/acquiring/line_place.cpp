@@ -100,7 +100,8 @@ void LinePlace::move_to(const Claim& claim, int spare) {
         place_.clock().set_own(env_.wall_now(), env_.now());
     }
     // Rule U1: the entry would fail there, but a grant may come before that answer. A cluster that
-    // is not ready may serve this key anyway.
+    // is not ready may serve this key anyway. So the only node keeps its clock, and one of several
+    // shows it again in its reply, which can cost a second entry.
     lines_.keepers().each([&](int node) {
         if (context_.node_count() > 1 && !context_.node(node).ready()) place_.clock().forget(node);
     });
