@@ -22,6 +22,7 @@ class NodeWithClock final : public nodes::SimpleNode {
         : SimpleNode(std::move(its), "clock", std::to_string(ahead.count())), ahead_(ahead) {}
 
     bool ready() const noexcept override { return is_ready; }
+    std::uint64_t identity() const noexcept override { return is_cluster ? 0 : ahead_ / 1ms; }
     nodes::Abilities abilities() const noexcept override { return {.line = true}; }
     void perform(const nodes::Ask&, nodes::Reply reply) override {
         reply({.vote = NodeVote::refused});
@@ -37,7 +38,7 @@ class NodeWithClock final : public nodes::SimpleNode {
         return 0;
     }
 
-    bool is_ready = true, answers = true;
+    bool is_ready = true, answers = true, is_cluster = false;
     std::vector<std::int64_t> offsets;  ///< The seconds by which each entry's ticket was ahead.
 
   private:
@@ -75,11 +76,12 @@ TEST_F(Tickets, do_not_count_the_clock_of_a_server_that_is_not_ready) {
     EXPECT_EQ(wait(locks).at(0), 30);
 }
 
-TEST_F(Tickets, keep_the_clock_of_the_only_node_because_a_cluster_may_serve_the_key) {
-    LockService locks = open({10'500ms});
-    ASSERT_EQ(wait(locks).at(1), 10);
+TEST_F(Tickets, keep_the_clock_of_a_cluster_because_another_shard_may_serve_the_key) {
+    LockService locks = open({10'500ms, 20'500ms, 30'500ms});
+    servers[0]->is_cluster = true;
+    ASSERT_EQ(wait(locks).at(1), 20);
     servers[0]->is_ready = false;
-    EXPECT_EQ(wait(locks).at(0), 10);
+    EXPECT_EQ(wait(locks).at(0), 20);
 }
 
 }  // namespace

@@ -99,11 +99,11 @@ void LinePlace::move_to(const Claim& claim, int spare) {
         place_.clock() = lines_.clock;
         place_.clock().set_own(env_.wall_now(), env_.now());
     }
-    // Rule U1: the entry would fail there, but a grant may come before that answer. A cluster that
-    // is not ready may serve this key anyway. So the only node keeps its clock, and one of several
-    // shows it again in its reply, which can cost a second entry.
-    lines_.keepers().each([&](int node) {
-        if (context_.node_count() > 1 && !context_.node(node).ready()) place_.clock().forget(node);
+    // Rule U1: the entry would fail on a server that is not ready, but a grant may come before that
+    // answer. A node without an identity may be a cluster, whose other shards still serve this key.
+    lines_.keepers().each([&](int index) {
+        const nodes::Node& node = context_.node(index);
+        if (node.identity() != 0 && !node.ready()) place_.clock().forget(index);
     });
     place_.on_moved(claim, behind, now);
     spare_ = behind ? spare : 0;
