@@ -144,6 +144,13 @@ TEST_F(ClusterMembers, a_question_after_the_close_does_not_wait_for_a_member) {
     EXPECT_EQ(heard[0].cause, CauseClass::closed);
 }
 
+// Rule U1: with an identity, it would lose its clock whenever one shard is down.
+TEST_F(ClusterMembers, a_cluster_has_no_identity) {
+    open_cluster("10.0.0.1");
+    ASSERT_TRUE(cluster->ready());
+    EXPECT_EQ(cluster->identity(), 0U);
+}
+
 TEST_F(ClusterWaiter, subscribes_again_when_its_slot_has_moved) {
     move_slot("r");
     ASSERT_EQ(woken.size(), 1U);
