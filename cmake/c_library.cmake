@@ -10,7 +10,7 @@ set_target_properties(quorumlock_c_shared PROPERTIES OUTPUT_NAME quorumlock-c SO
 # A C program may also have linked the C++ library of a release. Each such soname gets an empty library that loads
 # the stable one. A symbolic link would not do, because ldconfig lists a file under its own soname.
 # A C++ program of that time finds none of its functions, instead of ones that expect other layouts.
-set(old_sonames 0.2 0.3 0.4 0.5 0.6 0.7 0.8 0.9 0.10 0.11 0.12)
+set(old_sonames 0.2 0.3 0.4 0.5 0.6 0.7 0.8 0.9 0.10 0.11 0.12 0.13)
 file(CONFIGURE OUTPUT old_soname.cpp CONTENT "")
 add_custom_target(quorumlock_old_sonames)
 foreach(old IN LISTS old_sonames)
