@@ -41,6 +41,7 @@ nav:
       - start/first-lock.md
       - start/first-hour.md
       - start/ways-to-lock.md
+      - start/link.md
       - guarantees.md
   - Guides:
       - guides/patterns.md
