@@ -43,6 +43,7 @@ nav:
       - start/ways-to-lock.md
       - start/link.md
       - guarantees.md
+      - limits.md
   - Guides:
       - guides/patterns.md
       - guides/cpp-server.md
@@ -92,6 +93,8 @@ nav:
       - reference/dotnet.md
   - Operations:
       - operations/choosing-servers.md
+      - operations/replication.md
+      - operations/proxies.md
       - operations/restarts.md
       - operations/troubleshooting.md
       - operations/deploy.md

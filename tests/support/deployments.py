@@ -24,7 +24,7 @@ def newer():
 
 def documented_failover(set_up):
     """The rows of the manual's table, as (where, commands, what to wait for)."""
-    page = (ROOT / "docs/operations/choosing-servers.md").read_text().partition("## Rolling upgrades")[2]
+    page = (ROOT / "docs/operations/replication.md").read_text().partition("## Rolling upgrades")[2]
     rows = re.search(rf"(?m)^\| {set_up} \|.*(\n\| \|.*)*", page)[0].splitlines()
     cells = [[cell.strip() for cell in row.split("|")[2:5]] for row in rows]
     return [(where, re.findall("`(.*?)`", commands), wait) for where, commands, wait in cells]

@@ -5,7 +5,7 @@ endpoint), and then kills, isolates, reshards and upgrades them, while processes
 under each restart guard. Half of these have never seen the server that is replaced. Beside them, jobs
 run in a loop and two long jobs go on. A database outside Redis shows whether two held at once.
 
-Then come planned failovers by the recipes of docs/operations/choosing-servers.md, also beside the
+Then come planned failovers by the recipes of docs/operations/replication.md, also beside the
 command of 0.2.0. These must never give two holders.
 
 The servers have default settings. A primary that is cut off has the two that this page asks for, and its
@@ -28,7 +28,7 @@ from redis_proxy import Proxy
 
 pytestmark = pytest.mark.ci
 MAX_TTL_MS = 2000
-PAGE = ROOT / "docs/operations/choosing-servers.md"
+PAGE = ROOT / "docs/operations/replication.md"
 
 
 def settings_for_cut_off() -> list[str]:

@@ -237,7 +237,7 @@ def test_without_time_in_scripts_the_advised_option_works(refuser):
 
 
 def test_the_check_before_a_failover_finds_a_primary_that_cannot_replicate(server, replica):
-    page = (ROOT / "docs/operations/choosing-servers.md").read_text()
+    page = (ROOT / "docs/operations/replication.md").read_text()
     check, failover, abort = (re.search(f"`({start}.*?)`", page)[1].replace("HOST PORT", f"{HOST} {replica.port}").split()
                               for start in ("CONFIG GET master", "FAILOVER TO", "FAILOVER ABORT"))
 

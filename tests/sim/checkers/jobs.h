@@ -7,8 +7,8 @@
 // - A caller skips if and only if it is covered, and does not ask to run `again`.
 // - It decides only after a majority of the servers has read the records.
 //
-// docs/operations/jobs.md states the one excuse: a skip if the right clocks cannot outvote a clock
-// that was set back. Calls must not overlap. Ticks judges those that do.
+// docs/limits.md states the one excuse: a skip if the right clocks cannot outvote a clock that was
+// set back. Calls must not overlap. Ticks judges those that do.
 #pragma once
 
 #include <cstddef>

@@ -30,7 +30,7 @@ class Votes {
     // These times are by the holder's clock.
     void validity_grew(const Attempt& attempt, std::int64_t end);
     void extended(const Attempt& attempt, std::int64_t called);
-    /// Nothing shows such a caller which keys were put back: see docs/guarantees.md.
+    /// Nothing shows such a caller which keys were put back: see docs/limits.md.
     void extended_by_token(const Attempt& attempt, Time called);
 
   private:
