@@ -10,7 +10,7 @@ Figures = dict[tuple[str, str, int, int], Optional[dict[str, Any]]]
 
 OURS, RIVAL = "quorumlock", "redis-plus-plus"
 COLOURS = {OURS: "#1a7f37", RIVAL: "#8c959f"}
-PLACES = {"loopback": "Servers on the same machine", "1ms": "Servers 1 ms away (round trip, simulated by a proxy)"}
+PLACES = {"loopback": "Servers on the same machine", "1ms": "A proxy simulates a round trip of 1 ms"}
 COUNTS = (1, 3, 5, 7)
 TITLE = "Milliseconds to acquire and release a lock (median): shorter is better"
 BASE, TALLEST = 280, 150
