@@ -33,6 +33,15 @@ void Answers::acquire_failed(const SimProcess& process, const Error& error, std:
     check_cause(process, error);
 }
 
+/// Rule G10: the grants of servers that the client may take for promoted.
+int Answers::doubted_grants(const Error& error) const {
+    if (ledger_.plan().guard != RestartGuard::automatic) return 0;
+    int found = 0;
+    for (int node = 0; node < std::ssize(error.nodes()); ++node)
+        found += error.nodes().at(node).vote == NodeVote::granted && ledger_.had_history(node);
+    return found;
+}
+
 void Answers::check_cause(const SimProcess& process, const Error& error) {
     const Errc code = error.code();
     const bool blames_nodes = code == Errc::no_quorum || code == Errc::rejected_by_server;
@@ -43,7 +52,9 @@ void Answers::check_cause(const SimProcess& process, const Error& error) {
     // An open node is also reported as unknown, so the counts are only bounds.
     const bool true_cause = blames_nodes ? failed + unknown > spare || is_split(error)
                                          : failed <= spare && count(error, NodeVote::refused) > 0;
-    const bool lost = count(error, NodeVote::granted) < ledger_.plan().quorum();
+    const int granted = count(error, NodeVote::granted);
+    const bool lost =
+        granted - (code == Errc::contended ? doubted_grants(error) : 0) < ledger_.plan().quorum();
     if (true_cause && lost) return;
     verdict_.report("answers", process.name() + " got an impossible error: " + error.to_string());
 }
@@ -58,7 +69,7 @@ void Answers::try_failed(const SimProcess& process, const Error& error, int reso
     if (error.held_here()) return;
     for (const Attempt& attempt : ledger_.attempts()) {
         if (attempt.resource != resource) continue;
-        int may_have = 0;
+        int may_have = doubted_grants(error);
         for (std::size_t node = 0; node < error.nodes().size(); ++node) {
             const NodeReport& line = error.nodes()[node];
             const Vote& vote = attempt.votes[node];

@@ -140,6 +140,7 @@ void Judge::on_key_gone(SimServer& server, Link* link, std::string_view key, std
 /// Rule G3: a service may assume a first start only if every server is young.
 void Judge::on_handshake(Link& link) {
     ways.on_handshake(link);
+    if (ledger.server(link.node()).redis().has_history()) ledger.showed_history(link.node());
     if (ledger.plan().guard != RestartGuard::automatic) return;
     for (int node = 0; node < ledger.nodes(); ++node) {
         SimServer& server = ledger.server(node);

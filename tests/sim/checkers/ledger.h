@@ -40,6 +40,7 @@ struct Vote {
     /// The key exists. It may have expired, because a clock may still go back.
     bool there = false;
     bool set_read = false;           ///< An ACQUIRE with this token was read here and could run.
+    bool met_a_key = false;          ///< The lock's key existed then.
     bool plain_set_read = false;     ///< That was a plain SET, and no script has followed it.
     bool extend_read = false;        ///< Likewise an EXTEND after it, so a REPAIR may follow.
     bool release_read = false;       ///< Likewise a RELEASE.
@@ -119,14 +120,22 @@ class Ledger {
     /// Likewise for all leases of the node, as long as `on`.
     void taint_all(int node, bool on, Time at) noexcept;
     bool tainted(int node, const Vote& vote) const noexcept;
+    bool tainted_since(int node, Time since) const noexcept;
 
     /// A service has sent a request to a node, perhaps for the first time.
     void asked(int process, int service, int node, Time at) {
         first_asked_.try_emplace({process, service, node}, at);
     }
     void promoted(int node, Time at) { promotions_[static_cast<std::size_t>(node)].push_back(at); }
-    /// Whether the node was promoted after this vote, and before the service of `other` first
-    /// connected. Nothing shows that service the promotion: docs/internals/safety.md.
+    /// kNever: there was none.
+    Time last_promotion(int node) const {
+        return promotions_.at(node).empty() ? kNever : promotions_.at(node).back();
+    }
+    /// A handshake has shown a replication history, so clients may take the server for promoted.
+    void showed_history(int node) { had_history_.at(node) = true; }
+    bool had_history(int node) const { return had_history_.at(node); }
+    /// Whether the default guard leaves this vote to rule G10, which Doubts checks: the node was
+    /// promoted after it, and before the service of `other` first connected.
     bool unaware(const Attempt& other, int node, const Vote& lost) const noexcept;
 
     /// Brings a vote up to date with the world's `now`. Returns whether it counts as held there.
@@ -148,6 +157,7 @@ class Ledger {
     std::array<int, kMostNodes> tainting_{};
     std::map<std::array<int, 3>, Time> first_asked_;  ///< By process, service and node.
     std::array<std::vector<Time>, kMostNodes> promotions_;
+    std::array<bool, kMostNodes> had_history_{};
 };
 
 }  // namespace quorumlock::sim

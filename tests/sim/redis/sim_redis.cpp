@@ -88,6 +88,14 @@ void SimRedis::promote() {
     impl_->core.identity.on_promoted();
 }
 
+bool SimRedis::has_history() const {
+    return impl_->core.identity.earlier_replication_id != std::string(40, '0');
+}
+
+bool SimRedis::shows_promotion() const {
+    return has_history() && !impl_->core.identity.history_from_file;
+}
+
 void SimRedis::serve_replica() { impl_->core.identity.on_replica(); }
 
 void SimRedis::flush_scripts() { impl_->core.scripts.clear(); }

@@ -185,6 +185,9 @@ class SimRedis {
     std::optional<WallMicros> expires(std::string_view key, WallMicros now) const;
     std::size_t keys(WallMicros now) const;
     const std::string& run_id() const;
+    /// Whether INFO shows an earlier replication id, and whether that comes from a promotion.
+    bool has_history() const;
+    bool shows_promotion() const;
     /// When this process started, by its clock.
     WallMicros started() const;
 
