@@ -77,6 +77,9 @@ struct Answer {
     LineAnswer line{};
     /// `failed`: it was not sent, because too many commands wait for a server that does reply.
     bool backlogged = false;
+    /// `granted` and `refused`, of an acquire: the server was a replica, and was promoted at this
+    /// instant or earlier. While it may lack a holder's key, another server's refusal outweighs it.
+    std::optional<Instant> promoted_at{};
 
     bool reports_change() const noexcept { return subscribed || armed; }
 };

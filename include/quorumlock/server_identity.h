@@ -47,6 +47,8 @@ struct ServerIdentity {
     /// `restarted`: connects were not refused meanwhile, so a proxy may still hold back those of
     /// other clients. If this is the only server, holders get more time to restore their keys.
     bool proxy_may_delay = false;
+    /// See Answer::promoted_at. A new service waits for all nodes if it needs such a server.
+    std::optional<Instant> promoted_at{};
 };
 
 QUORUMLOCK_OLD_NAMES_BEGIN

@@ -127,6 +127,10 @@ struct NodeOptions {
     std::string record_key{};
     /// A server that may hide a restart or a promotion gets no vote. Rule G6.
     bool refuses_unguarded = false;
+
+    /// The default guard with several nodes, which is the only one that keeps a restart record
+    /// without a quarantine for every promotion. Rule G10.
+    bool doubts_promotions() const noexcept { return !dates_promotions && !record_key.empty(); }
 };
 
 /// Returns uri.tls, with the name that the certificate must have: that of sni=, else the host.

@@ -145,9 +145,12 @@ bool KeyStates::on_refused(std::uint32_t attempt, const Refusal& why, Instant no
     // Rule W1: a notification may overtake the refusal that subscribed to it.
     const NodeSet subscribed = why.subscribed.minus(key.notified);
     key.busy = key.busy.minus(key.notified);
+    why.vetoes.each([&](int node) { key.first = static_cast<std::int8_t>(node); });
     set_state(key, State::taken,
-              now + (at_first ? recheck_delay(random) : until_expiry(why.remaining)));
+              now + (key.first >= 0 ? recheck_delay(random) : until_expiry(why.remaining)));
     key.watched = at_first ? !subscribed.empty() : blocks_quorum(subscribed);
+    // A watch would find a vetoed key free, and the next attempt would follow without a pause.
+    if (!why.vetoes.empty()) key.watched = true;
     if (!at_first) detect_cut_off(key, {why.taken, why.granted, why.mute}, now, random);
     if (!key.notified.empty()) wake_or_recheck(key, now, random);
     return at_first;

@@ -30,6 +30,7 @@ nodes::Admission Quarantines::on_handshake(int node, const nodes::ServerIdentity
     if (mode_ == RestartGuard::off) return {};
     record_.merge(server.record, now);
     seen_.add(node);
+    if (doubts(server.promoted_at, now)) met_doubted_.add(node);
     oldest_ = std::min(oldest_, server.started == Instant::max() ? Instant::min() : server.started);
     // A server that restarts soon after its promotion may have forgotten it.
     const bool was_promoted = server.replaced || mode_ == RestartGuard::strict;
@@ -160,6 +161,15 @@ std::size_t Quarantines::quarantined(Instant now) const {
         if (server.until > now) nodes.add(server.node);
     }
     return static_cast<std::size_t>(nodes.size());
+}
+
+/// As long as the quarantine of a client that has seen the promotion.
+bool Quarantines::doubts(std::optional<Instant> promoted_at, Instant now) const {
+    if (!promoted_at) return false;
+    return now < end_for({.run_id = {},
+                          .from = *promoted_at,
+                          .longer = kCutOffPrimaryGrants,
+                          .first_seen = false});
 }
 
 }  // namespace quorumlock::protocol

@@ -1,10 +1,11 @@
 // The restart quarantine: a server that has started may have lost its locks, so it grants no new
-// ones until every lock it may have lost has ended. Pure. Rules G1, G3 and G4.
+// ones until every lock it may have lost has ended. Pure. Rules G1, G3, G4 and G10.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -71,6 +72,10 @@ class Quarantines {
     bool is_lengthened(int node, Instant now) const;
     /// How many nodes grant no new locks now.
     std::size_t quarantined(Instant now) const;
+    /// Returns true if a server that was promoted then may still lack a holder's key. Rule G10.
+    bool doubts(std::optional<Instant> promoted_at, Instant now) const;
+    /// The nodes that have had such a server at a handshake.
+    NodeSet met_doubted() const noexcept { return met_doubted_; }
 
   private:
     /// One process. A cluster has several in one node.
@@ -95,6 +100,7 @@ class Quarantines {
     RestartRecord record_;
     std::vector<Server> servers_;
     NodeSet seen_;
+    NodeSet met_doubted_;
     /// The earliest start of any server. min(): one hides its age.
     Instant oldest_ = Instant::max();
     /// When a first start was found. Servers that started before this instant belong to it.

@@ -249,7 +249,13 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
                 "locks are not re-entrant)";
         }
         text += expiry_text(left);
-        if (!report.held_here && servers_disagree(report)) text += leftover_advice("it", "NAME");
+        if (report.vetoed) {
+            text +=
+                "; only a minority of the servers has its key, but a server that was promoted may "
+                "have lost it";
+        } else if (!report.held_here && servers_disagree(report)) {
+            text += leftover_advice("it", "NAME");
+        }
         const bool writer_waits = std::ranges::any_of(report.replies, [](const NodeReply& reply) {
             return reply.refused() && reply.note == kWriterWaits;
         });

@@ -69,6 +69,7 @@ struct RoundReport {
     Nanos time_limit;
     Nanos wall;              ///< The wall clock, since 1970.
     bool held_here = false;  ///< This service already holds the lock.
+    bool vetoed = false;     ///< A minority has outweighed a promoted server (rule G10).
     /// Restarted servers are to blame if there is no quorum, and this is how long it takes until
     /// enough of them may vote.
     std::optional<Nanos> quorum_in{};

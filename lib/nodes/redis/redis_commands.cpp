@@ -39,6 +39,8 @@ std::string key_beside(std::string_view prefix, std::string_view resource) {
 std::string mark_key(std::string_view job) { return key_beside(kMarkPrefix, job); }
 
 std::string promotion_key(const NodeOptions& options) {
+    // The basic ACL allows every key that begins like the restart record (rule G10).
+    if (options.doubts_promotions()) return options.record_key + ":promoted";
     return (options.commands ? options.commands->prefix() : "") + std::string(kPromotionPrefix);
 }
 

@@ -134,8 +134,10 @@ void Core::consider_running() {
     if (!context_.life.is_connecting()) return;
     const auto settled = std::count_if(context_.nodes().begin(), context_.nodes().end(),
                                        [](auto& n) { return n->settled(); });
-    int ready = 0;
-    context_.all_nodes().each([&](int i) { ready += context_.node(i).ready() ? 1 : 0; });
+    NodeSet ready;
+    context_.all_nodes().each([&](int i) {
+        if (context_.node(i).ready()) ready.add(i);
+    });
     Instant wait_until = restarts_.start_not_before(connect_end_);
     if (awaits_late_servers(context_)) wait_until = std::max(wait_until, connect_end_);
     // A caller with a short wait keeps half of it to ask for the lock.
@@ -145,14 +147,19 @@ void Core::consider_running() {
         latest = std::min(latest, operation.deadline - operation.wait / 2);
     });
     wait_until = std::min(wait_until, latest);
+    const int needed = protocol::quorum(context_.node_count());
     if (settled == context_.node_count() && wait_until > env_.event_now()) {
         env_.arm(connect_timer_, wait_until);
     } else if (settled == context_.node_count()) {
         run();
-    } else if (ready >= protocol::quorum(context_.node_count())) {
-        const Instant end = std::exchange(quorum_seen_, true)
-                                ? connect_timer_.when()
-                                : std::min(connect_end_, env_.event_now() + kGrace);
+    } else if (ready.size() >= needed) {
+        // A node that is still connecting may have the key that a promoted server has lost
+        // (rule G10).
+        const bool doubts =
+            ready.minus(context_.servers().quarantines().met_doubted()).size() < needed;
+        const Instant soon = doubts ? connect_end_ : env_.event_now() + kGrace;
+        const Instant end = std::min(
+            std::exchange(quorum_seen_, true) ? connect_timer_.when() : connect_end_, soon);
         env_.arm(connect_timer_, std::min(end, latest));
     }
 }

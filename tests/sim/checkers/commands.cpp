@@ -107,6 +107,8 @@ void Commands::read_acquire(SimServer& server, Link& link, std::int64_t written,
                                         attempt->name() + " twice");
     }
     vote.set_read = true;
+    vote.met_a_key = server.redis().value(ledger_.plan().prefix + std::string(resource),
+                                          server.wall()) != nullptr;
     acquiring_ = true;
     attempt->written = std::min(attempt->written, written);
     changing_ = attempt->token;

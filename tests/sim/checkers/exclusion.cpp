@@ -18,12 +18,13 @@ void Belief::fire() {
 }
 
 Exclusion::Exclusion(World& world, Ledger& ledger, Renewals& renewals, const Cover& cover,
-                     Votes& votes, Verdict& verdict)
+                     Votes& votes, Doubts& doubts, Verdict& verdict)
     : world_(world),
       ledger_(ledger),
       renewals_(renewals),
       cover_(cover),
       votes_(votes),
+      doubts_(doubts),
       verdict_(verdict),
       recent_(ledger.plan().resources.size()),
       closed_(ledger.plan().processes.size()) {}
@@ -52,6 +53,7 @@ Belief* Exclusion::granted(SimProcess& process, const Lock& lock) {
     belief.validity_end = lock.validity_end().time_since_epoch().count();
     belief.begin = process.time();
     belief.until = process.clock().when(belief.validity_end);
+    doubts_.granted(process, *attempt, belief.validity_end);
     begin(belief);
     return &belief;
 }

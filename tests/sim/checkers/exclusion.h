@@ -14,7 +14,8 @@
 //    gave it to the other. By (1) any two beliefs have a node in common, so every overlap without
 //    an excuse is a violation. This is at least as strict as "N-Q+1 nodes still hold the first
 //    holder's key", since that many nodes are part of every quorum. A second holder whose own vote
-//    was lost is excused too.
+//    was lost is excused too. So is one that has missed a promotion under the default guard, if
+//    no other server could refuse it in time: see doubts.h.
 // 3. Validity. A quorum of nodes was asked so late that t + ttl - drift reaches the end of the
 //    validity, where t is the first byte of the command: rules A3, T2, T3 and E2. held() is false
 //    at and after that end by the holder's own clock, whatever pauses: rule T4. It is false when
@@ -38,6 +39,7 @@
 
 #include <quorumlock/lock.h>
 
+#include "tests/sim/checkers/doubts.h"
 #include "tests/sim/checkers/renewals.h"
 #include "tests/sim/checkers/votes.h"
 
@@ -71,7 +73,7 @@ struct Belief final : public Event {
 class Exclusion {
   public:
     Exclusion(World& world, Ledger& ledger, Renewals& renewals, const Cover& cover, Votes& votes,
-              Verdict& verdict);
+              Doubts& doubts, Verdict& verdict);
     ~Exclusion();
 
     /// The holder got the lock. `lock` must not move until let_go().
@@ -124,6 +126,7 @@ class Exclusion {
     Renewals& renewals_;
     const Cover& cover_;
     Votes& votes_;
+    Doubts& doubts_;
     Verdict& verdict_;
     std::deque<Belief> beliefs_;
     std::vector<Belief*> current_;  ///< Not over.

@@ -28,7 +28,8 @@ class Judge final : public ServerEvents, public DaprEvents {
           renewals(ledger, ways, verdict),
           cover(world, plan, servers),
           votes(world, ledger, cover, verdict),
-          exclusion(world, ledger, renewals, cover, votes, verdict),
+          doubts(ledger, ways, verdict),
+          exclusion(world, ledger, renewals, cover, votes, doubts, verdict),
           retries(world, ledger, ways, verdict),
           queues(world, ledger, ways, verdict),
           commands(world, ledger, renewals, retries, queues, votes, verdict),
@@ -48,6 +49,7 @@ class Judge final : public ServerEvents, public DaprEvents {
     Renewals renewals;
     Cover cover;
     Votes votes;
+    Doubts doubts;
     Exclusion exclusion;
     Retries retries;
     Queues queues;

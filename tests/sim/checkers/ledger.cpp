@@ -73,11 +73,16 @@ void Ledger::taint_all(int node, bool on, Time at) noexcept {
 }
 
 bool Ledger::tainted(int node, const Vote& vote) const noexcept {
+    return vote.cut_short || tainted_since(node, vote.applied);
+}
+
+bool Ledger::tainted_since(int node, Time since) const noexcept {
     const auto i = static_cast<std::size_t>(node);
-    return vote.cut_short || tainting_[i] > 0 || tainted_[i] > vote.applied;
+    return tainting_[i] > 0 || tainted_[i] > since;
 }
 
 bool Ledger::unaware(const Attempt& other, int node, const Vote& lost) const noexcept {
+    if (plan_.guard == RestartGuard::strict) return false;
     const auto found = first_asked_.find({other.process, other.service, node});
     const Time first_seen = found == first_asked_.end() ? kNever : found->second;
     const auto& all = promotions_[static_cast<std::size_t>(node)];

@@ -9,18 +9,21 @@ namespace {
 /// A share that ended this long ago cannot overlap a new one.
 constexpr Time kForgetShares = 10 * kSecond;
 
+/// A failover may lose a lock. Except under `strict`, a service that never connected to the former
+/// server then depends on another server's refusal (rule G10). drill_promotion.cpp checks that.
+bool may_miss_a_failover(const Plan& plan) {
+    return !plan.quarantined() && std::ranges::any_of(plan.faults, [](const Fault& fault) {
+        return fault.kind == FaultKind::readonly && fault.flag;
+    });
+}
+
 }  // namespace
 
 Sharing::Sharing(const Plan& plan, const Fences& fences, const Cover& cover, Verdict& verdict)
     : fences_(fences),
       cover_(cover),
       verdict_(verdict),
-      // A failover may lose a lock, and a service that never connected to the former server cannot
-      // know of it.
-      judges_holders_(plan.strict &&
-                      std::none_of(plan.faults.begin(), plan.faults.end(), [](const Fault& fault) {
-                          return fault.kind == FaultKind::readonly && fault.flag;
-                      })) {}
+      judges_holders_(plan.strict && !may_miss_a_failover(plan)) {}
 
 Time Sharing::end_of(const Share& share) {
     if (share.end != kNever) return share.end;

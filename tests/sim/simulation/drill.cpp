@@ -12,6 +12,7 @@ Outcome run_drill(std::uint64_t seed, bool telling) {
     if (seed % 128 == 118) return run_connection_drill(seed, telling);
     if (seed % 128 == 86) return run_one_server_drill(seed, telling);
     if (seed % 256 == 102) return run_endpoint_drill(seed, telling);
+    if (seed % 256 == 230) return run_promotion_drill(seed, telling);
     if (seed % 128 == 54) return run_proxy_drill(seed, telling);
     if (seed % 128 == 70) return run_outage_drill(seed, telling);
     return seed % 64 == 6 ? run_restart_drill(seed, telling) : run_failover_drill(seed, telling);

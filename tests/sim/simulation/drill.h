@@ -31,6 +31,8 @@ Outcome run_connection_drill(std::uint64_t seed, bool telling);
 Outcome run_endpoint_drill(std::uint64_t seed, bool telling);
 /// Rules A10, G5, G8, F10 and F11 (drill_one_server.cpp).
 Outcome run_one_server_drill(std::uint64_t seed, bool telling);
+/// Rule G10 (drill_promotion.cpp).
+Outcome run_promotion_drill(std::uint64_t seed, bool telling);
 
 class Drill {
   public:

@@ -127,6 +127,7 @@ class SetJudge {
                 -1, "size", Severity::note, "one node: when it is down, no lock can be taken",
                 "three nodes survive the loss of one, five of two" + std::string(kChangeList));
         }
+        failovers();
         if (count % 2 == 0) {
             return say(-1, "size", Severity::warning,
                        std::to_string(count) + " nodes survive the loss of " +
@@ -137,6 +138,20 @@ class SetJudge {
         say(-1, "size", Severity::ok,
             std::to_string(count) + " nodes survive the loss of " +
                 std::to_string(count - quorum_of(count)));
+    }
+
+    /// Replicas behind a plain endpoint have a warning of their own.
+    void failovers() {
+        const auto fails_over = [](const DoctorNode& node) {
+            return node.kind == "sentinel" || node.kind == "cluster";
+        };
+        if (terms_.service.restart_guard != RestartGuard::automatic) return;
+        if (std::ranges::none_of(nodes_, fails_over)) return;
+        say(-1, "failover", Severity::note,
+            "a failover can lose a lock. A program that starts afterwards gets that lock, unless "
+            "a server that has not failed over still has it and replies in time",
+            "check the fencing token where you write, or use --restart-guard strict, with which "
+            "no lock can be taken for a while after a majority has failed over");
     }
 
     void duplicates() {

@@ -306,11 +306,14 @@ void RedisConnector::date_promotion() {
     promoted_at_.reset();
     if (!server().was_replica) return admit();
     if (options_.dates_promotions) promoted_at_ = env_.event_now();
-    if (known_.former().known() && known_.former().replication_id() != server().replication_id) {
-        known_.info().promotion_seen = env_.event_now();
-    }
-    if (!options_.dates_promotions && !clock_is_behind()) return admit();
-    if (promotion_key_.empty()) return admit();
+    const bool is_new = known_.former().replication_id() != server().replication_id;
+    if (known_.former().known() && is_new) known_.info().promotion_seen = env_.event_now();
+    // Until the record says otherwise, the promotion may have been a moment ago (rule G10).
+    const bool doubts = options_.doubts_promotions();
+    if (doubts)
+        known_.info().doubted_since = is_new ? env_.event_now() : known_.former().doubted_since();
+    const bool needs_date = doubts ? is_new : options_.dates_promotions || clock_is_behind();
+    if (!needs_date || promotion_key_.empty()) return admit();
     phase_ = Phase::dating;  // within the handshake's time limit
     session_.write(
         resp::command({"EVAL", kPromotionScript, "1", promotion_key_, server().replication_id}));
@@ -320,7 +323,10 @@ void RedisConnector::date_promotion() {
 /// read the record, so they don't start a new quarantine.
 void RedisConnector::on_promotion_reply(const resp::Value& reply) {
     if (reply.type == Type::error) {
-        if (classify(reply.text).what == ServerError::noperm) {
+        if (options_.doubts_promotions()) {
+            // Without the record, every program that starts would doubt this server.
+            if (classify(reply.text).forbidden()) known_.info().doubted_since.reset();
+        } else if (classify(reply.text).what == ServerError::noperm) {
             add_remark(
                 known_.info().note,
                 "it was promoted, and may not record when (allow the key " + promotion_key_ +
@@ -331,8 +337,13 @@ void RedisConnector::on_promotion_reply(const resp::Value& reply) {
         return admit();
     }
     if (reply.type != Type::integer || reply.integer < 0) return address_failed(bad_reply());
-    known_.info().promotion_seen = env_.event_now() - clamped<milliseconds>(reply.integer);
-    if (options_.dates_promotions) promoted_at_ = server().promotion_seen;
+    const Instant seen = env_.event_now() - clamped<milliseconds>(reply.integer);
+    if (options_.doubts_promotions()) {
+        known_.info().doubted_since = seen;
+    } else {
+        known_.info().promotion_seen = seen;
+    }
+    if (options_.dates_promotions) promoted_at_ = seen;
     admit();
 }
 

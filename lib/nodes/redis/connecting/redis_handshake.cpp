@@ -320,6 +320,7 @@ ServerIdentity FormerServer::compare(const ServerInfo& server, std::optional<Ins
     ServerIdentity identity{.run_id = server.run_id};
     identity.hidden = hidden_fields(server);
     identity.eviction_policy = server.eviction_policy;
+    identity.promoted_at = server.doubted_since;
     if (server.uptime_s >= 0) {
         identity.started = now - clamped<std::chrono::seconds>(server.uptime_s);
     }
@@ -349,6 +350,7 @@ void FormerServer::admit(const ServerInfo& server) {
     if (was_replica_here(server)) replica_run_id_.clear();
     if (!server.run_id.empty()) run_id_ = server.run_id;
     if (!server.replication_id.empty()) replication_id_ = server.replication_id;
+    doubted_since_ = server.doubted_since;
 }
 
 }  // namespace quorumlock::nodes

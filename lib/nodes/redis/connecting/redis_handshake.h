@@ -76,6 +76,7 @@ struct ServerInfo {
     /// Where the backlog begins, relative to the end of that history. Negative also without one.
     std::int64_t backlog_start = -1;
     std::optional<Instant> promotion_seen{};   ///< When a client first saw it promoted. Rule F11.
+    std::optional<Instant> doubted_since{};    ///< Likewise, but only where rule G10 applies.
     std::int64_t replicas = 0;                 ///< How many are connected to it.
     std::optional<std::int64_t> departures{};  ///< See replica_departures().
     std::int64_t uptime_s = -1;           ///< In whole seconds, may be one too many. -1: not known.
@@ -176,6 +177,8 @@ class FormerServer {
     /// Changes with a promotion, and when a server gets its first replica.
     const std::string& replication_id() const noexcept { return replication_id_; }
     void set_replication_id(std::string_view id) { replication_id_.assign(id); }
+    /// See ServerInfo::doubted_since.
+    std::optional<Instant> doubted_since() const noexcept { return doubted_since_; }
 
   private:
     bool was_replica_here(const ServerInfo& server) const noexcept {
@@ -184,6 +187,7 @@ class FormerServer {
 
     std::string run_id_, replication_id_;
     Instant until_{};
+    std::optional<Instant> doubted_since_;
     std::string replica_run_id_;
 };
 

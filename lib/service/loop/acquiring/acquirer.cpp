@@ -149,6 +149,7 @@ Error Acquirer::error_of(Attempt& attempt, bool waited) {
     if (decision == protocol::AcquireDecision::contended) {
         report.held_here = leases_.holds(attempt.lease().resource());
         const protocol::Tally tally = attempt.tally();
+        report.vetoed = !tally.vetoes.empty();
         if (!report.held_here && tally.standing() == protocol::Standing::split) {
             return split_error(report, waited);
         }
@@ -307,7 +308,8 @@ void Acquirer::report_to_queue(Attempt& attempt) {
                                 .granted = report.votes.yes,
                                 .taken = held ? tally.votes.no | tally.votes.open : tally.votes.no,
                                 .mute = tally.mute(),
-                                .remaining = holder_remaining(report)};
+                                .remaining = holder_remaining(report),
+                                .vetoes = tally.vetoes};
     attempts_.abandon(operation);  // A retry's ACQUIRE comes after the undo on each connection.
     if (why.no_quorum && !cut) rounds_.outage().expedite_reconnects();
     const std::optional<Error>& last = operation.waiter.queue->last_error;

@@ -29,6 +29,9 @@ constexpr std::uint32_t kRepairTag = limits::kMaxNodes;
 constexpr Nanos kWaitForOwnVote = std::chrono::milliseconds(20);
 /// A client of version 0.7.0 may remove a key that a majority has lacked for this long.
 constexpr Nanos kGrantLasts = std::chrono::seconds(3);
+/// If the caller's deadline leaves a node less than this, or than four round trips, its silence
+/// does not show that it has failed (rule G10).
+constexpr Nanos kLeastSilence = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -252,6 +255,7 @@ void Attempt::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
         ask_the_others(node);
     }
     if (vote == NodeVote::granted) lease.add_holder(node);  // also after the decision
+    if (voters_.quarantines.doubts(answer.promoted_at, started_)) machine_.doubt(node);
     const AcquireDecision decision = machine_.on_vote(node, vote, now, answer.counter);
     if (!decided_ && decision != AcquireDecision::acquired && !machine_.votes().no.empty() &&
         voters_.count() - open_.size() >= protocol::quorum(voters_.count())) {
@@ -274,7 +278,10 @@ void Attempt::ask_the_others(int first) {
 
 void Attempt::on_time_limit() {
     if (one_first_) return events_->on_first_failed(*lease_, -1, {});
-    apply(machine_.on_time_limit(env_.event_now()));
+    const Instant now = env_.event_now();
+    const bool is_short =
+        cut_by_caller_ && time_limit_ < std::max(kLeastSilence, 4 * voters_.trips.longest());
+    apply(is_short ? machine_.on_cut_short(now) : machine_.on_time_limit(now));
 }
 
 void Attempt::apply(AcquireDecision decision) {
@@ -295,6 +302,7 @@ void Attempt::apply(AcquireDecision decision) {
 protocol::Tally Attempt::tally() const {
     protocol::Tally tally{voters_.count(), machine_.votes()};
     for (std::size_t i = 0; i < replies_.size(); ++i) tally.parties[i] = replies_[i].party;
+    tally.vetoes = machine_.vetoes();
     return tally;
 }
 

@@ -1,6 +1,7 @@
 #include "lib/service/loop/rounds/voters.h"
 
 #include "lib/service/loop/context.h"
+#include "lib/service/loop/servers/servers.h"
 
 namespace quorumlock::detail {
 
@@ -11,6 +12,7 @@ Voters::Voters(const Context& context)
       all(context.all_nodes()),
       observations(context.observations()),
       labels(context.labels()),
+      quarantines(context.servers().quarantines()),
       trips(settings, nodes.size()),
       notes(context),
       swaps(context),

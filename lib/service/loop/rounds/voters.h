@@ -13,6 +13,7 @@
 
 #include "lib/base/node_set.h"
 #include "lib/env/env.h"
+#include "lib/protocol/quarantine.h"
 #include "lib/service/loop/rounds/background_releases.h"
 #include "lib/service/loop/rounds/holder_notes.h"
 #include "lib/service/loop/rounds/late_answers.h"
@@ -42,6 +43,7 @@ class Voters {
     const NodeSet all;
     Observations* const observations;
     const std::vector<std::string>& labels;
+    const protocol::Quarantines& quarantines;
     RoundTrips trips;
     HolderNotes notes;
     PendingSwaps swaps;

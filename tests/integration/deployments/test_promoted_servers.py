@@ -1,0 +1,53 @@
+"""One of three nodes fails over, and loses a lock that was on only two. Rules G1 and G10."""
+import re
+import shlex
+import subprocess
+import time
+
+import pytest
+
+from project import COMMAND, ROOT, until
+from redis_servers import Server, Servers
+
+STRANGER = "a" * 32
+MEMBER = ("--cluster-enabled", "yes", "--repl-diskless-sync-delay", "0")
+# Servers are old after a second, and a failover counts for 16 s. No call depends on the machine's speed.
+OPTIONS = ("--max-ttl", "1s", "--node-timeout", "900ms", "--connect-timeout", "10s")
+
+
+def command(nodes, *words):
+    return [COMMAND, "--nodes", ",".join(nodes), *OPTIONS, *words]
+
+
+def run(nodes, name, *words):
+    return subprocess.run(command(nodes, "run", name, *words, "--", "true"), capture_output=True, text=True, timeout=60, check=False)
+
+
+def await_age(*servers):
+    until(lambda: all(int(re.search(r"uptime_in_seconds:(\d+)", each.command("INFO", "server"))[1]) > 3 for each in servers))
+
+
+def test_a_new_program_with_the_basic_acl_believes_the_server_that_still_has_the_lock():
+    acl = shlex.split(re.search(r"(?m)^ACL SETUSER .*", (ROOT / "docs/operations/permissions.md").read_text())[0])
+    with Servers(3) as servers:
+        promoted, witness, _ = servers
+        servers.command(*acl)
+        nodes = [each.uri.replace("//", "//locks:PASSWORD@") for each in servers]
+        witness.command("SET", "orders:1", STRANGER, "PX", 600_000)
+        await_age(*servers)
+        assert run(nodes, "orders:1").returncode == 0, "without a failover, one key blocks nobody"
+        assert not any(servers.command("EXISTS", "quorumlock:restarts:promoted"))
+
+        promoted.command("REPLICAOF", "127.0.0.1", 1)
+        promoted.command("REPLICAOF", "NO", "ONE")
+        refused = run(nodes, "orders:1")
+        assert refused.returncode == 75 and "promoted" in refused.stderr and "break" not in refused.stderr, refused.stderr
+        promoted.command("SET", "orders:2", STRANGER, "PX", 600_000)
+        assert run(nodes, "orders:2").returncode == 0, "a release that the failover has missed"
+        assert not any("restarts" in str(each) for each in servers.command("ACL", "LOG"))
+
+        history, _, since = promoted.command("GET", "quorumlock:restarts:promoted").partition(" ")
+        promoted.command("SET", "quorumlock:restarts:promoted", f"{history} {int(since) - 600_000}")
+        assert run(nodes, "orders:1").returncode == 0, "an old failover"
+
+
