@@ -99,6 +99,8 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void expect_cluster(const ClusterIds& ids) noexcept { connector_.expect_cluster(ids); }
     void mark_server_known() noexcept { session().pacer().mark_server_known(); }
     void share_tls_with(const RedisSession& other) { session().share_tls_with(other); }
+    /// The server of the last handshake was promoted.
+    bool was_replica() const noexcept { return connector_.server().was_replica; }
     void set_named(bool named) { connector_.set_named(named); }
     /// The member has no slots any more. If it is silent or down, `heir` gets its undos.
     void pass_undos_to(Node& heir);

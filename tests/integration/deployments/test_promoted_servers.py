@@ -51,3 +51,38 @@ def test_a_new_program_with_the_basic_acl_believes_the_server_that_still_has_the
         assert run(nodes, "orders:1").returncode == 0, "an old failover"
 
 
+@pytest.mark.parametrize("event", ["failover", "resharding"])
+def test_a_running_program_quarantines_a_cluster_only_after_a_failover(event):
+    with Server(*MEMBER) as first, Server(*MEMBER) as second, Servers(2) as others:
+        first.command("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        second.command("CLUSTER", "MEET", first.host, first.port)
+        first_id, second_id = (each.command("CLUSTER", "MYID") for each in (first, second))
+        until(lambda: "cluster_state:ok" in second.command("CLUSTER", "INFO") and second_id in first.command("CLUSTER", "NODES"))
+        second.command("CLUSTER", "REPLICATE", first_id)
+        until(lambda: "master_link_status:up" in second.command("INFO", "replication"))
+        first.command("ACL", "SETUSER", "default", "-psync", "-sync")
+        first.command("CLIENT", "KILL", "TYPE", "replica")
+        if event == "resharding":  # The new shard is a former replica too.
+            second.command("CLUSTER", "RESET")
+            second.command("CLUSTER", "MEET", first.host, first.port)
+            until(lambda: "cluster_state:ok" in second.command("CLUSTER", "INFO") and
+                  "slave" not in first.command("CLUSTER", "NODES"))
+        await_age(first, second, *others)
+        first.command("SET", "order", STRANGER, "PX", 600_000)
+        others[0].kill()  # It has the lock's other key, and cannot object.
+        nodes = [f"redis+cluster://{first.host}:{first.port},{second.host}:{second.port}", *(each.uri for each in others)]
+        with subprocess.Popen(command(nodes, "run", "order", "--wait", "1m", "--", "true")) as waiter:
+            try:
+                until(lambda: first.command("PUBSUB", "CHANNELS"))
+                began = time.monotonic()
+                if event == "failover":
+                    first.kill()
+                    second.command("CLUSTER", "FAILOVER", "TAKEOVER")
+                else:
+                    slot = first.command("CLUSTER", "KEYSLOT", "order")
+                    second.command("CLUSTER", "SETSLOT", slot, "IMPORTING", first_id)
+                    second.command("CLUSTER", "SETSLOT", slot, "NODE", second_id)
+                assert waiter.wait(timeout=90) == 0
+            finally:
+                waiter.kill()
+        assert (time.monotonic() - began > 16) == (event == "failover")

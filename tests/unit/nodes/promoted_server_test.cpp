@@ -1,5 +1,8 @@
 // What a node among several reports about a promoted server, with the default guard. Rules G1 and
 // G10.
+#include <set>
+
+#include "lib/nodes/redis/cluster/cluster_node.h"
 #include "tests/unit/nodes/redis_node_fixture.h"
 
 namespace quorumlock::nodes {
@@ -69,6 +72,121 @@ TEST_F(PromotedServer, the_only_node_and_a_server_without_a_past_get_no_command)
     redis.replication = kFormerReplica;
     open();
     EXPECT_EQ(date_of_a_grant(), std::nullopt);
+    EXPECT_THAT(dated, ::testing::IsEmpty());
+}
+
+/// The cluster begins with one primary, which the node has reached.
+class PromotedMember : public PromotedServer {
+  protected:
+    static constexpr const char* kFirst = "10.0.0.1";
+    static constexpr const char* kSecond = "10.0.0.2";
+    static constexpr const char* kThird = "10.0.0.3";
+
+    PromotedMember() {
+        redis.run_ids = {{kSecond, "run-2"}, {kThird, "run-3"}};
+        env.on_sent = [this, server = env.on_sent](testing::FakeConnection& connection) {
+            if (connection.received().find("SLOTS") != std::string::npos) {
+                if (!connection.take().empty() && !map.empty()) connection.feed(map);
+            } else if (!silent.contains(connection.to.address)) {
+                server(connection);
+            }
+        };
+    }
+    static std::string range(int first, int last, const std::string& host) {
+        return "*3\r\n:" + std::to_string(first) + "\r\n:" + std::to_string(last) + "\r\n*2\r\n" +
+               testing::bulk(host) + ":6379\r\n";
+    }
+    static std::string all_at(const std::string& host) { return "*1\r\n" + range(0, 16383, host); }
+    void on_node_changed(int) override {}
+    void open_cluster() {
+        cluster = std::make_unique<ClusterNode>(parse_node_uri("redis+cluster://10.0.0.9").value(),
+                                                options, env);
+        cluster->open(3, *this);
+        env.advance(s(2));
+    }
+    /// The node learns of the new map because the first primary stops replying.
+    void change_to(const std::string& new_map) {
+        silent.insert(kFirst);
+        map = new_map;
+        for (const auto& each : std::vector(env.connections)) {
+            if (each->alive()) each->close();
+        }
+        env.advance(s(3));
+    }
+    /// What the node has said at the first handshake of this process.
+    const Handshake& first_sight_of(const std::string& run_id) {
+        const auto found = std::ranges::find(identities, run_id, &Handshake::run_id);
+        return identities.at(static_cast<std::size_t>(found - identities.begin()));
+    }
+
+    std::string map = all_at(kFirst);
+    std::set<std::string> silent;
+    std::unique_ptr<ClusterNode> cluster;
+};
+
+TEST_F(PromotedMember, replaces_the_primary_since_its_recorded_promotion) {
+    open_cluster();
+    redis.replication = kFormerReplica;
+    const Instant changed = env.now();
+    change_to(all_at(kSecond));
+    EXPECT_TRUE(first_sight_of("run-2").replaced);
+    EXPECT_GE(first_sight_of("run-2").replaced_at, changed - s(5));
+    EXPECT_LT(first_sight_of("run-2").replaced_at, changed);
+    EXPECT_THAT(dated, ::testing::ElementsAre("quorumlock:restarts:promoted:" + tag_of_slot(16383) +
+                                              " promoted"));
+}
+
+TEST_F(PromotedMember, replaces_it_also_after_a_successor_that_never_replied) {
+    open_cluster();
+    silent.insert(kSecond);
+    change_to(all_at(kSecond));
+    redis.replication = kFormerReplica;
+    change_to(all_at(kThird));
+    EXPECT_TRUE(first_sight_of("run-3").replaced);
+}
+
+TEST_F(PromotedMember, has_no_vote_between_a_redirection_and_the_map) {
+    open_cluster();
+    map.clear();
+    redis.replication = kFormerReplica;
+    vote = "-MOVED " + std::to_string(cluster_slot("r")) + " 10.0.0.2:6379\r\n";
+    const Token mine = token('a');
+    cluster->ask({.step = Step::release, .resource = "r", .token = &mine, .ttl = s(9)}, *this, 1);
+    env.advance(ms(10));
+    EXPECT_THAT(cluster->status().cause.text, ::testing::HasSubstr("the map does not show yet"));
+    EXPECT_EQ(identities.size(), 1U);
+    vote = ":1\r\n";
+    change_to(all_at(kSecond));
+    EXPECT_TRUE(first_sight_of("run-2").replaced);
+}
+
+TEST_F(PromotedMember, a_former_replica_that_gets_some_slots_replaces_nobody) {
+    open_cluster();
+    redis.replication = kFormerReplica;
+    change_to("*2\r\n" + range(0, 99, kFirst) + range(100, 16383, kSecond));
+    EXPECT_FALSE(first_sight_of("run-2").replaced);
+}
+
+TEST_F(PromotedMember, a_new_shard_that_gets_all_slots_replaces_nobody) {
+    open_cluster();
+    change_to(all_at(kSecond));
+    EXPECT_FALSE(first_sight_of("run-2").replaced);
+}
+
+TEST_F(PromotedMember, replaces_nobody_if_its_primary_was_never_reached) {
+    silent.insert(kFirst);
+    open_cluster();
+    redis.replication = kFormerReplica;
+    change_to(all_at(kSecond));
+    EXPECT_FALSE(first_sight_of("run-2").replaced);
+}
+
+TEST_F(PromotedMember, replaces_nobody_in_the_only_cluster) {
+    options.record_key.clear();
+    open_cluster();
+    redis.replication = kFormerReplica;
+    change_to(all_at(kSecond));
+    EXPECT_FALSE(first_sight_of("run-2").replaced);
     EXPECT_THAT(dated, ::testing::IsEmpty());
 }
 
