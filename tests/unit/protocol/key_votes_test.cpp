@@ -52,6 +52,8 @@ struct World {
         votes.on_late_answer(node, NodeVote::refused);
         if (keys[node].proof == Proof::needless) keys[node] = {.may_exist = false};
     }
+    /// Nobody checks which process has sent it, so it changes nothing (rule G9).
+    void grant_late(int node) { votes.on_late_answer(node, NodeVote::granted); }
     void repair(int node, bool quarantined) {
         Key& key = keys[node];
         key.repair = votes.begin_repair(node, quarantined);
@@ -152,6 +154,7 @@ class Search {
   private:
     void try_events_of(int node) {
         for (const bool quarantined : {false, true}) then(&World::find, node, quarantined);
+        then(&World::grant_late, node);
         if (now_.keys[node].repair) {
             for (const NodeVote vote :
                  {NodeVote::granted, NodeVote::refused, NodeVote::failed, NodeVote::unknown})

@@ -4,6 +4,8 @@
 
 #include <string>
 
+#include <quorumlock/testing/virtual_time.h>
+
 #include "tests/support/service_world.h"
 #include "tests/unit/service/redis_service_fixture.h"
 
@@ -31,6 +33,46 @@ TEST(RestoredKeys, a_second_repair_does_not_revive_a_broken_lock) {
     slow.wake();
     world.env.advance(1s);
     EXPECT_FALSE(world.after(0s, lock.extend(30s)));
+}
+
+TEST(RestoredKeys, a_lock_is_new_only_for_a_few_seconds) {
+    ServiceWorld world(3);
+    world.open();
+    world.nodes[2]->mode = Mode::refuse;
+    Lock lock = world.try_acquire("r", 30s).value();
+    world.env.advance(5s);
+    world.nodes[1]->forget("r");
+    world.nodes[2]->mode = Mode::normal;
+    world.env.advance(3s);
+    ASSERT_GT(world.nodes[2]->count("heal"), 0U);
+    EXPECT_FALSE(world.after(0s, lock.extend(30s))) << "its first key there needs a proof too";
+}
+
+TEST(RestoredKeys, a_key_that_is_gone_again_in_the_round_of_its_proof_is_not_a_vote) {
+    ServiceWorld world(3);
+    world.open();
+    Lock lock = world.try_acquire("r", 30s).value();
+    ScriptedNode& flaky = *world.nodes[0];
+    flaky.next = {Mode::lose, Mode::normal, Mode::refuse};
+    ASSERT_TRUE(world.after(0s, lock.extend(30s)));
+    world.env.advance(1s);
+    ASSERT_TRUE(flaky.next.empty());
+    EXPECT_EQ(lock.votes(), 2);
+}
+
+TEST(RestoredKeys, a_repair_that_a_failed_downgrade_has_cut_off_is_sent_again) {
+    const ScriptedNodes nodes(3);
+    VirtualTime time;
+    LockService locks = time.open({.nodes = nodes.factories()}).value();
+    Lock lock = locks.acquire("r").get().value();
+    nodes[0].next = {Mode::lose, Mode::hang};
+    ASSERT_TRUE(lock.extend(30s).get());
+    ASSERT_EQ(nodes[0].count("heal"), 1U);
+    nodes[1].change(/*ready_now=*/false, /*settled_now=*/true);
+    ASSERT_EQ(lock.downgrade().get().error().code(), Errc::no_quorum);
+    nodes[1].change(/*ready_now=*/true, /*settled_now=*/true);
+    ASSERT_TRUE(lock.extend(30s).get());
+    EXPECT_TRUE(nodes[0].holds("r"));
 }
 
 class RestoredRedisKeys : public RedisServiceTest {
