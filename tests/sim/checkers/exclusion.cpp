@@ -259,7 +259,10 @@ void Exclusion::note_break(Belief& belief) {
         });
     if (deleted < ledger_.plan().quorum()) return;
     // A restart of the only server can lose the counter that shows the break: rule G7.
-    if (ledger_.nodes() == 1 && ledger_.plan().guard == RestartGuard::automatic) return;
+    const Plan& plan = ledger_.plan();
+    if (ledger_.nodes() == 1 && plan.guard == RestartGuard::automatic &&
+        std::ranges::any_of(plan.faults, is_guarded_against, &Fault::kind))
+        return;
     belief.latest_end =
         belief.process->reading() + ledger_.plan().trusted(belief.attempt->ttl).count();
 }

@@ -8,12 +8,6 @@ namespace quorumlock::sim {
 
 namespace {
 
-/// Whether a quarantine may follow this fault: rule G1.
-bool is_guarded_against(FaultKind kind) {
-    return kind == FaultKind::crash_keep || kind == FaultKind::crash_lose ||
-           kind == FaultKind::restart_storm || kind == FaultKind::readonly;
-}
-
 /// Whether the lock is the one that readers share. Only Sharing checks it.
 bool is_shared(const std::vector<std::string_view>& words) {
     return std::any_of(words.begin(), words.end(),

@@ -78,6 +78,11 @@ const char* fault_name(FaultKind kind) noexcept;
 /// Whether two clients may hold a lock at once after this fault, without a mistake of ours: see the
 /// promise in docs/internals/safety.md.
 bool excuses(FaultKind kind) noexcept;
+/// Whether it restarts or demotes a server, so that a quarantine may follow: rule G1.
+inline bool is_guarded_against(FaultKind kind) noexcept {
+    return kind == FaultKind::crash_keep || kind == FaultKind::crash_lose ||
+           kind == FaultKind::restart_storm || kind == FaultKind::readonly;
+}
 
 /// A single fault of a run.
 struct Fault {
