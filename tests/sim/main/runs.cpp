@@ -16,7 +16,7 @@ using Printed = unsigned long long;
 void print_digest(const Scenario& scenario, const Outcome& outcome) {
     const Totals& its = outcome.totals;
     const bool is_accused = outcome.violation && outcome.violation->rule == "exclusion";
-    const std::pair<const char*, std::int64_t> totals[] = {
+    std::vector<std::pair<std::string, std::int64_t>> totals = {
         {"violations", outcome.violation.has_value()},
         {"calls", its.calls},
         {"failed calls", its.failed_calls},
@@ -26,9 +26,11 @@ void print_digest(const Scenario& scenario, const Outcome& outcome) {
         {"excused overlaps", std::max<std::int64_t>(its.overlaps - is_accused, 0)},
         {"time to recover (ms)", its.recovery / kMilli},
         {"connections", its.connections}};
+    for (const auto& [reason, count] : its.excused_passes)
+        totals.emplace_back("passed: " + std::string(reason), count);
     std::string text;
     for (const auto& [name, value] : totals)
-        text += (text.empty() ? "\"" : ", \"") + std::string(name) + "\": " + std::to_string(value);
+        text += (text.empty() ? "\"" : ", \"") + name + "\": " + std::to_string(value);
     std::printf("{\"scenario\": \"%s\", \"seed\": %llu, \"hash\": \"%016llx\", \"totals\": {%s}}\n",
                 std::string(scenario.name).c_str(), static_cast<Printed>(outcome.seed),
                 static_cast<Printed>(outcome.hash), text.c_str());

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lib/service/handles/lease.h"
@@ -24,6 +25,8 @@ struct Totals {
     /// For each return of a service's quorum: the time since the last fault began or ended.
     Time recovery = 0;
     std::int64_t connections = 0;
+    /// By reason: how often a checker has excused that a waiter was passed.
+    std::map<std::string_view, std::int64_t> excused_passes{};
 };
 
 /// One lock that a service has been granted.

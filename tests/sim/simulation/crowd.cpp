@@ -245,29 +245,39 @@ class Crowd {
                                     [&](const Worker& each) { return may_be_ahead(each, worker); });
     }
 
+    /// Returns why the winner may pass a waiter that called earlier, or an empty text.
+    std::string_view excuse_for(const Worker& winner, const Worker& other) const {
+        const Time margin = much_earlier(other, winner);
+        if (other.called + margin > winner.called) return "clocks";
+        if (other.called < outage_until_) return "outage";
+        // Rule U7: a writer cannot tell the key of new readers from the one that cut it off.
+        const Time back_at = has_readers_ && other.permits > 0 ? clocks_settle_at_ : 0;
+        if (other.called < cut_off_at_ && now() < std::max(cut_off_at_, back_at) + kIdle)
+            return "cut off";
+        if (winner.permits == 0 && stands_as_reader(other)) return "behind a reader";
+        // Rule U4: a newcomer cannot see those that have not noticed a roll call yet.
+        if (slots_ > 1 && polls_ && has_dead_ && winner.called + kMuchEarlier > now() &&
+            other.called < line_gone_at_ && now() < line_gone_at_ + kNoticesRollCall)
+            return "roll call";
+        // A call without a wait respects only a first waiter that wants several slots.
+        if (winner.tries &&
+            (other.permits < 2 || winner.slots != other.slots || !is_first(other) || has_dead_ ||
+             std::max(served_at_, other.away_until) + margin > winner.called))
+            return "by a try";
+        if (slots_ == 0) return {};
+        const auto taken = static_cast<std::size_t>(std::ranges::count_if(
+            winner.locks, [&](const Lock& lock) { return lock.slot() < other.slots; }));
+        if (taken == 0) return "other slots";
+        return other.room_at.at(taken) + kMuchEarlier >= now() ? "room for both" : "";
+    }
+
     void check_order(const Worker& winner) {
         for (const Worker& other : workers_) {
-            const Time margin = much_earlier(other, winner);
-            if (!waits(other) || other.called + margin > winner.called) continue;
-            if (other.called < outage_until_) continue;
-            // Rule U7: a writer cannot tell the key of new readers from the one that cut it off.
-            const Time back_at = has_readers_ && other.permits > 0 ? clocks_settle_at_ : 0;
-            if (other.called < cut_off_at_ && now() < std::max(cut_off_at_, back_at) + kIdle)
+            if (!waits(other) || other.called + kMuchEarlier > winner.called) continue;
+            if (const std::string_view excuse = excuse_for(winner, other); !excuse.empty()) {
+                ++stage_.tally.totals.excused_passes[excuse];
                 continue;
-            if (winner.permits == 0 && stands_as_reader(other)) continue;
-            // Rule U4: a newcomer cannot see those that have not noticed a roll call yet.
-            if (slots_ > 1 && polls_ && has_dead_ && winner.called + kMuchEarlier > now() &&
-                other.called < line_gone_at_ && now() < line_gone_at_ + kNoticesRollCall)
-                continue;
-            // A call without a wait respects only a first waiter that wants several slots.
-            if (winner.tries &&
-                (other.permits < 2 || winner.slots != other.slots || !is_first(other) ||
-                 has_dead_ || std::max(served_at_, other.away_until) + margin > winner.called))
-                continue;
-            const auto taken = static_cast<std::size_t>(std::ranges::count_if(
-                winner.locks, [&](const Lock& lock) { return lock.slot() < other.slots; }));
-            if (slots_ > 0 && (taken == 0 || other.room_at.at(taken) + kMuchEarlier >= now()))
-                continue;
+            }
             drill_.verdict.report("order", name_of(winner) + " passes " + name_of(other) +
                                                ", which called at " + text_of(other.called));
         }
