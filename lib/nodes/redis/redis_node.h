@@ -244,6 +244,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     bool watched_ = false;      ///< Somebody waits for locks.
     bool quarantined_ = false;  ///< Until quarantine_alarm_ fires.
     bool renews_ = false;       ///< See Admission.
+    bool has_routes_ = false;   ///< A proxy has passed INFO and a lock to different servers.
     std::string text_;          ///< Answer::text of a mark points to it.
     Refusal refusal_;           ///< The last error reply.
 

@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/holder_kind.h"
+#include "lib/base/text.h"
 #include "lib/nodes/redis/record_text.h"
 
 namespace quorumlock::nodes {
@@ -189,6 +190,10 @@ bool RedisSender::fall_back_to_info(requests::ScriptedInfo request, const resp::
     const bool ran = reply.type == resp::Type::string;
     const bool same = ran && run_id_in(reply.text) == connector_.server().run_id;
     if (request.repeated && same) return false;
+    if (request.repeated && ran) {
+        const std::string run_id = one_line(run_id_in(reply.text));
+        script_met_another_ = !run_id.empty() && run_id != connector_.server().run_id;
+    }
     if (!info_script_failed_) {
         // A busy or missing server has not refused the script.
         if (same || (reply.type == resp::Type::error && is_unavailable(reply.text))) return false;
@@ -349,7 +354,7 @@ void RedisSender::write(std::string_view bytes) {
 /// Sends the commands that have waited for this connection, except those that nobody waits for any
 /// more. None of them was sent before.
 void RedisSender::on_ready() {
-    sent_shared_script_ = sent_line_script_ = info_script_failed_ = false;
+    sent_shared_script_ = sent_line_script_ = info_script_failed_ = script_met_another_ = false;
     wire_.database.reset();
     if (connector_.server().pins_database) wire_.database = connector_.uri().database;
     written_ = session().accepted();

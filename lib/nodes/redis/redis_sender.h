@@ -48,6 +48,8 @@ class RedisSender {
     /// Takes the reply to the oldest request. Returns true if a plain INFO must decide instead. The
     /// request has then left the pipeline.
     bool fall_back_to_info(requests::ScriptedInfo request, const resp::Value& reply);
+    /// On this connection, the repeated script has reached another process than the handshake too.
+    bool script_met_another() const noexcept { return script_met_another_; }
 
     void ping();
     /// Makes sure that an Identify follows the oldest request, to confirm which server process has
@@ -119,6 +121,7 @@ class RedisSender {
     /// The text of a reader's RELEASE was sent on this connection, or waits for the next one.
     bool sent_shared_release_ = false;
     bool info_script_failed_ = false;  ///< On this connection: see fall_back_to_info().
+    bool script_met_another_ = false;
     std::string info_key_;             ///< The key of the next ScriptedInfo.
     protocol::NameGuess names_;
     /// Our locks have had a note in their value: see choose_release().

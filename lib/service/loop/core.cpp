@@ -61,6 +61,14 @@ void warn_about_nodes(Context& context) {
     }
 }
 
+/// Only a vote can show that a proxy hides the restarts of a Redis server (rule G9).
+void warn_about_proxy(Context& context, int node) {
+    if (context.settings().options.restart_guard == RestartGuard::off) return;
+    const nodes::NodeStatus status = context.node(node).status();
+    const bool is_redis = status.kind == "redis" || status.kind == "sentinel";
+    if (is_redis && !status.warning.empty()) context.notice(status.warning);
+}
+
 }  // namespace
 
 Core::Core(env::Env& env, env::Runner& runner, Front& front, Settings settings,
@@ -87,6 +95,7 @@ void Core::open() {
 // ---- the first connections ----
 
 void Core::on_node_changed(int index) {
+    warn_about_proxy(context_, index);
     rounds_.on_node_changed(index);
     passwords_.on_node_changed();
     restarts_.update();

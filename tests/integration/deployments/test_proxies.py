@@ -131,3 +131,18 @@ def test_doctor_reports_a_proxy_that_passes_info_and_the_locks_to_different_serv
         assert "different run_ids" not in said_by(proxy, "doctor", "--prefix", "other:")
         assert "different run_ids" in said_by(proxy, "doctor", "--prefix", "locks:")
         assert "is a proxy that shards" in said_by(proxy, "doctor", "--resource", "locks:a")
+
+
+@pytest.mark.parametrize("summarises", [False, True], ids=["1.36", "1.40"])
+def test_a_program_warns_once_of_a_proxy_that_passes_info_and_its_lock_to_different_servers(summarises):
+    with Server() as first, Server() as second, Proxy(first.port, summarises) as proxy:
+        proxy.second_shard, proxy.is_in_second_shard = second.port, lambda key: key.startswith(b"locks:")
+
+        def warnings(*words):
+            ended = subprocess.run([COMMAND, "--nodes", proxy.uri, *PATIENT, *words], text=True, capture_output=True, check=True)
+            return ended.stderr.count("different run_ids")
+
+        assert warnings("acquire", "locks:a") == 1
+        assert warnings("run", "locks:b", "--also", "locks:c", "--", "true") == 1
+        assert warnings("acquire", "other:a") == 0
+        assert warnings("acquire", "locks:d", "--restart-guard", "off") == 0

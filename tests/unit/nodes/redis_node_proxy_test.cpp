@@ -78,6 +78,30 @@ TEST_F(RedisNodeProxy, a_script_that_keeps_reaching_another_server_than_info_cos
     EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::granted}));
 }
 
+TEST_F(RedisNodeProxy, only_a_second_route_causes_a_warning) {
+    refuse_client();
+    const std::string ours = info("run_id:run-1\r\n"), other = info("run_id:run-2\r\n");
+    const auto warning_after = [&](const std::string& replies) {
+        redis.answers = true;
+        open_by_hand();
+        grant();
+        redis.reply(replies);
+        // Whatever this connection has seen says nothing about the next one.
+        if (!node->ready()) {
+            redis.answers = true;
+            env.advance(s(20));
+            EXPECT_TRUE(node->ready());
+        }
+        return node->status().warning;
+    };
+    EXPECT_THAT(warning_after(other + other + ours), HasSubstr("different run_ids"));
+    EXPECT_EQ(warning_after(other + other + other), "") << "a restart or a switch";
+    EXPECT_EQ(warning_after(other + ours + ours), "") << "a switch, and back";
+    EXPECT_EQ(warning_after(other + "-upstream failure\r\n" + ours), "");
+    EXPECT_EQ(warning_after("-NOPERM no eval\r\n" + ours), "");
+    EXPECT_EQ(warning_after(info("") + info("") + ours), "") << "a script without a run_id";
+}
+
 TEST_F(RedisNodeProxy, a_refused_script_costs_no_vote_and_is_not_sent_again) {
     refuse_client();
     open_by_hand();
