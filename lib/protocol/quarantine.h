@@ -56,6 +56,8 @@ class Quarantines {
     /// Applies the record and the first start to the servers that were seen before them.
     std::vector<Change> review(Instant now);
 
+    /// No first start has been found, and no server that has replied rules one out.
+    bool all_seen_are_new(Instant now) const;
     /// The servers would be a first start, but some nodes have never replied.
     bool first_start_lacks_nodes(Instant now) const;
     /// Until then, servers whose quarantine is waived are left to the holders.
@@ -92,7 +94,6 @@ class Quarantines {
     void keep(Server server);
     bool is_new(const Server& server) const;
     Instant end_for(const Server& server) const;
-    bool all_seen_are_new(Instant now) const;
 
     const RestartGuard mode_;
     const Nanos span_;

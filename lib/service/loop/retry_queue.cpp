@@ -60,8 +60,20 @@ bool RetryQueue::is_outage(const Error& error, bool has_begun) const {
     return mute > (has_begun ? lasting : spare) && lasting <= spare;
 }
 
+/// New servers are quarantined until the last one has replied (rule G3). So while that may happen,
+/// the end of their quarantine says nothing about when they will vote (rule A12).
+bool RetryQueue::may_be_first_start() const {
+    const auto needs_fixing = [](const auto& node) {
+        return is_lasting(node->status().cause.kind);
+    };
+    return rounds_.outage().awaits_first_quorum() &&
+           context_.servers().quarantines().all_seen_are_new(context_.env().event_now()) &&
+           std::ranges::none_of(context_.nodes(), needs_fixing);
+}
+
 RetryQueue::Prospect RetryQueue::prospect() const {
     const Nanos for_proxy = context_.servers().quarantines().added_for_proxy();
+    const Prospect if_late = may_be_first_start() ? Prospect::first_start : Prospect::none;
     std::vector<Prospect> all;
     for (const auto& node : context_.nodes()) {
         const nodes::NodeStatus status = node->status();
@@ -77,11 +89,17 @@ RetryQueue::Prospect RetryQueue::prospect() const {
             all.push_back(Prospect::holders_only);
         } else {
             const bool is_late = is_lasting(why) || votes_from > rounds_.outage().grace_end();
-            all.push_back(is_late ? Prospect::none : Prospect::may_return);
+            all.push_back(is_late ? if_late : Prospect::may_return);
         }
     }
     std::ranges::sort(all, std::greater());
     return all[all.size() / 2];
+}
+
+/// Only an acquire waits for a first start. A quarantined server answers the other calls.
+bool RetryQueue::is_hopeless(const OperationState& operation, Prospect nodes) {
+    return nodes == Prospect::none ||
+           (nodes == Prospect::first_start && operation.verb != Verb::acquire);
 }
 
 /// Returns true if the call cannot get a vote in the time that is added for a proxy. That time then
@@ -113,7 +131,7 @@ void RetryQueue::retry_or_fail(OperationState& operation, Error error, protocol:
     const Prospect nodes = prospect();
     if (nodes == Prospect::holders_only) await_head_start(operation, lease);
     if (now >= std::max(failed.limit.end, failed.reconnected_by.value_or(now)) ||
-        nodes == Prospect::none)
+        is_hopeless(operation, nodes))
         return operations_.fail(operation, std::move(error));
     // Within a round trip, the other nodes notice that their connections are gone too.
     const Nanos backoff = failed.error ? (now - operation.started) / 4 : Nanos{0};
@@ -153,7 +171,7 @@ void RetryQueue::retry_due_calls() {
                               !context_.call_limits().timeout_end(operation.started);
         const bool has_time = now < failed.limit.end || reconnects || rechecks;
         // Without a prospect, the next attempt gets the error that says why.
-        const bool asks = nodes == Prospect::none || (is_served && now >= failed.next_at);
+        const bool asks = is_hopeless(operation, nodes) || (is_served && now >= failed.next_at);
         if (has_time && !asks) {
             for (const Instant end : {failed.limit.end, failed.reconnected_by.value_or(now)}) {
                 if (end > now) next_look = std::min(next_look, end);
@@ -163,7 +181,10 @@ void RetryQueue::retry_due_calls() {
         }
         if (failed.reconnected_by) failed.reconnected_by = now;
         Lease* const lease = operation.lease;
-        if (has_time) {
+        // Some servers may have come since the last attempt. One more says which are missing.
+        const bool asks_once_more =
+            operation.verb == Verb::acquire && rounds_.outage().awaits_first_quorum();
+        if (has_time || asks_once_more) {
             burst_.admit(operation);
         } else {
             operation.lease = nullptr;

@@ -33,6 +33,7 @@ class RetryQueue {
     /// What a quorum of the nodes can be expected to do, from the worst to the best.
     enum class Prospect : std::uint8_t {
         none,
+        first_start,  ///< Quarantines are in the way, but the missing servers may end them.
         may_return,
         holders_only,  ///< All that is left of the holders' head start is the time added for a
                        ///< proxy.
@@ -41,7 +42,9 @@ class RetryQueue {
     };
 
     bool is_outage(const Error& error, bool has_begun) const;
+    bool may_be_first_start() const;
     Prospect prospect() const;
+    static bool is_hopeless(const OperationState& operation, Prospect nodes);
     bool await_head_start(OperationState& operation, const Lease* lease) const;
     void retry_due_calls();
 

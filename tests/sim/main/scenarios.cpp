@@ -10,6 +10,7 @@
 #include "tests/sim/simulation/drill_returns.h"
 #include "tests/sim/simulation/fleet.h"
 #include "tests/sim/simulation/hiccups.h"
+#include "tests/sim/simulation/late_servers.h"
 #include "tests/sim/simulation/partition.h"
 #include "tests/sim/simulation/relay.h"
 #include "tests/sim/simulation/schedule.h"
@@ -46,6 +47,7 @@ constexpr Scenario kScenarios[] = {
     {"cluster-fleets", has_cluster_fleet, run_cluster_fleet},
     {"stalls", has_tls_stall, run_tls_stall},
     {"secrets", has_unreadable_secrets, run_unreadable_secrets},
+    {"late-servers", has_late_servers, run_late_servers},
 };
 
 }  // namespace

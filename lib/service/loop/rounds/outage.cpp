@@ -64,6 +64,10 @@ bool Outage::covers_start() const {
            protocol::quorum(context_.node_count());
 }
 
+bool Outage::awaits_first_quorum() const noexcept {
+    return !had_quorum_ && context_.call_limits().grace_covers_start();
+}
+
 /// A call may come before the overdue timer.
 Instant Outage::recheck_end() const noexcept {
     const Instant now = context_.env().event_now();

@@ -37,6 +37,8 @@ class Outage {
     /// wait for new connections before they report one (rule A13).
     Instant recheck_end() const noexcept;
     bool has_quorum() const noexcept { return has_quorum_; }
+    /// The service has never had a quorum, and the user has asked it to wait for late servers.
+    bool awaits_first_quorum() const noexcept;
 
     /// With held locks the nodes reconnect faster, to put the keys back on a restarted server
     /// before others ask (rule G5).
