@@ -127,6 +127,8 @@ struct NodeOptions {
     std::string record_key{};
     /// A server that may hide a restart or a promotion gets no vote. Rule G6.
     bool refuses_unguarded = false;
+    /// For this long after a node is opened, a cluster may still be given its slots. Rule A12.
+    Nanos start_grace{0};
 
     /// The default guard with several nodes, which is the only one that keeps a restart record
     /// without a quarantine for every promotion. Rule G10.

@@ -17,6 +17,7 @@
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/uri_forms.h"
+#include "lib/protocol/call_limits.h"
 #include "lib/service/errors.h"
 #include "lib/service/handles/joined_names.h"
 #include "lib/service/handles/service_state.h"
@@ -166,6 +167,7 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
     env::LoopRunner& loop = **runner;
 
     ServiceState::Nodes nodes;
+    const protocol::CallLimits limits(options, /*nodes_repeat=*/true);
     const nodes::NodeOptions node_options{
         options.connect_timeout,
         options.max_backlog,
@@ -175,7 +177,8 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
                                                parsed->size() + options.nodes.size()),
         checked->options.restart_guard == RestartGuard::strict,
         detail::record_key_for(options, parsed->size() + options.nodes.size()),
-        guards};
+        guards,
+        limits.grace_covers_start() ? options.outage_grace : Nanos{0}};
     for (auto& uri : *parsed) {
         if (database) uri.database = *database;
         auto node = nodes::make_node(std::move(uri), node_options, loop.env());
