@@ -35,4 +35,9 @@ std::string_view Secrets::why_stale(const std::string& source) const {
     return found != entries_.end() ? found->second.why_stale : std::string_view();
 }
 
+void Secrets::warn_once(const std::string& source, std::string_view text) {
+    const auto found = entries_.find(source);
+    if (found != entries_.end() && warn_ && !std::exchange(found->second.warned, true)) warn_(text);
+}
+
 }  // namespace quorumlock::env

@@ -5,16 +5,21 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "lib/env/accepted_passwords.h"
 
 namespace quorumlock::env {
 
 /// One for each service. open() fills it, and after that only the loop uses it.
 class Secrets {
   public:
-    Secrets() = default;
+    /// `accepted` may come from an earlier service with the same URIs.
+    explicit Secrets(std::shared_ptr<AcceptedPasswords> accepted = nullptr)
+        : accepted_(accepted ? std::move(accepted) : std::make_shared<AcceptedPasswords>()) {}
     Secrets(const Secrets&) = delete;
     Secrets& operator=(const Secrets&) = delete;
     ~Secrets();
@@ -31,13 +36,19 @@ class Secrets {
     const std::string* recall(const std::string& source, std::string_view why);
     /// Returns the `why` of recall(). Empty if the last read has succeeded.
     std::string_view why_stale(const std::string& source) const;
+    /// Warns with `text`, unless that was done for the remembered value of `source` already.
+    void warn_once(const std::string& source, std::string_view text);
+
+    AcceptedPasswords& accepted() noexcept { return *accepted_; }
 
   private:
     struct Entry {
         std::string value;
         std::string why_stale;
+        bool warned = false;
     };
 
+    const std::shared_ptr<AcceptedPasswords> accepted_;
     std::map<std::string, Entry> entries_;
     std::function<void(std::string_view)> warn_;
 };

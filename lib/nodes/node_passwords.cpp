@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "lib/base/encoding.h"
 #include "lib/base/line_end.h"
@@ -45,6 +46,12 @@ bool has_secret_elsewhere(const NodeUri& uri) {
 
 std::string source_of(const NodeUri& uri) {
     return "password\n" + uri.password_file + '\n' + uri.password_env;
+}
+
+/// Null unless the password comes from a file or a variable, and has been read.
+const std::string* last_read(const NodeUri& uri) {
+    const bool is_read = uri.secrets && uri.new_password->empty() && has_secret_elsewhere(uri);
+    return is_read ? uri.secrets->last(source_of(uri)) : nullptr;
 }
 
 NodeUri sentinels_of(const NodeUri& uri) {
@@ -98,9 +105,36 @@ bool read_secret(const NodeUri& uri, env::Env& env, std::string& secret, Cause& 
 void remember_passwords(const NodeUri& uri, env::Env& env) {
     std::string secret;
     Cause unread;  // The first connect reports it.
-    (void)read_secret(uri, env, secret, unread);
-    (void)read_secret(sentinels_of(uri), env, secret, unread);
+    const NodeUri sentinels = sentinels_of(uri);
+    for (const NodeUri* each : {&uri, &sentinels}) {
+        if (!read_secret(*each, env, secret, unread) || last_read(*each) == nullptr) continue;
+        // The file may change before a server is reached, so the first password counts as accepted.
+        env::AcceptedPasswords& accepted = uri.secrets->accepted();
+        if (accepted.of(source_of(*each)).front().empty()) accepted.add(source_of(*each), secret);
+    }
     wipe(secret);
+}
+
+std::vector<std::string> fallback_passwords(const NodeUri& uri, const std::string& accepted_here) {
+    const std::string* const last = last_read(uri);
+    if (last == nullptr) return {};
+    auto [newest, older] = uri.secrets->accepted().of(source_of(uri));
+    return {*last, accepted_here, std::move(newest), std::move(older)};
+}
+
+bool note_login(const NodeUri& uri, const std::string& server, const std::string& password,
+                const std::vector<std::string>& refused) {
+    const std::string* const last = last_read(uri);
+    if (last == nullptr) return false;
+    uri.secrets->accepted().add(source_of(uri), password);
+    if (std::ranges::count(refused, *last) == 0) return true;
+    const std::string source =
+        uri.password_file.empty() ? "variable" : "file " + printable(uri.password_file);
+    uri.secrets->warn_once(source_of(uri),
+                           server + " refuses the new password in the " + source +
+                               ", so the former one is used. A program that starts now cannot log "
+                               "in: give all servers the new password, or put the former one back");
+    return true;
 }
 
 std::optional<Error> check_secrets(const NodeUri& uri) {

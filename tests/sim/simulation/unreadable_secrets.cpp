@@ -33,6 +33,8 @@ class UnreadableSecrets {
             if (drill_.luck.chance(1, 3)) {
                 rotate();
             } else if (drill_.luck.chance(1, 4)) {
+                rotate_source_first();
+            } else if (drill_.luck.chance(1, 4)) {
                 sources()[kSource] = password();
             } else {
                 spoil();
@@ -73,6 +75,17 @@ class UnreadableSecrets {
         sources()[kSource] = password();
         for (int server = 0; server < 3; ++server)
             drill_.server(server).redis().state.password = password();
+    }
+
+    void rotate_source_first() {
+        drill_.announce("the password changes, but not on the servers");
+        ++rotations_;
+        sources()[kSource] = password();
+        const int first = drill_.luck.number(0, 2);
+        for (int i = 0; i < 3; ++i) {
+            reconnect();
+            drill_.server((first + i) % 3).redis().state.password = password();
+        }
     }
 
     void spoil() {

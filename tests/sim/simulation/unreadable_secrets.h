@@ -2,7 +2,8 @@
 // right after open(). Each time, its connections break. Rule N24 demands:
 //
 // - It keeps its lock, and gets new ones, while the server accepts the last password that it read.
-// - A new password takes effect.
+// - A new password takes effect. If the servers get it later, one after the other, the former one
+//   serves until then (rule N20).
 // - It is warned once for each cause, and no warning contains a password.
 #pragma once
 

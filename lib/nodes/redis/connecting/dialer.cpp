@@ -83,6 +83,12 @@ bool Dialer::try_next() {
     return true;
 }
 
+void Dialer::dial_again() {
+    drop();
+    env_.arm(limit_timer_, env_.event_now() + limit_);
+    start(endpoint_.address);
+}
+
 void Dialer::drop() {
     env_.disarm(limit_timer_);
     env_.disarm(stagger_timer_);

@@ -49,6 +49,8 @@ class Dialer final : private env::LookupEvents {
     void dial_except(std::shared_ptr<env::TlsServer> tls, std::vector<std::string> left_out);
     /// Continues with the addresses that have not been tried. Returns false if there is none.
     bool try_next();
+    /// Replaces the open stream by a new one to the same address.
+    void dial_again();
     /// Closes at once. No event follows.
     void drop();
 

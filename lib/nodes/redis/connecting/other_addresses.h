@@ -35,11 +35,13 @@ class OtherAddresses {
     struct Question final : SessionEvents {
         Question(OtherAddresses& owner, const NodeUri& uri, std::string_view password,
                  const std::string& address, Nanos limit)
-            : all(owner), session(uri, limit, owner.env_, *this) {
-            commands = handshake.begin(uri, password, "");
+            : all(owner), access(uri), session(uri, limit, owner.env_, *this) {
+            session.use_password(password);
             session.connect(address);
         }
-        void on_connected() override { session.write(commands); }
+        void on_connected() override {
+            session.write(handshake.begin(access, session.password(), ""));
+        }
         void on_reply(const resp::Value& reply) override {
             const auto progress = handshake.on_reply(reply);
             if (progress == RedisHandshake::Progress::more) return;
@@ -54,9 +56,9 @@ class OtherAddresses {
         }
 
         OtherAddresses& all;
+        const NodeUri& access;
         RedisSession session;
         RedisHandshake handshake;
-        std::string commands;
     };
 
     void end() { env_.post(done_); }

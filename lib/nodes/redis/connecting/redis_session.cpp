@@ -59,6 +59,7 @@ RedisSession::~RedisSession() = default;
 
 bool RedisSession::read_password(Cause& why) {
     has_other_form_ = !uri_.other_form->empty();
+    refused_.clear();
     return read_secret(uri_, env_, password_, why);
 }
 
@@ -69,6 +70,33 @@ bool RedisSession::take_other_form() {
     if (password_ == *uri_.new_password) uri_.new_password->swap(*uri_.other_form);
     password_ = *uri_.new_password;
     return true;
+}
+
+/// A password file may change before the servers do (rule N20). The owner sees only the last
+/// refusal, so no call fails meanwhile.
+bool RedisSession::take_former_password() {
+    // If the password has worked here, it is the server that has changed first.
+    if (refused_.empty() && password_ == accepted_ && where() == accepted_by_) return false;
+    refused_.push_back(password_);
+    for (std::string& former : fallback_passwords(uri_, accepted_)) {
+        if (former.empty() || std::ranges::count(refused_, former) > 0) continue;
+        password_ = std::move(former);
+        return true;
+    }
+    restore_password();
+    return false;
+}
+
+/// Each server gets the newest password first.
+void RedisSession::restore_password() {
+    if (!refused_.empty()) password_ = std::move(refused_.front());
+    refused_.clear();
+}
+
+void RedisSession::on_logged_in() {
+    if (!note_login(uri_, where(), password_, refused_)) return;
+    accepted_ = password_;
+    accepted_by_ = where();
 }
 
 void RedisSession::share_tls_with(const RedisSession& other) {
@@ -96,8 +124,17 @@ void RedisSession::dial(const std::string& only, bool is_beside_silence) {
     if (!only.empty()) env_.disarm(probe_timer_);  // Nobody asks why such an attempt fails.
 }
 
+/// The commands behind a refused AUTH have failed too, so another password needs a new connection.
+void RedisSession::connect_again() {
+    drop();
+    pacer_.on_dialing(env_.event_now());
+    restart_wait();
+    dialer_->dial_again();
+}
+
 bool RedisSession::try_next() {
     drop();
+    restore_password();
     if (repeats_failure_ || !dialer_->try_next()) return false;
     restart_wait();
     return true;
@@ -191,10 +228,12 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
         if (reply.type == resp::Type::error &&
             classify(reply.text).what == ServerError::bad_credentials) {
             if (logs_in && take_other_form()) return connect();
+            if (logs_in && take_former_password()) return connect_again();
             std::string explained(reply.text);
             add_remark(explained, remark_about_password(uri_, password_));
             events_.on_reply({.type = resp::Type::error, .text = explained});
         } else {
+            if (logs_in && reply.type == resp::Type::status && !password_.empty()) on_logged_in();
             events_.on_reply(reply);
         }
     }

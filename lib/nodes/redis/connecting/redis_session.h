@@ -43,6 +43,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
 
     /// Reads the current password. Returns false if it cannot be read, and sets `why`.
     bool read_password(Cause& why);
+    /// Begins with this password, in place of read_password().
+    void use_password(std::string_view password) { password_ = password; }
     /// The server has refused the password. If that came with a line end, the line end may be part
     /// of it. Returns true, once for each read_password(), if password() is the other form now.
     bool take_other_form();
@@ -124,6 +126,10 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
 
     env::Stream* stream() const noexcept { return dialer_->stream(); }
     void dial(const std::string& only, bool is_beside_silence);
+    void connect_again();
+    bool take_former_password();
+    void restore_password();
+    void on_logged_in();
     bool needs_knock() const noexcept { return tls_ && !pacer_.has_knock_answer(); }
     void on_dialing() override;
     void on_knock_answered() override { reconnect_probes_.note_knock_answered(); }
@@ -160,6 +166,9 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     bool has_other_form_ = false;
     bool replied_ = false;  ///< On this connection.
     std::string password_;
+    std::vector<std::string> refused_;  ///< The passwords that this address has just refused.
+    std::string accepted_;              ///< The last one from a file or a variable that worked.
+    std::string accepted_by_;           ///< where() it worked.
     std::string heard_from_;  ///< The last host and port that have replied.
     std::uint64_t number_ = 0;
     std::uint32_t heard_ = 0;
