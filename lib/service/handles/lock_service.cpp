@@ -141,7 +141,8 @@ Result<LockService> LockService::open(std::vector<std::string> uris, ServiceOpti
 
 Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceOptions options,
                                          const NodeWatch& watch, bool admits_unguarded,
-                                         std::optional<int> database, const std::string& holder) {
+                                         std::optional<int> database, const std::string& holder,
+                                         std::shared_ptr<env::AcceptedPasswords> passwords) {
     if (uris.empty() && options.nodes.empty()) {
         uris = detail::split_uris(env::read_variable("QUORUMLOCK_NODES").bytes);
     }
@@ -151,7 +152,7 @@ Result<LockService> detail::open_watched(std::vector<std::string> uris, ServiceO
     if (!checked) return std::move(checked).error();
     if (auto error = complete_label(options.label, holder)) return *std::move(error);
     if (auto error = check_prefix(options.prefix)) return *std::move(error);
-    auto secrets = std::make_shared<env::Secrets>();
+    auto secrets = std::make_shared<env::Secrets>(std::move(passwords));
     auto parsed = parse_uris(uris, options.password_provider != nullptr, secrets);
     if (!parsed) return std::move(parsed).error();
     if (auto error = check_count(parsed->size() + options.nodes.size())) return *std::move(error);

@@ -25,6 +25,10 @@ namespace quorumlock::env {
 class LoopRunner;
 }
 
+namespace quorumlock::env {
+class AcceptedPasswords;
+}  // namespace quorumlock::env
+
 namespace quorumlock::detail {
 
 class ServiceState;
@@ -176,8 +180,10 @@ using NodeWatch =
 /// this does the same as LockService::open().
 /// `admits_unguarded`: even `strict` takes servers that may hide a restart. Take no lock then.
 /// `database` replaces that of each URI. `holder` replaces the host and process before the label.
+/// `passwords`: those that the servers have accepted from the program's earlier services.
 Result<LockService> open_watched(std::vector<std::string> uris, ServiceOptions options,
                                  const NodeWatch& watch, bool admits_unguarded = false,
-                                 std::optional<int> database = {}, const std::string& holder = {});
+                                 std::optional<int> database = {}, const std::string& holder = {},
+                                 std::shared_ptr<env::AcceptedPasswords> passwords = nullptr);
 
 }  // namespace quorumlock::detail

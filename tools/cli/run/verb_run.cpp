@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "lib/env/accepted_passwords.h"
+#include "lib/service/handles/service_state.h"
 #include "tools/cli/common/number_option.h"
 #include "tools/cli/common/warnings.h"
 #include "tools/cli/run/finish.h"
@@ -108,9 +110,11 @@ Ending supervise(const Context& context, const RunPlan& plan, const RunFlags& fl
 
 /// Returns nullopt if this machine no longer leads. `blocked` outlives one term, so that no signal
 /// has its default effect between two of them. `lost_token` is that of the term before.
+/// `passwords` outlive a term too, because their file may be ahead of the servers.
 std::optional<int> run_once(const Context& context, const RunFlags& flags,
                             std::optional<SignalSource>& blocked, LeadStatus& status,
-                            std::string& lost_token) {
+                            std::string& lost_token,
+                            const std::shared_ptr<env::AcceptedPasswords>& passwords) {
     auto plan = plan_run(context, flags);
     if (!plan) return context.fail(context.chosen_verb, plan.error());
     plan->has_led = blocked.has_value();
@@ -135,7 +139,9 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags,
         std::vector<std::shared_ptr<Observer>>{refusals, status.observer()});
     if (!advice.empty()) context.notice(advice);
     Warnings warnings(context, plan->settings, flags.quiet);
-    auto service = LockService::open(plan->settings.nodes, plan->settings.service);
+    auto service =
+        detail::open_watched(plan->settings.nodes, plan->settings.service, /*watch=*/nullptr,
+                             /*admits_unguarded=*/false, /*database=*/{}, /*holder=*/{}, passwords);
     if (!service) return context.fail(context.chosen_verb, service.error());
 
     std::jthread releasing;
@@ -178,7 +184,8 @@ int run_run(Context context, const RunFlags& flags) {
     std::optional<int> code;
     std::optional<SignalSource> signals;
     std::string lost_token;
-    while (!code) code = run_once(context, flags, signals, status, lost_token);
+    const auto passwords = std::make_shared<env::AcceptedPasswords>();
+    while (!code) code = run_once(context, flags, signals, status, lost_token, passwords);
     return *code;
 }
 
