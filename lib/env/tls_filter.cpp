@@ -157,6 +157,32 @@ std::string no_tls(std::string_view answer) {
     return "the server's data is not TLS: it began with 0x" + to_hex(first, 2);
 }
 
+/// When the first certificate of the client's own chain expires. Rule N23.
+std::chrono::seconds end_of_own_chain(SSL* ssl, std::chrono::seconds now) {
+    auto end = std::chrono::seconds::max();
+    X509* const own = SSL_get_certificate(ssl);
+    if (own == nullptr) return end;
+    STACK_OF(X509)* sent = nullptr;
+    SSL_get0_chain_certs(ssl, &sent);
+    // The server may verify by another path than ours, but not by one that has expired already.
+    for (int i = 0; i < sk_X509_num(sent); ++i) {
+        const auto its_end = describe_certificate(sk_X509_value(sent, i)).end;
+        if (its_end >= now) end = std::min(end, its_end);
+    }
+    // The trusted CAs complete the chain. OpenSSL also sends those if cert= has no issuer.
+    const std::unique_ptr<X509_STORE_CTX, OpensslFree<X509_STORE_CTX_free>> path(
+        X509_STORE_CTX_new());
+    X509_STORE* const trusted = SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl));
+    if (path && X509_STORE_CTX_init(path.get(), trusted, own, sent) == 1) {
+        (void)X509_verify_cert(path.get());  // If it fails, the chain has the part that we know.
+        const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(path.get());
+        for (int i = 0; i < sk_X509_num(chain); ++i)
+            end = std::min(end, describe_certificate(sk_X509_value(chain, i)).end);
+    }
+    ERR_clear_error();
+    return std::min(end, describe_certificate(own).end);
+}
+
 }  // namespace
 
 // ---- wire input and output ----
@@ -330,9 +356,7 @@ void TlsFilter::take_certificates() {
         shown.push_back(describe_certificate(sk_X509_value(chain, i)));
         resumable_until_ = std::min(resumable_until_, shown.back().end);
     }
-    if (const X509* const own = SSL_get_certificate(ssl_.get()); own != nullptr) {
-        resumable_until_ = std::min(resumable_until_, describe_certificate(own).end);
-    }
+    resumable_until_ = std::min(resumable_until_, end_of_own_chain(ssl_.get(), server_.now()));
     server_.on_certificates(std::move(shown));
 }
 

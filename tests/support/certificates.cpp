@@ -78,18 +78,19 @@ std::shared_ptr<X509> make_certificate(EVP_PKEY* key, const CertificateOptions& 
 
 }  // namespace
 
-Authority::Authority(const TempDir& dir, const std::string& name, int to)
+Authority::Authority(const TempDir& dir, const std::string& name, int to, const Authority* parent)
     : dir_(dir), key_(make_key()) {
     CertificateOptions options;
     options.to = to;
     options.from = std::min(options.from, to - 1);
     options.common_name = name;
     certificate_ = make_certificate(key_.get(), options);
-    X509_set_issuer_name(certificate_.get(), X509_get_subject_name(certificate_.get()));
+    const Authority& issuer = parent != nullptr ? *parent : *this;
+    X509_set_issuer_name(certificate_.get(), X509_get_subject_name(issuer.certificate_.get()));
     extend(certificate_.get(), certificate_.get(), NID_basic_constraints, "critical,CA:TRUE");
     extend(certificate_.get(), certificate_.get(), NID_key_usage, "critical,keyCertSign,cRLSign");
     extend(certificate_.get(), certificate_.get(), NID_subject_key_identifier, "hash");
-    must(X509_sign(certificate_.get(), key_.get(), EVP_sha256()) > 0, "not signed");
+    must(X509_sign(certificate_.get(), issuer.key_.get(), EVP_sha256()) > 0, "not signed");
     file_ = dir.write(name + ".pem", pem_of(certificate_.get()));
 }
 

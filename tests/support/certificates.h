@@ -28,8 +28,9 @@ struct CertificateFiles {
 class Authority {
   public:
     /// Writes `name`.pem to `dir`, which must outlive the authority. `to`: as in
-    /// CertificateOptions.
-    explicit Authority(const TempDir& dir, const std::string& name = "ca", int to = 90);
+    /// CertificateOptions. With a `parent`, it is an intermediate CA.
+    explicit Authority(const TempDir& dir, const std::string& name = "ca", int to = 90,
+                       const Authority* parent = nullptr);
 
     const std::string& file() const noexcept { return file_; }
     /// Writes `name`-cert.pem and `name`-key.pem, and replaces existing files.

@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 
 #include "lib/env/random.h"
+#include "lib/env/system.h"
 #include "lib/env/tls.h"
 #include "tests/support/process.h"
 #include "tests/support/temp_dir.h"
@@ -455,6 +456,70 @@ TEST_F(TlsFilterTest, a_session_does_not_outlive_a_certificate) {
             EXPECT_EQ(server->counters().resumed, 1U);
         }
     }
+}
+
+/// A client whose certificate comes from an intermediate CA.
+class TlsClientChain : public TlsFilterTest {
+  protected:
+    using Paths = std::vector<std::string>;
+
+    std::string joined(const std::string& name, const Paths& paths) {
+        std::string all;
+        for (const std::string& path : paths) all += read_small_file(path, 1 << 16).bytes;
+        return dir.write(name, all);
+    }
+    /// `sent` follows the client's certificate in its file, and `trusted` is in its ca=.
+    void expect_resumed_after_an_hour(bool resumed, const testing::Authority& issuer, Paths sent,
+                                      Paths trusted, const Paths& trusted_by_server) {
+        const auto ours = issuer.issue("client");
+        sent.insert(sent.begin(), ours.cert);
+        trusted.push_back(authority.file());
+        options.cert = joined("sent", sent);
+        options.key = ours.key;
+        options.ca = joined("trusted", trusted);
+        const std::string clients = joined("clients", trusted_by_server);
+        for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
+            clock_now = std::chrono::seconds(std::time(nullptr) + 3600 - 200);
+            server = std::make_unique<TlsServer>(options, [] { return clock_now; });
+            partner = std::make_unique<TlsPartner>(
+                files, TlsPartner::Options{.version = version, .client_authority = clients});
+            ASSERT_EQ(shake(), State::open) << filter->why();
+            ASSERT_EQ(shake(), State::open) << filter->why();
+            EXPECT_EQ(server->counters().resumed, 1U);
+            clock_now += std::chrono::seconds(201);
+            ASSERT_EQ(shake(), State::open) << filter->why();
+            EXPECT_EQ(server->counters().resumed, resumed ? 2U : 1U);
+        }
+    }
+
+    // The validity of those with 0 days ends in an hour.
+    testing::Authority root{dir, "root"}, ending_root{dir, "ending-root", 0};
+    testing::Authority lasting{dir, "lasting", 90, &root}, ending{dir, "ending", 0, &root};
+};
+
+TEST_F(TlsClientChain, a_session_ends_with_an_issuer_in_the_certificate_file) {
+    expect_resumed_after_an_hour(false, ending, {ending.file()}, {}, {root.file()});
+}
+
+TEST_F(TlsClientChain, a_session_ends_with_an_issuer_that_is_sent_from_the_trusted_ones) {
+    expect_resumed_after_an_hour(false, ending, {}, {ending.file()}, {root.file()});
+}
+
+TEST_F(TlsClientChain, a_session_ends_with_a_root_that_is_not_sent) {
+    const testing::Authority below(dir, "below", 90, &ending_root);
+    expect_resumed_after_an_hour(false, below, {below.file()}, {ending_root.file()},
+                                 {ending_root.file()});
+}
+
+TEST_F(TlsClientChain, a_session_ends_with_any_sent_certificate_that_the_server_may_need) {
+    expect_resumed_after_an_hour(false, lasting, {lasting.file(), ending.file()}, {},
+                                 {root.file()});
+}
+
+TEST_F(TlsClientChain, certificates_that_the_server_cannot_need_end_no_session) {
+    const testing::Authority expired(dir, "expired", -2, &root);
+    expect_resumed_after_an_hour(true, lasting, {lasting.file(), expired.file()},
+                                 {root.file(), ending.file(), ending_root.file()}, {root.file()});
 }
 
 TEST_F(TlsFilterTest, a_session_does_not_outlive_its_files) {
