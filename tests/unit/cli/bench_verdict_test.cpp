@@ -188,8 +188,7 @@ TEST(BenchVerdict, distance_does_not_put_a_step_behind) {
 
 TEST(BenchVerdict, the_overload_of_a_ramp_blames_no_server) {
     BenchRecord record = record_of({.b = {.frozen = {{8017, 8317}}}});
-    record.servers[0].unanswered = 1;
-    record.servers[0].failures.add(ms(9000), 0);
+    record.servers[0].add_failure(ms(9000), {});
     record.steps = {{.rate = 500}, {.rate = 700, .p10 = ms(80), .slow = true, .began = ms(7000)}};
     EXPECT_THAT(conclude(record).headline, StartsWith("Latency breaks between 500 and 700"));
     EXPECT_EQ(flagged(conclude(record)), "");
@@ -264,6 +263,58 @@ TEST(BenchVerdict, an_error_that_needs_a_person_is_the_headline) {
     EXPECT_EQ(conclude(record).headline, "The run had an error: b: disk full");
 }
 
+void fail_cycles(BenchRecord& record, int count, bool acquired, const char* message,
+                 const Cause& cause) {
+    for (int i = 0; i < count; ++i) {
+        // Each has its own name and times in its texts.
+        const std::string own = i == 0 ? "" : " " + std::to_string(i);
+        const Error error(Errc::no_quorum, message + own,
+                          {{"a", NodeVote::failed, cause.text + own, cause.kind}});
+        record.error.keep_worse(run_error(error));
+        record.add({.acquired = acquired, .error = error}, /*well=*/false);
+    }
+    record.settle(0);
+}
+
+TEST(BenchVerdict, failed_cycles_quote_the_most_frequent_error_with_its_count) {
+    BenchRecord record;
+    fail_cycles(record, 2, true, "0 released", {CauseClass::busy, "LOADING"});
+    EXPECT_EQ(conclude(record).headline, "No cycle was completed: 0 released; a: LOADING");
+    record.add({}, /*well=*/true);
+    EXPECT_EQ(conclude(record).headline, "2 of 3 cycles failed: 0 released; a: LOADING");
+    fail_cycles(record, 3, false, "0 granted", {CauseClass::busy, "BUSY"});
+    fail_cycles(record, 3, false, "0 granted", {CauseClass::unreachable, "refused"});
+    fail_cycles(record, 2, false, "0 granted", {CauseClass::busy, "LOADING"});
+    BenchRecord of_child;
+    fail_cycles(of_child, 2, false, "0 granted", {CauseClass::busy, "LOADING"});
+    of_child = BenchRecord::from_bytes(of_child.to_bytes());
+    record.merge(of_child);
+    EXPECT_EQ(conclude(record).headline,
+              "12 of 13 cycles failed, 4 of them with this error: 0 granted; a: LOADING");
+}
+
+TEST(BenchVerdict, a_rare_error_that_needs_a_person_does_not_explain_all_failed_cycles) {
+    BenchRecord record;
+    record.add({}, /*well=*/true);
+    fail_cycles(record, 1, false, "0 granted", {CauseClass::no_space, "OOM"});
+    EXPECT_EQ(conclude(record).headline, "1 of 2 cycles failed: a: OOM");
+    EXPECT_EQ(conclude(record).verdicts.size(), 1);
+    fail_cycles(record, 5, false, "0 granted", {CauseClass::unreachable, "refused"});
+    const Conclusion said = conclude(record);
+    EXPECT_EQ(said.headline, "The run had an error: a: OOM");
+    EXPECT_EQ(said.verdicts.at(1).text,
+              "6 of 7 cycles failed, 5 of them with this error: 0 granted; a: refused");
+}
+
+TEST(BenchVerdict, failed_requests_quote_the_most_frequent_error_with_its_count) {
+    BenchRecord record = record_of({});
+    record.servers[0].add_failure(0, {CauseClass::broken, "reset"});
+    for (int i = 0; i < 3; ++i) record.servers[0].add_failure(ms(i), timeout_cause());
+    record.servers = BenchRecord::from_bytes(record.to_bytes()).servers;
+    EXPECT_EQ(conclude(record).headline,
+              "a failed 4 requests, 3 of them with this error: no reply within --node-timeout");
+}
+
 TEST(BenchVerdict, the_noise_of_a_busy_machine_blames_no_server) {
     EXPECT_EQ(flagged(conclude(record_of({.b = {.frozen = {{3017, 3047}}}}))), "");
     EXPECT_EQ(flagged(conclude(record_of({{.frozen = repeated(3, 1100, 20)},
@@ -274,11 +325,9 @@ TEST(BenchVerdict, the_noise_of_a_busy_machine_blames_no_server) {
 
 TEST(BenchVerdict, a_server_that_misses_a_few_votes_is_named_only_if_that_goes_on) {
     BenchRecord record = record_of({});
-    record.servers[0].failure = {CauseClass::busy, "why"};
     for (int second = 0; second < 5; ++second) {
         EXPECT_EQ(flagged(conclude(record)), "");
-        record.servers[0].failures.add(ms(1000 * second), 0);
-        ++record.servers[0].unanswered;
+        record.servers[0].add_failure(ms(1000 * second), {CauseClass::busy, "why"});
     }
     EXPECT_EQ(conclude(record).headline, "a failed 5 requests: why");
 }
@@ -621,7 +670,7 @@ TEST_F(BenchServerLog, a_server_beyond_the_timeout_is_not_down) {
     log_.on_round_trip(ms(250));
     time_out(200, 350);
     EXPECT_THAT(record_.absences, IsEmpty());
-    EXPECT_THAT(record_.failure.text, HasSubstr("--node-timeout"));
+    EXPECT_THAT(record_.causes.at(0).cause.text, HasSubstr("--node-timeout"));
 }
 
 TEST_F(BenchServerLog, a_full_backlog_or_a_slow_first_handshake_is_no_absence) {

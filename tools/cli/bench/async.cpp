@@ -13,7 +13,7 @@ bool check_acquired(const BenchRun& run, const Result<Lock>& lock, CycleTimes& t
     times.granted = times.left = bench_now();
     times.acquired = lock.has_value();
     if (!lock) {
-        run.fail(lock.error());
+        run.fail(lock.error(), times);
         return false;
     }
     run.window.granted(times.granted);

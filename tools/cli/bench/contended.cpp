@@ -141,7 +141,7 @@ class ContendedBench final : public CycleWorker::Events {
         }
         check_leaving(run_, *lock, role);
         auto answer = lock->release().get();
-        if (!answer) run_.fail(answer.error());
+        if (!answer) run_.fail(answer.error(), times);
         return answer.has_value();
     }
 

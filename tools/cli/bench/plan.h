@@ -161,7 +161,8 @@ struct BenchRun {
     }
     /// An acquire or a release has failed. The run goes on, unless it has got no lock for a minute
     /// and for longer than --seconds: a number of cycles could then take days.
-    void fail(const Error& error) const {
+    void fail(const Error& error, CycleTimes& cycle) const {
+        cycle.error = error;
         errors.add(error);
         // For example, a read lock on Dapr. This is not an outage, and no retry can succeed.
         if (error.code() == Errc::unsupported) return window.end(bench_now());

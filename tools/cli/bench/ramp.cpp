@@ -35,7 +35,8 @@ RampStep run_step(const BenchRun& run, double rate, BenchReport& sum) {
     sum.cycles += report.cycles;
     sum.cpu_us += report.cpu_us;
     RampStep step = ramp_step(record, rate, static_cast<std::int64_t>(report.seconds * 1e9));
-    if (!kept.empty()) step.error = one_line(kept.front().message());
+    step.error = record.most_frequent_error().first.text;
+    if (step.error.empty() && !kept.empty()) step.error = one_line(kept.front().message());
     return step;
 }
 

@@ -6,6 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/text.h"
+#include "tools/cli/bench/run_error.h"
 #include "tools/cli/bench/thresholds.h"
 
 namespace quorumlock::cli {
@@ -51,11 +53,35 @@ BenchRecord cycles_of(const json& all) {
     return record;
 }
 
+Timeline& timeline_for(ServerRecord& server, const Cause& cause) {
+    const std::string sort = sort_of(cause.kind, cause.text);
+    for (Failures& each : server.causes) {
+        if (sort_of(each.cause.kind, each.cause.text) == sort) return each.when;
+    }
+    return server.causes.emplace_back(Failures{cause}).when;
+}
+
+void count_in(std::vector<CycleErrors>& all, const CycleErrors& more) {
+    for (CycleErrors& each : all) {
+        if (each.acquired != more.acquired || each.first.sort != more.first.sort) continue;
+        each.count += more.count;
+        return;
+    }
+    all.push_back(more);
+}
+
+json error_to_json(const RunError& error) { return {error.text, error.needs_a_person, error.sort}; }
+
+RunError error_from_json(const json& all) { return {all[0], all[1], all[2]}; }
+
 json server_to_json(const ServerRecord& server) {
     json absences = json::array();
     for (const Absence& each : server.absences) {
         absences.push_back({each.from, each.until, each.state, each.cause.kind, each.cause.text});
     }
+    json causes = json::array();
+    for (const Failures& each : server.causes)
+        causes.push_back({each.cause.kind, each.cause.text, slices_json(each.when.slices())});
     json shards = json::array();
     for (const ServerRecord& shard : server.shards) shards.push_back(server_to_json(shard));
     return {server.name,
@@ -64,8 +90,7 @@ json server_to_json(const ServerRecord& server) {
             server.unanswered,
             slices_json(server.answers.slices()),
             slices_json(server.failures.slices()),
-            server.failure.kind,
-            server.failure.text,
+            std::move(causes),
             std::move(absences),
             std::move(shards)};
 }
@@ -74,21 +99,39 @@ ServerRecord server_from_json(const json& all) {
     ServerRecord server{all[0], all[1], all[2], {}, all[3]};
     server.answers.merge(slices_of(all[4]));
     server.failures.merge(slices_of(all[5]));
-    server.failure = {all[6], all[7]};
-    for (const json& each : all[8]) {
+    for (const json& each : all[6])
+        timeline_for(server, {each[0], each[1]}).merge(slices_of(each[2]));
+    for (const json& each : all[7]) {
         server.absences.push_back({each[0], each[1], each[2], {each[3], each[4]}});
     }
-    for (const json& each : all[9]) server.shards.push_back(server_from_json(each));
+    for (const json& each : all[8]) server.shards.push_back(server_from_json(each));
     return server;
 }
 
 }  // namespace
 
+std::string sort_of(CauseClass kind, std::string_view text) {
+    std::string sort = std::to_string(static_cast<int>(kind));
+    // One class covers several of the server's error codes, such as LOADING and CLUSTERDOWN.
+    for (const std::string_view word : split(text, ' ')) {
+        if (word.size() > 2 && word.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ") == word.npos)
+            return sort.append(word);
+    }
+    return sort;
+}
+
+void ServerRecord::add_failure(std::int64_t at, const Cause& cause) {
+    ++unanswered;
+    failures.add(at, 0);
+    timeline_for(*this, cause).add(at, 0);
+}
+
 void ServerRecord::merge(const ServerRecord& other) {
     answers.merge(other.answers.slices());
     failures.merge(other.failures.slices());
     unanswered += other.unanswered;
-    if (failure.text.empty() || needs_help(other.failure.kind)) failure = other.failure;
+    for (const Failures& each : other.causes)
+        timeline_for(*this, each.cause).merge(each.when.slices());
     absences.insert(absences.end(), other.absences.begin(), other.absences.end());
     for (const ServerRecord& each : other.shards) shard(each.name).merge(each);
 }
@@ -109,6 +152,7 @@ void BenchRecord::add(const CycleTimes& times, bool well, BenchRole role) {
 
 void BenchRecord::add_failure(const CycleTimes& times) {
     constexpr std::int64_t kAlike = 1'000'000;
+    if (times.error) count_in(cycle_errors, {run_error(*times.error), times.acquired, 1});
     if (!unsettled.empty()) {
         auto& [last, count] = unsettled.back();
         if (last.acquired == times.acquired && std::abs(times.started - last.started) < kAlike &&
@@ -117,7 +161,12 @@ void BenchRecord::add_failure(const CycleTimes& times) {
             return;
         }
     }
-    unsettled.emplace_back(times, 1);
+    unsettled.emplace_back(times, 1).first.error.reset();  // A long outage has many entries.
+}
+
+CycleErrors BenchRecord::most_frequent_error() const {
+    if (cycle_errors.empty()) return {};
+    return *std::ranges::max_element(cycle_errors, {}, &CycleErrors::count);
 }
 
 void BenchRecord::settle(std::int64_t now) {
@@ -153,6 +202,7 @@ bool BenchRecord::started_late() const {
 
 void BenchRecord::merge(BenchRecord& other) {
     error.keep_worse(other.error);
+    for (const CycleErrors& each : other.cycle_errors) count_in(cycle_errors, each);
     // A CPU limit pauses all processes at once, so a sum would count each pause several times.
     if (other.paused > paused) {
         paused = other.paused;
@@ -180,7 +230,10 @@ std::string BenchRecord::to_bytes() {
     for (BenchRecord& role : roles) all["roles"].push_back(cycles_json(role));
     all["servers"] = json::array();
     for (const ServerRecord& server : servers) all["servers"].push_back(server_to_json(server));
-    all["error"] = {error.text, error.needs_a_person};
+    all["error"] = error_to_json(error);
+    all["cycle_errors"] = json::array();
+    for (const CycleErrors& each : cycle_errors)
+        all["cycle_errors"].push_back({error_to_json(each.first), each.acquired, each.count});
     all["pauses"] = slices_json(pauses.slices());
     all["paused"] = paused;
     std::string bytes;
@@ -193,7 +246,9 @@ BenchRecord BenchRecord::from_bytes(const std::string& bytes) {
     BenchRecord record = cycles_of(all);
     for (const json& role : all["roles"]) record.roles.push_back(cycles_of(role));
     for (const json& each : all["servers"]) record.servers.push_back(server_from_json(each));
-    record.error = {all["error"][0], all["error"][1]};
+    record.error = error_from_json(all["error"]);
+    for (const json& each : all["cycle_errors"])
+        record.cycle_errors.push_back({error_from_json(each[0]), each[1], each[2]});
     record.pauses.merge(slices_of(all["pauses"]));
     record.paused = all["paused"];
     return record;

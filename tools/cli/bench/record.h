@@ -6,6 +6,7 @@
 #include <deque>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -24,6 +25,7 @@ struct CycleTimes {
     std::int64_t left = 0;     ///< When the release began.
     std::int64_t ended = 0;
     bool acquired = true;
+    std::optional<Error> error{};  ///< Why it failed. It means nothing in a cycle that succeeded.
 };
 
 enum class ServerState : std::uint8_t {
@@ -48,31 +50,49 @@ struct Absence {
     Cause cause{};
 };
 
+/// Equal for causes that differ only in details, such as a time or the name of a lock.
+std::string sort_of(CauseClass kind, std::string_view text);
+
+/// The failed requests of a server that have one sort of cause.
+struct Failures {
+    Cause cause;  ///< Of the first.
+    Timeline when{};
+};
+
 struct ServerRecord {
     std::string name, kind, version;
     Timeline answers;                 ///< From each question to its answer, without our own pauses.
     std::uint64_t unanswered = 0;     ///< Questions that failed or were given up.
     Timeline failures{};              ///< When they did.
-    Cause failure{};                  ///< Why the first did, or the first that needs a person.
+    std::vector<Failures> causes{};   ///< The same, divided by why they did.
     std::vector<Absence> absences{};  ///< Including the warm-up. Those of processes may overlap.
     std::optional<NodeReport> failed_renewal{};  ///< Of a lock that it did not renew later.
     std::vector<ServerRecord> shards{};  ///< The primaries of a cluster that were asked, by name.
 
     /// Adds the record that another process has of the same server, or another part of the run.
     void merge(const ServerRecord& other);
+    /// `at`: since the counting began.
+    void add_failure(std::int64_t at, const Cause& cause);
     /// Adds the shard if it is new.
     ServerRecord& shard(const std::string& its_name);
     bool is_cluster() const { return kind == "cluster"; }
 };
 
-/// The first error of a run, or the first that needs a person.
 struct RunError {
     std::string text;  ///< Empty: there was none.
     bool needs_a_person = false;
+    std::string sort{};  ///< Equal for errors with the same code, server and sort of cause.
 
     void keep_worse(const RunError& other) {
         if (text.empty() || (other.needs_a_person && !needs_a_person)) *this = other;
     }
+};
+
+/// The cycles that failed in the same step with one sort of error.
+struct CycleErrors {
+    RunError first;
+    bool acquired = false;  ///< Their release failed.
+    std::uint64_t count = 0;
 };
 
 /// How a run with one --rate kept its schedule.
@@ -105,7 +125,8 @@ struct BenchRecord {
     std::vector<ServerRecord> servers;
     std::vector<RampStep> steps;
     Pace pace;
-    RunError error;
+    RunError error;  ///< The first, or the first that needs a person. Also from the warm-up.
+    std::vector<CycleErrors> cycle_errors;  ///< Why those in `failed` did.
     Timeline pauses;          ///< Those of this process, or of the one that was paused the most.
     std::int64_t paused = 0;  ///< Their total length.
     double cpu_us = 0;
@@ -129,6 +150,8 @@ struct BenchRecord {
     /// Also adds it to the record of its role, if there is one.
     void add(const CycleTimes& times, bool well, BenchRole role);
     void add_failure(const CycleTimes& times);
+    /// Has no text and a count of 0 if no cycle failed.
+    CycleErrors most_frequent_error() const;
     /// Counts the cycles that have failed until `now`: the time of a grant, or the end of the run.
     void settle(std::int64_t now);
     /// Whether cycles started on a schedule, and so also while others were stuck.

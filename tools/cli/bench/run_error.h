@@ -29,11 +29,18 @@ inline RunError run_error(const Error& error, std::string_view advice = "") {
     const auto& nodes = error.nodes();
     const auto helpless = std::ranges::find_if(nodes, needs_help, &NodeReport::kind);
     const auto failed = std::ranges::find(nodes, NodeVote::failed, &NodeReport::vote);
+    // A server that has only missed its time limit is not quoted, but it tells two errors apart.
+    auto culprit = std::ranges::find(nodes, CauseClass::unresponsive, &NodeReport::kind);
     if (code != Errc::contended && helpless != nodes.end()) {
         kept = {helpless->node + ": " + helpless->cause, true};
+        culprit = helpless;
     } else if (code == Errc::no_quorum && failed != nodes.end()) {
         kept.text.append("; ").append(failed->node).append(": ").append(failed->cause);
+        culprit = failed;
     }
+    kept.sort = errc_name(code);
+    if (culprit != nodes.end())
+        kept.sort += ' ' + culprit->node + ' ' + sort_of(culprit->kind, culprit->cause);
     kept.text = one_line(kept.text);
     if (!advice.empty()) kept.text.append("; ").append(advice);
     return kept;

@@ -179,12 +179,7 @@ void ServerLog::count_failure(std::int64_t asked, std::int64_t now, const Cause&
             return;
         }
     }
-    ++record_.unanswered;
-    record_.failures.add(now - counted_.from, 0);
-    if (record_.failure.kind == CauseClass::none ||
-        (needs_help(cause.kind) && !needs_help(record_.failure.kind))) {
-        record_.failure = cause;
-    }
+    record_.add_failure(now - counted_.from, cause);
 }
 
 void ServerLog::end_batch() {

@@ -119,14 +119,18 @@ void judge_failures(const ServerRecord& server, std::optional<std::int64_t> unti
     const Timeline::Slices& failures = server.failures.slices();
     if (failures.empty() || (until && failures.begin()->first >= Timeline::begin_at(*until)))
         return;
+    const Failures& worst = *std::ranges::max_element(server.causes, {}, [](const Failures& each) {
+        return std::pair(needs_help(each.cause.kind), each.when.total().count());
+    });
     // A healthy server gives this cause too, if it is late with the first use of a name or a
     // script.
     const std::int64_t failing =
         std::ssize(failures) * Timeline::length_at(failures.begin()->first);
-    if (server.failure.kind == CauseClass::busy && failing < kLongSilence) return;
-    const std::string why = server.failure.text.empty() ? "" : ": " + one_line(server.failure.text);
+    if (worst.cause.kind == CauseClass::busy && failing < kLongSilence) return;
+    const std::string why =
+        reason_text(one_line(worst.cause.text), worst.when.total().count(), server.unanswered);
     add_fault(verdict,
-              needs_help(server.failure.kind) ? ServerFault::error : ServerFault::failed_requests,
+              needs_help(worst.cause.kind) ? ServerFault::error : ServerFault::failed_requests,
               "failed " + count_text(server.unanswered, "request") + in_a_shard(server) + why);
 }
 

@@ -96,7 +96,7 @@ class ThreadsBench {
         pause(times);
         check_leaving(run_, *lock);
         auto answer = lock->release().get();
-        if (!answer) run_.fail(answer.error());
+        if (!answer) run_.fail(answer.error(), times);
         return answer.has_value();
     }
 

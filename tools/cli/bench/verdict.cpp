@@ -18,10 +18,19 @@ namespace {
 
 // Each of these functions returns an empty text if it has nothing to say.
 
-std::string failure_sentence(const BenchRecord& record) {
+/// The error that the sentence about failed cycles quotes.
+CycleErrors main_error(const BenchRecord& record) {
+    CycleErrors most = record.most_frequent_error();
+    // The run's own text may have advice too.
+    if (most.count == 0 || (record.error.needs_a_person && record.error.sort == most.first.sort))
+        most.first = record.error;
+    return most;
+}
+
+std::string failure_sentence(const BenchRecord& record, const CycleErrors& most) {
     const std::uint64_t good = record.cycle.total().count(), bad = record.failed.total().count();
-    const std::string why = record.error.text.empty() ? "" : ": " + record.error.text;
-    if (good == 0) return "No cycle was completed" + why;
+    const std::string why = reason_text(most.first.text, most.count, bad);
+    if (good == 0 && most.count == bad) return "No cycle was completed" + why;
     if (bad == 0) return why.empty() ? "" : "The run had an error" + why;
     return grouped_text(static_cast<double>(bad)) + " of " + count_text(good + bad, "cycle") +
            " failed" + why;
@@ -194,12 +203,19 @@ Conclusion conclude(const BenchRecord& record) {
     const bool pause_is_worse =
         static_cast<std::int64_t>(record.pauses.total().max()) >= longest_stall;
 
-    if (record.error.needs_a_person) say("error", failure_sentence(record));
+    const CycleErrors most = main_error(record);
+    const bool failures_need_a_person =
+        record.error.needs_a_person && most.first.text == record.error.text;
+
+    if (record.error.needs_a_person) {
+        say("error", failures_need_a_person ? failure_sentence(record, most)
+                                            : "The run had an error: " + record.error.text);
+    }
     say_of_servers("server_error", ServerFault::error);
     say("outage", outage_sentence(result.outages));
     say("rate_missed", rate_sentence(record, stalls));
     say("ramp", ramp_sentence(record));
-    if (!record.error.needs_a_person) say("failed_cycles", failure_sentence(record));
+    if (!failures_need_a_person) say("failed_cycles", failure_sentence(record, most));
     say("warmup_outage", warmup_sentence(result.warmup_outage));
     say_of_servers("server_unavailable", ServerFault::unavailable);
     say_of_servers("server_slow", ServerFault::slow);

@@ -42,6 +42,13 @@ inline std::string list_text(const std::vector<std::string>& names) {
     return text;
 }
 
+/// Follows a count of `all` failures, and quotes the error that `count` of them had.
+inline std::string reason_text(const std::string& error, std::uint64_t count, std::uint64_t all) {
+    if (error.empty()) return "";
+    if (count == all) return ": " + error;
+    return ", " + grouped_text(static_cast<double>(count)) + " of them with this error: " + error;
+}
+
 inline std::string times_text(std::uint64_t count) {
     return count == 1 ? "once" : count_text(count, "time");
 }

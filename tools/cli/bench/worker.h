@@ -44,7 +44,7 @@ class CycleWorker {
     }
     void released(const Result<void>& answer) {
         lock_.reset();
-        if (!answer) run_.fail(answer.error());
+        if (!answer) run_.fail(answer.error(), times);
         events_.cycle_ended(*this, answer.has_value());
     }
 
