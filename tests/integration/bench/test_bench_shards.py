@@ -80,6 +80,18 @@ def test_the_killed_shard_is_named(members):
     assert f"{HOST}:{members[2].port} was down for" in said(run)["server_unavailable"]
 
 
+def test_the_shards_that_wait_for_a_killed_one_are_not_blamed(members):
+    def kill(_):
+        members.command("CONFIG", "SET", "cluster-node-timeout", "1000")
+        members[2].kill()
+        until(lambda: all("cluster_state:fail" in members[i].command("CLUSTER", "INFO") for i in (0, 1)))
+        time.sleep(1.5)
+
+    shards = {each["node"]: each for each in run_during(members, ["--rate", "100"], kill)["servers"][0]["shards"]}
+    assert "was down" in shards.pop(f"{HOST}:{members[2].port}")["verdict"]
+    assert [each["unanswered"] > 0 and "CLUSTERDOWN" not in each["verdict"] for each in shards.values()] == [True, True], shards
+
+
 def test_a_primary_that_has_lost_its_slots_is_not_blamed(members):
     def retire(_):
         members[1].command("CLUSTER", "DELSLOTSRANGE", 10923, 16383)

@@ -387,6 +387,37 @@ TEST(BenchOutages, a_cluster_is_not_named_after_its_seed) {
               "The cluster was down for 2.0 s in at least one shard");
 }
 
+/// The verdicts of these shards. The first one replies CLUSTERDOWN from 3 s to 5 s.
+std::vector<std::string> beside_cluster_down(BenchRecord shards) {
+    const Cause cause{CauseClass::busy, "CLUSTERDOWN The cluster is down"};
+    shards.servers[0].absences.push_back({ms(3000), ms(5000), ServerState::refusing, cause});
+    for (int at = 3000; at < 5000; at += 50) shards.servers[0].add_failure(ms(at), cause);
+    BenchRecord record = shards;
+    record.servers = {{.name = "seed",
+                       .kind = "cluster",
+                       .version = "",
+                       .answers = {},
+                       .shards = shards.servers}};
+    const Conclusion said = conclude(record);
+    std::vector<std::string> texts;
+    for (const ServerVerdict& shard : said.servers[0].shards) texts.push_back(shard.text);
+    return texts;
+}
+
+TEST(BenchShards, cluster_down_is_no_fault_while_another_shard_is_down) {
+    BenchRecord shards = record_of({.c = {.not_ready = {{1000, 4900, CauseClass::unreachable}}}});
+    EXPECT_THAT(beside_cluster_down(shards), ElementsAre("", "", "was down for 3.9 s"));
+    shards.servers[0].add_failure(ms(10), {CauseClass::broken, "reset"});
+    EXPECT_EQ(beside_cluster_down(shards)[0], "failed 1 request: reset");
+}
+
+TEST(BenchShards, cluster_down_is_a_fault_only_if_other_shards_are_seen_to_work) {
+    BenchRecord shards = record_of({.c = {.not_ready = {{7000, 9000, CauseClass::unreachable}}}});
+    EXPECT_THAT(beside_cluster_down(shards)[0], StartsWith("refused locks for 2.0 s: CLUSTERDOWN"));
+    shards.servers.resize(1);
+    EXPECT_THAT(beside_cluster_down(shards), ElementsAre(""));
+}
+
 TEST(BenchOutages, are_cut_at_both_ends_of_the_counting) {
     const Conclusion said =
         conclude(with_gaps({{9000, kLength}}, {{-900, -200}, {9000, 2 * kLength}}));

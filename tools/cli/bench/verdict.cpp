@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 
+#include "tools/cli/bench/cluster_down.h"
 #include "tools/cli/bench/ramp.h"
 #include "tools/cli/bench/stalls.h"
 #include "tools/cli/bench/thresholds.h"
@@ -164,8 +165,8 @@ std::optional<std::int64_t> judged_until(const BenchRecord& record) {
     return overloaded ? std::optional(last.began) : std::nullopt;
 }
 
-/// Judges the shards of each cluster as if they were independent servers. Returns the longest stall
-/// that is known to be a single shard's.
+/// Judges the shards of each cluster as servers of their own. Returns the longest stall that is
+/// known to be a single shard's.
 std::int64_t judge_shards(const BenchRecord& record, Conclusion& result) {
     std::int64_t longest_stall = 0;
     for (std::size_t i = 0; i < record.servers.size(); ++i) {
@@ -173,6 +174,7 @@ std::int64_t judge_shards(const BenchRecord& record, Conclusion& result) {
         BenchRecord cluster = record;
         cluster.servers = record.servers[i].shards;
         const Stalls stalls = find_stalls(cluster, result.outages, judged_until(record));
+        cluster.servers = with_own_faults_only(cluster);
         result.servers[i].shards = judge_servers(cluster, stalls, judged_until(record));
         for (const ServerStalls& shard : stalls.servers)
             longest_stall = std::max(longest_stall, slowest_reply(shard.own));
