@@ -6,6 +6,7 @@ Node.js stands in for a browser.
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -59,7 +60,16 @@ def test_the_page_draws_its_charts(run, tmp_path):
     shown = show(tmp_path / "page.html")
     assert shown["headline"] == run["headline"]
     assert " locks a second" in shown["lead"], shown
-    assert shown["charts"] == 2, shown
+    assert shown["charts"] == 3, shown
+    assert {"Median (p50)", "Slowest (max)", "Whole cycle", "Server one"} <= set(shown["colors"])
+
+
+def test_the_page_has_the_whole_cycle_of_the_json(run, tmp_path):
+    data = json.loads(re.search(r'id="data">(.*?)</script>', (tmp_path / "page.html").read_text())[1])
+    whole = data["whole_cycle"]
+    assert whole["count"] == run["cycles"] == sum(row[1] for row in whole["slices"])
+    assert whole["p50_us"] == pytest.approx(run["p50_us"], abs=0.11)
+    assert "whole_cycle" not in run
 
 
 @pytest.mark.usefixtures("run")
@@ -67,7 +77,7 @@ def test_the_page_has_a_color_for_each_flagged_server_and_the_units_of_the_text(
     page = tmp_path / "page.html"
     page.write_text(page.read_text().replace('"verdict":""', '"verdict":"stalls"'))
     colors = show(page)["colors"]
-    assert len({colors[line] for line in ("one", "two", "Acquire", "Release")}) == 4
+    assert len({colors[line] for line in ("Server one", "Server two", "Whole cycle", "Acquire", "Release")}) == 5
     assert "\N{MICRO SIGN}s" not in page.read_text()
 
 

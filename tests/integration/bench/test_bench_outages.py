@@ -175,7 +175,7 @@ def test_the_report_of_a_sweep_charts_latency_against_rate(tmp_path):
     page = shown(tmp_path / "page")
     assert page["headline"].lower() == run["ramp"].lower()
     assert page["lead"] == "No rate of this sweep held."
-    assert page["charts"] >= 3
+    assert page["charts"] >= 4
 
 
 @pytest.mark.parametrize("options", [["--rate", "50", "--json"], [], ["--contended"]], ids=" ".join)

@@ -60,7 +60,7 @@ def test_the_report_has_a_line_for_each_shard(members, tmp_path):
                      "--warmup", "0", "--html", tmp_path / "page.html")
     names = {f"{HOST}:{each.port}" for each in members}
     assert set(re.findall(r"(?m)^shard (\S+): +p50", text)) == names
-    assert names <= set(show(tmp_path / "page.html")["colors"])
+    assert {f"Server {name}" for name in names} <= set(show(tmp_path / "page.html")["colors"])
 
 
 def test_the_stalling_shard_is_named(members):

@@ -54,7 +54,7 @@ def test_readers_share_the_lock_and_the_writer_gets_its_turn(servers, options, t
         assert run[role]["acquire"]["count"] == run[role]["release"]["count"] == run[role]["cycles"] > 0
         assert f"\nTag={role}.acquire," in (tmp_path / "log").read_text()
     page = shown(tmp_path / "page")
-    assert page["charts"] == 3
+    assert page["charts"] == 4
     assert re.match(r"4 readers and 1 writer .*\nReaders: \d.*\nWriters: \d", page["lead"])
 
 

@@ -35,7 +35,8 @@ double to_us(std::uint64_t nanos) { return std::round(static_cast<double>(nanos)
 
 double to_seconds(std::int64_t nanos) { return std::round(static_cast<double>(nanos) / 1e3) / 1e6; }
 
-/// `exact`: with the counts, so that two runs can be compared.
+}  // namespace
+
 ordered_json latency_json(Timeline& timeline, std::int64_t run, bool exact) {
     const LatencyHistogram all = timeline.total();
     ordered_json object{{"count", all.count()},
@@ -59,6 +60,8 @@ ordered_json latency_json(Timeline& timeline, std::int64_t run, bool exact) {
     }
     return object;
 }
+
+namespace {
 
 /// A row for each slice: its start, the cycles that succeeded in it, and those that failed.
 ordered_json outcomes_json(BenchRecord& record, std::int64_t run) {

@@ -13,4 +13,8 @@ nlohmann::ordered_json bench_document(const BenchReport& report, BenchRecord& re
                                       const Conclusion& conclusion, const BenchPlan& plan,
                                       const Settings& settings);
 
+/// The figures and slices of a series, in a run of this length. `exact`: with the counts, so that
+/// two runs can be compared.
+nlohmann::ordered_json latency_json(Timeline& timeline, std::int64_t run, bool exact);
+
 }  // namespace quorumlock::cli

@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "tools/cli/bench/document.h"
+
 namespace quorumlock::cli {
 
 namespace {
@@ -21,6 +23,15 @@ void prepare(ordered_json& series, Timeline& timeline) {
     series.erase("histogram");
     for (ordered_json& row : series["slices"]) row.erase(row.begin() + 5, row.end());
     series["curve"] = percentile_curve(timeline.total());
+}
+
+/// As in the text, a cycle counts whether it succeeded or not.
+ordered_json whole_cycles(const BenchRecord& record, std::int64_t run) {
+    Timeline all = record.cycle;
+    all.merge(record.failed.slices());
+    ordered_json series = latency_json(all, run, /*exact=*/false);
+    prepare(series, all);
+    return series;
 }
 
 void put_in(std::string& page, std::string_view place, std::string_view text) {
@@ -62,9 +73,11 @@ std::vector<double> percentile_curve(const LatencyHistogram& latencies) {
 }
 
 std::string bench_page(ordered_json document, BenchRecord& record) {
+    document["whole_cycle"] = whole_cycles(record, record.length);
     prepare(document["acquire"], record.acquire);
     prepare(document["release"], record.release);
     for (std::size_t i = 0; i < record.roles.size(); ++i) {
+        document[kBenchRoles[i]]["whole_cycle"] = whole_cycles(record.roles[i], record.length);
         prepare(document[kBenchRoles[i]]["acquire"], record.roles[i].acquire);
         prepare(document[kBenchRoles[i]]["release"], record.roles[i].release);
     }
