@@ -96,7 +96,6 @@ FRONT_FILES = {
     "lib/base/error.cpp",
     "lib/base/observer_check.cpp",
     "lib/base/observer_check.h",
-    "lib/base/unread.cpp",
     "lib/service/handles/lease.h",
     "lib/service/handles/lingering.cpp",
     "lib/service/handles/lock_service.cpp",
