@@ -10,6 +10,7 @@
 #include "lib/c/awaiters.h"
 #include "lib/c/service.h"
 #include "lib/env/per_process.h"
+#include "lib/env/stderr_writer.h"
 #include "lib/service/handles/service_ref.h"
 
 using namespace quorumlock;
@@ -95,6 +96,7 @@ void close_all_services(Closing::Kind kind) noexcept try {
         if (ticket != nullptr) ql_wait(ticket, /*timeout=*/-1);
         ql_ticket_free(ticket);
     }
+    env::await_stderr();           // An interpreter may end the process without the exit handlers.
 } catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the locks expire.
 }
 

@@ -22,10 +22,11 @@ def host(tmp_path_factory):
     output_of("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=plugged",
               "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", work / "key", "-out", work / "ca")
     with Server() as plain, Server(tls=(work / "ca", work / "key")) as secure:
-        def run(function, when, tls, program="host"):
+        def run(function, when, tls, program="host", **variables):
             server = secure if tls else plain
             server.command("DEL", "plugged")
-            ended = attempt(work / program, work / "plug_in.so", function, when, QUORUMLOCK_NODES=server.uri + (f"?ca={work}/ca" if tls else ""))
+            ended = attempt(work / program, work / "plug_in.so", function, when, **variables,
+                            QUORUMLOCK_NODES=server.uri + (f"?ca={work}/ca" if tls else ""))
             assert ended.returncode == 0 and "threads run" not in ended.stdout, ended.stdout
             return [line for line in ended.stdout.splitlines() if not line.startswith("quorumlock: warning")], server.command("EXISTS", "plugged")
 
@@ -48,3 +49,8 @@ def test_it_leaks_no_memory(host, function):
 @pytest.mark.parametrize("function", ["use_a_static_lock", "use_a_service_forever"])
 def test_the_host_exits_beside_an_open_service(host, function, when):
     assert host(function, when, tls=True) == (["worked"], 0)
+
+
+@pytest.mark.parametrize("function", ["use_a_warning", "use_a_static_warning"])
+def test_it_stays_loaded_while_its_warning_is_stuck_in_stderr(host, function):
+    assert host(function, "now", tls=False, STALLED_STDERR="1") == (["still loaded"] * 10, 0)

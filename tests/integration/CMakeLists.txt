@@ -30,8 +30,9 @@ quorumlock_tests(integration TIMEOUT 180 EXCEPT ${with_sidecar} SOURCES ${source
 quorumlock_entries(integration_tests dapr ${with_sidecar} 480)
 quorumlock_test_code(integration_tests)
 quorumlock_unity_by_directory(integration_tests)
-add_dependencies(integration_tests early_exit moving_name)
+add_dependencies(integration_tests early_exit moving_name stalled_stderr)
 target_compile_definitions(integration_tests PRIVATE QUORUMLOCK_EARLY_EXIT="$<TARGET_FILE:early_exit>"
+    QUORUMLOCK_STALLED_STDERR="$<TARGET_FILE:stalled_stderr>"
     QUORUMLOCK_SCENARIOS="${PROJECT_SOURCE_DIR}/bindings/scenarios.json")
 if(TARGET example_fence_file)
     add_dependencies(integration_tests example_fence_file example_fence_redis_key example_fence_sqlite example_patterns)

@@ -23,6 +23,7 @@ helper_program(contender quorumlock_test_support)
 helper_program(early_exit OpenSSL::SSL)
 helper_program(out_of_memory)
 helper_program(slow_program)
+helper_program(stalled_stderr ${QUORUMLOCK_LIBUV_TARGET})
 
 # Libraries for LD_PRELOAD. They are never instrumented, because they go into other programs.
 foreach(name IN ITEMS clock_shift late_server moving_name)

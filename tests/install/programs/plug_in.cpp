@@ -80,6 +80,22 @@ bool use_the_c_interface() {
     return opened;
 }
 
+bool use_a_warning() {
+    LockService locks = LockService::open("memory:").value();
+    const Result<Lock> unread = locks.acquire("plugged", {.ttl = -1s}).get();
+    return true;
+}
+
+bool use_a_static_warning() {
+    static LockService locks = LockService::open("memory:").value();
+    static const bool has_warned = [] {
+        { const Result<Lock> unread = locks.acquire("plugged", {.ttl = -1s}).get(); }
+        std::this_thread::sleep_for(3s);
+        return true;
+    }();
+    return has_warned;
+}
+
 bool use_a_slow_resolver() {
     LockService locks = LockService::open("redis://slow.test", {.connect_timeout = 10ms}).value();
     const Result<Lock> lock = locks.acquire("plugged", {.wait = 10ms}).get();

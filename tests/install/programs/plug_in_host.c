@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 static void *plug_in;
@@ -18,6 +19,13 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     (void)name, (void)service, (void)hints, (void)found;
     usleep(300000);
     return EAI_NONAME;
+}
+
+// With STALLED_STDERR, a write to stderr never returns.
+ssize_t write(int fd, const void *data, size_t size) {
+    while (fd == STDERR_FILENO && getenv("STALLED_STDERR") != NULL) usleep(1000);
+    const struct iovec part = {(void *)data, size};
+    return writev(fd, &part, 1);
 }
 
 static void unload(void) { dlclose(plug_in); }

@@ -16,6 +16,8 @@
 #include <quorumlock/c.h>
 #include <quorumlock/options.h>
 
+#include "tests/support/own_memory.h"
+
 namespace quorumlock::testing {
 namespace {
 
@@ -263,6 +265,7 @@ TEST_F(CBinding, a_candidate_stands_again_only_after_it_has_handled_the_loss) {
 }
 
 TEST_F(CBinding, a_forked_child_is_warned_that_it_never_leads) {
+    if (!kMemoryIsOurs) GTEST_SKIP() << "the thread sanitizer lets no child start a thread";
     ql_election* const election = ql_elect(service, "e", 1, 0);
     EXPECT_EQ(end(ql_await_election(election)), QL_OK);
     ::testing::internal::CaptureStderr();

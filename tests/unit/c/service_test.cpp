@@ -14,6 +14,7 @@
 #include <quorumlock/c.h>
 
 #include "lib/c/events.h"
+#include "lib/env/stderr_writer.h"
 
 namespace quorumlock::testing {
 namespace {
@@ -139,6 +140,7 @@ TEST_F(CService, warns_once_of_an_acquire_whose_lock_was_not_taken) {
     ::testing::internal::CaptureStderr();
     for (const char* name : {"b", "c"})
         EXPECT_EQ(code_of(ql_acquire(locks.get(), name, nullptr)), QL_OK);
+    env::await_stderr();
     EXPECT_THAT(::testing::internal::GetCapturedStderr(),
                 ::testing::MatchesRegex("quorumlock: warning: [^\n]*ql_take_lock[^\n]*\n"));
     ql_lock_free(lock);

@@ -13,6 +13,8 @@
 #include <quorumlock/testing/scripted_node.h>
 #include <quorumlock/testing/virtual_time.h>
 
+#include "lib/env/stderr_writer.h"
+
 namespace quorumlock::testing {
 namespace {
 
@@ -142,7 +144,7 @@ class SkippedWork : public NamedOptions {
     template <class F>
     void expect_stderr(const std::string& pattern, F program) {
         ::testing::GTEST_FLAG(death_test_style) = "threadsafe";
-        EXPECT_EXIT((program(), program(), time.advance(5s), std::_Exit(0)),
+        EXPECT_EXIT((program(), program(), time.advance(5s), env::await_stderr(), std::_Exit(0)),
                     ::testing::ExitedWithCode(0), pattern);
     }
     static std::string one_warning(const std::string& why) {

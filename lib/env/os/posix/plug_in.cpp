@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdlib>
 
+#include "lib/env/stderr_writer.h"
 #include "lib/env/system.h"
 
 namespace quorumlock::env::plug_in {
@@ -32,6 +33,16 @@ long running_threads() noexcept {
     return threads;
 }
 
+/// Returns true if no more than `left` threads run within the limit.
+bool await_threads_down_to(long left, Nanos limit) noexcept {
+    const auto end = std::chrono::steady_clock::now() + limit;
+    while (running_threads() > left && std::chrono::steady_clock::now() < end)
+        std::this_thread::sleep_for(std::chrono::microseconds(200));
+    return threads <= left;
+}
+
+void stay_loaded() noexcept { dlopen(file, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE); }
+
 [[gnu::constructor(101)]] void on_load() {
     Dl_info info{};
     void *self = nullptr, *thread_locals = nullptr;
@@ -55,11 +66,11 @@ long running_threads() noexcept {
 /// This runs last, when static and lingering services have been closed.
 [[gnu::destructor(101)]] void await_threads() {
     if (!unloading) return;
-    const auto end = std::chrono::steady_clock::now() + kLongestUnload;
-    while (running_threads() > 0 && std::chrono::steady_clock::now() < end)
-        std::this_thread::sleep_for(std::chrono::microseconds(200));
-    if (threads > 0)
+    if (!await_threads_down_to(0, kLongestUnload)) {
+        const long left = threads;
         warn_on_stderr("a plug-in is unloaded while its threads run; destroy its services first");
+        await_threads_down_to(left, kStderrStall);  // The warning has a thread too.
+    }
     pthread_key_delete(end_key);
 }
 
@@ -69,8 +80,13 @@ bool is_this() noexcept { return file != nullptr; }
 
 bool stay_if_exiting() noexcept {
     if (unloading) return false;
-    if (is_this() && !exiting) dlopen(file, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
+    if (is_this() && !exiting) stay_loaded();
     return exiting = true;
+}
+
+void stay_if_stderr_stalls(bool may_wait) noexcept {
+    if (!is_this() || await_stderr(may_wait ? kStderrStall : Nanos{0})) return;
+    if (!unloading && !exiting) stay_loaded();
 }
 
 void count_thread() noexcept {

@@ -23,6 +23,7 @@
 #include "lib/env/os/plug_in.h"
 #include "lib/env/os/posix/descriptors.h"
 #include "lib/env/socket.h"
+#include "lib/env/stderr_writer.h"
 
 namespace quorumlock::env {
 
@@ -117,13 +118,15 @@ std::string file_with_code(const void* address) {
     return *info.dli_fname != '\0' ? info.dli_fname : "the program";
 }
 
-void warn_on_stderr(std::string_view text) {
+bool os::write_to_stderr(std::string& line) noexcept {
+    // Less than a stall, so that a pipe that nobody reads never leaves the thread behind.
+    constexpr int kPatienceMs = kStderrStall / std::chrono::milliseconds(2);
     pollfd err{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
-    if (::poll(&err, 1, 0) != 1 || err.revents != POLLOUT) return;
+    if (::poll(&err, 1, kPatienceMs) != 1 || err.revents != POLLOUT) return false;
     // A pipe that is ready takes PIPE_BUF bytes without blocking.
-    std::string line = "quorumlock: warning: ";
-    line.append(text.substr(0, PIPE_BUF - line.size() - 1)) += '\n';
-    [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
+    const std::size_t size = std::min<std::size_t>(line.size(), PIPE_BUF);
+    line[size - 1] = '\n';
+    return ::write(STDERR_FILENO, line.data(), size) >= 0;
 }
 
 std::thread start_thread(const char* name, std::function<void()> run) {

@@ -3,18 +3,14 @@
 
 #include <uv.h>
 
-#include <atomic>
-#include <chrono>
 #include <cstdlib>
-#include <memory>
-#include <system_error>
 #include <utility>
 
 #include "lib/env/caller_guard.h"
 #include "lib/env/os/exit.h"
 #include "lib/env/os/platform.h"
 #include "lib/env/os/windows/find_function.h"
-#include "lib/env/signal.h"
+#include "lib/env/stderr_writer.h"
 
 namespace quorumlock::env {
 
@@ -86,32 +82,10 @@ FileContent read_variable(const std::string& name) {
 /// Unknown on Windows: the address of an imported function is that of a stub in the importer.
 std::string file_with_code(const void*) { return {}; }
 
-/// Windows cannot say whether a write would block, so another thread takes that risk.
-void warn_on_stderr(std::string_view text) {
-    static std::atomic<int> unwritten{0};
-    constexpr int kMaxUnwritten = 4;
-    if (unwritten >= kMaxUnwritten || os::threads_are_gone()) return;
-    const auto written = std::make_shared<Signal>();
-    const auto detached = std::make_shared<Signal>();
-    const auto write = [written, detached,
-                        line = "quorumlock: warning: " + std::string(text) + "\n"] {
-        DWORD size = 0;
-        WriteFile(GetStdHandle(STD_ERROR_HANDLE), line.data(), static_cast<DWORD>(line.size()),
-                  &size, nullptr);
-        --unwritten;
-        written->set();
-        detached->wait();
-    };
-    const bool others_wait = unwritten++ > 0;
-    try {
-        start_thread("ql-warning", write).detach();
-        detached->set();
-    } catch (const std::system_error&) {
-        --unwritten;
-        return;
-    }
-    // Wait briefly for the write, because the process may exit next.
-    if (!others_wait) (void)written->wait_for(std::chrono::milliseconds(10));
+bool os::write_to_stderr(std::string& line) noexcept {
+    DWORD size = 0;
+    return WriteFile(GetStdHandle(STD_ERROR_HANDLE), line.data(), static_cast<DWORD>(line.size()),
+                     &size, nullptr) != FALSE;
 }
 
 std::thread start_thread(const char* name, std::function<void()> run) {

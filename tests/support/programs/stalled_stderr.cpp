@@ -1,0 +1,132 @@
+// stalled_stderr SCENARIO: warns while stderr is like a file on a stalled disk, for which poll()
+// reports no problem. A thread that waits for the write makes the program hang.
+#include <sys/uio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstdio>
+#include <future>
+#include <map>
+#include <string>
+#include <thread>
+
+#include <quorumlock/c.h>
+#include <quorumlock/lock_service.h>
+
+#include "lib/env/stderr_writer.h"
+#include "lib/env/thread_runner.h"
+
+using namespace quorumlock;
+using namespace std::chrono_literals;
+
+namespace {
+
+std::atomic<bool> is_stalled{true};
+std::atomic<bool> is_slow{false};
+std::atomic<int> begun_writes{0};
+
+void await_write() {
+    while (begun_writes == 0) std::this_thread::sleep_for(1ms);
+}
+
+bool loss_on_our_thread() {
+    LockService locks = LockService::open("memory:").value();
+    Lock lock = locks.acquire("a", {.ttl = 300ms, .wait = 20s}).get().value();
+    await_write();
+    return locks.acquire("b").get() && locks.close().get();
+}
+
+bool blocked_callback() {
+    const auto runner = env::LoopRunner::create(nullptr).value();
+    static_cast<env::ThreadRunner&>(*runner).look_every = 1ms;
+    std::promise<void> turned;
+    runner->call_back(env::new_task([done = turned.get_future().share()] { done.wait(); }));
+    runner->call_back(env::new_task([] {}));
+    runner->start();
+    await_write();
+    runner->run_in_loop(env::new_task([&] { turned.set_value(); }));
+    runner->stop(nullptr);
+    return true;
+}
+
+bool unread_result_on_the_programs_loop() {
+    uv_loop_t loop;
+    uv_loop_init(&loop);
+    {
+        LockService locks = LockService::open("memory:", {.loop = &loop}).value();
+        locks.acquire("a").then([&](const Result<Lock>&) { (void)locks.close(); });
+        uv_run(&loop, UV_RUN_DEFAULT);
+    }
+    uv_run(&loop, UV_RUN_DEFAULT);
+    await_write();
+    return uv_loop_close(&loop) == 0;
+}
+
+bool mistake_in_c() {
+    ql_service* const service = ql_open("memory:", nullptr, nullptr);
+    ql_ticket* const ticket = ql_acquire(service, "a", nullptr);
+    ql_wait(ticket, -1);
+    ql_ticket_free(ticket);
+    await_write();
+    ql_service_free(service);
+    return true;
+}
+
+bool flood() {
+    for (int i = 0; i < 10'000; ++i) env::print_on_stderr(std::to_string(i));
+    await_write();
+    const bool has_one_writer = begun_writes == 1;
+    is_stalled = false;
+    while (!env::await_stderr()) std::this_thread::sleep_for(1ms);
+    return has_one_writer;
+}
+
+bool fork_in_a_stall() {
+    env::print_on_stderr("parent");
+    await_write();
+    const pid_t child = ::fork();
+    if (child == 0) {
+        is_stalled = false;
+        env::print_on_stderr("child");
+        return true;
+    }
+    int status = -1;
+    return ::waitpid(child, &status, 0) == child && status == 0;
+}
+
+bool exit_in_a_slow_write() {
+    is_stalled = false;
+    is_slow = true;
+    env::print_on_stderr("first");
+    env::print_on_stderr("second");
+    return true;
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): the C library's are
+// reserved.
+extern "C" ssize_t write(int fd, const void* data, size_t size) {
+    if (fd == STDERR_FILENO) {
+        ++begun_writes;
+        while (is_stalled) std::this_thread::sleep_for(1ms);
+        if (is_slow) std::this_thread::sleep_for(150ms);
+    }
+    const iovec part{const_cast<void*>(data), size};
+    return ::writev(fd, &part, 1);
+}
+
+int main(int count, char** arguments) {
+    const std::map<std::string, bool (*)()> scenarios{
+        {"loss", loss_on_our_thread},
+        {"callback", blocked_callback},
+        {"unread", unread_result_on_the_programs_loop},
+        {"c", mistake_in_c},
+        {"flood", flood},
+        {"fork", fork_in_a_stall},
+        {"slow", exit_in_a_slow_write}};
+    return count == 2 && scenarios.at(arguments[1])() ? 0 : 1;
+}
