@@ -77,6 +77,14 @@ class Lease : public ListHook<Lease> {
         return false;
     }
 
+    /// The holder has just ended the hold. A busy loop may handle that only after the validity.
+    void note_given_up(Instant now) noexcept {
+        was_given_up_in_time_.store(now < validity_end(), std::memory_order_relaxed);
+    }
+    bool was_given_up_in_time() const noexcept {
+        return was_given_up_in_time_.load(std::memory_order_relaxed);
+    }
+
     Use use() const noexcept { return use_.load(); }
     /// Changes the use of a bare handle, and returns the use that the lock then has. The first call
     /// wins, so either the work begins or the closing service releases the lock. Work may
@@ -131,6 +139,7 @@ class Lease : public ListHook<Lease> {
         use_.store(Use::handle, std::memory_order_relaxed);
         held_since = awaited_until = Instant::max();
         holders_.store(0, std::memory_order_relaxed);
+        was_given_up_in_time_.store(false, std::memory_order_relaxed);
         hold_.store(Hold::none, std::memory_order_relaxed);
         resource_.assign(resource);
     }
@@ -216,6 +225,7 @@ class Lease : public ListHook<Lease> {
     std::atomic<Hold> hold_{Hold::none};
     std::atomic<Use> use_{Use::handle};
     std::atomic<bool> downgraded_{false};
+    std::atomic<bool> was_given_up_in_time_{false};
 };
 
 /// Rule A2. Returns nullopt if the random generator failed. Then nothing may be locked. A forked

@@ -23,9 +23,13 @@ std::unique_ptr<Lock> take_claim(detail::Lease& lease) noexcept {
     return std::unique_ptr<Lock>(lease.claim.exchange(nullptr));
 }
 
+void end_by_holder(detail::Lease& lease) noexcept {
+    if (lease.end_hold(Hold::let_go)) lease.note_given_up(lease.keep->env().now());
+}
+
 /// Returns the handle's lease to the loop. Never blocks, never throws.
 void drop_handle(detail::Lease* lease) noexcept {
-    lease->end_hold(Hold::let_go);
+    end_by_holder(*lease);
     const auto claim = take_claim(*lease);
     lease->basis.reset();
     // Keeps the service alive until this call has ended.
@@ -166,7 +170,7 @@ Operation<void> detail::Core::release(Lock& lock, Nanos delay, const std::stop_t
             return lease->keep->done_operation<void>(with_name(lock.resource(), *refused));
         keep_for(lock, delay);
     }
-    lease->end_hold(Hold::let_go);  // rule R4: before the first byte of the release leaves
+    end_by_holder(*lease);  // rule R4: before the first byte of the release leaves
     if (has_no_lock(lease)) return no_lock(lock);
     const auto claim = take_claim(*lease);
     if (lease->basis) (void)release(*lease->basis, delay, block);
@@ -245,6 +249,7 @@ void detail::Core::keep_for(const Lock& lock, Nanos delay) noexcept {
 void detail::Core::detach(Lock& lock) noexcept {
     Lease* const lease = lock.lease_;
     if (lease == nullptr || !lease->settle(Hold::detached)) return;
+    lease->note_given_up(lease->keep->env().now());
     const auto claim = take_claim(*lease);
     if (claim) {  // Rule P4: the next receiver may need it.
         lease->keep->post([its = claim->lease_] { its->stays = false; });

@@ -148,6 +148,7 @@ class OperationState final : public ListHook<OperationState>,
     union {
         Instant last_try{};  ///< For Verb::acquire.
         Instant held_since;  ///< For Verb::release_lock. max(): the hold had ended before.
+        Instant called_at;   ///< An argument of Verb::close and Verb::release_token.
     };
     Instant deadline{};
     /// Has the resource's name, if the operation itself has none.

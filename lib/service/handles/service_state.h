@@ -75,6 +75,9 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
             service.recycle(operation);
             throw;
         }
+        // These give locks up, which a busy loop may handle only after the locks have expired.
+        if (verb == Verb::close || verb == Verb::release_token)
+            operation.called_at = service.env_.now();
         service.runner_->run_in_loop(operation.start_task());
         return Operation<T>(&operation);
     }

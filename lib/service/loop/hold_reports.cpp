@@ -17,24 +17,32 @@ constexpr std::string_view kRemovedBeforeRelease =
     "was lost before its release: somebody broke it or the servers lost their data, and another "
     "client may have held it at the same time";
 
-/// After an outage, a missing key does not show that it was missing during the work.
-bool has_found_a_loss(const OperationState& release, const Error* error) {
+/// A missing key does not show that it was missing during the work, if there was an outage since,
+/// or if the key may have expired. A release with a delay fails even then.
+bool has_found_a_loss(const OperationState& release, const Error* error, Instant now) {
     const bool was_retried = release.failed && release.failed->met_outage;
-    return error != nullptr && error->code() == Errc::not_held && !was_retried &&
+    const bool is_late = release.ttl > Nanos{0} && now >= release.observed->validity_end();
+    return error != nullptr && error->code() == Errc::not_held && !was_retried && !is_late &&
            !release.observed->released_by_token;
 }
 
 void report_span(Context& context, const Lease& lease, HoldEnd end, Instant since, Instant until) {
     // After a pause of the process, the holder may give the lock up before its timer has fired.
-    if ((end == HoldEnd::released || end == HoldEnd::dropped) && until >= lease.validity_end())
-        end = HoldEnd::lost;
+    // And a busy loop may learn only after the validity that the holder gave it up in time.
+    if (until >= lease.validity_end() && end != HoldEnd::lost && end != HoldEnd::closed) {
+        if (lease.was_given_up_in_time()) {
+            until = lease.validity_end();
+        } else {
+            end = HoldEnd::lost;
+        }
+    }
     HoldEvent event{{}, end};
     event.duration = until - since;
     if (end == HoldEnd::lost) {
         event.error = Errc::lost;
         event.removed = until < lease.validity_end();
         // HeldLocks warns of the losses that it finds while the lock is held.
-        if (lease.hold() == Hold::let_go) {
+        if (lease.hold() != Hold::lost) {
             context.warn_about_lock(lease.resource(),
                                     event.removed ? kRemovedBeforeRelease : kExpiredBeforeRelease);
         }
@@ -51,7 +59,8 @@ void leave_hold_to(OperationState& release) noexcept {
 void report_hold(Context& context, OperationState& release, const Error* error) {
     const Instant since = std::exchange(release.held_since, Instant::max());
     if (since == Instant::max()) return;
-    const HoldEnd end = has_found_a_loss(release, error) ? HoldEnd::lost : HoldEnd::released;
+    const bool is_lost = has_found_a_loss(release, error, context.env().event_now());
+    const HoldEnd end = is_lost ? HoldEnd::lost : HoldEnd::released;
     report_span(context, *release.observed, end, since, release.started);
 }
 

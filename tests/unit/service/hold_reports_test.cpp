@@ -2,11 +2,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <quorumlock/handover.h>
 #include <quorumlock/observer.h>
 #include <quorumlock/telemetry/prometheus.h>
 
@@ -40,6 +43,14 @@ class HoldReports : public ::testing::Test {
     void set_connected(bool is_connected) {
         node().mode = is_connected ? ScriptedNode::Mode::normal : ScriptedNode::Mode::fail;
         node().change(is_connected, /*settled_now=*/true);
+    }
+    /// The loop is busy during `call`, and for `time` after it.
+    void on_busy_loop(Nanos time, const std::function<void()>& call) {
+        world.runner->run_in_loop(env::new_task([&] {
+            call();
+            world.env.skip(time);
+        }));
+        world.env.run();
     }
     std::string ends() {
         world.env.run();
@@ -125,6 +136,56 @@ TEST_F(HoldReports, a_lock_that_expires_in_a_pause_is_lost_before_its_timer_fire
         lock = {};
         EXPECT_EQ(ends(), "lost;");
     }
+}
+
+TEST_F(HoldReports, a_lock_that_is_given_up_in_time_is_not_lost_on_a_busy_loop) {
+    Lock lock = hold();
+    on_busy_loop(40s, [&] { lock = {}; });
+    EXPECT_EQ(ends(), "dropped;");
+    EXPECT_LE(seen->duration, 30s);
+    lock = hold();
+    on_busy_loop(40s, [&] { (void)lock.release_after(5s); });
+    EXPECT_EQ(ends(), "released;");
+    lock = hold();
+    on_busy_loop(40s, [&] { lock.detach(); });
+    EXPECT_EQ(ends(), "detached;");
+    lock = hold();
+    on_busy_loop(40s, [&] { EXPECT_TRUE(hand_over(lock)); });
+    EXPECT_EQ(ends(), "detached;");
+    lock = hold();
+    on_busy_loop(40s, [&] { (void)world.locks->close(); });
+    EXPECT_EQ(ends(), "closed;");
+}
+
+TEST_F(HoldReports, a_release_and_a_block_that_end_in_time_succeed_on_a_busy_loop) {
+    for (const bool is_block : {false, true}) {
+        Lock lock = hold();
+        std::optional<Operation<void>> ending;
+        on_busy_loop(40s, [&] { ending = is_block ? detail::end_block(lock) : lock.release(); });
+        EXPECT_TRUE(ending->get());
+        EXPECT_EQ(ends(), "released;");
+    }
+}
+
+TEST_F(HoldReports, a_busy_loop_does_not_hide_a_loss_that_the_release_can_still_see) {
+    Lock lock = broken();
+    on_busy_loop(20s, [&] { (void)lock.release(); });
+    EXPECT_EQ(ends(), "lost early;");
+    lock = broken();
+    on_busy_loop(20s, [&] { (void)lock.release_after(5s); });
+    EXPECT_EQ(ends(), "lost early;");
+}
+
+TEST_F(HoldReports, a_detach_or_a_close_does_not_hide_an_expiry) {
+    Lock lock = hold();
+    world.env.skip(29900ms);
+    lock.detach();
+    EXPECT_EQ(ends(), "lost;");
+    world.env.advance(1s);
+    lock = hold();
+    world.env.skip(29900ms);
+    (void)world.locks->close();
+    EXPECT_EQ(ends(), "lost;");
 }
 
 TEST(HoldReportsWithMetrics, count_each_loss_and_print_the_first) {

@@ -386,6 +386,13 @@ void HeldLocks::lose(Lease& lease, Hold end) {
     context_.warn_about_lock(lease.resource(), loss_text(lease, env_.event_now()));
 }
 
+void HeldLocks::lose_expired(const Closing& how, Instant called_at) {
+    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        if (how.may_linger() && (how.spares_handles() || lease->use() != Use::handle)) continue;
+        if (lease->is_tracked && called_at >= lease->validity_end()) lose(*lease);
+    }
+}
+
 void HeldLocks::warn_of_held() {
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
         if (lease->hold() != Hold::held || lease->use() != Use::handle) continue;

@@ -40,6 +40,9 @@ class HeldLocks final : private LeaseEvents,
     void on_released_by_token(const Lease& bare);
     /// The lock was detached, or its handle was dropped. May be called twice.
     void let_go(Lease& lease);
+    /// Call it before a close. Reports the loss of the locks that had expired at its call, except
+    /// those that it lingers for, whose timers still fire.
+    void lose_expired(const Closing& how, Instant called_at);
     /// The service closes. Returns true if it must linger for some locks. `ended` then fires when
     /// the last of them has ended.
     bool linger(const Closing& how, env::Timer& ended);

@@ -13,7 +13,8 @@ namespace {
 
 /// Returns true if a handle's lock was valid until this release was called.
 bool was_valid(const OperationState& release, const Lease& lease) {
-    return lease.hold() == Hold::let_go && release.started < lease.validity_end();
+    return lease.hold() == Hold::let_go &&
+           (lease.was_given_up_in_time() || release.started < lease.validity_end());
 }
 
 ReleaseKind release_kind(const OperationState& release, const Lease& lease) {
