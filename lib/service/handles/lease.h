@@ -205,7 +205,7 @@ class Lease : public ListHook<Lease> {
     bool with_successors : 1 = false;  ///< Its rounds concern its token's family (rule P5).
     bool has_note : 1 = false;         ///< Its note was written beside the key.
     bool release_queued : 1 = false;   ///< Its release waits in the BurstQueue.
-    bool released_by_token : 1 = false;      ///< By this service, while it was held.
+    bool released_by_token : 1 = false;      ///< This service has begun that while it was held.
     bool is_tracked : 1 = false;             ///< It was granted, and the loop has not seen its end.
     bool delays_host : 1 = false;            ///< A stopping host waits for its release.
     std::atomic<std::uint32_t> worker{0};    ///< The tag of the thread that began the work.

@@ -22,15 +22,16 @@ constexpr std::string_view kRemovedBeforeRelease =
 bool has_found_a_loss(const OperationState& release, const Error* error, Instant now) {
     const bool was_retried = release.failed && release.failed->met_outage;
     const bool is_late = release.ttl > Nanos{0} && now >= release.observed->validity_end();
-    return error != nullptr && error->code() == Errc::not_held && !was_retried && !is_late &&
-           !release.observed->released_by_token;
+    return error != nullptr && error->code() == Errc::not_held && !was_retried && !is_late;
 }
 
-void report_span(Context& context, const Lease& lease, HoldEnd end, Instant since, Instant until) {
+/// Returns true if it has reported a loss.
+bool report_span(Context& context, const Lease& lease, HoldEnd end, Instant since, Instant until) {
+    if (lease.released_by_token) end = HoldEnd::released;
     // After a pause of the process, the holder may give the lock up before its timer has fired.
     // And a busy loop may learn only after the validity that the holder gave it up in time.
     if (until >= lease.validity_end() && end != HoldEnd::lost && end != HoldEnd::closed) {
-        if (lease.was_given_up_in_time()) {
+        if (lease.was_given_up_in_time() || lease.released_by_token) {
             until = lease.validity_end();
         } else {
             end = HoldEnd::lost;
@@ -48,6 +49,7 @@ void report_span(Context& context, const Lease& lease, HoldEnd end, Instant sinc
         }
     }
     if (Observations* const its = context.observations()) its->add_hold(lease.resource(), event);
+    return end == HoldEnd::lost;
 }
 
 }  // namespace
@@ -64,9 +66,10 @@ void report_hold(Context& context, OperationState& release, const Error* error) 
     report_span(context, *release.observed, end, since, release.started);
 }
 
-void report_hold(Context& context, Lease& lease, HoldEnd end) {
+bool report_hold(Context& context, Lease& lease, HoldEnd end) {
     const Instant since = std::exchange(lease.held_since, Instant::max());
-    if (since != Instant::max()) report_span(context, lease, end, since, context.env().event_now());
+    return since != Instant::max() &&
+           report_span(context, lease, end, since, context.env().event_now());
 }
 
 }  // namespace quorumlock::detail

@@ -15,6 +15,7 @@ void leave_hold_to(OperationState& release) noexcept;
 /// That release has its result. `error` is null for a success.
 void report_hold(Context& context, OperationState& release, const Error* error);
 /// The hold has ended now. Does nothing if it is reported already, or was left to a release.
-void report_hold(Context& context, Lease& lease, HoldEnd end);
+/// Returns true if it has reported a loss.
+bool report_hold(Context& context, Lease& lease, HoldEnd end);
 
 }  // namespace quorumlock::detail

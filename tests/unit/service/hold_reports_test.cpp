@@ -188,6 +188,50 @@ TEST_F(HoldReports, a_detach_or_a_close_does_not_hide_an_expiry) {
     EXPECT_EQ(ends(), "lost;");
 }
 
+TEST_F(HoldReports, a_release_by_token_ends_the_hold_whatever_follows) {
+    for (const bool renews : {true, false}) {
+        Lock lock =
+            world.after(0s, world.locks->acquire("r", {.ttl = 30s, .renew = renews})).value();
+        world.env.advance(2s);
+        EXPECT_TRUE(world.after(0s, world.locks->release("r", lock.token())));
+        world.env.advance(40s);
+        lock = {};
+        EXPECT_EQ(ends(), "released;");
+        EXPECT_EQ(seen->duration, 2s);
+        EXPECT_EQ(seen->held, 0U);
+    }
+}
+
+TEST_F(HoldReports, a_release_by_token_counts_from_its_call) {
+    Lock lock = hold();
+    on_busy_loop(40s, [&] { (void)world.locks->release("r", lock.token()); });
+    EXPECT_EQ(ends(), "released;");
+    lock = hold();
+    on_busy_loop(0s, [&] {
+        (void)world.locks->release("r", lock.token());
+        (void)lock.release();
+    });
+    EXPECT_EQ(ends(), "released;");
+    lock = hold();
+    world.env.skip(29900ms);
+    (void)world.locks->release("r", lock.token());
+    EXPECT_EQ(ends(), "lost;");
+}
+
+TEST_F(HoldReports, a_release_by_token_that_fails_hides_no_loss) {
+    Lock lock = broken();
+    EXPECT_FALSE(world.after(0s, world.locks->release("r", lock.token())));
+    world.env.advance(40s);
+    EXPECT_EQ(ends(), "lost;");
+    lock = hold();
+    set_connected(false);
+    EXPECT_FALSE(world.after(15s, world.locks->release("r", lock.token())));
+    set_connected(true);
+    EXPECT_TRUE(world.after(0s, lock.extend(30s)));
+    world.env.advance(40s);
+    EXPECT_EQ(ends(), "lost;");
+}
+
 TEST(HoldReportsWithMetrics, count_each_loss_and_print_the_first) {
     using ::testing::HasSubstr;
     const auto metrics = std::make_shared<PrometheusMetrics>();

@@ -162,7 +162,7 @@ TEST(SlowCallback, a_full_queue_of_events_drops_no_loss) {
         Lock lock = acquired(locks, "r", {.ttl = 50s});
         observer->entered.get_future().wait();
         for (int i = 0; i < 9000; ++i) (void)locks.release("other", lock.token());
-        EXPECT_TRUE(locks.release("r", lock.token()).get());
+        EXPECT_TRUE(locks.break_lock("r", lock.token(), "operator").get());
         EXPECT_FALSE(lock.extend(50s).get());
         observer->leave.set_value();
     }

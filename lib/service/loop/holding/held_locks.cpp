@@ -36,6 +36,9 @@ bool is_extending(const Lease& lease) {
     return Round::is_open(lease, nodes::Step::extend) || is_downgrading(lease);
 }
 bool is_in_use(const Lease& lease) { return lease.is_tracked && lease.use() != Use::closed; }
+bool was_held_at(const Lease& lease, Instant time) {
+    return lease.is_tracked && time < lease.validity_end();
+}
 
 std::string_view loss_text(const Lease& lease, Instant now) {
     if (!lease.renewal.on() && !lease.is_long()) {
@@ -211,6 +214,7 @@ void HeldLocks::on_extended(Extension& extension) {
     if (decision == protocol::ExtendDecision::extended) {
         restarts_.on_lock_used(lease);
         rounds_.notes().on_extended(lease);
+        lease.released_by_token = false;  // If such a release has failed, the hold goes on.
         plan_renewal(lease, &protocol::RenewalPlan::after_success);
         plan_proof(lease);
     } else if (decision == protocol::ExtendDecision::no_quorum) {
@@ -312,17 +316,41 @@ void HeldLocks::on_release(Lease& lease) {
     env_.disarm(WatchedLease::of(lease));
 }
 
-/// A shutdown must not wait for a handle whose lock the program has released by its token, and
-/// that handle's own release has found no loss. Only a shutdown is worth a long search.
-void HeldLocks::on_released_by_token(const Lease& bare) {
+/// Returns the lease of the handle whose lock `bare` releases, or null. Only a shutdown is worth a
+/// long search.
+Lease* HeldLocks::find_own(const Lease& bare) const {
     int left = bare.with_successors ? 0 : kMaxSearchedLeases;  // A break is a loss.
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        if (--left < 0 && !lingers()) return;
-        if (lease->hold() != Hold::held || lease->token() != bare.token()) continue;
-        lease->released_by_token = true;
-        if (lingers()) lose(*lease, Hold::closed);
-        return;
+        if (--left < 0 && !lingers()) break;
+        if (lease->token() == bare.token() && lease->hold() != Hold::none &&
+            lease->resource() == bare.resource())
+            return lease;
     }
+    return nullptr;
+}
+
+/// The program gives the lock up with this call. A renewal may miss the key before the result.
+void HeldLocks::on_release_by_token(const Lease& bare, Instant called_at) {
+    Lease* const lease = bare.with_successors ? nullptr : find_own(bare);
+    if (lease != nullptr && was_held_at(*lease, called_at)) lease->released_by_token = true;
+}
+
+/// A shutdown must not wait for a handle whose lock the program has released by its token.
+void HeldLocks::on_released_by_token(const Lease& bare, Instant called_at) {
+    Lease* const lease = find_own(bare);
+    if (lease == nullptr) return;
+    if (was_held_at(*lease, called_at)) {
+        lease->released_by_token = true;  // A renewal may have succeeded since the call.
+        report_hold(context_, *lease, HoldEnd::released);
+    }
+    if (lingers()) lose(*lease, Hold::closed);
+}
+
+/// The lock was gone before the call, unless its keys may have expired since.
+void HeldLocks::on_token_not_held(const Lease& bare) {
+    Lease* const lease = find_own(bare);
+    if (lease != nullptr && env_.event_now() < lease->validity_end())
+        lease->released_by_token = false;
 }
 
 /// The lock is not ours, so may_hold() stays empty, and nothing undoes it (rule R1).
@@ -377,12 +405,13 @@ void HeldLocks::on_taken_over(Lease& lease) {
 void HeldLocks::lose(Lease& lease, Hold end) {
     if (!lease.end_hold(end)) return;
     env_.disarm(WatchedLease::of(lease));
-    observe_hold_end(lease, end == Hold::closed ? HoldEnd::closed : HoldEnd::lost);
+    const bool is_loss =
+        observe_hold_end(lease, end == Hold::closed ? HoldEnd::closed : HoldEnd::lost);
     acquirer_.on_free(lease, context_.all_nodes().minus(lease.keys.may_hold()), /*released=*/false);
     const bool watched = context_.front().on_lost(lease);
     // An alert from the metrics sends its reader to the log, even if the program has stopped its
     // work.
-    if (end != Hold::lost || (watched && observations_ == nullptr)) return;
+    if (!is_loss || (watched && observations_ == nullptr)) return;
     context_.warn_about_lock(lease.resource(), loss_text(lease, env_.event_now()));
 }
 
@@ -403,8 +432,8 @@ void HeldLocks::warn_of_held() {
     }
 }
 
-void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
-    if (!lease.is_tracked) return;
+bool HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
+    if (!lease.is_tracked) return false;
     const bool lingered = lingers() && is_in_use(lease);
     --rounds_.outage().held_locks;
     lease.is_tracked = false;
@@ -412,9 +441,10 @@ void HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
     if (lingered && --lingering_ == 0) env_.arm(*lingered_, env_.event_now());
     if (observations_ != nullptr) observations_->on_hold_end();
     if (context_.life.is_ending() && end == HoldEnd::lost) end = HoldEnd::closed;
-    report_hold(context_, lease, end);
+    const bool is_loss = report_hold(context_, lease, end);
     if (observations_ != nullptr && lease.is_term) observations_->on_term_end(lease, end);
     gauges_.update();
+    return is_loss;
 }
 
 bool HeldLocks::linger(const Closing& how, env::Timer& ended) {

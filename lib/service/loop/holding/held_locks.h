@@ -37,7 +37,11 @@ class HeldLocks final : private LeaseEvents,
     void start_extend_by_token(OperationState& operation);
     /// The lock's release begins, so it is no longer renewed or watched.
     void on_release(Lease& lease);
-    void on_released_by_token(const Lease& bare);
+    /// A release by owner token has begun, has succeeded, or has found no lock. `bare` is its
+    /// lease.
+    void on_release_by_token(const Lease& bare, Instant called_at);
+    void on_released_by_token(const Lease& bare, Instant called_at);
+    void on_token_not_held(const Lease& bare);
     /// The lock was detached, or its handle was dropped. May be called twice.
     void let_go(Lease& lease);
     /// Call it before a close. Reports the loss of the locks that had expired at its call, except
@@ -78,9 +82,11 @@ class HeldLocks final : private LeaseEvents,
     void end_call(Lease& lease, Result<void> result);
     protocol::RetryLimit limit_of(const OperationState& operation, const Lease& lease) const;
     void fail_extensions(Lease& lease);
+    Lease* find_own(const Lease& bare) const;
     void on_taken_over(Lease& lease) override;
     void lose(Lease& lease, Hold end = Hold::lost);
-    void observe_hold_end(Lease& lease, HoldEnd end);
+    /// Returns true if it has reported a loss.
+    bool observe_hold_end(Lease& lease, HoldEnd end);
     void close_lock(Lease& lease, const Closing& how);
 
     Context& context_;

@@ -91,6 +91,7 @@ void Releaser::start_by_token(OperationState& operation) {
     // A break must find the lock even after a hand-over. A plain release must leave the receiver
     // alone (rule P5).
     lease.with_successors = operation.broken_by != nullptr && operation.token != kReaders;
+    held_.on_release_by_token(lease, operation.called_at);
     round_for(operation, lease).start(rounds_.time_limit(ttl));
     leases_.publish_stats();
 }
@@ -134,7 +135,8 @@ void Releaser::on_released(Release& release) {
 
 void Releaser::succeed(OperationState& operation, const Release& release) {
     Lease& lease = release.lease();
-    if (release.kind() == ReleaseKind::bare_token) held_.on_released_by_token(lease);
+    if (release.kind() == ReleaseKind::bare_token)
+        held_.on_released_by_token(lease, operation.called_at);
     detach_lease(lease, operation);
     operations_.complete(operation, Result<void>());
 }
@@ -144,6 +146,8 @@ void Releaser::retry_or_fail(OperationState& operation, Release& release) {
     const bool has_handle = release.kind() != ReleaseKind::bare_token;
     Error error =
         release_error(release.decision(), release.report(), has_handle ? lease.ttl : Nanos{0});
+    if (!has_handle && release.decision() == protocol::ReleaseDecision::not_held)
+        held_.on_token_not_held(lease);
     FailedAttempts& failed = operation.failed_attempts();
     failed.had_key = context_.all_nodes().minus(release.report().votes.no);
     failed.release = release.share_history();
