@@ -103,7 +103,7 @@ typedef enum ql_restart_guard {
 
 /* What happens to the events of a service. See ql_next_event(). */
 typedef enum ql_event_mode {
-    QL_EVENTS_PRINT = 0, /* Warnings and the first lost lock go to stderr. The rest is dropped. */
+    QL_EVENTS_PRINT = 0, /* Warnings and the first losses go to stderr. The rest is dropped. */
     QL_EVENTS_QUEUE = 1, /* Nothing is printed. ql_next_event() returns the events. */
     QL_EVENTS_DEBUG = 2  /* The same, with a log line for every call and every reply. */
 } ql_event_mode;

@@ -67,8 +67,8 @@ void Events::end() noexcept {
 void Events::add(ql_event_kind kind, LogLevel level, std::string_view name,
                  std::string_view message) {
     if (mode_ == QL_EVENTS_PRINT) {
-        const bool first_loss = kind == QL_EVENT_LOST && !std::exchange(printed_a_loss_, true);
-        if (kind == QL_EVENT_WARNING || first_loss) print_warning(printable(std::string(message)));
+        if (kind == QL_EVENT_WARNING || kind == QL_EVENT_LOST)
+            print_warning(printable(std::string(message)));
         return;
     }
     ql_event event{};
@@ -95,6 +95,8 @@ void Events::on_extend(const ExtendEvent& event) {
 
 void Events::on_hold_end(const HoldEvent& event) {
     if (event.end != HoldEnd::lost) return calls_.on_hold_end(event);
+    const detail::LossKind kind = static_cast<const detail::HoldReport&>(event).kind;
+    if (mode_ == QL_EVENTS_PRINT && !printed_losses_.is_first(kind)) return;
     add(QL_EVENT_LOST, LogLevel::warning, event.resource,
         "the lock \"" + std::string(event.resource) + "\" was lost after " +
             short_duration(event.duration) +

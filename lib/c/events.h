@@ -17,6 +17,7 @@
 
 #include "lib/c/awaiters.h"
 #include "lib/c/ticket.h"
+#include "lib/service/handles/service_ref.h"
 
 namespace quorumlock::c {
 
@@ -58,7 +59,7 @@ class Events final : public Observer {
     std::set<std::string, std::less<>> warnings_;
     std::map<std::string, Server, std::less<>> servers_;
     std::optional<Instant> renewal_reported_;  ///< When a failed renewal was last reported.
-    bool printed_a_loss_ = false;
+    detail::FirstLosses printed_losses_;
 
     std::mutex mutex_;  // guards all below
     std::deque<ql_event> queue_;

@@ -3,7 +3,7 @@ namespace QuorumLock;
 public sealed partial record LockServiceOptions
 {
     /// <summary>
-    /// Gets the events for your log, on the thread pool. Without it, warnings and the first lost lock go to stderr.
+    /// Gets the events for your log, on the thread pool. Without it, warnings and the first losses go to stderr.
     /// </summary>
     public Action<LockEvent>? OnEvent { get; set; }
 

@@ -20,6 +20,7 @@
 #include "lib/service/acquire_manner.h"
 #include "lib/service/closing.h"
 #include "lib/service/handed_lock.h"
+#include "lib/service/loss_kind.h"
 #include "lib/service/marks.h"
 
 namespace quorumlock::detail {

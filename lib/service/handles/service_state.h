@@ -136,7 +136,8 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     void await_at_exit();
     void on_nodes_closed() override;
     void finish_close();
-    bool on_lost(Lease& lease) override;
+    void on_lost(Lease& lease) override;
+    bool is_watched(const Lease& lease) override;
     void on_held(Lease& lease) override;
     void call_provider(std::size_t node, std::uint64_t call) override;
     void on_leases(std::size_t live, std::size_t pooled_bytes) noexcept override {

@@ -56,8 +56,8 @@ void Context::notice(std::string_view text) {
     }
 }
 
-void Context::warn_about_lock(std::string_view key, std::string_view what) {
-    if (!warns_on_stderr() || std::exchange(warned_about_lock_, true)) return;
+void Context::warn_about_lock(std::string_view key, std::string_view what, LossKind kind) {
+    if (!warns_on_stderr() || !losses_.is_first(kind)) return;
     const std::string name(key.substr(settings_.options.prefix.size()));
     env_.warn("the lock \"" + printable(name) + "\" " + std::string(what));
 }

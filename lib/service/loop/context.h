@@ -16,6 +16,7 @@
 #include "lib/env/runner.h"
 #include "lib/protocol/service_life.h"
 #include "lib/service/loop/observations.h"
+#include "lib/service/loss_kind.h"
 #include "lib/service/settings.h"
 
 namespace quorumlock::detail {
@@ -36,8 +37,9 @@ class Front {
     /// The nodes are closed. Call Closer::reply() when everything else is.
     virtual void on_nodes_closed() = 0;
     /// The lock is lost. Stops the tokens of Lock::lost().
-    /// Returns true if the holder watches for that.
-    virtual bool on_lost(Lease& lease) = 0;
+    virtual void on_lost(Lease& lease) = 0;
+    /// Returns true if the holder has such a token that on_lost() has yet to stop.
+    virtual bool is_watched(const Lease& lease) = 0;
     /// The lease gets a handle, which keeps the service alive.
     virtual void on_held(Lease& lease) = 0;
     /// Calls the password provider off the loop, and later Core::on_password().
@@ -82,8 +84,8 @@ class Context {
     void notice(std::string_view text);
     /// Returns true if the program takes warnings in no other way.
     bool warns_on_stderr() const noexcept { return warns_on_stderr_; }
-    /// Prints the service's first warning about a lock, if warnings go to stderr.
-    void warn_about_lock(std::string_view key, std::string_view what);
+    /// Prints the service's first warning of this kind about a lock, if warnings go to stderr.
+    void warn_about_lock(std::string_view key, std::string_view what, LossKind kind);
     std::uint64_t random() const noexcept { return env_.random_u64(); }
 
     protocol::ServiceLife life;  ///< Only Core and Closer report events to it.
@@ -100,7 +102,7 @@ class Context {
     std::unique_ptr<Servers> servers_;
     std::vector<std::string> noticed_;
     const bool warns_on_stderr_;
-    bool warned_about_lock_ = false;
+    FirstLosses losses_;
 };
 
 }  // namespace quorumlock::detail

@@ -26,7 +26,8 @@ bool has_found_a_loss(const OperationState& release, const Error* error, Instant
 }
 
 /// Returns true if it has reported a loss.
-bool report_span(Context& context, const Lease& lease, HoldEnd end, Instant since, Instant until) {
+bool report_span(Context& context, const Lease& lease, HoldEnd end, LossKind kind, Instant since,
+                 Instant until) {
     if (lease.released_by_token) end = HoldEnd::released;
     // After a pause of the process, the holder may give the lock up before its timer has fired.
     // And a busy loop may learn only after the validity that the holder gave it up in time.
@@ -37,7 +38,7 @@ bool report_span(Context& context, const Lease& lease, HoldEnd end, Instant sinc
             end = HoldEnd::lost;
         }
     }
-    HoldEvent event{{}, end};
+    HoldReport event{{{}, end}, kind};
     event.duration = until - since;
     if (end == HoldEnd::lost) {
         event.error = Errc::lost;
@@ -45,7 +46,8 @@ bool report_span(Context& context, const Lease& lease, HoldEnd end, Instant sinc
         // HeldLocks warns of the losses that it finds while the lock is held.
         if (lease.hold() != Hold::lost) {
             context.warn_about_lock(lease.resource(),
-                                    event.removed ? kRemovedBeforeRelease : kExpiredBeforeRelease);
+                                    event.removed ? kRemovedBeforeRelease : kExpiredBeforeRelease,
+                                    kind);
         }
     }
     if (Observations* const its = context.observations()) its->add_hold(lease.resource(), event);
@@ -63,13 +65,13 @@ void report_hold(Context& context, OperationState& release, const Error* error) 
     if (since == Instant::max()) return;
     const bool is_lost = has_found_a_loss(release, error, context.env().event_now());
     const HoldEnd end = is_lost ? HoldEnd::lost : HoldEnd::released;
-    report_span(context, *release.observed, end, since, release.started);
+    report_span(context, *release.observed, end, LossKind::known, since, release.started);
 }
 
-bool report_hold(Context& context, Lease& lease, HoldEnd end) {
+bool report_hold(Context& context, Lease& lease, HoldEnd end, LossKind kind) {
     const Instant since = std::exchange(lease.held_since, Instant::max());
     return since != Instant::max() &&
-           report_span(context, lease, end, since, context.env().event_now());
+           report_span(context, lease, end, kind, since, context.env().event_now());
 }
 
 }  // namespace quorumlock::detail

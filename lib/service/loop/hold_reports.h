@@ -4,6 +4,8 @@
 
 #include <quorumlock/observer.h>
 
+#include "lib/service/loss_kind.h"
+
 namespace quorumlock::detail {
 
 class Context;
@@ -16,6 +18,6 @@ void leave_hold_to(OperationState& release) noexcept;
 void report_hold(Context& context, OperationState& release, const Error* error);
 /// The hold has ended now. Does nothing if it is reported already, or was left to a release.
 /// Returns true if it has reported a loss.
-bool report_hold(Context& context, Lease& lease, HoldEnd end);
+bool report_hold(Context& context, Lease& lease, HoldEnd end, LossKind kind);
 
 }  // namespace quorumlock::detail

@@ -104,7 +104,7 @@ void Observations::on_renewal(const Lease& lease, const Result<void>& result) {
     add(lease.resource(), event);
 }
 
-void Observations::add_hold(std::string_view resource, const HoldEvent& event) {
+void Observations::add_hold(std::string_view resource, const HoldReport& event) {
     if (is_silent() && event.end == HoldEnd::closed) report_closed_lock(resource, event);
     add(resource, event);
 }
@@ -115,7 +115,7 @@ void Observations::on_term_end(const Lease& lease, HoldEnd end) {
 }
 
 /// The other gauges keep their values, so that they don't report the end of the outage.
-void Observations::report_closed_lock(std::string_view resource, const HoldEvent& event) {
+void Observations::report_closed_lock(std::string_view resource, const HoldReport& event) {
     add_even_if_silent(resource, event);
     std::unique_lock lock(mutex_);
     gauges_.held = held_;
@@ -144,7 +144,7 @@ void Observations::on_acquire_answer(int node, const nodes::Answer& answer) {
 }
 
 void Observations::keep(std::string_view resource, Event event) {
-    const auto* const hold = std::get_if<HoldEvent>(&event);
+    const auto* const hold = std::get_if<HoldReport>(&event);
     std::unique_lock lock(mutex_);
     if (pending_.size() < kMaxPending || (hold != nullptr && hold->end == HoldEnd::lost) ||
         std::holds_alternative<ElectionEvent>(event)) {

@@ -20,6 +20,7 @@
 #include "lib/base/small_bytes.h"
 #include "lib/env/env.h"
 #include "lib/env/runner.h"
+#include "lib/service/loss_kind.h"
 
 namespace quorumlock::detail {
 
@@ -41,7 +42,7 @@ class Observations final {
     bool on_end(const OperationState& operation, const Error* error);
     void on_renewal(const Lease& lease, const Result<void>& result);
     void on_term_end(const Lease& lease, HoldEnd end);
-    void add_hold(std::string_view resource, const HoldEvent& event);
+    void add_hold(std::string_view resource, const HoldReport& event);
 
     // These only count the held locks, because the event of a hold may follow later.
     void on_hold() noexcept { ++held_; }
@@ -73,7 +74,7 @@ class Observations final {
 
   private:
     using Event =
-        std::variant<AcquireEvent, ExtendEvent, ReleaseEvent, BreakEvent, HoldEvent,
+        std::variant<AcquireEvent, ExtendEvent, ReleaseEvent, BreakEvent, HoldReport,
                      NodeAnswerEvent, ExecuteEvent, NoticeEvent, LateReplyEvent, ElectionEvent>;
     using Locked = std::unique_lock<std::mutex>;
     struct Kept {
@@ -88,7 +89,7 @@ class Observations final {
         event.wall = env_.wall_now();
         keep(resource, Event(std::move(event)));
     }
-    void report_closed_lock(std::string_view resource, const HoldEvent& event);
+    void report_closed_lock(std::string_view resource, const HoldReport& event);
     template <class E>
     bool report(const OperationState& operation, const Error* error, E event);
     bool on_acquire_end(const OperationState& operation, const Error* error);

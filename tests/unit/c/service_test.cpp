@@ -146,6 +146,35 @@ TEST_F(CService, warns_once_of_an_acquire_whose_lock_was_not_taken) {
     ql_lock_free(lock);
 }
 
+TEST_F(CService, prints_the_first_loss_of_each_kind) {
+    const auto acquire = [&](const char* name, std::int64_t ttl) {
+        ql_acquire_options options{};
+        options.size = sizeof options;
+        options.ttl = ttl;
+        ql_lock* lock = nullptr;
+        while (lock == nullptr) {  // On a busy machine, a short lock may expire first.
+            const std::unique_ptr<ql_ticket, Free> ticket(ql_acquire(locks.get(), name, &options));
+            ql_wait(ticket.get(), -1);
+            lock = ql_take_lock(ticket.get());
+        }
+        return lock;
+    };
+    ::testing::internal::CaptureStderr();
+    for (const char* name : {"known", "also known"}) {
+        ql_lock* const lock = acquire(name, 30'000);
+        EXPECT_EQ(code_of(ql_break_lock(locks.get(), name, ql_token(lock), "operator")), QL_OK);
+        EXPECT_EQ(code_of(ql_release(lock)), QL_NOT_HELD);
+        ql_lock_free(lock);
+    }
+    ql_lock* const lock = acquire("unnoticed", 200);
+    while (ql_held(lock) != 0) std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    ql_lock_free(lock);
+    EXPECT_EQ(code_of(ql_close(locks.get())), QL_OK);
+    env::await_stderr();
+    EXPECT_THAT(::testing::internal::GetCapturedStderr(),
+                ::testing::MatchesRegex("[^\n]*\"known\"[^\n]*\n[^\n]*\"unnoticed\"[^\n]*\n"));
+}
+
 TEST_F(CService, queues_events_until_it_is_closed) {
     ql_service_options options{};
     options.size = sizeof options;

@@ -65,5 +65,57 @@ TEST_F(WarningsOnStderr, give_way_to_a_log_an_own_observer_and_on_warning) {
     EXPECT_THAT(printed_with({.observer = metrics_, .on_warning = [](auto) {}}), IsEmpty());
 }
 
+class LossWarnings : public ::testing::Test {
+  protected:
+    static void lose_at_release(ServiceWorld& world, const std::string& name) {
+        Lock lock = world.try_acquire(name).value();
+        world.scripted.forget(name);
+        EXPECT_FALSE(world.after(0s, lock.release()));
+    }
+    static void let_expire(ServiceWorld& world, const std::string& name, bool watches = false) {
+        const Lock lock = world.try_acquire(name).value();
+        if (watches) (void)lock.lost();
+        world.env.advance(2s);
+    }
+    static auto are_about(const std::string& first, const std::string& second) {
+        using ::testing::HasSubstr;
+        return ::testing::ElementsAre(HasSubstr('"' + first + '"'), HasSubstr('"' + second + '"'));
+    }
+};
+
+TEST_F(LossWarnings, a_loss_that_the_program_knows_does_not_hide_an_unnoticed_one) {
+    for (const std::string known : {"release", "extend", "watch"}) {
+        ServiceWorld world(1, {.observer = std::make_shared<PrometheusMetrics>()});
+        world.open();
+        if (known == "watch") let_expire(world, known, /*watches=*/true);
+        if (known == "extend") {
+            Lock lock = world.try_acquire(known).value();
+            world.scripted.forget(known);
+            EXPECT_FALSE(world.after(0s, lock.extend(1s)));
+        }
+        for (int i = 0; i < 2; ++i) lose_at_release(world, "release");
+        for (int i = 0; i < 2; ++i) let_expire(world, "unnoticed");
+        EXPECT_THAT(world.env.warnings, are_about(known, "unnoticed"));
+    }
+}
+
+TEST_F(LossWarnings, a_loss_during_the_hold_is_not_blamed_on_the_release) {
+    ServiceWorld world(1);
+    world.open();
+    let_expire(world, "watched", /*watches=*/true);
+    let_expire(world, "unnoticed");
+    EXPECT_THAT(world.env.warnings,
+                ::testing::ElementsAre(::testing::HasSubstr("\"unnoticed\" has expired or was")));
+}
+
+TEST_F(LossWarnings, a_lock_that_was_released_by_its_token_gets_none) {
+    ServiceWorld world(1);
+    const Lock lock = world.after(0s, world.open().acquire("r", {.renew = true})).value();
+    EXPECT_TRUE(world.after(0s, world.locks->release("r", lock.token())));
+    world.env.advance(60s);
+    EXPECT_FALSE(lock.held());
+    EXPECT_THAT(world.env.warnings, ::testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace quorumlock::testing

@@ -341,7 +341,7 @@ void HeldLocks::on_released_by_token(const Lease& bare, Instant called_at) {
     if (lease == nullptr) return;
     if (was_held_at(*lease, called_at)) {
         lease->released_by_token = true;  // A renewal may have succeeded since the call.
-        report_hold(context_, *lease, HoldEnd::released);
+        report_hold(context_, *lease, HoldEnd::released, LossKind::known);
     }
     if (lingers()) lose(*lease, Hold::closed);
 }
@@ -405,14 +405,17 @@ void HeldLocks::on_taken_over(Lease& lease) {
 void HeldLocks::lose(Lease& lease, Hold end) {
     if (!lease.end_hold(end)) return;
     env_.disarm(WatchedLease::of(lease));
+    const bool watched = context_.front().is_watched(lease);
+    const LossKind kind =
+        watched || lease.operation != nullptr ? LossKind::known : LossKind::unnoticed;
     const bool is_loss =
-        observe_hold_end(lease, end == Hold::closed ? HoldEnd::closed : HoldEnd::lost);
+        observe_hold_end(lease, end == Hold::closed ? HoldEnd::closed : HoldEnd::lost, kind);
     acquirer_.on_free(lease, context_.all_nodes().minus(lease.keys.may_hold()), /*released=*/false);
-    const bool watched = context_.front().on_lost(lease);
+    context_.front().on_lost(lease);
     // An alert from the metrics sends its reader to the log, even if the program has stopped its
     // work.
     if (!is_loss || (watched && observations_ == nullptr)) return;
-    context_.warn_about_lock(lease.resource(), loss_text(lease, env_.event_now()));
+    context_.warn_about_lock(lease.resource(), loss_text(lease, env_.event_now()), kind);
 }
 
 void HeldLocks::lose_expired(const Closing& how, Instant called_at) {
@@ -428,11 +431,12 @@ void HeldLocks::warn_of_held() {
         return context_.warn_about_lock(
             lease->resource(),
             "is released, because its LockService was destroyed; keep the service "
-            "for as long as the lock, or call close() first");
+            "for as long as the lock, or call close() first",
+            LossKind::unnoticed);
     }
 }
 
-bool HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
+bool HeldLocks::observe_hold_end(Lease& lease, HoldEnd end, LossKind kind) {
     if (!lease.is_tracked) return false;
     const bool lingered = lingers() && is_in_use(lease);
     --rounds_.outage().held_locks;
@@ -441,7 +445,7 @@ bool HeldLocks::observe_hold_end(Lease& lease, HoldEnd end) {
     if (lingered && --lingering_ == 0) env_.arm(*lingered_, env_.event_now());
     if (observations_ != nullptr) observations_->on_hold_end();
     if (context_.life.is_ending() && end == HoldEnd::lost) end = HoldEnd::closed;
-    const bool is_loss = report_hold(context_, lease, end);
+    const bool is_loss = report_hold(context_, lease, end, kind);
     if (observations_ != nullptr && lease.is_term) observations_->on_term_end(lease, end);
     gauges_.update();
     return is_loss;

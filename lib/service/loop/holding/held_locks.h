@@ -86,7 +86,7 @@ class HeldLocks final : private LeaseEvents,
     void on_taken_over(Lease& lease) override;
     void lose(Lease& lease, Hold end = Hold::lost);
     /// Returns true if it has reported a loss.
-    bool observe_hold_end(Lease& lease, HoldEnd end);
+    bool observe_hold_end(Lease& lease, HoldEnd end, LossKind kind = LossKind::unnoticed);
     void close_lock(Lease& lease, const Closing& how);
 
     Context& context_;

@@ -1,0 +1,34 @@
+// A service warns only of its first loss of each kind. So a loss that the program handles does not
+// hide one of which it learns in no other way.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+
+#include <quorumlock/observer.h>
+
+namespace quorumlock::detail {
+
+enum class LossKind : std::uint8_t {
+    unnoticed,
+    known,  ///< The result of a call shows it, or the program watches Lock::lost().
+};
+
+class FirstLosses {
+  public:
+    /// Returns true once for each kind.
+    bool is_first(LossKind kind) noexcept {
+        return !std::exchange(kind == LossKind::known ? had_known_ : had_unnoticed_, true);
+    }
+
+  private:
+    bool had_known_ = false;
+    bool had_unnoticed_ = false;
+};
+
+/// Each HoldEvent that a service gives to its observer has this type.
+struct HoldReport : HoldEvent {
+    LossKind kind = LossKind::unnoticed;
+};
+
+}  // namespace quorumlock::detail
