@@ -154,9 +154,10 @@ struct ServiceOptions {
     std::vector<nodes::NodeFactory> nodes{};
     /// Gets each warning about the servers once, on the service's callback thread: for example, a
     /// server may evict locks, or a quarantine was waived. Must not throw. Observer::on_notice()
-    /// gets them too. If you set neither, they go to stderr, and so does the first lock that is
-    /// lost while nobody watches Lock::lost(). Our observers for metrics and traces don't report
-    /// warnings, so they leave this output on, also for a loss that you watch.
+    /// gets them too. If you set neither, they go to stderr. Without an observer, two lost locks
+    /// cause a warning as well: the first that a call reports, and the first that nobody notices.
+    /// A loss that Lock::lost() reports causes none. Our observers for metrics and traces don't
+    /// report warnings, so they leave all this on, and a loss that you watch counts as reported.
     std::function<void(std::string_view text)> on_warning{};
     /// All keys on the servers begin with this, such as "app:". Names are given and reported
     /// without it. Clients that share locks need the same prefix. Up to 256 printable ASCII

@@ -18,10 +18,9 @@ std::vector<std::string> labels_of(const Context::Nodes& nodes) {
     return labels;
 }
 
-bool has_listener(const ServiceOptions& options) {
+bool observer_takes_warnings(const ServiceOptions& options) {
     const auto check = observer_check.load();
-    return options.on_warning ||
-           (options.observer && (check == nullptr || check(*options.observer)));
+    return options.observer && (check == nullptr || check(*options.observer));
 }
 
 }  // namespace
@@ -38,7 +37,7 @@ Context::Context(env::Env& env, env::Runner& runner, Front& front, Settings sett
                                                          nodes_, settings_.options.prefix.size())
                         : nullptr),
       servers_(std::make_unique<Servers>(settings_, labels_)),
-      warns_on_stderr_(!has_listener(settings_.options)) {}
+      observer_takes_warnings_(observer_takes_warnings(settings_.options)) {}
 
 Context::~Context() = default;
 
@@ -48,18 +47,22 @@ void Context::notice(std::string_view text) {
     noticed_.emplace_back(text);
     if (voice == Voice::muted) return;
     if (observations_) observations_->add(text, NoticeEvent{});
-    if (const auto& warn = settings_.options.on_warning) {
+    warn(text);
+}
+
+void Context::warn(std::string_view text) {
+    if (const auto& take = settings_.options.on_warning) {
         if (voice == Voice::normal)
-            runner_.call_back(env::new_task([warn, line = std::string(text)] { warn(line); }));
+            runner_.call_back(env::new_task([take, line = std::string(text)] { take(line); }));
     } else if (warns_on_stderr()) {
         env_.warn(text);
     }
 }
 
 void Context::warn_about_lock(std::string_view key, std::string_view what, LossKind kind) {
-    if (!warns_on_stderr() || !losses_.is_first(kind)) return;
+    if (observer_takes_warnings_ || !losses_.is_first(kind)) return;
     const std::string name(key.substr(settings_.options.prefix.size()));
-    env_.warn("the lock \"" + printable(name) + "\" " + std::string(what));
+    warn("the lock \"" + printable(name) + "\" " + std::string(what));
 }
 
 }  // namespace quorumlock::detail

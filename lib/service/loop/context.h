@@ -83,8 +83,12 @@ class Context {
     /// text is sent once.
     void notice(std::string_view text);
     /// Returns true if the program takes warnings in no other way.
-    bool warns_on_stderr() const noexcept { return warns_on_stderr_; }
-    /// Prints the service's first warning of this kind about a lock, if warnings go to stderr.
+    bool warns_on_stderr() const noexcept {
+        return !observer_takes_warnings_ && !settings_.options.on_warning;
+    }
+    /// Sends the service's first warning of this kind about a lock to on_warning, or else to
+    /// stderr. Does nothing if the observer takes warnings, because that gets each loss as an
+    /// event.
     void warn_about_lock(std::string_view key, std::string_view what, LossKind kind);
     std::uint64_t random() const noexcept { return env_.random_u64(); }
 
@@ -92,6 +96,8 @@ class Context {
     Voice voice = Voice::normal;
 
   private:
+    void warn(std::string_view text);
+
     env::Env& env_;
     env::Runner& runner_;
     Front& front_;
@@ -101,7 +107,7 @@ class Context {
     std::unique_ptr<Observations> observations_;
     std::unique_ptr<Servers> servers_;
     std::vector<std::string> noticed_;
-    const bool warns_on_stderr_;
+    const bool observer_takes_warnings_;
     FirstLosses losses_;
 };
 

@@ -117,5 +117,23 @@ TEST_F(LossWarnings, a_lock_that_was_released_by_its_token_gets_none) {
     EXPECT_THAT(world.env.warnings, ::testing::IsEmpty());
 }
 
+TEST_F(LossWarnings, on_warning_gets_them_unless_an_observer_logs_the_losses) {
+    const auto taken_with = [](std::shared_ptr<Observer> observer) {
+        std::vector<std::string> taken;
+        ServiceWorld world(1, {.observer = std::move(observer),
+                               .on_warning = [&](auto text) { taken.emplace_back(text); }});
+        world.open();
+        lose_at_release(world, "release");
+        let_expire(world, "unnoticed");
+        EXPECT_THAT(world.env.warnings, ::testing::IsEmpty());
+        return taken;
+    };
+    EXPECT_THAT(taken_with(nullptr), are_about("release", "unnoticed"));
+    EXPECT_THAT(taken_with(std::make_shared<PrometheusMetrics>()),
+                are_about("release", "unnoticed"));
+    EXPECT_THAT(taken_with(std::make_shared<LoggingObserver>([](LogLevel, std::string_view) {})),
+                ::testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace quorumlock::testing

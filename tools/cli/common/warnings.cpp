@@ -1,11 +1,14 @@
 #include "tools/cli/common/warnings.h"
 
 #include <algorithm>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include <quorumlock/observer.h>
 
 #include "tools/cli/cluster/server.h"
 #include "tools/cli/servers/uris.h"
@@ -39,6 +42,8 @@ Warnings::Warnings(const Context& context, Settings& settings, bool quiet)
             "memory: exists only in this process, so nobody else is kept out; to lock for real, "
             "name Redis servers");
     }
+    // The command reports a loss in its own words. With an observer, on_warning gets none.
+    if (!settings.service.observer) settings.service.observer = std::make_shared<Observer>();
     settings.service.on_warning =
         [state = state_, printed = warnings_about(settings.nodes)](std::string_view text) {
             if (std::ranges::count(printed, text) > 0) return;  // See Context::settings().
