@@ -16,9 +16,13 @@ namespace quorumlock::env {
 
 namespace {
 
+constexpr const char* kWarningLead = "quorumlock: warning: ";
+
 class StderrWriter {
   public:
-    void print(std::string line) {
+    void print(std::string line, bool may_wait) {
+        if (os::threads_are_gone()) return;
+        line += '\n';
         Guard guard(mutex_);
         if (lines_.size() >= kMaxUnwrittenLines) return;
         lines_.push_back(std::move(line));
@@ -26,12 +30,7 @@ class StderrWriter {
         if (state_ != State::idle || !run_detached([this] { write_all(); })) return;
         state_ = State::starting;
         write_began_ = Clock::now();
-        // A busy machine is slow to run a new thread, and that must not use up the write's time.
-        const Clock::time_point end = Clock::now() + kLongestStart;
-        while (state_ == State::starting && Clock::now() < end)
-            changed_.wait_for(guard, kUsualWrite);
-        changed_.wait_until(guard, write_began_ + kUsualWrite,
-                            [this] { return state_ == State::idle; });
+        if (may_wait) await_usual_write(guard);
         // A static service of a plug-in is destroyed too late to keep the writer's code loaded.
         if (state_ != State::idle && plug_in::is_this())
             (void)run_detached([] { plug_in::stay_if_stderr_stalls(/*may_wait=*/true); });
@@ -64,6 +63,15 @@ class StderrWriter {
         return false;
     }
 
+    void await_usual_write(Guard& guard) {
+        // A busy machine is slow to run a new thread, and that must not use up the write's time.
+        const Clock::time_point end = Clock::now() + kLongestStart;
+        while (state_ == State::starting && Clock::now() < end)
+            changed_.wait_for(guard, kUsualWrite);
+        changed_.wait_until(guard, write_began_ + kUsualWrite,
+                            [this] { return state_ == State::idle; });
+    }
+
     void write_all() {
         Guard guard(mutex_);
         state_ = State::writing;
@@ -93,13 +101,13 @@ class StderrWriter {
 }  // namespace
 
 void print_on_stderr(std::string line) {
-    if (os::threads_are_gone()) return;
-    line += '\n';
-    PerProcess<StderrWriter>::get().print(std::move(line));
+    PerProcess<StderrWriter>::get().print(std::move(line), /*may_wait=*/true);
 }
 
-void warn_on_stderr(std::string_view text) {
-    print_on_stderr("quorumlock: warning: " + std::string(text));
+void warn_on_stderr(std::string_view text) { print_on_stderr(kWarningLead + std::string(text)); }
+
+void warn_from_loop(std::string_view text) {
+    PerProcess<StderrWriter>::get().print(kWarningLead + std::string(text), /*may_wait=*/false);
 }
 
 bool await_stderr(Nanos stall) noexcept {

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <string>
+#include <string_view>
 
 #include <quorumlock/time.h>
 
@@ -19,6 +20,8 @@ inline constexpr Nanos kStderrStall = std::chrono::seconds(1);
 /// Queues a line, which has no line end. The process may be killed next, so this gives the write
 /// 10 ms, unless an earlier line is still unwritten.
 void print_on_stderr(std::string line);
+/// Like warn_on_stderr(), but it never waits.
+void warn_from_loop(std::string_view text);
 
 /// Waits until no line is left, or one write has taken `stall`, and for at most three times that in
 /// all. Returns false if a line is left. The exit of the process calls it.

@@ -17,6 +17,7 @@
 #include "lib/env/env.h"
 #include "lib/env/os/alarm.h"
 #include "lib/env/random.h"
+#include "lib/env/stderr_writer.h"
 #include "lib/env/system.h"
 #include "lib/env/task_queue.h"
 #include "lib/env/timer_queue.h"
@@ -94,7 +95,7 @@ class UvEnv final : public Env {
     std::unique_ptr<Lookup> look_up(const std::string& host, LookupEvents& events) override;
     std::unique_ptr<Stream> connect(const Endpoint& to, StreamEvents& events) override;
     std::unique_ptr<HttpCall> request(const HttpRequest& request, HttpEvents& events) override;
-    void warn(std::string_view text) override { warn_on_stderr(text); }
+    void warn(std::string_view text) override { warn_from_loop(text); }
     FileContent variable(const std::string& name) override { return read_variable(name); }
     FileContent file(const std::string& path) override { return read_small_file(path); }
     void arm(Timer& timer, Instant when) override;

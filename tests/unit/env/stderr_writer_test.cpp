@@ -48,6 +48,13 @@ TEST_F(StderrWriter, a_full_pipe_stops_no_caller_and_gets_the_line_when_it_has_r
     EXPECT_EQ(early + read_all(), "one\n");
 }
 
+TEST_F(StderrWriter, a_warning_of_the_loop_is_written_later) {
+    warn_from_loop("one");
+    const std::string early = read_all();
+    EXPECT_TRUE(await_stderr(20 * kStderrStall));
+    EXPECT_EQ(early + read_all(), "quorumlock: warning: one\n");
+}
+
 TEST_F(StderrWriter, a_pipe_that_stays_full_leaves_no_thread_behind) {
     for (int i = 0; i < 200; ++i) print_on_stderr("one of many");
     EXPECT_TRUE(await_stderr(20 * kStderrStall));
