@@ -47,6 +47,11 @@ inline constexpr const char* kDatabaseFirst =
     "first check that the node URI has the database that your other clients use, or a lock can "
     "have two holders; only if it has, ";
 
+/// Follows any advice to name a server, if the message shows an address that we have learned. The
+/// client checks who is at a learned address, but it trusts the hosts of a URI (rules N14, N15).
+inline constexpr const char* kStableHosts =
+    "use only names or addresses that never pass to another server, so no IP address of a pod";
+
 /// The advice for two URIs that lead to one server. Leaving one out would leave a single host.
 inline constexpr const char* kOneUri =
     "a cluster's members, or one primary's Sentinels, belong in one URI, as in "

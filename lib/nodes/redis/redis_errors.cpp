@@ -220,6 +220,8 @@ Cause cause_of(std::string_view text) {
     if (const Denied denied = denied_by(text); denied != Denied::nothing)
         advice = permission_advice(text).append(denied == Denied::key ? kAskAboutKey : kAskDoctor);
     if (may_lack_time(text, meaning)) advice += kWithoutTime;
+    if (meaning.what == E::moved || text.starts_with("REDIRECT "))  // These announce an address.
+        add_remark(advice, phrase::kStableHosts);
     cause.text += " (" + advice + ")";
     return cause;
 }

@@ -147,41 +147,68 @@ def test_doctor_joins_the_sentinels_of_one_primary(directory):
 
 
 BY_NAME = ("--cluster-announce-hostname", "localhost", "--cluster-preferred-endpoint-type", "hostname")
+STABLE = "never pass to another server"
 
 
-@pytest.mark.parametrize(("scheme", "written", "bound", "options"), [
-    ("redis+cluster", HOST, HOST, ()), ("redis+auto", "localhost", HOST, ()), ("redis+cluster", HOST, HOST, BY_NAME),
-    ("redis+cluster", "[0:0::1]", "::1", ())])
-def test_doctor_lists_the_other_members(scheme, written, bound, options):
-    with cluster(*options, host=bound) as members:
-        until(lambda: not options or str(members[0].command("CLUSTER", "SLOTS")).count("localhost") == 3)
+def announces_names(members):
+    return str(members[0].command("CLUSTER", "SLOTS")).count("localhost") == 3
+
+
+@pytest.mark.parametrize(("scheme", "written", "bound"), [
+    ("redis+cluster", HOST, HOST), ("redis+auto", "localhost", HOST), ("redis+cluster", "[0:0::1]", "::1")])
+def test_doctor_advises_no_announced_address(scheme, written, bound):
+    with cluster(host=bound) as members:
         nodes = f"{scheme}://{written}:{members[0].port}"
+        [found] = findings(nodes, "endpoint")
+        assert STABLE in found["advice"] and not re.search(r"\d", found["advice"])
+        assert not findings(",".join([nodes, *hosts(members[1:])]), "endpoint")
+
+
+def test_doctor_lists_the_members_that_announce_names():
+    with cluster(*BY_NAME) as members:
+        until(lambda: announces_names(members))
+        members.command("ACL", "SETUSER", "app", "on", ">hush", "~*", "&*", "+@all")
+        first, *others = (f"localhost:{each.port}" for each in members)
+        nodes = f"redis+cluster://{first}?username=app&password=hush&socket_timeout=5"
+        assert STABLE in findings(nodes, "endpoint")[0]["advice"]
         whole = advised(nodes, "endpoint")
-        assert whole.startswith(nodes + ",") and whole.count(",") == 2
+        assert whole == f"redis+cluster://{first},{','.join(others)}?username=app&password=PASSWORD"
+        whole = whole.replace("PASSWORD", "hush")
         assert not findings(whole, "endpoint")
         assert call(nodes, "doctor").returncode == call(whole, "doctor").returncode
         members[0].kill()
         assert lock(whole).returncode == 0
 
 
-def test_the_list_keeps_the_options_but_no_password(secure_cluster):
+def test_the_joined_uri_keeps_the_options_but_no_password(secure_cluster):
     members, query = secure_cluster
     members.command("ACL", "SETUSER", "app", "on", ">hush", "~*", "&*", "+@all")
-    whole = advised(f"rediss+cluster://{hosts(members)[0]}{query}&username=app&password=hush&socket_timeout=5", "endpoint")
+    whole = advised(each_alone("rediss+cluster://{}" + query + "&username=app&password=hush&socket_timeout=5", members), "duplicate")
     assert whole == f"rediss+cluster://{','.join(hosts(members))}{query}&username=app&password=PASSWORD"
     assert lock(whole.replace("PASSWORD", "hush")).returncode == 0
 
 
-def test_doctor_lists_the_other_sentinels(directory):
+def test_doctor_misses_the_other_sentinels(directory):
     with sentinels(directory, "user app on >hush &* +@all") as watchers:
-        nodes = f"redis+sentinel://localhost:{watchers[0].port}/main/3?sentinel_user=app&sentinel_password=hush"
-        whole = advised(nodes, "endpoint")
-        assert whole.count(",") == 2 and whole.endswith("/main/3?sentinel_user=app&sentinel_password=PASSWORD")
-        whole = whole.replace("PASSWORD", "hush")
+        form = "redis+sentinel://{}/main/3?sentinel_user=app&sentinel_password=hush"
+        nodes, whole = form.format(f"localhost:{watchers[0].port}"), form.format(",".join(hosts(watchers)))
+        [found] = findings(nodes, "endpoint")
+        assert "one of 3 Sentinels" in found["means"]
+        assert STABLE in found["advice"] and HOST not in found["advice"]
         assert "one server may fail" not in findings(nodes, "size")[0]["means"]
         assert "one server may fail" in findings(whole, "size")[0]["means"]
-        watchers[0].kill()
-        assert lock(whole).returncode == 0
+
+
+def test_the_address_of_a_replicas_primary_comes_with_a_warning():
+    with Server() as primary, Server("--replicaof", HOST, str(primary.port)) as replica:
+        for text in lock(replica.uri).stderr, call(replica.uri, "nodes").stdout, findings(replica.uri, "role")[0]["advice"]:
+            assert STABLE in text
+
+
+def test_the_address_in_a_redirection_comes_with_a_warning():
+    with cluster() as members:
+        members.command("ACL", "SETUSER", "default", "-info")
+        assert re.search(f"MOVED .*{STABLE}", lock(members[0].uri).stderr)
 
 
 def test_a_load_balancer_is_not_a_single_host(directory):

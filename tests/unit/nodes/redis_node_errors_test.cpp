@@ -113,7 +113,9 @@ TEST_F(RedisNodeErrors, readonly_asks_for_the_role_again) {
                 ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::not_primary}));
     EXPECT_EQ(cause_kind(), CauseClass::not_primary);
     env.advance(ms(1251));
-    EXPECT_EQ(cause(), "is a replica of h:1; replicas never vote (name the primary)");
+    EXPECT_EQ(cause(),
+              "is a replica of h:1; replicas never vote (name the primary; use only names or "
+              "addresses that never pass to another server, so no IP address of a pod)");
 }
 
 TEST_F(RedisNodeErrors, a_release_without_its_script_is_said_again_in_full) {

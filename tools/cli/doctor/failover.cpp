@@ -1,6 +1,7 @@
 // Judges what a failover would do: whether the old primary stops, and whether the new one works.
 #include <algorithm>
 
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "tools/cli/doctor/findings.h"
 
@@ -61,10 +62,11 @@ class FailoverJudge {
         if (node_.kind == "cluster" || has_sentinels(node_)) candidates();
         if (has_sentinels(node_)) config_command();
         if (node_.is_list && replicas_ > std::ssize(node_.standbys)) {
-            findings_.push_back({index_, "endpoint", Severity::note,
-                                 "has more replicas than the URI lists, and clients cannot follow "
-                                 "a failover to the others",
-                                 "list every server that may be promoted"});
+            findings_.push_back(
+                {index_, "endpoint", Severity::note,
+                 "has more replicas than the URI lists, and clients cannot follow "
+                 "a failover to the others",
+                 "list every server that may be promoted; " + std::string(phrase::kStableHosts)});
         }
     }
 

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdio>
 
+#include "lib/base/phrases.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/doctor/findings.h"
@@ -144,7 +145,7 @@ class ServerJudge {
             return say("role", Severity::error,
                        "is a replica of " + one_line(info("master_host")) + ":" +
                            one_line(info("master_port")) + ", and replicas never vote",
-                       "name the primary");
+                       "name the primary; " + std::string(phrase::kStableHosts));
         }
         if (is.empty()) return unknown("role", "whether it is a primary", "role");
         if (!facts_.count("connected_slaves")) {

@@ -34,6 +34,22 @@ std::string seconds_text(Nanos time) {
     return text;
 }
 
+bool is_ip_address(const HostAndPort& place) {
+    return cut(place.host, ':').found ||
+           place.host.find_first_not_of("0123456789.") == std::string::npos;
+}
+
+/// Servers announce whatever IP address they have at the moment, so such addresses are not shown.
+/// They announce a name only if somebody has configured it.
+std::string other_hosts_advice(const DoctorNode& node) {
+    const std::string advice = "list the others too; " + std::string(phrase::kStableHosts) +
+                               ", which can give a lock two holders";
+    if (std::ranges::any_of(node.other_hosts, is_ip_address)) return advice;
+    UriWithHosts all = node.uri;
+    all.add(node.other_hosts);
+    return advice + "; if the announced names are permanent, write " + all.text();
+}
+
 /// For the only node, if it has replicas or should have some.
 const char* what_may_fail(const DoctorNode& node) {
     if (!node.troubled_sentinels.empty() || node.needs_every_sentinel)
@@ -227,18 +243,14 @@ class SetJudge {
         for (std::size_t i = 0; i < nodes_.size(); ++i) {
             const DoctorNode& node = nodes_[i];
             if (node.other_hosts.empty()) continue;
-            UriWithHosts all = node.uri;
-            all.add(node.other_hosts);
-            const std::string& host = all.hosts.front().host;
-            const bool is_address =
-                cut(host, ':').found || host.find_first_not_of("0123456789.") == host.npos;
+            const bool is_address = is_ip_address(node.uri.hosts.front());
             say(static_cast<int>(i), "endpoint", Severity::note,
                 "the URI's only host leads to one of " +
                     std::to_string(node.other_hosts.size() + 1) +
                     (node.kind == "cluster" ? " members" : " Sentinels") +
                     ": while that one is down, a program that starts cannot use this node" +
                     (is_address ? "" : ", unless the name moves to another"),
-                "list the others too: " + all.text());
+                other_hosts_advice(node));
         }
     }
 

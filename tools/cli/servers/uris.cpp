@@ -118,7 +118,7 @@ std::string socket_path_of(const std::string& text) {
 }
 
 void UriWithHosts::add(const std::vector<HostAndPort>& more) {
-    constexpr std::size_t kMaxLength = 800;  // one_line() cuts a message at 1000 bytes.
+    constexpr std::size_t kMaxLength = 750;  // one_line() cuts a message at 1000 bytes.
     for (const HostAndPort& host : more) {
         if (std::ranges::count(hosts, host) == 0 && text().size() + host.text().size() < kMaxLength)
             hosts.push_back(host);

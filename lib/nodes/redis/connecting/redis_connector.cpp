@@ -275,7 +275,8 @@ void RedisConnector::on_others_known() {
              uri_.host + " resolves to different servers, " + session_.address() + " and " +
                  others_->other() +
                  ": each of them would grant the same lock. Name each server by a "
-                 "name or address of its own"});
+                 "name or address of its own; " +
+                 phrase::kStableHosts});
     }
     if (others_) session_.restart_wait();  // That time was not the server's.
     others_.reset();

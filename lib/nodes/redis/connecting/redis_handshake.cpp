@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/bounds.h"
+#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
@@ -57,7 +58,8 @@ std::string replica_now(std::string_view info) {
     const std::string_view role = info_field(info, "role");
     if (role != "slave" && role != "replica") return {};
     return "is a replica of " + one_line(info_field(info, "master_host")) + ":" +
-           one_line(info_field(info, "master_port")) + "; replicas never vote (name the primary)";
+           one_line(info_field(info, "master_port")) + "; replicas never vote (name the primary; " +
+           phrase::kStableHosts + ")";
 }
 
 namespace {
