@@ -32,6 +32,11 @@ inline constexpr const char* kSocketDenied = "permission denied for the socket";
 inline constexpr const char* kNameNotFound = "name not found";
 inline constexpr const char* kLookupFailed = "the name look-up failed";
 
+/// Follows a timeout, and is followed by the rest of the URI's scheme: "+cluster://" or "://".
+inline constexpr const char* kNeverSent = "the server has never sent a byte over redis";
+/// The same follows this.
+inline constexpr const char* kMayWantTls = "does the server want TLS? then use rediss";
+
 // Remarks about the address, which follow one of the failures above.
 inline constexpr const char* kAddMap = "If you reach the server at another one, add map=";
 inline constexpr const char* kMapped = "map= in the URI leads to this address";

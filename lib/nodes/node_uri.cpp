@@ -200,6 +200,7 @@ class UriParser {
         if (error_) return {};
         uri_.kind = known_->kind;
         uri_.port = known_->port;
+        if (name.starts_with("redis+")) uri_.scheme_suffix = known_->name.substr(5);
         shown_ = scheme_ + ": ";
         return bare ? text : rest.substr(memory ? 0 : 2);
     }

@@ -54,6 +54,8 @@ struct NodeUri {
     std::vector<HostAndPort> seeds;
     std::string primary;     ///< The primary's name, if the seeds are Sentinels.
     bool automatic = false;  ///< redis+auto: the seeds are endpoints of an unknown kind.
+    /// For advice: "+sentinel", "+cluster", "+auto" or nothing. The URIs of its servers keep it.
+    std::string_view scheme_suffix;
     std::string sentinel_user, sentinel_password, sentinel_password_file, sentinel_password_env;
     std::vector<AddressMapping> map;
     bool in_cluster = false;  ///< A cluster member, as ClusterNode asks it.

@@ -1,5 +1,7 @@
 #include "lib/nodes/redis/cause_advice.h"
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <utility>
@@ -20,6 +22,7 @@ struct ConnectionFailure {
     std::string_view advice;  ///< Where causes look alike, the likeliest comes first.
 };
 
+constexpr std::string_view kTlsScheme = "rediss://";
 constexpr std::string_view kStartServer =
     "start the server, or check its host and port, and that its bind setting has this address";
 constexpr std::string_view kCheckRoute =
@@ -100,9 +103,22 @@ const ConnectionFailure* failure_in(std::string_view text) {
     return nullptr;
 }
 
-std::string advice_for(const ConnectionFailure& failure, Nanos limit) {
+/// The scheme for TLS, if the rest of a scheme follows these words. Otherwise empty.
+std::string tls_scheme_after(std::string_view words, std::string_view text) {
+    if (!has_phrase(text, words)) return {};
+    const std::string_view rest = text.substr(text.rfind(words) + words.size());
+    return "rediss" + std::string(cut(rest, ':').before) + "://";
+}
+
+std::string advice_for(const ConnectionFailure& failure, std::string_view text, Nanos limit) {
     std::string advice(failure.advice);
+    if (const auto at = advice.find(kTlsScheme); at != advice.npos) {
+        const std::string scheme = tls_scheme_after(phrase::kMayWantTls, text);
+        if (!scheme.empty()) advice.replace(at, kTlsScheme.size(), scheme);
+    }
     if (failure.kind != FailureKind::timeout) return advice;
+    if (const std::string scheme = tls_scheme_after(phrase::kNeverSent, text); !scheme.empty())
+        advice.insert(0, "if it wants TLS, use " + scheme + "; otherwise ");
     return advice + "; to wait longer, raise connect_timeout (--connect-timeout), now " +
            short_duration(limit) + "; it is an option of the service, and is ignored in a URI";
 }
@@ -124,7 +140,7 @@ Diagnosis split_advice(const std::string& text, Nanos limit) {
             return {std::string(all.substr(0, i - 1)).append(after), std::string(inside)};
     }
     const ConnectionFailure* const failure = failure_in(text);
-    return {text, failure != nullptr ? advice_for(*failure, limit) : ""};
+    return {text, failure != nullptr ? advice_for(*failure, text, limit) : ""};
 }
 
 }  // namespace
@@ -132,7 +148,22 @@ Diagnosis split_advice(const std::string& text, Nanos limit) {
 void add_likely_causes(std::string& text, Nanos limit) {
     const ConnectionFailure* const failure = failure_in(text);
     if (failure == nullptr || failure->kind == FailureKind::obvious) return;
-    if (text.find(failure->advice) == text.npos) text += " (" + advice_for(*failure, limit) + ")";
+    if (text.find(cut(failure->advice, ';').before) != text.npos) return;
+    text += " (" + advice_for(*failure, text, limit) + ")";
+}
+
+std::string never_sent_text(std::string_view scheme_suffix) {
+    return phrase::kNeverSent + std::string(scheme_suffix) + "://";
+}
+
+void explain_first_wait(std::string& text, std::string_view scheme_suffix, Nanos limit) {
+    const auto begins_it = [&text](const char* words) { return text.starts_with(words); };
+    const std::array waits{phrase::kNoAnswerYet, phrase::kNoSentinelYet, phrase::kNoMemberYet,
+                           phrase::kNoPrimaryYet};
+    if (std::ranges::none_of(waits, begins_it)) return;
+    text = split_advice(text, limit).facts;
+    add_remark(text, never_sent_text(scheme_suffix));
+    add_likely_causes(text, limit);
 }
 
 std::string own_pause_text(Nanos late) {

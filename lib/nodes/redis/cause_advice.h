@@ -13,6 +13,11 @@ namespace quorumlock::nodes {
 /// `limit` is connect_timeout. A second call adds nothing.
 void add_likely_causes(std::string& text, Nanos limit);
 
+/// The remark for a timeout of a session that is_mute(). Its advice begins with the scheme for TLS.
+std::string never_sent_text(std::string_view scheme_suffix);
+/// Adds that remark and its advice, if `text` says that the first answer is still awaited.
+void explain_first_wait(std::string& text, std::string_view scheme_suffix, Nanos limit);
+
 /// For a time limit whose timer has fired `late`. Returns the text of a cause if that shows a pause
 /// of this process, and otherwise an empty text.
 std::string own_pause_text(Nanos late);

@@ -190,9 +190,11 @@ void RedisQuestions::on_alarm() {
     }
     if (admitted_) unanswered_ = answered_;
     const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(limit_);
+    // An endpoint has replied on another connection.
+    const std::string remark = endpoints_ ? "" : session_.mute_remark();
     fail({CauseClass::unresponsive, "connected, but " + std::string(phrase::kNoAnswer) +
                                         " within " + std::to_string(limit.count()) + " ms (" +
-                                        session_.where() + ")"});
+                                        session_.where() + ")" + remark});
 }
 
 void RedisQuestions::fail(Cause cause) {

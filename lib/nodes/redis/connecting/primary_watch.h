@@ -42,6 +42,8 @@ class PrimaryWatch {
     virtual bool confirm_silent_primary() = 0;
     /// Returns true if a server that has missed the time limit of locate() may still reply.
     virtual bool has_slow_server() const = 0;
+    /// See RedisSession::is_mute().
+    virtual bool has_mute_server() const = 0;
     /// No event follows.
     virtual void stop() = 0;
     /// Returns true if a failover may have begun unannounced since locate(), given that the primary

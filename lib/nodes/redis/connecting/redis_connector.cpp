@@ -65,6 +65,11 @@ void RedisConnector::expect_first_answer() {
     add_likely_causes(cause_.text, options_.connect_timeout);
 }
 
+void RedisConnector::add_progress(Cause& copy) const {
+    if (phase_ == Phase::locating ? watch_->has_mute_server() : session_.is_mute())
+        explain_first_wait(copy.text, uri_.scheme_suffix, options_.connect_timeout);
+}
+
 void RedisConnector::open() {
     QL_CHECK(phase_ == Phase::fresh);
     start_attempt();

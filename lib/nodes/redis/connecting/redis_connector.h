@@ -99,6 +99,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     bool closed() const noexcept { return phase_ == Phase::closed; }
     /// Why it is not ready: from the last attempt or the lost connection.
     const Cause& cause() const noexcept { return cause_; }
+    /// Adds to a copy of cause() what the first attempt has shown so far.
+    void add_progress(Cause& copy) const;
     /// With Sentinels or several endpoints, host and port are those of the located primary.
     const NodeUri& uri() const noexcept { return uri_; }
     RedisSession& session() noexcept { return session_; }

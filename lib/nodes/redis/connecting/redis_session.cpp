@@ -7,12 +7,22 @@
 #include "lib/base/phrases.h"
 #include "lib/env/tls.h"
 #include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/connecting/address_advice.h"
 #include "lib/nodes/redis/redis_errors.h"
 
 namespace quorumlock::nodes {
 
 constexpr std::string_view kPlainPing = "*1\r\n$4\r\nPING\r\n";
+
+namespace {
+
+std::string unanswered_close_text(const NodeUri& uri, std::string_view why) {
+    return std::string(phrase::kClosedInHandshake) + " (" + phrase::kMayWantTls +
+           std::string(uri.scheme_suffix) + "://): " + one_line(why);
+}
+
+}  // namespace
 
 /// Finds out whether the other side replies to a PING in plain text. This uses a second
 /// connection, without the password.
@@ -171,6 +181,18 @@ std::string RedisSession::place() const {
     return text == uri_.label ? "" : " (" + text + ")";
 }
 
+bool RedisSession::is_mute() const noexcept {
+    if (!dialer_->accepted() || uri_.tls || heard_ > 0 || pacer_.is_server_known()) return false;
+    const bool is_unix = !uri_.path.empty() || uri_.port == 0;
+    // A cluster, or the endpoint that was chosen from a list, has replied on another connection.
+    const bool has_replied = uri_.in_cluster || (uri_.automatic && uri_.locates_primary());
+    return !is_unix && !has_replied;
+}
+
+std::string RedisSession::mute_remark() const {
+    return is_mute() ? "; " + never_sent_text(uri_.scheme_suffix) : "";
+}
+
 void RedisSession::on_dialing() {
     // Early enough to find the reason before the time limit.
     if (tls_ && !guessed() && !pacer_.is_server_known())
@@ -211,7 +233,8 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
         if (first) reconnect_probes_.note_progress();
     }
     if (first && !tls_ && size > 0 && bytes[0] == 0x15 && (size == 1 || bytes[1] == 0x03)) {
-        return end("answered by a TLS alert: the server seems to want TLS; use rediss://",
+        return end("answered by a TLS alert: the server seems to want TLS; use rediss" +
+                       std::string(uri_.scheme_suffix) + "://",
                    CauseClass::rejected);
     }
     events_.on_heard();
@@ -249,9 +272,7 @@ void RedisSession::on_silence() {
 /// a command which it does not support. A server that was restarting may look like either, so both
 /// causes are `unreachable`.
 void RedisSession::explain_close(std::string_view why) {
-    Cause tls{CauseClass::unreachable,
-              std::string(phrase::kClosedInHandshake) +
-                  " (does the server want TLS? then use rediss://): " + one_line(why)};
+    Cause tls{CauseClass::unreachable, unanswered_close_text(uri_, why)};
     if (heard_ > 0) return end(tls.text);  // It has spoken plain text before.
     tls.text += "; a forwarded port does the same if no server listens behind it";
     const Cause proxy{CauseClass::unreachable,
@@ -273,7 +294,7 @@ void RedisSession::on_closed(std::string_view why) {
     if (may_refuse_session()) return connect();
     pacer_.on_closed(/*by_peer=*/stream() != nullptr);
     if (std::exchange(greeting_, false) && unheard() && !tls_) return explain_close(why);
-    end(one_line(why));
+    end(is_mute() ? unanswered_close_text(uri_, why) : one_line(why));
 }
 
 void RedisSession::on_rejected(std::string_view why) {
@@ -336,8 +357,9 @@ void RedisSession::on_wait_timer() {
     if (was_paused()) pacer_.on_resumed(now);
     env_.arm(wait_timer_, now + std::max(limit_, silence_timeout_for({})));
     if (!dialer_->accepted() && !explains_close()) return;  // The dialer's limit ends that.
-    const std::string why =
-        stream() != nullptr || explains_close() ? phrase::kLateHandshake : dialer_->timeout_text();
+    const std::string why = stream() != nullptr || explains_close()
+                                ? phrase::kLateHandshake + mute_remark()
+                                : dialer_->timeout_text();
     if (pacer_.on_overdue(now) || explains_close()) {
         // This frees its place in a proxy. No lock request is on it (rule N1).
         if (stream() != nullptr) stream()->reset_at_close();

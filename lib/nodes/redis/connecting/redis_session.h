@@ -100,6 +100,12 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     /// Nothing has arrived on this connection.
     bool unheard() const noexcept { return heard_ == heard_before_; }
 
+    /// It is connected in plain text, and the server has never sent a byte. Some ports for TLS
+    /// behave like that.
+    bool is_mute() const noexcept;
+    /// To be appended to the text of a timeout. Empty unless is_mute().
+    std::string mute_remark() const;
+
     const std::string& password() const noexcept { return password_; }
     /// Null without TLS, and before connect().
     const std::shared_ptr<env::TlsServer>& tls() const noexcept { return tls_; }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/phrases.h"
+#include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
@@ -82,6 +83,10 @@ const RedisSession* SeedQuestion::session_at(const HostAndPort& place) const {
     return call != calls_.end() ? &call->session : nullptr;
 }
 
+bool SeedQuestion::has_mute_server() const {
+    return std::ranges::any_of(calls_, [](const Call& call) { return call.session.is_mute(); });
+}
+
 void SeedQuestion::ask_next() {
     if (asked_ >= places_.size()) return;
     const HostAndPort& place = places_[(first_ + asked_++) % places_.size()];
@@ -96,6 +101,7 @@ void SeedQuestion::on_failed(const Cause& cause) {
     keep_best_cause(cause_, cause);
     if (++failed_ < places_.size()) return ask_next();
     end_question();
+    add_likely_causes(cause_.text, limit_);
     events_.on_no_seed(owner_waits_ ? Cause{} : cause_);
 }
 
@@ -195,7 +201,12 @@ void SeedQuestion::Call::on_disconnected(const Cause& cause) {
 
 void SeedQuestion::Call::on_overdue(const Cause& /*cause*/) {
     if (awaited) session.probe();
-    report({CauseClass::unresponsive, std::string(phrase::kNoAnswer) + " from " + session.where()});
+    report(no_answer());
+}
+
+Cause SeedQuestion::Call::no_answer() const {
+    return {CauseClass::unresponsive, std::string(phrase::kNoAnswer) + " from " + session.where() +
+                                          (all.has_answer_ ? "" : session.mute_remark())};
 }
 
 void SeedQuestion::Call::on_alarm() {
@@ -205,7 +216,7 @@ void SeedQuestion::Call::on_alarm() {
         all.owner_waits_ = all.owner_waits_ || awaited;
         return report({});
     }
-    fail({CauseClass::unresponsive, std::string(phrase::kNoAnswer) + " from " + session.where()});
+    fail(no_answer());
 }
 
 void SeedQuestion::Call::fail(const Cause& cause) {
@@ -226,6 +237,7 @@ void SeedQuestion::Call::report(const Cause& cause) {
 NodeUri seed_access(const NodeUri& uri) {
     NodeUri seed;
     seed.tls = uri.tls;
+    seed.scheme_suffix = uri.scheme_suffix;
     seed.map = uri.map;
     seed.secrets = uri.secrets;
     if (uri.by_sentinel()) {

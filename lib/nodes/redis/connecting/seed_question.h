@@ -61,6 +61,8 @@ class SeedQuestion final {
     void expect_no_reply(const HostAndPort& place);
     /// Null if this server has not been asked.
     const RedisSession* session_at(const HostAndPort& place) const;
+    /// See RedisSession::is_mute().
+    bool has_mute_server() const;
     /// No event follows.
     void stop();
     bool asking() const noexcept { return asking_; }
@@ -83,6 +85,7 @@ class SeedQuestion final {
         void on_disconnected(const Cause& cause) override;
         void on_overdue(const Cause& cause) override;
         void on_alarm();
+        Cause no_answer() const;
         void fail(const Cause& cause);
         void report(const Cause& cause);
 

@@ -90,6 +90,10 @@ bool EndpointWatch::has_slow_server() const {
     return fresh_claimant() == nullptr && std::ranges::any_of(links_, &Link::is_asking);
 }
 
+bool EndpointWatch::has_mute_server() const {
+    return std::ranges::any_of(links_, [](const Link& link) { return link.session.is_mute(); });
+}
+
 void EndpointWatch::on_answer(Link& link) {
     link.awaited = false;
     env_.arm(link.alarm, env_.event_now() + kEndpointPoll);
@@ -289,7 +293,7 @@ void EndpointWatch::Link::on_disconnected(const Cause& why) {
 /// It counts as a failure, but the connection stays, and may still bring the answer (N23).
 void EndpointWatch::Link::on_overdue(const Cause& /*why*/) {
     session.probe();
-    cause = {CauseClass::unresponsive, phrase::kNoAnswer};
+    cause = {CauseClass::unresponsive, phrase::kNoAnswer + session.mute_remark()};
     replica = Replica::no;
     claim.clear();
     all.on_answer(*this);

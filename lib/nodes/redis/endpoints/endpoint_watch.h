@@ -24,6 +24,7 @@ class EndpointWatch final : public PrimaryWatch {
     void probe_if_silent(Urgency urgency) override;
     bool confirm_silent_primary() override;
     bool has_slow_server() const override;
+    bool has_mute_server() const override;
     void stop() override;
     bool may_be_outdated(std::int64_t replicas) const override {
         return trusted_.empty() || replicas < replicas_;

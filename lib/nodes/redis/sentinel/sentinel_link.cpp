@@ -264,8 +264,8 @@ void SentinelLink::on_overdue(const Cause& /*cause*/) {
     report_.reset();
     awaited = false;
     if (cause_.kind == CauseClass::none)
-        cause_ = {CauseClass::unresponsive,
-                  std::string(phrase::kNoAnswer) + " from " + session_.where()};
+        cause_ = {CauseClass::unresponsive, std::string(phrase::kNoAnswer) + " from " +
+                                                session_.where() + session_.mute_remark()};
     events_.on_sentinel_reply(*this, /*differs=*/false);
 }
 

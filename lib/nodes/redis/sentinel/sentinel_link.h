@@ -74,6 +74,7 @@ class SentinelLink final : private SessionEvents {
     void stop();
 
     bool asking() const noexcept { return phase_ == Phase::asking; }
+    bool is_mute() const noexcept { return session_.is_mute(); }
     /// The Sentinel has replied, and does not announce failovers on this connection.
     bool polls() const noexcept { return phase_ == Phase::polling; }
     Instant asked_at() const noexcept { return asked_at_; }

@@ -48,6 +48,10 @@ bool SentinelWatch::has_slow_server() const {
     return std::ranges::any_of(links_, &SentinelLink::asking);
 }
 
+bool SentinelWatch::has_mute_server() const {
+    return std::ranges::any_of(links_, &SentinelLink::is_mute);
+}
+
 /// Sentinels that listen announce a failover meanwhile, so they are spared new connections (N23).
 bool SentinelWatch::has_just_located() const {
     return trusted_ && env_.event_now() < answer_serves_until_ &&

@@ -30,6 +30,7 @@ class SentinelWatch final : public PrimaryWatch, private SentinelLink::Events {
     void probe_if_silent(Urgency urgency) override;
     bool confirm_silent_primary() override;
     bool has_slow_server() const override;
+    bool has_mute_server() const override;
     bool has_just_located() const override;
     void stop() override;
     void suspect_failover() override;
