@@ -223,6 +223,28 @@ bool load_system_file(X509_STORE* store) {
                                  ERR_GET_LIB(ERR_peek_error()) != ERR_LIB_SYS);
 }
 
+bool has_loaded_certificates(X509_STORE* store) {
+#if OPENSSL_VERSION_NUMBER >= 0x30000000L
+    STACK_OF(X509)* const all = X509_STORE_get1_all_certs(store);
+    const bool has_some = all == nullptr || sk_X509_num(all) > 0;
+    sk_X509_pop_free(all, X509_free);
+    return has_some;
+#else
+    return sk_X509_OBJECT_num(X509_STORE_get0_objects(store)) > 0;
+#endif
+}
+
+/// OpenSSL 3 also takes a file in place of a directory, and can search one that we cannot list.
+bool may_have_certificates(std::string_view directory) {
+    const std::string path(directory);
+    const auto names = os::names_in_directory(path);
+    if (!names) return os::file_status(path).has_value();
+    return std::ranges::any_of(*names, [&path](const std::string& name) {
+        return is_hashed_name(name) &&
+               !read_small_file(path + '/' + name, kMaxPemBytes).bytes.empty();
+    });
+}
+
 }  // namespace
 
 std::string read_authorities(const TlsOptions& options, Secrets* secrets, TlsFiles& files) {
@@ -272,6 +294,24 @@ std::string add_system_authorities(SSL_CTX* context, const TlsFiles& files) {
     SSL_CTX_set_default_verify_store(context);
 #endif
     return copy;
+}
+
+std::string advice_without_authorities(SSL_CTX* context) {
+    // OpenSSL loads a file at once, but searches a directory only when it needs a certificate.
+    const std::string directories =
+        place(X509_get_default_cert_dir_env(), X509_get_default_cert_dir());
+    if (has_loaded_certificates(SSL_CTX_get_cert_store(context)) ||
+        std::ranges::any_of(split(directories, os::kPathListSeparator), may_have_certificates))
+        return {};
+    std::string set;
+    for (const char* variable :
+         {X509_get_default_cert_file_env(), X509_get_default_cert_dir_env()}) {
+        if (chosen_place(variable)) set.append(set.empty() ? "" : " and ").append(variable);
+    }
+    return "this system has no CA certificates" +
+           (set.empty() ? ": " : " in " + set + ": correct that, or ") +
+           "install the package ca-certificates; for a private CA, give the URI ca=FILE or "
+           "ca_env=VARIABLE";
 }
 
 }  // namespace quorumlock::env

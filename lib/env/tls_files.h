@@ -43,5 +43,7 @@ std::string read_certificate_and_key(const TlsOptions& options, TlsFiles& files)
 /// Makes the context trust the system's CAs, from wherever this system keeps them. Returns the PEM
 /// text that must stand in for their file, if that cannot be read any more.
 std::string add_system_authorities(ssl_ctx_st* context, const TlsFiles& files);
+/// For such a context. Empty unless it is certain that the system has no CA certificate at all.
+std::string advice_without_authorities(ssl_ctx_st* context);
 
 }  // namespace quorumlock::env

@@ -14,6 +14,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/text.h"
+#include "lib/env/tls_files.h"
 
 namespace quorumlock::env {
 
@@ -123,17 +124,33 @@ std::string_view certificate_advice(int error) {
     }
 }
 
+/// Returns true for the X509_V_ERR_* codes that any server causes if we trust no CA.
+bool lacks_trusted_issuer(int error) {
+    return error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+           error == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE ||
+           error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT ||
+           error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN;
+}
+
+std::string advice_about(int error, const TlsOptions& options, SSL_CTX* context) {
+    if (lacks_trusted_issuer(error) && options.ca.empty() && options.ca_env.empty()) {
+        std::string advice = advice_without_authorities(context);
+        if (!advice.empty()) return advice;
+    }
+    return std::string(certificate_advice(error));
+}
+
 std::string in_parentheses(std::string_view advice) {
     return advice.empty() ? "" : " (" + std::string(advice) + ")";
 }
 
-/// Describes an X509_V_ERR_* code: "certificate has expired (CN=node1)". `wanted` is the expected
-/// name.
-std::string certificate_error(int error, const x509_st* certificate, std::string_view wanted) {
+/// Describes an X509_V_ERR_* code: "certificate has expired (CN=node1)".
+std::string certificate_error(int error, const x509_st* certificate, const TlsOptions& options,
+                              SSL_CTX* context) {
     const std::string said = X509_verify_cert_error_string(error);
     if (certificate == nullptr) return "the server's certificate is not accepted: " + said;
     if (error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
-        const std::string lead = "the server's certificate is not for " + std::string(wanted);
+        const std::string lead = "the server's certificate is not for " + options.name;
         const std::string names = names_of(certificate);
         if (names.empty()) {
             return lead +
@@ -145,7 +162,7 @@ std::string certificate_error(int error, const x509_st* certificate, std::string
     }
     return "the server's certificate is not accepted: " + said + " (" +
            describe_certificate(certificate).subject + ")" +
-           in_parentheses(certificate_advice(error));
+           in_parentheses(advice_about(error, options, context));
 }
 
 /// Returns an error if the answer to a ClientHello cannot be TLS, otherwise an empty string.
@@ -253,7 +270,7 @@ int TlsFilter::on_certificate(int accepted, x509_store_ctx_st* store) {
     auto* const self = static_cast<TlsFilter*>(SSL_get_app_data(ssl));
     self->certificate_fault_ =
         certificate_error(X509_STORE_CTX_get_error(store), X509_STORE_CTX_get_current_cert(store),
-                          self->server_.options().name);
+                          self->server_.options(), SSL_get_SSL_CTX(ssl));
     return 0;
 }
 
