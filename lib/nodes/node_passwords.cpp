@@ -156,6 +156,8 @@ std::optional<Error> check_secrets(const NodeUri& uri) {
 }
 
 std::string remark_about_password(const NodeUri& uri, std::string_view password) {
+    if (std::string remark = remark_about_variables(uri.user, password); !remark.empty())
+        return remark;
     if (!uri.other_form->empty()) return "it was tried with and without its line end";
     if (uri.secrets && uri.new_password->empty()) {
         const std::string why(uri.secrets->why_stale(source_of(uri)));

@@ -71,6 +71,7 @@ std::string what_else(std::string_view text) {
     if (text.starts_with('$') || text.starts_with('%') || text.starts_with("{{")) {
         return std::string("it begins with '") + text[0] + "': a variable was not expanded";
     }
+    if (has("{{ ") && has(" }}")) return "a variable was not expanded";
     if (text == "-") return "it is the dash of a YAML list; give only the URIs";
     if (text.starts_with('#') || has(" #") || has("\n#") || has("\t#")) {
         return "it contains a comment (#...); remove it";
@@ -250,6 +251,9 @@ class UriParser {
         user_ = "***@";
         shown_ = scheme_ + user_ + ": ";
         const Cut login = cut(text.substr(0, sign), ':');
+        // Other variables pass as a login, and are reported if the server refuses it.
+        const std::string variables = remark_about_variables(login.before, login.after);
+        need(variables.empty() || percent_decoded(text.substr(0, sign)), variables);
         uri_.user = decoded("the user", login.before, " (write % as %25)");
         uri_.password = decoded("the password", login.after, " (write % as %25)");
         return text.substr(sign + 1);
@@ -351,6 +355,10 @@ class UriParser {
             check_key(key, own_key);
             need(seen.insert(own_key).second || own_key == "map",
                  "the query key " + key + " is given twice");
+            if (own_key.ends_with("password") || own_key.ends_with("user")) {
+                need(percent_decoded(pair.after) || remark_about_variables("", pair.after).empty(),
+                     key + " looks like a variable that was not expanded");
+            }
             const std::string value = decoded(key, pair.after);
             need(!value.empty(), key + " is empty");
             need(!has_control(value) || key.ends_with("password"),
@@ -462,9 +470,12 @@ class UriParser {
         need(!uri_.is_dapr() || !uri_.store.empty(), "the store is missing; write ?store=NAME");
         const int secrets =
             !uri_.password.empty() + !uri_.password_file.empty() + !uri_.password_env.empty();
-        need(secrets > 0 || uri_.user.empty() || has_provider_,
-             "a user without a password; write user:password@, :password@, ?password_file= or "
-             "?password_env=");
+        std::string lacks_password = remark_about_variables(uri_.user, "");
+        add_remark(
+            lacks_password,
+            "a user without a password; write user:password@, :password@, ?password_file= or "
+            "?password_env=");
+        need(secrets > 0 || uri_.user.empty() || has_provider_, lacks_password);
         need(secrets <= 1, uri_.is_dapr() ? "both token_file and token_env; give one of them"
                                           : "more than one of a password in the URI, password_file "
                                             "and password_env; give one of them");

@@ -68,6 +68,39 @@ bool has_scheme(std::string_view word) {
     return word.find("://") != word.npos || unwrapped(word).starts_with("memory:");
 }
 
+/// The name in $NAME. A password can begin with '$' too, so only the usual styles count: capitals,
+/// or small letters without digits.
+bool is_bare_variable(std::string_view name) {
+    const auto has_only = [name](std::string_view some) {
+        return name.find_first_not_of(some) == name.npos;
+    };
+    if (name.empty() || (name[0] >= '0' && name[0] <= '9')) return false;
+    return has_only("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") ||
+           has_only("abcdefghijklmnopqrstuvwxyz_");
+}
+
+/// Returns true if `open`, a name and `close` follow each other in the text.
+bool encloses_name(std::string_view text, std::string_view open, std::string_view close) {
+    const auto start = text.find(open);
+    if (start == text.npos) return false;
+    text.remove_prefix(start + open.size());
+    const auto end = text.find(close);
+    return end != text.npos && is_name(text.substr(0, end), "_. ");
+}
+
+/// ${NAME}, $(NAME) or {{ name }} anywhere; $NAME, $env:NAME, %NAME% or {name} as the whole text.
+bool has_variable(std::string_view text) {
+    for (const auto& [open, close] : {Alias{"${", "}"}, Alias{"$(", ")"}, Alias{"{{", "}}"}}) {
+        if (text.starts_with(open) && text.ends_with(close)) return true;
+        if (encloses_name(text, open, close)) return true;
+    }
+    if (text.starts_with("$env:")) return is_name(text.substr(5), "_");
+    if (text.starts_with('$')) return is_bare_variable(text.substr(1));
+    const bool is_enclosed = text.size() > 2 && ((text.front() == '%' && text.back() == '%') ||
+                                                 (text.front() == '{' && text.back() == '}'));
+    return is_enclosed && is_name(text.substr(1, text.size() - 2), "_.");
+}
+
 }  // namespace
 
 std::string_view unwrapped(std::string_view text) {
@@ -76,6 +109,16 @@ std::string_view unwrapped(std::string_view text) {
     const bool quoted = text.starts_with('"') || text.starts_with('\'');
     if (!quoted || text.find(text.front(), 1) != text.size() - 1) return text;
     return without_white_space(text.substr(1, text.size() - 2));
+}
+
+std::string remark_about_variables(std::string_view user, std::string_view password) {
+    const bool in_user = user.find_first_of("${") != user.npos || has_variable(user);
+    const bool in_password = has_variable(unwrapped(password));
+    if (in_user && in_password)
+        return "the user and the password look like variables that were not expanded";
+    if (!in_user && !in_password) return {};
+    return std::string(in_user ? "the user" : "the password") +
+           " looks like a variable that was not expanded";
 }
 
 bool is_bare_address(std::string_view text) {

@@ -10,6 +10,10 @@ namespace quorumlock::nodes {
 /// Strips a byte order mark, and the white space and the quotes around the text.
 std::string_view unwrapped(std::string_view text);
 
+/// Says so if the user or the password has the form of a variable of a shell, a manifest or a
+/// template. Otherwise empty. It shows no part of either, because it may be a real password.
+std::string remark_about_variables(std::string_view user, std::string_view password);
+
 /// Returns true for "host:port" and "[v6]:port".
 bool is_bare_address(std::string_view text);
 
