@@ -155,6 +155,16 @@ bool Quarantines::is_lengthened(int node, Instant now) const {
     });
 }
 
+bool Quarantines::follows_restart(Instant now) const {
+    return std::ranges::any_of(servers_, [&](const Server& server) {
+        if (server.until <= now) return false;
+        const bool has_older = oldest_ != Instant::min() && oldest_ <= server.from - span_;
+        const bool missed_first_start = record_.has_first_start() && !is_new(server);
+        return !server.first_seen || has_older || missed_first_start ||
+               record_.span_needed_at(server.from - kUptimeRounding) > Nanos{0};
+    });
+}
+
 std::size_t Quarantines::quarantined(Instant now) const {
     NodeSet nodes;
     for (const Server& server : servers_) {

@@ -72,6 +72,8 @@ class Quarantines {
     Nanos span() const noexcept { return span_; }
     /// Returns true if the node is quarantined for longer than this client's own locks need.
     bool is_lengthened(int node, Instant now) const;
+    /// Returns true if a server is quarantined that is known not to belong to a first start.
+    bool follows_restart(Instant now) const;
     /// How many nodes grant no new locks now.
     std::size_t quarantined(Instant now) const;
     /// Returns true if a server that was promoted then may still lack a holder's key. Rule G10.

@@ -83,7 +83,8 @@ RecordSet::RecordSet(ServiceRef service, MarkReplies replies)
 std::optional<Error> RecordSet::check() const {
     if (replies_.complete.size() >= service_.quorum()) return std::nullopt;
     return Error(Errc::no_quorum,
-                 "only " + complete_nodes_text(replies_) + " could say whether the job has run",
+                 "only " + complete_nodes_text(replies_) + " could say whether the job has run" +
+                     replies_.advice,
                  replies_.reports);
 }
 

@@ -39,6 +39,7 @@ struct MarkReplies {
     NodeSet silent{};    ///< These nodes did not answer everything in time.
     NodeSet refusing{};  ///< These nodes will fail again until somebody changes them.
     std::vector<NodeReport> reports{};
+    std::string advice{};  ///< For the error, if too few nodes are `complete`. May be empty.
 };
 
 /// Belongs to the loop until the operation is done.

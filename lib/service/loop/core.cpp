@@ -299,6 +299,7 @@ void Core::start_survey(OperationState& operation, bool is_patient) {
 
 void Core::list_nodes(OperationState& operation) {
     std::vector<NodeInfo> all;
+    std::vector<NodeReport> unready;
     for (const auto& node : context_.nodes()) {
         nodes::NodeStatus s = node->status();
         const int index = static_cast<int>(all.size());
@@ -306,11 +307,21 @@ void Core::list_nodes(OperationState& operation) {
             context_.servers().quarantines().is_lengthened(index, env_.event_now())) {
             s.cause.text += long_quarantine_text(settings_.options);
         }
+        if (!s.ready) {
+            const CauseClass kind =
+                s.quarantined > Nanos{0} ? CauseClass::quarantined : CauseClass::none;
+            unready.push_back({s.label, NodeVote::failed, "", kind});
+        }
         all.push_back({std::move(s.label), std::move(s.kind), s.ready, std::move(s.cause.text),
                        std::move(s.version), std::move(s.role), std::move(s.run_id), s.round_trip,
                        s.backlog, s.pending_undos, std::move(s.app_id), s.quarantined,
                        s.clock_ahead, s.commands});
     }
+    // The advice concerns all nodes, so only one of them gets it.
+    const auto first =
+        std::ranges::find_if(all, [](const NodeInfo& node) { return node.quarantined > Nanos{0}; });
+    if (first != all.end())
+        first->cause += context_.servers().restart_advice(unready, env_.event_now());
     operations_.complete(operation, Result<std::vector<NodeInfo>>(std::move(all)));
 }
 

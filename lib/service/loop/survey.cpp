@@ -201,6 +201,7 @@ class MarkSurvey final : public Survey {
             if (context_.node(node).status().quarantined > Nanos{0}) {
                 report.vote = NodeVote::failed;
                 report.cause = "restarted, and may have lost the record of a run";
+                report.kind = CauseClass::quarantined;
             }
         } else if (answer.vote != (reads ? NodeVote::absent : NodeVote::granted)) {
             const Cause cause =
@@ -229,6 +230,8 @@ class MarkSurvey final : public Survey {
             if (report.vote == NodeVote::granted)
                 replies_.complete.add(node);  // Also if not asked.
         });
+        replies_.advice =
+            context_.servers().restart_advice(replies_.reports, context_.env().event_now());
         operations_.complete(operation_, Result<void>());
     }
 

@@ -10,6 +10,7 @@
 #include "lib/base/phrases.h"
 #include "lib/protocol/quarantine.h"
 #include "lib/service/long_quarantine_text.h"
+#include "lib/service/restart_advice.h"
 #include "lib/service/settings.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
@@ -442,7 +443,9 @@ class SetJudge {
             "no lock can be taken for " + seconds_text(waits[needed - others - 1]) +
                 ", because most servers started recently",
             "wait; to grant locks at once, add --restart-guard off for this time only, if no lock "
-            "was held before");
+            "was held before" +
+                (quarantines.follows_restart(asked) ? detail::restart_advice_text(nodes_.size())
+                                                    : ""));
     }
 
     /// Says that no server is young only if each of them has reported its age.

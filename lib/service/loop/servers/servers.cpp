@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "lib/base/phrases.h"
+#include "lib/protocol/quorum.h"
+#include "lib/service/restart_advice.h"
 
 namespace quorumlock::detail {
 
@@ -49,6 +51,23 @@ nodes::Admission Servers::on_handshake(int node, const nodes::ServerIdentity& id
     known.clock.reset();
     if (identity.clock_ahead) known.clock = own_clock_ + *identity.clock_ahead;
     return quarantines_.on_handshake(node, identity, now);
+}
+
+std::string Servers::restart_advice(const std::vector<NodeReport>& nodes, Instant now) const {
+    int quarantined = 0, down = 0;
+    for (const NodeReport& node : nodes) {
+        const bool has_failed = node.vote == NodeVote::failed || node.vote == NodeVote::unknown;
+        if (node.kind == CauseClass::quarantined) {
+            ++quarantined;
+        } else if (has_failed && node.kind != CauseClass::not_needed) {
+            ++down;
+        }
+    }
+    const int total = static_cast<int>(labels_.size());
+    const int spare = total - protocol::quorum(total);
+    if (down > spare || down + quarantined <= spare || !quarantines_.follows_restart(now))
+        return {};
+    return restart_advice_text(labels_.size());
 }
 
 NodeSet Servers::trusted_clocks() const {
