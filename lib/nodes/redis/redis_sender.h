@@ -122,7 +122,7 @@ class RedisSender {
     bool sent_shared_release_ = false;
     bool info_script_failed_ = false;  ///< On this connection: see fall_back_to_info().
     bool script_met_another_ = false;
-    std::string info_key_;             ///< The key of the next ScriptedInfo.
+    std::string info_key_;  ///< The key of the next ScriptedInfo.
     protocol::NameGuess names_;
     /// Our locks have had a note in their value: see choose_release().
     bool writes_notes_ = false;

@@ -18,7 +18,7 @@ class StderrWriter : public ::testing::Test {
         EXPECT_EQ(pipe(ends_.data()), 0);
         for (const int fd : ends_) fcntl(fd, F_SETFL, O_NONBLOCK);
         const std::string page(4096, 'x');
-        while (write(ends_[1], page.data(), page.size()) > 0) {
+        while (::write(ends_[1], page.data(), page.size()) > 0) {
         }
         dup2(ends_[1], STDERR_FILENO);
     }
@@ -31,7 +31,7 @@ class StderrWriter : public ::testing::Test {
     std::string read_all() {
         std::string text;
         std::array<char, 4096> part{};
-        for (ssize_t size = 0; (size = read(ends_[0], part.data(), part.size())) > 0;)
+        for (ssize_t size = 0; (size = ::read(ends_[0], part.data(), part.size())) > 0;)
             text.append(part.data(), static_cast<std::size_t>(size));
         return text.erase(0, text.find_first_not_of('x'));
     }

@@ -175,7 +175,7 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     std::vector<std::string> refused_;  ///< The passwords that this address has just refused.
     std::string accepted_;              ///< The last one from a file or a variable that worked.
     std::string accepted_by_;           ///< where() it worked.
-    std::string heard_from_;  ///< The last host and port that have replied.
+    std::string heard_from_;            ///< The last host and port that have replied.
     std::uint64_t number_ = 0;
     std::uint32_t heard_ = 0;
     std::uint32_t heard_before_ = 0;  ///< heard_ when this connection was opened.
