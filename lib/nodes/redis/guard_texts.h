@@ -1,0 +1,18 @@
+// What a node says about a server whose restarts or failovers it cannot see. Rules G6 and G9.
+#pragma once
+
+namespace quorumlock::nodes {
+
+inline constexpr const char* kUnguarded =
+    " in INFO, so strict would miss a restart or failover. Allow INFO or use another server, or "
+    "accept the risk: set restart_guard (--restart-guard) to auto";
+inline constexpr const char* kUnsureOfDatabase =
+    "seems to be behind a proxy, which may forget the database, and refuses SELECT in a script, so "
+    "strict refuses it. Allow EVAL and SELECT, or use database 0 with a prefix";
+inline constexpr const char* kHasRoutes =
+    " passes INFO and a lock to servers with different run_ids, as a proxy does that has several "
+    "routes or shards. A restart or failover of the lock's server is then not noticed, even with "
+    "strict, and the lock may have two holders. Connect to the server directly, or let all routes "
+    "of the proxy, also the one for commands without a key, lead to one server";
+
+}  // namespace quorumlock::nodes
