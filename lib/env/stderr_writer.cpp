@@ -36,6 +36,11 @@ class StderrWriter {
             (void)run_detached([] { plug_in::stay_if_stderr_stalls(/*may_wait=*/true); });
     }
 
+    void await_usual_write() {
+        Guard guard(mutex_);
+        if (state_ != State::idle) await_usual_write(guard);
+    }
+
     bool await(Nanos stall) {
         Guard guard(mutex_);
         const Clock::time_point end = Clock::now() + 3 * stall;
@@ -108,6 +113,10 @@ void warn_on_stderr(std::string_view text) { print_on_stderr(kWarningLead + std:
 
 void warn_from_loop(std::string_view text) {
     PerProcess<StderrWriter>::get().print(kWarningLead + std::string(text), /*may_wait=*/false);
+}
+
+void await_usual_write() noexcept {
+    if (StderrWriter* const writer = PerProcess<StderrWriter>::find()) writer->await_usual_write();
 }
 
 bool await_stderr(Nanos stall) noexcept {

@@ -22,6 +22,8 @@ inline constexpr Nanos kStderrStall = std::chrono::seconds(1);
 void print_on_stderr(std::string line);
 /// Like warn_on_stderr(), but it never waits.
 void warn_from_loop(std::string_view text);
+/// Gives the current write its 10 ms. For a thread that has waited for the loop.
+void await_usual_write() noexcept;
 
 /// Waits until no line is left, or one write has taken `stall`, and for at most three times that in
 /// all. Returns false if a line is left. The exit of the process calls it.

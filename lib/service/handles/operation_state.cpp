@@ -5,6 +5,7 @@
 #include <quorumlock/operation.h>
 
 #include "lib/base/check.h"
+#include "lib/env/stderr_writer.h"
 #include "lib/env/user_call.h"
 #include "lib/service/errors.h"
 #include "lib/service/loop/survey.h"
@@ -221,7 +222,12 @@ void OperationState::on_timer() { service_->on_timer(*this); }
 // ---- what the public Operation calls ----
 
 bool is_done(const OperationState& state) noexcept { return state.poll(); }
-bool block(OperationState& state) { return state.block(); }
+bool block(OperationState& state) {
+    if (!state.block()) return false;
+    // The call may have caused a warning, and its result may make the program abort.
+    env::await_usual_write();
+    return true;
+}
 void attach(OperationState& state, Continuation f) { state.attach(std::move(f)); }
 
 void drop(OperationState* state) noexcept {

@@ -38,5 +38,13 @@ TEST(StalledStderr, the_exit_waits_for_a_slow_write) {
     EXPECT_EQ(run_with_stalled_stderr("slow"), "first\nsecond\n");
 }
 
+// The write has only 10 ms, so a busy machine may need several runs.
+TEST(StalledStderr, a_blocking_call_returns_after_a_quick_write) {
+    std::string printed;
+    for (int run = 0; run < 50 && printed.empty(); ++run)
+        printed = run_with_stalled_stderr("_exit");
+    EXPECT_EQ(printed, "quorumlock: warning: last words\n");
+}
+
 }  // namespace
 }  // namespace quorumlock::testing

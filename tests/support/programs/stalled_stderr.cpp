@@ -25,7 +25,7 @@ using namespace std::chrono_literals;
 namespace {
 
 std::atomic<bool> is_stalled{true};
-std::atomic<bool> is_slow{false};
+std::atomic<int> write_ms{0};
 std::atomic<int> begun_writes{0};
 
 void await_write() {
@@ -99,10 +99,18 @@ bool fork_in_a_stall() {
 
 bool exit_in_a_slow_write() {
     is_stalled = false;
-    is_slow = true;
+    write_ms = 150;
     env::print_on_stderr("first");
     env::print_on_stderr("second");
     return true;
+}
+
+bool quick_exit_after_a_call() {
+    is_stalled = false;
+    write_ms = 3;
+    LockService locks = LockService::open("memory:").value();
+    env::warn_from_loop("last words");
+    ::_exit(locks.acquire("a").get() ? 0 : 1);
 }
 
 }  // namespace
@@ -113,7 +121,7 @@ extern "C" ssize_t write(int fd, const void* data, size_t size) {
     if (fd == STDERR_FILENO) {
         ++begun_writes;
         while (is_stalled) std::this_thread::sleep_for(1ms);
-        if (is_slow) std::this_thread::sleep_for(150ms);
+        std::this_thread::sleep_for(write_ms * 1ms);
     }
     const iovec part{const_cast<void*>(data), size};
     return ::writev(fd, &part, 1);
@@ -127,6 +135,7 @@ int main(int count, char** arguments) {
         {"c", mistake_in_c},
         {"flood", flood},
         {"fork", fork_in_a_stall},
+        {"_exit", quick_exit_after_a_call},
         {"slow", exit_in_a_slow_write}};
     return count == 2 && scenarios.at(arguments[1])() ? 0 : 1;
 }
