@@ -52,6 +52,15 @@ class StderrWriter {
         return true;
     }
 
+    /// Writes the lines for which no thread could be started.
+    void write_leftovers() {
+        Guard guard(mutex_);
+        if (state_ != State::idle) return;
+        state_ = State::starting;
+        guard.unlock();
+        write_all();
+    }
+
   private:
     using Clock = std::chrono::steady_clock;
     using Guard = std::unique_lock<std::mutex>;
@@ -101,7 +110,10 @@ class StderrWriter {
 };
 
 /// Runs after the services have ended at the exit, which may warn too.
-[[gnu::destructor(101)]] void await_stderr_at_exit() { await_stderr(); }
+[[gnu::destructor(101)]] void await_stderr_at_exit() {
+    if (StderrWriter* const writer = PerProcess<StderrWriter>::find()) writer->write_leftovers();
+    await_stderr();
+}
 
 }  // namespace
 

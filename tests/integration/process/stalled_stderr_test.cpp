@@ -38,6 +38,10 @@ TEST(StalledStderr, the_exit_waits_for_a_slow_write) {
     EXPECT_EQ(run_with_stalled_stderr("slow"), "first\nsecond\n");
 }
 
+TEST(StalledStderr, the_exit_writes_what_no_thread_could_be_started_for) {
+    EXPECT_EQ(run_with_stalled_stderr("threads"), "late\n");
+}
+
 // The write has only 10 ms, so a busy machine may need several runs.
 TEST(StalledStderr, a_blocking_call_returns_after_a_quick_write) {
     std::string printed;

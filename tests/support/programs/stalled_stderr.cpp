@@ -1,5 +1,6 @@
 // stalled_stderr SCENARIO: warns while stderr is like a file on a stalled disk, for which poll()
 // reports no problem. A thread that waits for the write makes the program hang.
+#include <pthread.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -113,6 +114,16 @@ bool quick_exit_after_a_call() {
     ::_exit(locks.acquire("a").get() ? 0 : 1);
 }
 
+bool no_more_threads() {
+    is_stalled = false;
+    pthread_attr_t too_large;
+    pthread_attr_init(&too_large);
+    pthread_attr_setstacksize(&too_large, std::size_t{1} << 60U);
+    pthread_setattr_default_np(&too_large);
+    env::print_on_stderr("late");
+    return begun_writes == 0;
+}
+
 }  // namespace
 
 // NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): the C library's are
@@ -136,6 +147,7 @@ int main(int count, char** arguments) {
         {"flood", flood},
         {"fork", fork_in_a_stall},
         {"_exit", quick_exit_after_a_call},
+        {"threads", no_more_threads},
         {"slow", exit_in_a_slow_write}};
     return count == 2 && scenarios.at(arguments[1])() ? 0 : 1;
 }
