@@ -145,6 +145,13 @@ TEST_F(PromotedMember, replaces_it_also_after_a_successor_that_never_replied) {
     EXPECT_TRUE(first_sight_of("run-3").replaced);
 }
 
+TEST_F(PromotedMember, replaces_it_also_after_a_resharding_that_the_node_has_missed) {
+    open_cluster();
+    redis.replication = kFormerReplica;
+    change_to("*2\r\n" + range(0, 16382, kSecond) + range(16383, 16383, kThird));
+    EXPECT_TRUE(first_sight_of("run-2").replaced);
+}
+
 TEST_F(PromotedMember, has_no_vote_between_a_redirection_and_the_map) {
     open_cluster();
     map.clear();
