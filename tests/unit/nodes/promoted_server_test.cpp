@@ -152,6 +152,18 @@ TEST_F(PromotedMember, replaces_it_also_after_a_resharding_that_the_node_has_mis
     EXPECT_TRUE(first_sight_of("run-2").replaced);
 }
 
+TEST_F(PromotedMember, is_found_by_the_ping_of_an_idle_connection) {
+    redis.replication = "role:master\r\nmaster_replid:former\r\nmaster_replid2:0\r\n";
+    open_cluster();
+    map = all_at(kSecond);
+    env.on_sent = [this, server = env.on_sent](testing::FakeConnection& connection) {
+        redis.replication = connection.to.address == kFirst ? "role:slave\r\n" : kFormerReplica;
+        server(connection);
+    };
+    env.advance(s(15));
+    EXPECT_TRUE(first_sight_of("run-2").replaced);
+}
+
 TEST_F(PromotedMember, has_no_vote_between_a_redirection_and_the_map) {
     open_cluster();
     map.clear();
