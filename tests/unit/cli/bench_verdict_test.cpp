@@ -418,6 +418,21 @@ TEST(BenchShards, cluster_down_is_a_fault_only_if_other_shards_are_seen_to_work)
     EXPECT_THAT(beside_cluster_down(shards), ElementsAre(""));
 }
 
+TEST(BenchShards, only_a_missing_shard_excuses_cluster_down) {
+    const auto beside = [](ServerState state, const Cause& cause) {
+        BenchRecord shards = record_of({});
+        shards.servers[2].absences.push_back({ms(3500), ms(4000), state, cause});
+        return beside_cluster_down(shards)[0];
+    };
+    const auto is_blamed = StartsWith("refused locks for 2.0 s: CLUSTERDOWN");
+    EXPECT_THAT(beside(ServerState::refusing, {CauseClass::no_space, "NOREPLICAS"}), is_blamed);
+    EXPECT_THAT(beside(ServerState::rejecting, {CauseClass::rejected, "NOPERM"}), is_blamed);
+    EXPECT_THAT(beside(ServerState::quarantined, {}), is_blamed);
+    EXPECT_EQ(beside(ServerState::refusing, {CauseClass::busy, "CLUSTERDOWN"}), "");
+    EXPECT_EQ(beside(ServerState::disconnected, {}), "");
+    EXPECT_EQ(beside(ServerState::silent, {}), "");
+}
+
 TEST(BenchOutages, are_cut_at_both_ends_of_the_counting) {
     const Conclusion said =
         conclude(with_gaps({{9000, kLength}}, {{-900, -200}, {9000, 2 * kLength}}));

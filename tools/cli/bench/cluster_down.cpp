@@ -14,13 +14,19 @@ bool says_cluster_is_down(const Cause& cause) {
     return cause.kind == CauseClass::busy && cause.text.find("CLUSTERDOWN") != std::string::npos;
 }
 
+/// A shard that refuses for a reason of its own still serves its slots in the eyes of the others.
+bool may_explain_cluster_down(const Absence& absence) {
+    return absence.state == ServerState::down || absence.state == ServerState::disconnected ||
+           absence.state == ServerState::silent || says_cluster_is_down(absence.cause);
+}
+
 /// Whether the other shards worked between these times, which count from `cluster.began`. That
 /// takes a reply from one of them, because the run may never have asked the shard that is down.
 bool others_worked(const BenchRecord& cluster, const ServerRecord& shard, std::int64_t from,
                    std::int64_t until) {
     // The members learn one after the other that a shard is back.
     const auto overlaps = [&](const Absence& absence) {
-        return absence.from - cluster.began < until &&
+        return may_explain_cluster_down(absence) && absence.from - cluster.began < until &&
                absence.until - cluster.began + kLongSilence > from;
     };
     bool replied = false;
