@@ -232,6 +232,33 @@ TEST_F(HoldReports, a_release_by_token_that_fails_hides_no_loss) {
     EXPECT_EQ(ends(), "lost;");
 }
 
+TEST_F(HoldReports, a_hold_goes_on_after_a_release_by_token_without_a_quorum) {
+    for (const bool expires : {true, false}) {
+        Lock lock = hold();
+        set_connected(false);
+        EXPECT_TRUE(
+            fails_with(Errc::no_quorum, world.after(15s, world.locks->release("r", lock.token()))));
+        set_connected(true);
+        EXPECT_TRUE(lock.held());
+        node().forget("r");
+        if (!expires) {
+            EXPECT_TRUE(fails_with(Errc::lost, world.after(0s, lock.extend(30s))));
+        }
+        world.env.advance(40s);
+        EXPECT_EQ(ends(), expires ? "lost;" : "lost early;");
+    }
+}
+
+TEST_F(HoldReports, a_release_by_token_that_succeeds_at_a_retry_is_a_release) {
+    const Lock lock = hold();
+    set_connected(false);
+    Operation<void> release = world.locks->release("r", lock.token());
+    world.env.advance(100ms);
+    set_connected(true);
+    EXPECT_TRUE(world.after(40s, std::move(release)));
+    EXPECT_EQ(ends(), "released;");
+}
+
 TEST(HoldReportsWithMetrics, count_each_loss_and_print_the_first) {
     using ::testing::HasSubstr;
     const auto metrics = std::make_shared<PrometheusMetrics>();

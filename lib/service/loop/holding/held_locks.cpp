@@ -346,7 +346,8 @@ void HeldLocks::on_released_by_token(const Lease& bare, Instant called_at) {
     if (lingers()) lose(*lease, Hold::closed);
 }
 
-/// The lock was gone before the call, unless its keys may have expired since.
+/// An attempt has failed, so the hold goes on until a retry begins. After the validity it stays a
+/// release, because the call was in time.
 void HeldLocks::on_token_not_held(const Lease& bare) {
     Lease* const lease = find_own(bare);
     if (lease != nullptr && env_.event_now() < lease->validity_end())

@@ -146,8 +146,7 @@ void Releaser::retry_or_fail(OperationState& operation, Release& release) {
     const bool has_handle = release.kind() != ReleaseKind::bare_token;
     Error error =
         release_error(release.decision(), release.report(), has_handle ? lease.ttl : Nanos{0});
-    if (!has_handle && release.decision() == protocol::ReleaseDecision::not_held)
-        held_.on_token_not_held(lease);
+    if (!has_handle) held_.on_token_not_held(lease);
     FailedAttempts& failed = operation.failed_attempts();
     failed.had_key = context_.all_nodes().minus(release.report().votes.no);
     failed.release = release.share_history();
