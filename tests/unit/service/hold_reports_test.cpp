@@ -222,7 +222,7 @@ TEST_F(HoldReports, a_release_by_token_that_fails_hides_no_loss) {
     Lock lock = broken();
     EXPECT_FALSE(world.after(0s, world.locks->release("r", lock.token())));
     world.env.advance(40s);
-    EXPECT_EQ(ends(), "lost;");
+    EXPECT_EQ(ends(), "lost early;");
     lock = hold();
     set_connected(false);
     EXPECT_FALSE(world.after(15s, world.locks->release("r", lock.token())));

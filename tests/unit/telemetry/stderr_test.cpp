@@ -99,6 +99,31 @@ TEST_F(LossWarnings, a_loss_that_the_program_knows_does_not_hide_an_unnoticed_on
     }
 }
 
+TEST_F(LossWarnings, losses_in_blocks_do_not_hide_an_unnoticed_one) {
+    ServiceWorld world(1);
+    world.open();
+    for (int i = 0; i < 5; ++i) {
+        const Lock lock = world.try_acquire("block").value();
+        EXPECT_TRUE(detail::begin_block(lock));
+        world.env.advance(2s);
+    }
+    let_expire(world, "unnoticed");
+    EXPECT_THAT(world.env.warnings, are_about("block", "unnoticed"));
+}
+
+TEST_F(LossWarnings, losses_that_releases_by_token_find_do_not_hide_an_unnoticed_one) {
+    ServiceWorld world(1);
+    world.open();
+    for (int i = 0; i < 5; ++i) {
+        const Lock lock = world.try_acquire("token").value();
+        world.scripted.forget("token");
+        EXPECT_FALSE(world.after(0s, world.locks->release("token", lock.token())));
+        world.env.advance(2s);
+    }
+    let_expire(world, "unnoticed");
+    EXPECT_THAT(world.env.warnings, are_about("token", "unnoticed"));
+}
+
 TEST_F(LossWarnings, a_loss_during_the_hold_is_not_blamed_on_the_release) {
     ServiceWorld world(1);
     world.open();

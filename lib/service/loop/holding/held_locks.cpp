@@ -350,8 +350,14 @@ void HeldLocks::on_released_by_token(const Lease& bare, Instant called_at) {
 /// release, because the call was in time.
 void HeldLocks::on_token_not_held(const Lease& bare) {
     Lease* const lease = find_own(bare);
-    if (lease != nullptr && env_.event_now() < lease->validity_end())
-        lease->released_by_token = false;
+    if (lease == nullptr || env_.event_now() >= lease->validity_end()) return;
+    lease->released_by_token = false;
+    // The call tells the program of the loss. After an outage, an earlier attempt may have removed
+    // the key. And a holder that watches learns of it from lose().
+    const bool is_missing =
+        static_cast<const Release*>(bare.round)->decision() == protocol::ReleaseDecision::not_held;
+    if (is_missing && !bare.operation->failed && !context_.front().is_watched(*lease))
+        report_hold(context_, *lease, HoldEnd::lost, LossKind::known);
 }
 
 /// The lock is not ours, so may_hold() stays empty, and nothing undoes it (rule R1).
@@ -407,8 +413,9 @@ void HeldLocks::lose(Lease& lease, Hold end) {
     if (!lease.end_hold(end)) return;
     env_.disarm(WatchedLease::of(lease));
     const bool watched = context_.front().is_watched(lease);
-    const LossKind kind =
-        watched || lease.operation != nullptr ? LossKind::known : LossKind::unnoticed;
+    // The end of a block returns the loss.
+    const bool is_told = lease.operation != nullptr || lease.use() == Use::work;
+    const LossKind kind = watched || is_told ? LossKind::known : LossKind::unnoticed;
     const bool is_loss =
         observe_hold_end(lease, end == Hold::closed ? HoldEnd::closed : HoldEnd::lost, kind);
     acquirer_.on_free(lease, context_.all_nodes().minus(lease.keys.may_hold()), /*released=*/false);
