@@ -20,6 +20,11 @@ class FirstLosses {
     bool is_first(LossKind kind) noexcept {
         return !std::exchange(kind == LossKind::known ? had_known_ : had_unnoticed_, true);
     }
+    /// A call has returned a loss that was found before it. The warning that was sent then becomes
+    /// the one for a known loss, unless that is used too. So there are never more than two.
+    void on_told() noexcept {
+        if (!had_known_) std::swap(had_known_, had_unnoticed_);
+    }
 
   private:
     bool had_known_ = false;

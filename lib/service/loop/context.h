@@ -90,6 +90,7 @@ class Context {
     /// stderr. Does nothing if the observer takes warnings, because that gets each loss as an
     /// event.
     void warn_about_lock(std::string_view key, std::string_view what, LossKind kind);
+    void on_loss_told() noexcept { losses_.on_told(); }
     std::uint64_t random() const noexcept { return env_.random_u64(); }
 
     protocol::ServiceLife life;  ///< Only Core and Closer report events to it.

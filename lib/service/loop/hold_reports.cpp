@@ -61,6 +61,8 @@ void leave_hold_to(OperationState& release) noexcept {
 }
 
 void report_hold(Context& context, OperationState& release, const Error* error) {
+    const Lease* const lease = release.observed;
+    if (error != nullptr && lease != nullptr && lease->hold() == Hold::lost) context.on_loss_told();
     const Instant since = std::exchange(release.held_since, Instant::max());
     if (since == Instant::max()) return;
     const bool is_lost = has_found_a_loss(release, error, context.env().event_now());

@@ -124,6 +124,23 @@ TEST_F(LossWarnings, losses_that_releases_by_token_find_do_not_hide_an_unnoticed
     EXPECT_THAT(world.env.warnings, are_about("token", "unnoticed"));
 }
 
+TEST_F(LossWarnings, a_loss_that_a_later_call_returns_frees_the_warning_once) {
+    for (const std::string call : {"release", "extend"}) {
+        ServiceWorld world(1);
+        world.open();
+        const auto handle_a_loss = [&] {
+            Lock lock = world.try_acquire(call).value();
+            world.env.advance(2s);
+            world.scripted.forget(call);
+            EXPECT_FALSE(world.after(0s, call == "release" ? lock.release() : lock.extend(1s)));
+        };
+        handle_a_loss();
+        let_expire(world, "unnoticed");
+        for (int i = 0; i < 5; ++i) handle_a_loss();
+        EXPECT_THAT(world.env.warnings, are_about(call, "unnoticed"));
+    }
+}
+
 TEST_F(LossWarnings, a_loss_during_the_hold_is_not_blamed_on_the_release) {
     ServiceWorld world(1);
     world.open();

@@ -180,6 +180,7 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
     if (lease.hold() == Hold::held && env_.event_now() >= lease.validity_end()) lose(lease);
     // A lost lock is never revived: another client may have held it since (rule E4).
     if (lease.hold() != Hold::held) {
+        if (lease.hold() == Hold::lost) context_.on_loss_told();
         operation.lease = nullptr;
         operations_.fail(operation, not_held_error(lease.hold()));
         return;

@@ -37,7 +37,7 @@ class HeldLocks final : private LeaseEvents,
     void start_extend_by_token(OperationState& operation);
     /// The lock's release begins, so it is no longer renewed or watched.
     void on_release(Lease& lease);
-    /// A release by owner token has begun, has succeeded, or has found no lock. `bare` is its
+    /// A release by owner token has begun, has succeeded, or an attempt has failed. `bare` is its
     /// lease.
     void on_release_by_token(const Lease& bare, Instant called_at);
     void on_released_by_token(const Lease& bare, Instant called_at);
