@@ -2,6 +2,7 @@
 // the invalid part and its bound, and never contains a password.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -75,6 +76,8 @@ struct NodeUri {
     std::shared_ptr<std::string> new_password = std::make_shared<std::string>();
     /// A new password that came with a line end has two forms. This is the one that is not in use.
     std::shared_ptr<std::string> other_form = std::make_shared<std::string>();
+    /// One of its servers has sent a byte, so its scheme is right. All copies share it.
+    std::shared_ptr<std::atomic<bool>> has_replied = std::make_shared<std::atomic<bool>>();
     /// The service's memory of the files and variables above. Null: nothing is remembered.
     std::shared_ptr<env::Secrets> secrets;
     /// Where `host` last led to a server that can be recognized. May be empty. Rule N17.

@@ -65,6 +65,14 @@ def test_tls_is_not_blamed_for_a_member_of_a_cluster_that_has_replied():
         assert not any("wants TLS" in text for text in outputs(f"redis+cluster://{HOST}:{member.port}"))
 
 
+@pytest.mark.parametrize("form", [form for form, _ in KINDS if "{1}" in form])
+def test_tls_is_not_blamed_beside_a_host_that_has_replied(form):
+    with socket.create_server((HOST, 0)) as silent, Server("--requirepass", "other") as plain:
+        uri = form.format(f"{HOST}:{silent.getsockname()[1]}", f"{HOST}:{plain.port}")
+        for words in SUBCOMMANDS[0], ("doctor",):
+            assert "wants TLS" not in command(uri, *words).stdout, words
+
+
 def test_tls_is_not_blamed_for_a_server_that_has_replied():
     with Server() as server:
         server.command("SET", "job", "other")

@@ -184,9 +184,7 @@ std::string RedisSession::place() const {
 bool RedisSession::is_mute() const noexcept {
     if (!dialer_->accepted() || uri_.tls || heard_ > 0 || pacer_.is_server_known()) return false;
     const bool is_unix = !uri_.path.empty() || uri_.port == 0;
-    // A cluster, or the endpoint that was chosen from a list, has replied on another connection.
-    const bool has_replied = uri_.in_cluster || (uri_.automatic && uri_.locates_primary());
-    return !is_unix && !has_replied;
+    return !is_unix && !*uri_.has_replied;
 }
 
 std::string RedisSession::mute_remark() const {
@@ -237,6 +235,7 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
                        std::string(uri_.scheme_suffix) + "://",
                    CauseClass::rejected);
     }
+    if (first) *uri_.has_replied = true;
     events_.on_heard();
     reader_->feed(bytes, size);
     while (number == number_) {

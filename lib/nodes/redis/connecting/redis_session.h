@@ -100,8 +100,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     /// Nothing has arrived on this connection.
     bool unheard() const noexcept { return heard_ == heard_before_; }
 
-    /// It is connected in plain text, and the server has never sent a byte. Some ports for TLS
-    /// behave like that.
+    /// It is connected in plain text, and no server of the URI has ever sent a byte. Some ports for
+    /// TLS behave like that.
     bool is_mute() const noexcept;
     /// To be appended to the text of a timeout. Empty unless is_mute().
     std::string mute_remark() const;

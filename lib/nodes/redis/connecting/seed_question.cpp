@@ -238,6 +238,7 @@ NodeUri seed_access(const NodeUri& uri) {
     NodeUri seed;
     seed.tls = uri.tls;
     seed.scheme_suffix = uri.scheme_suffix;
+    seed.has_replied = uri.has_replied;
     seed.map = uri.map;
     seed.secrets = uri.secrets;
     if (uri.by_sentinel()) {
