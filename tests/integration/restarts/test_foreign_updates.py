@@ -177,7 +177,7 @@ def test_durable_servers_need_no_quarantine():
         for server in servers:
             roll([server], 0)
             until(lambda server=server: server.command("CLIENT", "LIST").count("name=quorumlock") >= 3)
-            time.sleep(1)
+            time.sleep(int(re.search(r"may stop (\d+) s after", section(title))[1]) / 3)
 
 
 # ---- the errors ----
