@@ -112,7 +112,8 @@ std::string_view unwrapped(std::string_view text) {
 }
 
 std::string remark_about_variables(std::string_view user, std::string_view password) {
-    const bool in_user = user.find_first_of("${") != user.npos || has_variable(user);
+    // A colon ends the user, also within ${NAME:-default}.
+    const bool in_user = user.find("${") != user.npos || has_variable(user);
     const bool in_password = has_variable(unwrapped(password));
     if (in_user && in_password)
         return "the user and the password look like variables that were not expanded";

@@ -35,6 +35,10 @@ def test_a_user_that_is_a_variable(place, login):
     assert all(f"the user {REMARK}" in text for text in outputs(f"redis://{login}@{place}"))
 
 
+def test_an_ordinary_user_is_not_called_a_variable(place):
+    assert all("WRONGPASS" in text and "variable" not in text for text in outputs(f"redis://svc$:sesame@{place}"))
+
+
 def test_the_password_of_a_sentinel(directory):
     with Server() as primary, sentinel_of(primary.port, directory, "requirepass sesame") as sentinel:
         assert all(f"the password {REMARK}" in text for text in outputs(f"redis+sentinel://{HOST}:{sentinel.port}/main?sentinel_password=$HUSH"))
