@@ -125,7 +125,8 @@ TEST_F(Observed, a_lock_that_is_broken_is_reported_once_with_who_broke_it) {
     EXPECT_FALSE(world_.after(Nanos{0}, world_.locks->break_lock("r", token, "ann")));
     EXPECT_EQ(reported(), (Lines{"break r not_held in 0 by ann"}));
     (void)world_.after(Nanos{0}, world_.locks->release("r", token));
-    EXPECT_EQ(reported(), (Lines{"release r not_held in 0"})) << "nobody's break any more";
+    EXPECT_EQ(reported(), (Lines{"hold r lost in 0 lost", "release r not_held in 0"}))
+        << "nobody's break any more, and the release has found the loss";
 }
 
 TEST_F(Observed, nobody_breaks_a_lock_that_is_another_ones_or_without_a_name) {
