@@ -225,7 +225,7 @@ bool is_done(const OperationState& state) noexcept { return state.poll(); }
 bool block(OperationState& state) {
     if (!state.block()) return false;
     // The call may have caused a warning, and its result may make the program abort.
-    env::await_usual_write();
+    if (!state.must_not_block()) env::await_usual_write();
     return true;
 }
 void attach(OperationState& state, Continuation f) { state.attach(std::move(f)); }

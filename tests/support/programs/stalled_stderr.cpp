@@ -132,7 +132,7 @@ extern "C" ssize_t write(int fd, const void* data, size_t size) {
     if (fd == STDERR_FILENO) {
         ++begun_writes;
         while (is_stalled) std::this_thread::sleep_for(1ms);
-        std::this_thread::sleep_for(write_ms * 1ms);
+        std::this_thread::sleep_for(write_ms.load() * 1ms);
     }
     const iovec part{const_cast<void*>(data), size};
     return ::writev(fd, &part, 1);
