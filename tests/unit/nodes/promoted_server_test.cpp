@@ -152,6 +152,15 @@ TEST_F(PromotedMember, replaces_it_also_after_a_resharding_that_the_node_has_mis
     EXPECT_TRUE(first_sight_of("run-2").replaced);
 }
 
+TEST_F(PromotedMember, replaces_it_also_if_the_slots_had_no_owner_meanwhile) {
+    open_cluster();
+    silent.insert(kThird);
+    change_to("*1\r\n" + range(0, 0, kThird));
+    redis.replication = kFormerReplica;
+    change_to("*2\r\n" + range(0, 0, kThird) + range(1, 16383, kSecond));
+    EXPECT_TRUE(first_sight_of("run-2").replaced);
+}
+
 TEST_F(PromotedMember, is_found_by_the_ping_of_an_idle_connection) {
     redis.replication = "role:master\r\nmaster_replid:former\r\nmaster_replid2:0\r\n";
     open_cluster();
