@@ -101,6 +101,8 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void share_tls_with(const RedisSession& other) { session().share_tls_with(other); }
     /// The server of the last handshake was promoted.
     bool was_replica() const noexcept { return connector_.server().was_replica; }
+    /// Returns true once after a sign that this member has lost slots.
+    bool take_map_suspicion() noexcept { return std::exchange(suspects_map_, false); }
     void set_named(bool named) { connector_.set_named(named); }
     /// The member has no slots any more. If it is silent or down, `heir` gets its undos.
     void pass_undos_to(Node& heir);
@@ -158,6 +160,14 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
         if (silence_.check_early(pipeline_.empty(), urgency, connector_.round_trip())) notify();
     }
     void notify();
+    /// Among several nodes, a successor's quarantine must begin soon after the failover. At the
+    /// next call, which may be days later, it could overlap that of another node (rule G1).
+    void suspect_map() {
+        const bool is_alone = options_.commands && options_.commands->has_one_node();
+        if (!connector_.uri().in_cluster || options_.record_key.empty() || is_alone) return;
+        suspects_map_ = true;
+        notify();
+    }
     RedisSession& session() noexcept { return connector_.session(); }
     const RedisSession& session() const noexcept { return connector_.session(); }
     KnownServer& known_server() noexcept { return connector_.known_server(); }
@@ -244,9 +254,10 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     bool watched_ = false;      ///< Somebody waits for locks.
     bool quarantined_ = false;  ///< Until quarantine_alarm_ fires.
     bool renews_ = false;       ///< See Admission.
-    bool has_routes_ = false;   ///< A proxy has passed INFO and a lock to different servers.
-    std::string text_;          ///< Answer::text of a mark points to it.
-    Refusal refusal_;           ///< The last error reply.
+    bool suspects_map_ = false;
+    bool has_routes_ = false;  ///< A proxy has passed INFO and a lock to different servers.
+    std::string text_;         ///< Answer::text of a mark points to it.
+    Refusal refusal_;          ///< The last error reply.
 
     std::optional<Cause> login_result_{Cause{}};
 

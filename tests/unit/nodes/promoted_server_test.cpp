@@ -173,6 +173,21 @@ TEST_F(PromotedMember, is_found_by_the_ping_of_an_idle_connection) {
     EXPECT_TRUE(first_sight_of("run-2").replaced);
 }
 
+TEST_F(PromotedMember, is_found_by_an_update_of_the_restart_record) {
+    open_cluster();
+    map = all_at(kSecond);
+    redis.replication = kFormerReplica;
+    env.on_sent = [server = env.on_sent](testing::FakeConnection& connection) {
+        if (connection.received().find("quarantine-ms") == std::string::npos)
+            return server(connection);
+        connection.feed("-MOVED 16383 10.0.0.2:6379\r\n");
+    };
+    const RecordEntry use[] = {{"quarantine-ms 2000", env.now(), env.now() + s(4)}};
+    cluster->update_record(use);
+    env.advance(s(1));
+    EXPECT_TRUE(first_sight_of("run-2").replaced);
+}
+
 TEST_F(PromotedMember, has_no_vote_between_a_redirection_and_the_map) {
     open_cluster();
     map.clear();
