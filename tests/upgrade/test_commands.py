@@ -172,14 +172,14 @@ class TestSharedServers(OnServers):
     def test_the_date_of_a_promotion_is_not_a_lock(self, servers, version):
         servers[0].command("REPLICAOF", "127.0.0.1", 1)
         servers[0].command("REPLICAOF", "NO", "ONE")
-        self.expect(0, NEW, "run", "a", "--", "true")
+        self.expect(0, NEW, "run", "a", "--max-ttl", "2s", "--", "true")
         date = servers[0].command("GET", "quorumlock:restarts:promoted")
         assert date
-        self.expect(0, self.old, "run", "a", "--", "true")
         for program in [NEW] + [self.old] * (version in releases.since("0.13.0")):
             assert "promoted" not in self.expect(0, program, "list", "--json")
             assert "restarts:promoted" not in self.call(program, "doctor", "--json").stdout
-            self.expect(0, program, "nodes", "--wait-ready", "--timeout", "1m")
+            self.expect(0, program, "nodes", "--wait-ready", "--max-ttl", "2s", "--timeout", "1m")
+        self.expect(0, self.old, "run", "a", "--", "true")
         assert servers[0].command("GET", "quorumlock:restarts:promoted") == date
 
     def test_locks_and_tokens(self):
