@@ -3,6 +3,7 @@
 A busy machine may add stalls to any run, so these tests look for a verdict among others.
 """
 
+import contextlib
 import json
 import re
 import time
@@ -11,7 +12,7 @@ import types
 import pytest
 from bench_faults import bench_during, distant
 from project import COMMAND, output_of, until
-from redis_servers import HOST, Servers
+from redis_servers import HOST, ReplyError, Servers
 from test_bench_files import show
 
 PATIENT = ["--node-timeout", "10s", "--connect-timeout", "20s"]
@@ -93,10 +94,17 @@ def test_the_shards_that_wait_for_a_killed_one_are_not_blamed(members):
 
 
 def test_a_primary_that_has_lost_its_slots_is_not_blamed(members):
+    def has_taken_the_slots():
+        """Gossip gives them back to their owner while that has the larger epoch."""
+        members[1].command("CLUSTER", "BUMPEPOCH")
+        if len(members[1].command("CLUSTER", "SLOTS")) != 2:
+            with contextlib.suppress(ReplyError):
+                members[1].command("CLUSTER", "DELSLOTSRANGE", 10923, 16383)
+                members[1].command("CLUSTER", "ADDSLOTSRANGE", 10923, 16383)
+        return all(len(each) == 2 for each in members.command("CLUSTER", "SLOTS"))
+
     def retire(_):
-        members[1].command("CLUSTER", "DELSLOTSRANGE", 10923, 16383)
-        members[1].command("CLUSTER", "ADDSLOTSRANGE", 10923, 16383)
-        until(lambda: members[1].command("CLUSTER", "BUMPEPOCH") and all(len(each) == 2 for each in members.command("CLUSTER", "SLOTS")))
+        until(has_taken_the_slots)
         until(lambda: "errorstat_MOVED" in members[2].command("INFO", "errorstats"))
         counters = members[1].command("DBSIZE")
         until(lambda: members[1].command("DBSIZE") > counters + 100)  # The client has read the new map by then.
