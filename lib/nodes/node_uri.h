@@ -2,7 +2,6 @@
 // the invalid part and its bound, and never contains a password.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -77,7 +76,7 @@ struct NodeUri {
     /// A new password that came with a line end has two forms. This is the one that is not in use.
     std::shared_ptr<std::string> other_form = std::make_shared<std::string>();
     /// One of its servers has sent a byte, so its scheme is right. All copies share it.
-    std::shared_ptr<std::atomic<bool>> has_replied = std::make_shared<std::atomic<bool>>();
+    std::shared_ptr<bool> has_replied = std::make_shared<bool>();
     /// The service's memory of the files and variables above. Null: nothing is remembered.
     std::shared_ptr<env::Secrets> secrets;
     /// Where `host` last led to a server that can be recognized. May be empty. Rule N17.
