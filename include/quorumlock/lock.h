@@ -24,6 +24,7 @@ class Lock;
 namespace detail {
 class Core;
 class Lease;
+class ServiceRef;
 /// Begins a block of work, for which a service that is closed keeps the lock. Error: `closed`.
 Result<void> begin_block(const Lock& lock);
 /// Releases the lock at the end of a block of work, and says whether it was held until then.
@@ -135,6 +136,7 @@ class Lock {
 
   private:
     friend class detail::Core;
+    friend class detail::ServiceRef;
     explicit Lock(detail::Lease* lease) noexcept : lease_(lease) {}
     detail::Lease* lease_ = nullptr;
 };

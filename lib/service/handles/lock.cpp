@@ -7,6 +7,7 @@
 
 #include "lib/base/text.h"
 #include "lib/env/system.h"
+#include "lib/service/handles/service_ref.h"
 #include "lib/service/handles/service_state.h"
 
 namespace quorumlock {
@@ -159,16 +160,16 @@ Operation<void> Lock::downgrade() {
 Operation<void> Lock::release() { return release_after(Nanos{0}); }
 
 Operation<void> Lock::release_after(Nanos delay) {
-    return detail::Core::release(*this, delay, nullptr);
+    return detail::ServiceRef::release(*this, delay, nullptr);
 }
 
-Operation<void> detail::Core::release(Lock& lock, Nanos delay, const std::stop_token* block) {
+Operation<void> detail::ServiceRef::release(Lock& lock, Nanos delay, const std::stop_token* block) {
     Lease* const lease = lock.lease_;
     if (lease == nullptr) return no_lock(lock);
     if (delay > Nanos{0}) {
         if (const auto refused = check_delay(delay, lease->keep->core().settings()))
             return lease->keep->done_operation<void>(with_name(lock.resource(), *refused));
-        keep_for(lock, delay);
+        Core::keep_for(lock, delay);
     }
     end_by_holder(*lease);  // rule R4: before the first byte of the release leaves
     if (has_no_lock(lease)) return no_lock(lock);
@@ -184,12 +185,12 @@ Operation<void> detail::Core::release(Lock& lock, Nanos delay, const std::stop_t
     return started;
 }
 
-void detail::Core::rest_on(Lock& lock, std::shared_ptr<Lock> basis) {
+void detail::ServiceRef::rest_on(Lock& lock, std::shared_ptr<Lock> basis) {
     lock.lease_->keep->share_lost_token(*lock.lease_, *basis->lease_);
     lock.lease_->basis = std::move(basis);
 }
 
-bool detail::Core::set_use(const Lock& lock, Use use) noexcept {
+bool detail::ServiceRef::set_use(const Lock& lock, Use use) noexcept {
     Lease* const lease = lock.lease_;
     if (lease == nullptr) return true;
     bool open = !lease->basis || set_use(*lease->basis, use);
@@ -205,33 +206,33 @@ bool detail::Core::was_closed(const Lock& lock) noexcept {
     return lock.lease_ != nullptr && lock.lease_->hold() == Hold::closed;
 }
 
-bool detail::Core::was_lost(const Lock& lock) noexcept {
+bool detail::ServiceRef::was_lost(const Lock& lock) noexcept {
     return lock.lease_ != nullptr && lock.lease_->hold() == Hold::lost;
 }
 
-bool detail::Core::was_given_up(const Lock& lock) noexcept {
+bool detail::ServiceRef::was_given_up(const Lock& lock) noexcept {
     return has_no_lock(lock.lease_) || lock.lease_->hold() == Hold::let_go;
 }
 
-void detail::Core::end_renewals_by(const Lock& lock, Instant end) noexcept {
+void detail::ServiceRef::end_renewals_by(const Lock& lock, Instant end) noexcept {
     lock.lease_->keep->post([&lease = *lock.lease_, end] {
         lease.renewal.end_by(end);
         if (lease.renew_at >= end) lease.renew_at = protocol::RenewalPlan::kNever;
     });
 }
 
-std::optional<Error> detail::Core::check_detach(const Lock& lock) {
+std::optional<Error> detail::ServiceRef::check_detach(const Lock& lock) {
     if (!lock.held()) return std::nullopt;
     ServiceState& service = *lock.lease_->keep;
     return check_unattended(lock.lease_->expiry() - service.env().now(),
                             service.core().settings().options);
 }
 
-void detail::Core::keep_on_nodes(const Lock& lock) noexcept {
+void detail::ServiceRef::keep_on_nodes(const Lock& lock) noexcept {
     lock.lease_->keep->post([lease = lock.lease_] { lease->stays = true; });
 }
 
-void detail::Core::keep_at_exit(const Lock& lock, Nanos time) noexcept {
+void detail::ServiceRef::keep_at_exit(const Lock& lock, Nanos time) noexcept {
     Lease* const lease = lock.lease_;
     if (lease == nullptr) return;
     if (lease->basis) keep_at_exit(*lease->basis, time);
@@ -259,7 +260,7 @@ void detail::Core::detach(Lock& lock) noexcept {
 }
 
 void Lock::detach() noexcept {
-    if (!detail::Core::check_detach(*this)) return detail::Core::detach(*this);
+    if (!detail::ServiceRef::check_detach(*this)) return detail::Core::detach(*this);
     lease_->keep->post([&core = lease_->keep->core()] {
         core.notice(
             "a lock was not detached: strict guards a lock that no program looks after only for "

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/service/handles/service_ref.h"
 #include "lib/service/loop/core.h"
 
 namespace quorumlock::sim {
@@ -308,13 +309,14 @@ void SimClient::extend() {
 void SimClient::let_go() {
     const std::uint64_t way = luck_.below(16);
     if (way < 9) return release();
-    if (way < 11 && is_open() && !detail::Core::check_detach(*lock_)) return release_by_token();
+    if (way < 11 && is_open() && !detail::ServiceRef::check_detach(*lock_))
+        return release_by_token();
     drop_lock(way == 15);
     later(luck_.scaled(kMilli, 200 * kMilli), Will::think);
 }
 
 void SimClient::drop_lock(bool detached) {
-    detached = detached && !detail::Core::check_detach(*lock_);  // Rule E9
+    detached = detached && !detail::ServiceRef::check_detach(*lock_);  // Rule E9
     Attempt* const attempt = attempt_;
     give_up_claim(detached ? Attempt::Claim::left : Attempt::Claim::none);
     call(detached ? "detach" : "~Lock", resource_);

@@ -204,7 +204,7 @@ TEST_F(BackgroundRelease, only_a_block_or_a_drop_that_has_a_grace_leaves_one) {
     EXPECT_EQ(wait_after(2s, end_block), 0s);
     EXPECT_EQ(wait_after(2s, drop), 0s);
     EXPECT_EQ(wait_after(30s, [](Lock& lock) { (void)lock.release(); }), 0s);
-    EXPECT_EQ(wait_after(30s, detail::Core::keep_on_nodes), 0s);
+    EXPECT_EQ(wait_after(30s, detail::ServiceRef::keep_on_nodes), 0s);
     EXPECT_EQ(wait_after(30s, [](Lock& lock) { detail::Core::keep_for(lock, 10s); }), 0s);
 }
 

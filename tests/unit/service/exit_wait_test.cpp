@@ -9,6 +9,7 @@
 #include <quorumlock/testing/scripted_node.h>
 
 #include "lib/service/handles/lingering.h"
+#include "lib/service/handles/service_ref.h"
 #include "lib/service/handles/service_state.h"
 #include "lib/service/handles/witness.h"
 
@@ -29,7 +30,7 @@ class ExitWait : public ::testing::Test, public detail::Witness {
     }
     static Operation<void> end_block(Lock& lock) {
         const std::stop_token block;
-        return detail::Core::release(lock, 0s, &block);
+        return detail::ServiceRef::release(lock, 0s, &block);
     }
     void exit_at_the_next_result() {
         service_->post([this] { service_->witness = this; });

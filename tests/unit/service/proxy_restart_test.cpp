@@ -146,7 +146,7 @@ TEST_F(ProxyRestart, a_limit_of_a_holder_is_never_extended) {
     const auto release = [](Lock& lock) { return lock.release_after(20s); };
     const auto end_block = [](Lock& lock) {
         const std::stop_token block;
-        return detail::Core::release(lock, 20s, &block);
+        return detail::ServiceRef::release(lock, 20s, &block);
     };
     EXPECT_EQ(time_to_fail({.node_timeout = 230ms}, downgrade), 230ms);
     EXPECT_EQ(time_to_fail({.node_timeout = 230ms}, release), 230ms);
