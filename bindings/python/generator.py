@@ -18,7 +18,7 @@ _OWNED = {"ql_service", "ql_ticket", "ql_lock", "ql_election", "ql_table"}
 _BORROWS = {"ql_next"}
 _BLOCKS = {"ql_open", "ql_wait"}
 #: Python explains these options of an acquire as C does.
-_ACQUIRE_OPTIONS = ("ttl", "permits")
+_ACQUIRE_OPTIONS = ("ttl", "permits", "label")
 
 
 def _class_name(name: str) -> str:

@@ -86,7 +86,7 @@ class Election {
 };
 
 /// Finds out who leads, without taking part. Inspection::holder is different for each term, and
-/// empty while nobody leads. Inspection::held_by shows the leader's ServiceOptions::label.
+/// empty while nobody leads. Inspection::label() is the leader's ServiceOptions::label.
 ///
 /// Pass the last `holder` as `known` to wait for a change. This asks the servers twice a second,
 /// so it may miss a shorter term, and `stop` may take that long. It waits while too few reply.

@@ -26,10 +26,13 @@ Unawaited acquire_for_parallel_run(const Invocation& call, Nanos wait, std::stop
     const Instant deadline = service.now() + wait;
     const Nanos ttl = call.options.ttl;
     const Renewal renew = ServiceRef::bounded(call.acquire_options(wait)).renew;
-    auto acquiring =
-        service.acquire(key_lock_name(call.job, key_hash(call.options.key)),
-                        {.ttl = ttl, .wait = wait, .renew = Renewal(renew.every), .fence = false},
-                        stop, job_manner(call));
+    auto acquiring = service.acquire(key_lock_name(call.job, key_hash(call.options.key)),
+                                     {.ttl = ttl,
+                                      .wait = wait,
+                                      .renew = Renewal(renew.every),
+                                      .fence = false,
+                                      .label = call.options.label},
+                                     stop, job_manner(call));
     Result<Lock> key = co_await acquiring;
     if (!key) co_return answer.complete(std::move(key).error());
     (void)key->lost();  // Silences the warning of an unwatched loss: the caller starts again.

@@ -7,6 +7,7 @@
 #include <quorumlock/options.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/label.h"
 #include "lib/base/phrases.h"
 #include "lib/base/shell_word.h"
 #include "lib/protocol/split.h"
@@ -25,7 +26,7 @@ std::optional<Holder> read_holder_note(std::string_view note, Nanos wall) {
     const Cut parts = cut(note, ' ');
     if (is_readers_note(note)) {
         auto one = read_holder_note(parts.after, wall);
-        if (one) one->who = "readers, among them " + one->who;
+        if (one) one->who.insert(0, kAmongReaders);
         return one;
     }
     const auto since = parse_number<std::int64_t>(parts.before);

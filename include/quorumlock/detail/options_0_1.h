@@ -33,9 +33,10 @@ struct AcquireOptions_0_1 {
 #else
     std::stop_token stop{};
 #endif
+    LockLabel label{};
 
     AcquireOptions without_stop() const noexcept {
-        return {.ttl = ttl, .wait = wait, .renew = renew, .fence = fence, .shared = shared};
+        return {ttl, wait, renew, fence, shared, label};
     }
     /// For the calls that version 0.1 did not have.
     operator AcquireOptions() const noexcept {

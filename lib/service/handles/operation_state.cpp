@@ -77,6 +77,7 @@ void OperationState::clear() {
     marks.reset();
     login.reset();
     renew = Renewal{};
+    label = {};
     wait = Nanos{0};
     static_cast<AcquireManner&>(*this) = {};
     lease = nullptr;

@@ -205,6 +205,7 @@ ordered_json locks_json(const std::vector<HeldLock>& locks, std::size_t most) {
             put_age(object, oldest.age);
         } else if (seen.held_for) {
             object["held_by"] = seen.held_by;
+            put_label(object, seen.held_by);
             object["held_for_ms"] = in_milliseconds(*seen.held_for);
         } else {
             put_age(object, oldest.age);

@@ -11,6 +11,7 @@
 #include <quorumlock/token.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/label.h"
 #include "lib/base/text.h"
 #include "lib/env/system.h"
 #include "lib/service/errors.h"
@@ -240,9 +241,15 @@ void put_kind(ordered_json& object, const LockHolder& holder) {
     if (holder.kind == detail::HolderKind::kept) object["kind"] = "kept";
 }
 
+void put_label(ordered_json& object, std::string_view who) {
+    if (const std::string_view label = detail::label_in(who); !label.empty())
+        object["label"] = label;
+}
+
 ordered_json holder_json(const LockHolder& holder) {
     ordered_json object = ordered_json::object();
     if (!holder.who.empty()) object["held_by"] = holder.who;
+    put_label(object, holder.who);
     put_kind(object, holder);
     put_age(object, holder.age);
     object["remaining_ms"] = nullptr;

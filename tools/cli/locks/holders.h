@@ -65,6 +65,8 @@ std::string age_text(const Age& age);
 void put_age(nlohmann::ordered_json& object, const Age& age);
 /// Adds "kind" for a leader and a kept lock.
 void put_kind(nlohmann::ordered_json& object, const LockHolder& holder);
+/// Adds "label" if `who`, the value of "held_by", has one.
+void put_label(nlohmann::ordered_json& object, std::string_view who);
 nlohmann::ordered_json holder_json(const LockHolder& holder);
 /// Adds "waiting_calls" and "waiters".
 void put_waiters(nlohmann::ordered_json& object, const std::vector<LockWaiter>& waiters);

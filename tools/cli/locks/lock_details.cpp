@@ -186,6 +186,7 @@ void await_names(const Context& context, const std::string& resource, const Insp
 void put_details(ordered_json& object, const LockDetails& details) {
     if (details.holder) {
         if (!details.holder->who.empty()) object["held_by"] = details.holder->who;
+        put_label(object, details.holder->who);
         put_kind(object, *details.holder);
         put_age(object, details.holder->age);
     }

@@ -1,0 +1,32 @@
+#include "lib/base/label.h"
+
+#include <quorumlock/options.h>
+
+#include "lib/base/text.h"
+
+namespace quorumlock::detail {
+
+std::optional<Error> check_label(std::string_view source, std::string_view label) {
+    if (label.size() <= limits::kMaxLabelBytes && is_printable(label)) return std::nullopt;
+    return Error(
+        Errc::invalid_argument,
+        std::string(source) + " must be up to 128 bytes of UTF-8 text without control characters");
+}
+
+void append_labelled(std::string& text, std::string_view process, std::string_view label) {
+    text.append(process).append(process.empty() ? "(" : " (").append(label).append(")");
+}
+
+std::string_view label_in(std::string_view who) noexcept {
+    if (!who.ends_with(')') || who.starts_with(kAmongReaders)) return {};
+    // Linux calls a host without a name "(none)".
+    const bool is_anonymous = who.starts_with('(') && !who.starts_with("(none), pid ") &&
+                              !who.starts_with("(none), a script ");
+    // A host's name may contain parentheses, so search after its comma.
+    const std::size_t open = is_anonymous ? 0 : who.find('(', who.find(", "));
+    if (open == std::string_view::npos) return {};
+    const std::string_view label = who.substr(open + 1, who.size() - open - 2);
+    return label.size() <= limits::kMaxLabelBytes ? label : std::string_view{};
+}
+
+}  // namespace quorumlock::detail
