@@ -203,6 +203,22 @@ TEST_F(PromotedMember, has_no_vote_between_a_redirection_and_the_map) {
     EXPECT_TRUE(first_sight_of("run-2").replaced);
 }
 
+TEST_F(PromotedMember, has_no_vote_while_only_a_stale_map_or_none_follows_the_redirection) {
+    open_cluster();
+    redis.replication = kFormerReplica;
+    const Token mine = token('a');
+    for (const std::string redirection : {"-ASK ", "-MOVED "}) {
+        vote = redirection + std::to_string(cluster_slot("r")) + " 10.0.0.2:6379\r\n";
+        cluster->ask({.step = Step::release, .resource = "r", .token = &mine, .ttl = s(9)}, *this,
+                     1);
+        env.advance(s(1));
+        EXPECT_EQ(identities.size(), 1U) << redirection;
+    }
+    vote = ":1\r\n";
+    change_to(all_at(kSecond));
+    EXPECT_TRUE(first_sight_of("run-2").replaced);
+}
+
 TEST_F(PromotedMember, a_former_replica_that_gets_some_slots_replaces_nobody) {
     open_cluster();
     redis.replication = kFormerReplica;
