@@ -65,10 +65,9 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     }
     /// Asks a cluster member for the slot map. Returns false unless it replies().
     bool ask_for_slots(requests::Slots::Events& to);
-    /// Also false while the server is unresponsive or quarantined.
-    bool ready() const noexcept override {
-        return takes_commands() && !silence_.unresponsive() && !quarantined();
-    }
+    /// Only a quarantine may keep it from voting.
+    bool is_up() const noexcept { return takes_commands() && !silence_.unresponsive(); }
+    bool ready() const noexcept override { return is_up() && !quarantined(); }
     bool settled() const noexcept override { return settled_; }
     Abilities abilities() const noexcept override { return kRedisAbilities; }
     std::uint64_t identity() const noexcept override {

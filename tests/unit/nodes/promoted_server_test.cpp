@@ -86,6 +86,7 @@ class PromotedMember : public PromotedServer {
         redis.run_ids = {{kSecond, "run-2"}, {kThird, "run-3"}};
         env.on_sent = [this, server = env.on_sent](testing::FakeConnection& connection) {
             if (connection.received().find("SLOTS") != std::string::npos) {
+                ++map_requests;
                 if (!connection.take().empty() && !map.empty()) connection.feed(map);
             } else if (!silent.contains(connection.to.address)) {
                 server(connection);
@@ -120,6 +121,7 @@ class PromotedMember : public PromotedServer {
     }
 
     std::string map = all_at(kFirst);
+    int map_requests = 0;
     std::set<std::string> silent;
     std::unique_ptr<ClusterNode> cluster;
 };
@@ -217,6 +219,19 @@ TEST_F(PromotedMember, has_no_vote_while_only_a_stale_map_or_none_follows_the_re
     vote = ":1\r\n";
     change_to(all_at(kSecond));
     EXPECT_TRUE(first_sight_of("run-2").replaced);
+}
+
+TEST_F(PromotedMember, causes_no_requests_for_the_map_during_its_quarantine) {
+    open_cluster();
+    redis.replication = kFormerReplica;
+    admission.quarantined_until = env.now() + s(60);
+    change_to(all_at(kSecond));
+    map_requests = 0;
+    env.advance(s(30));
+    EXPECT_FALSE(cluster->ready());
+    EXPECT_EQ(map_requests, 0);
+    env.advance(s(30));
+    EXPECT_TRUE(cluster->ready());
 }
 
 TEST_F(PromotedMember, a_former_replica_that_gets_some_slots_replaces_nobody) {
