@@ -100,6 +100,10 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void share_tls_with(const RedisSession& other) { session().share_tls_with(other); }
     /// The server of the last handshake was promoted.
     bool was_replica() const noexcept { return connector_.server().was_replica; }
+    /// For a member that has slots again: finds out now whether it was a replica meanwhile.
+    void check_history() {
+        if (replies() && is_member_among_nodes()) sender_.ping();
+    }
     /// Returns true once after a sign that this member has lost slots.
     bool take_map_suspicion() noexcept { return std::exchange(suspects_map_, false); }
     void set_named(bool named) { connector_.set_named(named); }
@@ -162,10 +166,14 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     /// Among several nodes, a successor's quarantine must begin soon after the failover. At the
     /// next call, which may be days later, it could overlap that of another node (rule G1).
     void suspect_map() {
-        const bool is_alone = options_.commands && options_.commands->has_one_node();
-        if (!connector_.uri().in_cluster || options_.record_key.empty() || is_alone) return;
+        if (!is_member_among_nodes()) return;
         suspects_map_ = true;
         notify();
+    }
+    /// A cluster's member, in a service that has several nodes and guards against restarts.
+    bool is_member_among_nodes() const noexcept {
+        const bool is_alone = options_.commands && options_.commands->has_one_node();
+        return connector_.uri().in_cluster && !options_.record_key.empty() && !is_alone;
     }
     RedisSession& session() noexcept { return connector_.session(); }
     const RedisSession& session() const noexcept { return connector_.session(); }

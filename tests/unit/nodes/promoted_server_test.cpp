@@ -190,6 +190,28 @@ TEST_F(PromotedMember, is_found_by_an_update_of_the_restart_record) {
     EXPECT_TRUE(first_sight_of("run-2").replaced);
 }
 
+TEST_F(PromotedMember, is_checked_as_soon_as_a_failback_gives_it_slots_again) {
+    redis.replication = "role:master\r\nmaster_replid:former\r\nmaster_replid2:0\r\n";
+    open_cluster();
+    std::string primary = kSecond;
+    env.on_sent = [&, server = env.on_sent](testing::FakeConnection& connection) {
+        redis.replication = connection.to.address == primary ? kFormerReplica : "role:slave\r\n";
+        server(connection);
+    };
+    map = all_at(primary);
+    env.advance(s(15));
+    const std::size_t before = identities.size();
+    primary = kFirst;
+    map = all_at(primary);
+    silent.insert(kSecond);
+    for (const auto& each : std::vector(env.connections)) {
+        if (each->alive() && each->to.address == kSecond) each->close();
+    }
+    env.advance(s(1));
+    ASSERT_EQ(identities.size(), before + 1);
+    EXPECT_TRUE(identities.back().replaced);
+}
+
 TEST_F(PromotedMember, has_no_vote_between_a_redirection_and_the_map) {
     open_cluster();
     map.clear();
