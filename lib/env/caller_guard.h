@@ -29,6 +29,18 @@ class OwnThreadMark {
     ~OwnThreadMark();
 };
 
+/// Defers pthread_cancel() of this thread, which would unwind it in a wait or a system call.
+class CancellationDeferred {
+  public:
+    CancellationDeferred() noexcept;
+    CancellationDeferred(const CancellationDeferred&) = delete;
+    CancellationDeferred& operator=(const CancellationDeferred&) = delete;
+    ~CancellationDeferred();
+
+  private:
+    [[maybe_unused]] int before_ = 0;
+};
+
 /// While this exists, no code of the program runs on this thread, and nothing cancels it. A signal
 /// handler could block, jump away or call exit(), and the loop would stay in the middle of a turn.
 class CallerGuard {
@@ -49,7 +61,7 @@ class CallerGuard {
 
   private:
     std::optional<SignalsBlocked> signals_;
-    int cancel_state_ = 0;
+    CancellationDeferred cancellation_;
 };
 
 }  // namespace quorumlock::env

@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "lib/env/caller_guard.h"
 #include "lib/env/os/plug_in.h"
 #include "lib/env/per_process.h"
 #include "lib/env/system.h"
@@ -42,6 +43,7 @@ class StderrWriter {
     }
 
     bool await(Nanos stall) {
+        const CancellationDeferred deferred;
         Guard guard(mutex_);
         const Clock::time_point end = Clock::now() + 3 * stall;
         while (state_ != State::idle) {
@@ -78,6 +80,7 @@ class StderrWriter {
     }
 
     void await_usual_write(Guard& guard) {
+        const CancellationDeferred deferred;
         // A busy machine is slow to run a new thread, and that must not use up the write's time.
         const Clock::time_point end = Clock::now() + kLongestStart;
         while (state_ == State::starting && Clock::now() < end)

@@ -24,6 +24,10 @@ TEST(StalledStderr, stops_neither_the_loop_nor_the_exit) {
         EXPECT_EQ(run_with_stalled_stderr(scenario), "") << scenario;
 }
 
+TEST(StalledStderr, a_wait_for_it_is_not_a_cancellation_point) {
+    EXPECT_EQ(run_with_stalled_stderr("cancel"), "");
+}
+
 TEST(StalledStderr, keeps_the_first_lines_in_order_and_drops_the_rest) {
     std::string expected;
     for (std::size_t i = 0; i < env::kMaxUnwrittenLines; ++i) expected += std::to_string(i) + "\n";

@@ -114,6 +114,18 @@ bool quick_exit_after_a_call() {
     ::_exit(locks.acquire("a").get() ? 0 : 1);
 }
 
+bool cancelled_thread() {
+    env::warn_from_loop("stalls");
+    bool has_returned = false;
+    std::thread([&] {
+        pthread_cancel(pthread_self());
+        env::await_usual_write();
+        has_returned = !env::await_stderr(50ms);
+        pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, nullptr);
+    }).join();
+    return has_returned;
+}
+
 bool no_more_threads() {
     is_stalled = false;
     pthread_attr_t too_large;
@@ -144,6 +156,7 @@ int main(int count, char** arguments) {
         {"callback", blocked_callback},
         {"unread", unread_result_on_the_programs_loop},
         {"c", mistake_in_c},
+        {"cancel", cancelled_thread},
         {"flood", flood},
         {"fork", fork_in_a_stall},
         {"_exit", quick_exit_after_a_call},

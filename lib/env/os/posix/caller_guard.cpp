@@ -51,10 +51,15 @@ OwnThreadMark::~OwnThreadMark() { --own_threads; }
 
 CallerGuard::CallerGuard() noexcept {
     if (!handlers_are_trusted || !os::on_main_thread()) signals_.emplace();
-    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state_);
 }
 
-CallerGuard::~CallerGuard() { pthread_setcancelstate(cancel_state_, &cancel_state_); }
+CallerGuard::~CallerGuard() = default;
+
+CancellationDeferred::CancellationDeferred() noexcept {
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before_);
+}
+
+CancellationDeferred::~CancellationDeferred() { pthread_setcancelstate(before_, &before_); }
 
 bool CallerGuard::has_room() noexcept {
     thread_local const auto stack = os::thread_stack();

@@ -51,6 +51,8 @@ void os::prepare_libuv() noexcept { [[maybe_unused]] static const bool done = in
 ForkGuard::ForkGuard() noexcept : mark_("never") {}
 
 SignalsBlocked::~SignalsBlocked() = default;
+CancellationDeferred::CancellationDeferred() noexcept = default;
+CancellationDeferred::~CancellationDeferred() = default;
 CallerGuard::CallerGuard() noexcept = default;
 CallerGuard::~CallerGuard() = default;
 bool CallerGuard::has_room() noexcept { return false; }  // No loop is lent here.
