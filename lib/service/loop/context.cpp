@@ -50,10 +50,13 @@ void Context::notice(std::string_view text) {
     warn(text);
 }
 
-void Context::warn(std::string_view text) {
+void Context::warn(std::string_view text, std::stop_token withdrawn) {
     if (const auto& take = settings_.options.on_warning) {
-        if (voice == Voice::normal)
-            runner_.call_back(env::new_task([take, line = std::string(text)] { take(line); }));
+        if (voice != Voice::normal) return;
+        runner_.call_back(
+            env::new_task([take, line = std::string(text), withdrawn = std::move(withdrawn)] {
+                if (!withdrawn.stop_requested()) take(line);
+            }));
     } else if (warns_on_stderr()) {
         env_.warn(text);
     }
@@ -62,7 +65,7 @@ void Context::warn(std::string_view text) {
 void Context::warn_about_lock(std::string_view key, std::string_view what, LossKind kind) {
     if (observer_takes_warnings_ || !losses_.is_first(kind)) return;
     const std::string name(key.substr(settings_.options.prefix.size()));
-    warn("the lock \"" + printable(name) + "\" " + std::string(what));
+    warn("the lock \"" + printable(name) + "\" " + std::string(what), lock_warnings_.get_token());
 }
 
 }  // namespace quorumlock::detail

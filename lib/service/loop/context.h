@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -90,6 +91,8 @@ class Context {
     /// stderr. Does nothing if the observer takes warnings, because that gets each loss as an
     /// event.
     void warn_about_lock(std::string_view key, std::string_view what, LossKind kind);
+    /// Any thread. Keeps those warnings from on_warning from now on, even if they are queued.
+    void end_warnings_about_locks() noexcept { lock_warnings_.request_stop(); }
     void on_loss_told() noexcept { losses_.on_told(); }
     std::uint64_t random() const noexcept { return env_.random_u64(); }
 
@@ -97,7 +100,7 @@ class Context {
     Voice voice = Voice::normal;
 
   private:
-    void warn(std::string_view text);
+    void warn(std::string_view text, std::stop_token withdrawn = {});
 
     env::Env& env_;
     env::Runner& runner_;
@@ -110,6 +113,7 @@ class Context {
     std::vector<std::string> noticed_;
     const bool observer_takes_warnings_;
     FirstLosses losses_;
+    std::stop_source lock_warnings_;
 };
 
 }  // namespace quorumlock::detail

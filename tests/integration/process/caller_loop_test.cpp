@@ -60,6 +60,18 @@ class CallerLoopTest : public FiveRedis {
 
 }  // namespace
 
+TEST_F(CallerLoopTest, on_warning_hears_of_no_lock_after_the_destructor) {
+    int warnings = 0;
+    open({.on_warning = [&](std::string_view text) {
+        warnings += text.starts_with("the lock ") ? 1 : 0;
+    }});
+    const std::optional<Lock> outliving = acquire("r", {.ttl = kLongTtl});
+    ASSERT_TRUE(outliving);
+    service_.reset();
+    run();
+    EXPECT_EQ(warnings, 0);
+}
+
 TEST_F(CallerLoopTest, a_cycle_by_callbacks_runs_in_the_loop) {
     open();
     const auto here = std::this_thread::get_id();
