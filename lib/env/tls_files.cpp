@@ -308,8 +308,11 @@ std::string advice_without_authorities(SSL_CTX* context) {
          {X509_get_default_cert_file_env(), X509_get_default_cert_dir_env()}) {
         if (chosen_place(variable)) set.append(set.empty() ? "" : " and ").append(variable);
     }
+    const char* const hint = chosen_place(X509_get_default_cert_dir_env())
+                                 ? " (files in a directory count only after openssl rehash)"
+                                 : "";
     return "this system has no CA certificates" +
-           (set.empty() ? ": " : " in " + set + ": correct that, or ") +
+           (set.empty() ? ": " : " in " + set + hint + ": correct that, or ") +
            "install the package ca-certificates; for a private CA, give the URI ca=FILE or "
            "ca_env=VARIABLE";
 }

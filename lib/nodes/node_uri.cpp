@@ -253,7 +253,8 @@ class UriParser {
         const Cut login = cut(text.substr(0, sign), ':');
         // Other variables pass as a login, and are reported if the server refuses it.
         const std::string variables = remark_about_variables(login.before, login.after);
-        need(variables.empty() || percent_decoded(text.substr(0, sign)), variables);
+        need(variables.empty() || percent_decoded(text.substr(0, sign)),
+             variables + "; if it is not one, write % as %25");
         uri_.user = decoded("the user", login.before, " (write % as %25)");
         uri_.password = decoded("the password", login.after, " (write % as %25)");
         return text.substr(sign + 1);
@@ -357,7 +358,9 @@ class UriParser {
                  "the query key " + key + " is given twice");
             if (own_key.ends_with("password") || own_key.ends_with("user")) {
                 need(percent_decoded(pair.after) || remark_about_variables("", pair.after).empty(),
-                     key + " looks like a variable that was not expanded");
+                     key +
+                         " looks like a variable that was not expanded; if it is not one, write % "
+                         "as %25");
             }
             const std::string value = decoded(key, pair.after);
             need(!value.empty(), key + " is empty");

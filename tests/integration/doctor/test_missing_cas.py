@@ -41,7 +41,7 @@ def test_a_system_without_cas_is_told_so(uri, directory, lack):
         (directory / "root.pem").rename(directory / "certs/root.pem")
     for text in outputs(uri, directory):
         assert f"{NO_CAS} in SSL_CERT_FILE and SSL_CERT_DIR" in text
-        assert "ca-certificates" in text and "verify=none" not in text
+        assert "openssl rehash" in text and "ca-certificates" in text and "verify=none" not in text
 
 
 def test_a_system_with_another_ca_is_not(uri, directory):

@@ -35,6 +35,11 @@ def test_a_user_that_is_a_variable(place, login):
     assert all(f"the user {REMARK}" in text for text in outputs(f"redis://{login}@{place}"))
 
 
+def test_a_password_between_percent_signs_also_gets_the_advice_to_encode_them(place):
+    for uri in (f"redis://:%HUSH%@{place}", f"redis://{place}?password=%HUSH%"):
+        assert all("write % as %25" in text for text in outputs(uri))
+
+
 def test_an_ordinary_user_is_not_called_a_variable(place):
     assert all("WRONGPASS" in text and "variable" not in text for text in outputs(f"redis://svc$:sesame@{place}"))
 
