@@ -182,19 +182,20 @@ std::chrono::seconds end_of_own_chain(SSL* ssl, std::chrono::seconds now) {
     STACK_OF(X509)* sent = nullptr;
     SSL_get0_chain_certs(ssl, &sent);
     // The server may verify by another path than ours, but not by one that has expired already.
-    for (int i = 0; i < sk_X509_num(sent); ++i) {
-        const auto its_end = describe_certificate(sk_X509_value(sent, i)).end;
-        if (its_end >= now) end = std::min(end, its_end);
-    }
+    const auto shorten_by = [&end, now](const STACK_OF(X509) * chain) {
+        for (int i = 0; i < sk_X509_num(chain); ++i) {
+            const auto its_end = describe_certificate(sk_X509_value(chain, i)).end;
+            if (its_end >= now) end = std::min(end, its_end);
+        }
+    };
+    shorten_by(sent);
     // The trusted CAs complete the chain. OpenSSL also sends those if cert= has no issuer.
     const std::unique_ptr<X509_STORE_CTX, OpensslFree<X509_STORE_CTX_free>> path(
         X509_STORE_CTX_new());
     X509_STORE* const trusted = SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl));
     if (path && X509_STORE_CTX_init(path.get(), trusted, own, sent) == 1) {
         (void)X509_verify_cert(path.get());  // If it fails, the chain has the part that we know.
-        const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(path.get());
-        for (int i = 0; i < sk_X509_num(chain); ++i)
-            end = std::min(end, describe_certificate(sk_X509_value(chain, i)).end);
+        shorten_by(X509_STORE_CTX_get0_chain(path.get()));
     }
     ERR_clear_error();
     return std::min(end, describe_certificate(own).end);

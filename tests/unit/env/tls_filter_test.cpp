@@ -479,7 +479,7 @@ class TlsClientChain : public TlsFilterTest {
         options.ca = joined("trusted", trusted);
         const std::string clients = joined("clients", trusted_by_server);
         for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
-            clock_now = std::chrono::seconds(std::time(nullptr) + 3600 - 200);
+            clock_now = std::chrono::seconds(std::time(nullptr) + begins_in);
             server = std::make_unique<TlsServer>(options, [] { return clock_now; });
             partner = std::make_unique<TlsPartner>(
                 files, TlsPartner::Options{.version = version, .client_authority = clients});
@@ -492,6 +492,7 @@ class TlsClientChain : public TlsFilterTest {
         }
     }
 
+    int begins_in = 3600 - 200;  ///< Seconds by which the client's clock is ahead.
     // The validity of those with 0 days ends in an hour.
     testing::Authority root{dir, "root"}, ending_root{dir, "ending-root", 0};
     testing::Authority lasting{dir, "lasting", 90, &root}, ending{dir, "ending", 0, &root};
@@ -514,6 +515,13 @@ TEST_F(TlsClientChain, a_session_ends_with_a_root_that_is_not_sent) {
 TEST_F(TlsClientChain, a_session_ends_with_any_sent_certificate_that_the_server_may_need) {
     expect_resumed_after_an_hour(false, lasting, {lasting.file(), ending.file()}, {},
                                  {root.file()});
+}
+
+TEST_F(TlsClientChain, an_expired_copy_of_a_root_that_the_server_accepts_ends_no_session) {
+    begins_in = 3600 + 200;
+    const testing::Authority below(dir, "below", 90, &ending_root);
+    expect_resumed_after_an_hour(true, below, {below.file()}, {ending_root.file()},
+                                 {ending_root.file()});
 }
 
 TEST_F(TlsClientChain, certificates_that_the_server_cannot_need_end_no_session) {
