@@ -1,5 +1,5 @@
-# One program a file; each runs without arguments and is a test, and two that need a server beside
-# them get one.
+# One program a file; each runs without arguments and is a test, and those that need a server
+# beside them get one.
 quorumlock_enable_c()
 set(CMAKE_C_STANDARD 99)
 file(GLOB example_sources CONFIGURE_DEPENDS *.cpp *.c)
@@ -8,6 +8,7 @@ set(test_examples own_node testing testing_with_the_double)
 if(NOT QUORUMLOCK_TESTS)
     list(FILTER example_sources EXCLUDE REGEX "/(own_node|testing[a-z_]*)\\.cpp$")
 endif()
+set(hiredis_examples fence_redis_key migrating)
 pkg_check_modules(QUORUMLOCK_SQLITE QUIET IMPORTED_TARGET sqlite3)
 if(NOT QUORUMLOCK_SQLITE_FOUND)
     list(FILTER example_sources EXCLUDE REGEX "/fence_sqlite\\.cpp$")
@@ -22,14 +23,14 @@ foreach(source IN LISTS example_sources)
     endif()
     if(name STREQUAL "fence_sqlite")
         list(APPEND libraries PkgConfig::QUORUMLOCK_SQLITE)
-    elseif(name STREQUAL "fence_redis_key")
+    elseif(name IN_LIST hiredis_examples)
         list(APPEND libraries ${QUORUMLOCK_HIREDIS_TARGET})
     endif()
     quorumlock_program(example_${name} SOURCES ${source} LIBRARIES ${libraries})
     if(QUORUMLOCK_TESTS)  # Each runs once.
         target_compile_options(example_${name} PRIVATE -O0 -g0)
         # hiredis defines a macro that the system's headers read.
-        if(QUORUMLOCK_UNITY AND source MATCHES "cpp$" AND NOT name STREQUAL "fence_redis_key")
+        if(QUORUMLOCK_UNITY AND source MATCHES "cpp$" AND NOT name IN_LIST hiredis_examples)
             quorumlock_reuse(example_${name} quorumlock_example_headers)
         endif()
     endif()
@@ -41,7 +42,7 @@ foreach(source IN LISTS example_sources)
         if(name STREQUAL "to_a_collector")  # beside a receiver, which checks what came
             set(command ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/otlp_receiver.py
                         --run $<TARGET_FILE:example_${name}>)
-        elseif(name STREQUAL "fence_redis_key")  # beside a server for the data
+        elseif(name IN_LIST hiredis_examples)  # beside a Redis server
             set(command ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/redis_servers.py
                         $<TARGET_FILE:example_${name}>)
         endif()

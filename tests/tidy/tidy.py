@@ -56,7 +56,8 @@ FOREIGN = [
     (r"openssl/", ("lib/env/", "tests/support/", "tests/unit/env/", "tests/unit/nodes/",
                    "tests/sim/", "tests/install/")),
     (r"lua|lauxlib|lualib", ("tests/sim/",)),
-    (r"hiredis", ("lib/resp/", "examples/fence_redis_key.cpp", "tests/unit/resp/", "tests/install/", "benchmarks/peers/")),
+    (r"hiredis", ("lib/resp/", "examples/fence_redis_key.cpp", "examples/migrating.cpp", "tests/unit/resp/",
+                  "tests/install/", "benchmarks/peers/")),
     (r"nlohmann/", ("lib/nodes/dapr/", "lib/telemetry/otlp", "tools/", "tests/")),
     (r"curl/", ("benchmarks/",)),
 ]
@@ -118,8 +119,8 @@ FRONT_FILES = {
 # Pages whose C++ is taken from the examples, so that it is compiled and run.
 SNIPPET_PAGES = {"README.md", "docs/start/first-lock.md", "docs/reference/cpp.md",
                  *(f"docs/guides/{name}.md" for name in ("c", "cpp-server", "database-row", "hand-over", "leader", "long-jobs",
-                                                         "own-node", "patterns", "read-write", "run-once", "semaphores",
-                                                         "several", "testing", "waiting"))}
+                                                         "other-libraries", "own-node", "patterns", "read-write", "run-once",
+                                                         "semaphores", "several", "testing", "waiting"))}
 
 SAFETY_PAGE = "docs/internals/safety.md"
 HAZARD_ROW = re.compile(r"\| (\d+) \|(.*)")
