@@ -72,10 +72,11 @@ class Chains {
     std::condition_variable ended_;
 };
 
-std::uint64_t run_blocking(LockService& service, std::uint64_t cycles) {
+std::uint64_t run_blocking(LockService& service, std::uint64_t cycles,
+                           const LockLabel& label = {}) {
     std::uint64_t errors = 0;
     for (std::uint64_t i = 0; i < cycles; ++i) {
-        auto lock = service.acquire("alloc:blocking").get();
+        auto lock = service.acquire("alloc:blocking", {.label = label}).get();
         if (!lock || !lock->release().get()) ++errors;
     }
     return errors;
@@ -117,6 +118,9 @@ bool measure_service(const std::string& kind, const std::vector<std::string>& no
     }
     clean &= measure(kind + " get()", cycles,
                      [&service](std::uint64_t count) { return run_blocking(*service, count); });
+    const LockLabel longest = std::string(limits::kMaxLabelBytes, 'x');
+    clean &= measure(kind + " get(), with a label", cycles,
+                     [&](std::uint64_t count) { return run_blocking(*service, count, longest); });
     return clean;
 }
 

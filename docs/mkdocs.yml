@@ -58,6 +58,7 @@ nav:
       - guides/semaphores.md
       - guides/several.md
       - guides/hand-over.md
+      - guides/labels.md
       - guides/mutex.md
       - guides/asio.md
       - guides/c.md

@@ -103,12 +103,12 @@ async function play({ options = {}, steps }) {
     delete: (step) => ok(own.send(`DEL ${step.key}`, step.servers)),
     password: (step) => ok(own.send(`CONFIG SET requirepass ${step.value}`, step.servers)),
     sleep: (step) => sleep(step.ms),
-    async acquire({ name, ttl, wait, renew, slots, permits, shared, fence, as, ...step }) {
+    async acquire({ name, ttl, wait, renew, slots, permits, shared, fence, label, as, ...step }) {
       if (step.renew_every ?? step.max_hold) renew = { every: step.renew_every, maxHold: step.max_hold }
       if (wait === 'forever') wait = Infinity
       const signal = step.cancel_after && AbortSignal.timeout(step.cancel_after)
       try {
-        keep(as, await service.acquire(name, { ttl, wait, renew, slots, permits, shared, fence, signal }))
+        keep(as, await service.acquire(name, { ttl, wait, renew, slots, permits, shared, fence, label, signal }))
       } catch (error) {
         if (error !== signal?.reason) throw error
         return 'cancelled'
@@ -141,6 +141,10 @@ async function play({ options = {}, steps }) {
     },
     inspect: async (step) => assert.equal(
       (await service.inspect(step.name)).holder, named[step.holder]?.token ?? null),
+    async label({ name, of_leader: ofLeader, is }) {
+      const seen = ofLeader ? (await service.observeLeader(name).next()).value : await service.inspect(name)
+      assert.equal(seen.label, is)
+    },
     async expires({ name, between: [least, most] }) {
       const { holder, remaining } = await service.inspect(name)
       assert(holder && remaining >= least && remaining <= most, `${remaining}`)
@@ -148,11 +152,15 @@ async function play({ options = {}, steps }) {
     token: (step) => service.release(step.name, named[step.lock].token),
     extend_token: (step) => service.extend(step.name, named[step.lock].token, step.ttl),
     break: (step) => service.breakLock(step.name, named[step.lock].token, step.by),
-    async once({ job, period, succeeds, again, run_key: runKey }) {
+    async once({ job, period, succeeds, again, label, run_key: runKey }) {
       const failure = new Error('the job fails')
+      const work = async () => {
+        if (label) await actions.label({ name: job, is: label })
+        assert(succeeds, failure)
+      }
       try {
-        const { ran } = await service.once(job, period, () => assert(succeeds, failure),
-          { again, passLock: false, ...runKey && { runKey } })
+        const { ran } = await service.once(job, period, work,
+          { again, label, passLock: false, ...runKey && { runKey } })
         return ran ? 'ran' : 'skipped'
       } catch (error) {
         if (error !== failure) throw error
@@ -174,7 +182,9 @@ async function play({ options = {}, steps }) {
       service = open(step.options, step.uris)
       await old.close()
     },
-    adopt: async ({ lock, ttl, renew, as }) => keep(as, await service.adopt(Buffer.from(named[lock].handOver()), { ttl, renew })),
+    async adopt({ lock, ttl, renew, label, as }) {
+      keep(as, await service.adopt(Buffer.from(named[lock].handOver()), { ttl, renew, label }))
+    },
     elect({ name, ttl, as }) {
       const its = named[as] = { election: service.elect(name, { ttl }), events: [], term: 0 }
       its.election.on('lost', () => its.events.push('lost')).on('error', (error) => its.events.push(error.code))
@@ -687,6 +697,10 @@ test('the end of a term aborts an async listener, which is no failure', async ()
   await servers.send('DEL aborted')
   await eventually(() => terms > 1)
   await election.resign()
+})
+
+test('a label that would not come back as it was given is refused', async () => {
+  for (const label of ['\ud83d', 'a\0b', 7, null]) await assert.rejects(locks.acquire('labelled', { label }), /label must/)
 })
 
 test('a leader whose listener fails resigns, also if the listener comes late', async () => {

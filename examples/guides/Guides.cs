@@ -14,6 +14,7 @@ var pages = new Dictionary<string, Func<LockService, Task>>
     ["hand-over"] = HandOver,
     ["long-jobs"] = LongJobs,
     ["database-row"] = DatabaseRow,
+    ["labels"] = Labels,
 };
 
 if (args.FirstOrDefault() is null or "first-lock")
@@ -131,6 +132,18 @@ async Task DatabaseRow(LockService locks)
     int rows = await UpdateBalanceAsync(7, 100, held.FencingToken); // the UPDATE above
     if (rows == 0) Console.Error.WriteLine("refused: a later holder has written");
     // --8<-- [end:database-row]
+}
+
+async Task Labels(LockService locks)
+{
+    // --8<-- [start:labels]
+    var options = new LockOptions { Wait = TimeSpan.Zero, Label = "Ann" };
+    await using var held = await locks.AcquireAsync("orders:42", options);
+
+    // In any process:
+    var seen = await locks.InspectAsync("orders:42");
+    if (seen.Label is not null) Console.WriteLine($"{seen.Label} is editing order 42");
+    // --8<-- [end:labels]
 }
 
 // These stand for your own work.

@@ -24,6 +24,7 @@ public final class Guides {
                 case "hand-over" -> handOver(locks);
                 case "long-jobs" -> longJobs(locks);
                 case "database-row" -> databaseRow(locks);
+                case "labels" -> labels(locks);
                 default -> throw new IllegalArgumentException("usage: Guides PAGE");
             }
         }
@@ -123,6 +124,17 @@ public final class Guides {
             if (rows == 0) System.err.println("refused: a later holder has written");
         }
         // --8<-- [end:database-row]
+    }
+
+    static void labels(LockService locks) throws InterruptedException {
+        // --8<-- [start:labels]
+        LockOptions options = new LockOptions().label("Ann");
+        try (LockHandle lock = locks.acquire("orders:42", Duration.ZERO, options)) {
+            // In any process:
+            locks.inspect("orders:42").label()
+                    .ifPresent(editor -> System.out.println(editor + " is editing order 42"));
+        }
+        // --8<-- [end:labels]
     }
 
     // These stand for your own work.

@@ -28,6 +28,9 @@ int update_balance(int account, int balance, std::uint64_t fence) {
     std::cout << "account " << account << " has " << balance << " with token " << fence << '\n';
     return 1;
 }
+void forward_request(const std::string& address) {
+    std::cout << "forwarding to " << address << '\n';
+}
 std::latch scheduled(1);
 void schedule_next_job(std::uint64_t term) {
     if (!scheduled.try_wait()) {
@@ -157,15 +160,50 @@ int database_row(Locks& locks) {
     return 0;
 }
 
+int labels(Locks& locks) {
+    auto lock = locks->acquire("orders:42", {.renew = true, .label = "Ann"}).get();
+    if (!lock) {
+        std::cerr << lock.error() << '\n';
+        return 1;
+    }
+
+    // In any process:
+    auto seen = locks->inspect("orders:42").get();
+    if (seen && !seen->label().empty()) std::cout << seen->label() << " is editing order 42\n";
+    return 0;
+}
+
+int follower(Locks&) {
+    quorumlock::ServiceOptions options;
+    options.label = "http://10.0.0.7:8080";  // this instance's address
+    auto locks = quorumlock::LockService::open({}, options);
+    if (!locks) {
+        std::cerr << locks.error() << '\n';
+        return 1;
+    }
+    const quorumlock::Election election(*locks, "scheduler", {});
+
+    // "" stands for nobody, so this waits until somebody leads.
+    auto leader = quorumlock::observe_leader(*locks, "scheduler", "").get();
+    if (leader) forward_request(leader->label());
+    return leader ? 0 : 1;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
-    const std::map<std::string, int (*)(Locks&)> pages{
-        {"waiting", waiting},           {"leader", leader},
-        {"semaphores", semaphores},     {"read-write", read_write},
-        {"run-once", run_once},         {"several", several},
-        {"hand-over", hand_over},       {"long-jobs", long_jobs},
-        {"database-row", database_row}, {"quick-release", quick_release}};
+    const std::map<std::string, int (*)(Locks&)> pages{{"waiting", waiting},
+                                                       {"leader", leader},
+                                                       {"semaphores", semaphores},
+                                                       {"read-write", read_write},
+                                                       {"run-once", run_once},
+                                                       {"several", several},
+                                                       {"hand-over", hand_over},
+                                                       {"long-jobs", long_jobs},
+                                                       {"database-row", database_row},
+                                                       {"quick-release", quick_release},
+                                                       {"labels", labels},
+                                                       {"follower", follower}};
     if (argc != 2 || !pages.contains(argv[1])) {
         std::cerr << "usage: guides PAGE\n";
         return 64;

@@ -99,6 +99,16 @@ const pages = {
     // --8<-- [end:long-jobs]
   },
 
+  async labels() {
+    // --8<-- [start:labels]
+    await locks.using('orders:42', { label: 'Ann' }, async () => {
+      // In any process:
+      const { label } = await locks.inspect('orders:42')
+      if (label) console.log(label, 'is editing order 42')
+    })
+    // --8<-- [end:labels]
+  },
+
   async 'database-row'() {
     // --8<-- [start:database-row]
     await locks.using('accounts:7', { wait: 5_000 }, async (lock) => {

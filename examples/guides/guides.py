@@ -96,6 +96,15 @@ def database_row() -> None:
     # --8<-- [end:database-row]
 
 
+def labels() -> None:
+    # --8<-- [start:labels]
+    with locks.acquire("orders:42", label="Ann"):
+        # In any process:
+        if editor := locks.inspect("orders:42").label:
+            print(editor, "is editing order 42")
+    # --8<-- [end:labels]
+
+
 # These stand for your own work.
 
 
@@ -135,7 +144,8 @@ def wait_for_shutdown() -> None:
 
 
 PAGES = {page.__name__.replace("_", "-"): page
-         for page in (waiting, quick_release, leader, semaphores, read_write, run_once, several, hand_over, long_jobs, database_row)}
+         for page in (waiting, quick_release, leader, semaphores, read_write, run_once, several, hand_over, long_jobs, database_row,
+                      labels)}
 if len(sys.argv) != 2 or sys.argv[1] not in PAGES:
     sys.exit("usage: guides.py PAGE")
 PAGES[sys.argv[1]]()

@@ -25,7 +25,8 @@ INDEXED = {"cpp-locks": "acquire_all", "c": "ql_acquire_all", "python": "try_acq
 # page -> the name of the lock in each of its tabs
 TABBED = {"start/first-lock": "orders:42", "guides/waiting": "printer", "guides/leader": "scheduler", "guides/semaphores": "crawler",
           "guides/read-write": "prices", "guides/run-once": "nightly:stock", "guides/several": "account:42",
-          "guides/hand-over": "video:7", "guides/long-jobs": "import", "guides/database-row": "accounts:7"}
+          "guides/hand-over": "video:7", "guides/long-jobs": "import", "guides/database-row": "accounts:7",
+          "guides/labels": "orders:42"}
 
 # The reference has every function of these.
 SOURCES = {"quorumlock/c.h": "c", "quorumlock/lock_service.h": "cpp-locks", "quorumlock/lock.h": "cpp-locks",

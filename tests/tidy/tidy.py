@@ -118,7 +118,7 @@ FRONT_FILES = {
 
 # Pages whose C++ is taken from the examples, so that it is compiled and run.
 SNIPPET_PAGES = {"README.md", "docs/start/first-lock.md", "docs/reference/cpp.md",
-                 *(f"docs/guides/{name}.md" for name in ("c", "cpp-server", "database-row", "hand-over", "leader", "long-jobs",
+                 *(f"docs/guides/{name}.md" for name in ("c", "cpp-server", "database-row", "hand-over", "labels", "leader", "long-jobs",
                                                          "other-libraries", "own-node", "patterns", "read-write", "run-once",
                                                          "semaphores", "several", "testing", "waiting"))}
 

@@ -5,9 +5,14 @@
 #include <quorumlock/c.h>
 
 int main(int argc, char **argv) {
+    ql_acquire_options options = {.size = sizeof options};
+#ifdef LABEL
+    options.label = LABEL;
+#endif
     ql_service *locks = ql_open(NULL, NULL, NULL);
     if (locks == NULL) return 1;
-    ql_ticket *ticket = argc > 1 ? ql_adopt(locks, argv[1], NULL) : ql_acquire(locks, "r", NULL);
+    ql_ticket *ticket =
+        argc > 1 ? ql_adopt(locks, argv[1], &options) : ql_acquire(locks, "r", &options);
     ql_wait(ticket, -1);
     ql_lock *lock = ql_take_lock(ticket);
     puts(argc > 1 || lock == NULL ? ql_code_name(ql_result(ticket)) : ql_hand_over(lock));

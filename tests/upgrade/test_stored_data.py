@@ -11,6 +11,7 @@ from project import BUILD, COMMAND, ROOT, output_of, until
 
 pytestmark = [pytest.mark.ci, pytest.mark.full_weekly,
               pytest.mark.parametrize(("writer", "reader"), [("old", "new"), ("new", "old")])]
+LABEL = " Ann (sales), ".ljust(128, "x")
 
 
 @pytest.fixture(scope="module", params=releases.each_of("0.5.2", *releases.since("0.6.0")))
@@ -37,8 +38,8 @@ def call(commands, servers, monkeypatch):
 @pytest.fixture(scope="module")
 def programs(version, commands, tmp_path_factory):
     directory = tmp_path_factory.mktemp("hand_over")
-    for who, sources, build in (("old", releases.sources(version), commands["old"].parent), ("new", ROOT, BUILD)):
-        output_of("gcc", f"-I{sources}/include", Path(__file__).with_name("hand_over.c"), build / "libquorumlock.a",
+    for who, sources, build in (("old", releases.sources(version), commands["old"].parent), ("new", ROOT, BUILD), ("labelled", ROOT, BUILD)):
+        output_of("gcc", *[f'-DLABEL="{LABEL}"'] * (who == "labelled"), f"-I{sources}/include", Path(__file__).with_name("hand_over.c"), build / "libquorumlock.a",
                   "-o", directory / who, "-s", "-lstdc++", "-lm", "-pthread",
                   *output_of("pkg-config", "--libs", "libuv", "hiredis", "openssl").split())
     return directory
@@ -97,6 +98,24 @@ def test_a_lock_is_handed_over_to_one_receiver(programs, call, servers, writer, 
             call(who, "acquire r", 75)
     until(lambda: not any(servers.command("EXISTS", "r")), 15)  # Sooner than the TTL.
     assert output_of(programs / writer, text, input="") == "lost\n"
+
+
+def test_a_labelled_lock_is_shown_extended_released_and_adopted(programs, call, writer, reader):
+    def inspected(who):
+        return json.loads(call(who, "inspect r --json"))
+
+    output_of(programs / "labelled")
+    seen = inspected(reader)
+    assert seen["held_by"].endswith(f" ({LABEL})") and LABEL in call(reader, "list")
+    call(reader, f"extend r {seen['holder']}")
+    assert inspected("new")["label"] == LABEL
+    call(reader, f"release r {seen['holder']}")
+    text = output_of(programs / "labelled").strip()
+    with subprocess.Popen([programs / reader, text], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as receiver:
+        assert receiver.stdout.readline() == "ok\n"
+        assert "label" not in inspected("new")
+    call(writer, "acquire r --wait 1m --label (billing),2")
+    assert inspected("new")["label"] == "(billing),2"
 
 
 @pytest.mark.parametrize("version", releases.each_of(*releases.since("0.6.0")), indirect=True)  # Earlier versions have no lines.

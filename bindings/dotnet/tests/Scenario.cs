@@ -110,7 +110,8 @@ internal sealed class Scenario
         "leads" => await Leads(),
         "event" => await NextEvent(),
         "resign" => await Done(elections[Text("election")].Election.ResignAsync()),
-        "leader" => await HasLeader() ? "true" : "false",
+        "leader" => (await Leader()).Holder is not null ? "true" : "false",
+        "label" => Describe(step["of_leader"] is null ? await Locks.InspectAsync(Text("name")) : await Leader()),
         "nodes" => await ReadyNodes(),
         "set_password" => await Done(Locks.SetPasswordAsync(Text("value"))),
         "metric" => await Done(Until(() => Locks.GetMetrics().Single(its => its.Name == Text("name")).Series.Sum(its => its.Value) >= (int)step["least"]!)),
@@ -180,6 +181,7 @@ internal sealed class Scenario
         Slots = (int?)step["slots"],
         Permits = (int?)step["permits"],
         Shared = (bool?)step["shared"] ?? false,
+        Label = (string?)step["label"],
     };
 
     private async Task<string> Acquire()
@@ -202,16 +204,24 @@ internal sealed class Scenario
     private string Describe(Inspection seen) => Text("do") switch
     {
         "usage" => Json(new object?[] { seen.SlotsInUse, seen.Waiting }),
+        // A released program may compare the result with one that it has constructed.
+        "label" => OkOr($"{seen}", seen.Label == (string?)step["is"] && seen == seen with { Label = null }),
         "inspect" => OkOr($"{seen}", seen.Holder == (step["holder"] is null ? null : held[Text("holder")].Token)),
         _ => OkOr($"{seen}", seen.Holder is not null && seen.Remaining >= Time(step["between"]![0]) && seen.Remaining <= Time(step["between"]![1])),
     };
 
     private async Task<string> Once()
     {
-        var options = new JobOptions { RunKey = (string?)step["run_key"], Again = (bool?)step["again"] ?? false };
+        var options = new JobOptions { RunKey = (string?)step["run_key"], Again = (bool?)step["again"] ?? false, Label = (string?)step["label"] };
+        async Task Work(LockHandle job)
+        {
+            if (options.Label is not null) Equal(options.Label, (await Locks.InspectAsync(Text("job"))).Label);
+            if (!(bool)step["succeeds"]!) throw new IOException();
+        }
+
         try
         {
-            var run = await Locks.RunOnceAsync(Text("job"), Time("period"), _ => (bool)step["succeeds"]! ? Task.CompletedTask : throw new IOException(), options);
+            var run = await Locks.RunOnceAsync(Text("job"), Time("period"), Work, options);
             return run.Ran ? "ran" : "skipped";
         }
         catch (IOException)
@@ -293,9 +303,9 @@ internal sealed class Scenario
         return found ?? "none";
     }
 
-    private async Task<bool> HasLeader()
+    private async Task<Inspection> Leader()
     {
-        await foreach (var leader in Locks.ObserveLeaderAsync(Text("name"))) return leader.Holder is not null;
+        await foreach (var leader in Locks.ObserveLeaderAsync(Text("name"))) return leader;
         throw new InvalidOperationException("the observer has ended");
     }
 

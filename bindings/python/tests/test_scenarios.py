@@ -83,14 +83,14 @@ class Player:
         return "ok"
 
     async def acquire(self, name, renew=False, cancel_after=None, **options):
-        label = options.pop("as", None)
+        known_as = options.pop("as", None)
         start = self.service.acquire(name, renew=renew, **in_seconds(options))
         if cancel_after is not None:
             with pytest.raises(asyncio.TimeoutError):
                 await asyncio.wait_for(start, cancel_after / 1000)
             return "cancelled"
         lock = await start if self.in_asyncio else start.get()
-        self.locks[label or object()] = lock
+        self.locks[known_as or object()] = lock
         return "ok"
 
     async def end(self, lock):
@@ -197,6 +197,11 @@ class Player:
         assert inspection.holder == (holder and self.locks[holder].token)
         return "ok"
 
+    async def label(self, name, of_leader=False, **rest):
+        seen = next(self.service.observe_leader(name)) if of_leader else await self.call(self.service, "inspect", name)
+        assert seen.label == (rest["is"] or "")
+        return "ok"
+
     async def token(self, name, lock):
         await self.call(self.service, "release", name, self.locks[lock].token)
         return "ok"
@@ -206,6 +211,7 @@ class Player:
 
         def run():
             ran.append(job)
+            assert "label" not in options or self.service.inspect(job).label == options["label"]
             if not succeeds:
                 raise ArithmeticError
 
@@ -228,8 +234,8 @@ class Player:
         self.service = connect(uris or self.servers.uris, options)
         return "ok"
 
-    async def adopt(self, lock, ttl, renew, **rest):
-        start = self.service.adopt(self.locks[lock].hand_over().encode(), ttl / 1000, renew=renew)
+    async def adopt(self, lock, ttl, renew, label=None, **rest):
+        start = self.service.adopt(self.locks[lock].hand_over().encode(), ttl / 1000, renew=renew, label=label)
         self.locks[rest["as"]] = await start if self.in_asyncio else start.get()
         return "ok"
 

@@ -173,7 +173,7 @@ def test_a_published_table_has_its_own_date_and_leaves_the_others(tmp_path):
 
 
 def test_a_steady_cycle_allocates_nothing():
-    assert len(re.findall(r"(?m)^memory ", output_of(BIN / "quorumlock_alloc_count"))) == 3
+    assert len(re.findall(r"(?m)^memory ", output_of(BIN / "quorumlock_alloc_count"))) == 4
 
 
 def test_the_delay_applies_to_every_round_trip_and_counts_them():

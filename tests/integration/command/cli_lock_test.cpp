@@ -38,6 +38,28 @@ class CliLock : public FiveRedis {
     }
 };
 
+TEST_F(CliLock, the_json_of_inspect_leader_and_list_has_each_label) {
+    const std::string label = " \"Ann\" (ü), <b>\\n" + std::string(110, 'x');
+    LockService locks = service_on(uris());
+    const Lock writer = locks.acquire("a", {.label = label}).get().value();
+    const Lock reader = locks.acquire("b", {.shared = true, .label = label}).get().value();
+    const Lock second = locks.acquire("b", {.shared = true, .label = label}).get().value();
+    const Lock plain = locks.acquire("c").get().value();
+    const Lock slot = locks.acquire_slot("d", 1, {.label = label}).get().value();
+    const auto json_of = [this](const char* subcommand, const char* name) {
+        return with_nodes({subcommand, name, "--json"}).json();
+    };
+    EXPECT_EQ(json_of("inspect", "a")["label"], label);
+    EXPECT_EQ(json_of("leader", "a")["label"], label);
+    EXPECT_EQ(json_of("list", "a")["locks"][0]["label"], label);
+    EXPECT_EQ(json_of("inspect", "d")["slots"][0]["label"], label);
+    for (auto shared : {json_of("inspect", "b"), json_of("list", "b")["locks"][0]}) {
+        EXPECT_FALSE(shared.contains("label"));
+        EXPECT_EQ(shared["readers"][1]["label"], label);
+    }
+    EXPECT_FALSE(json_of("list", "c")["locks"][0].contains("label"));
+}
+
 TEST_F(CliLock, acquire_prints_the_lock_and_leaves_it_held) {
     const CliEnd end = with_nodes({"acquire", "a", "--ttl", "20s"});
     EXPECT_EQ(end.how, "exit code 0");

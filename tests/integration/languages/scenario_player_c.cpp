@@ -55,6 +55,7 @@ class CPlayer final : public ScenarioPlayer {
         all.permits = step.value("permits", 0);
         all.shared = step.value("shared", false) ? 1 : 0;
         all.run_key = text(step, "run_key");
+        all.label = text(step, "label");
         all.again = step.value("again", false) ? 1 : 0;
         return all;
     }
@@ -135,6 +136,9 @@ class CPlayer final : public ScenarioPlayer {
             const ql_inspection& seen = *ql_inspection_of(ticket.get());
             return {{"holder", seen.holder}, {"remaining", seen.remaining}};
         };
+        steps["label"] = [this](const Json& step) -> Json {
+            return label_of(text(step, "name"), step.contains("of_leader"));
+        };
         steps["usage"] = [this](const Json& step) -> Json {
             const Ticket ticket =
                 done(ql_inspect_slots(service_, text(step, "name"), step["slots"]));
@@ -152,6 +156,12 @@ class CPlayer final : public ScenarioPlayer {
             return outcome(ql_break_lock(service_, text(step, "name"), ql_token(lock(step)),
                                          text(step, "by")));
         };
+    }
+
+    std::string label_of(const char* name, bool of_leader) {
+        const Ticket ticket = done(of_leader ? ql_observe_leader(service_, name, nullptr)
+                                             : ql_inspect(service_, name));
+        return ql_inspection_of(ticket.get())->label;
     }
 
     void add_acquire_steps() {
@@ -266,6 +276,8 @@ class CPlayer final : public ScenarioPlayer {
                 done(ql_once(service_, text(step, "job"), time(step, "period"), &all));
             if (ql_must_run(turn.get()) == 0)
                 return outcome(turn) == "ok" ? "skipped" : outcome(turn);
+            if (all.label != nullptr && label_of(text(step, "job"), false) != all.label)
+                return "another label";
             const Json ended = outcome(ql_end_job(turn.get(), step["succeeds"] ? 1 : 0));
             return ended == "ok" ? "ran" : ended;
         };

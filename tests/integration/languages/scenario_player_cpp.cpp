@@ -167,6 +167,12 @@ class CppPlayer final : public ScenarioPlayer {
                 {"holder", seen.holder},
                 {"remaining", seen.remaining.value_or(Nanos{0}) / std::chrono::milliseconds(1)}};
         };
+        steps["label"] = [this](const Json& step) -> Json {
+            const std::string name = text(step, "name");
+            auto seen = step.contains("of_leader") ? observe_leader(*service_, name)
+                                                   : service_->inspect(name);
+            return seen.get().value().label();
+        };
         steps["usage"] = [this](const Json& step) -> Json {
             const auto seen = service_->inspect_slots(text(step, "name"), step["slots"]).get();
             return {seen->slots_in_use.value_or(-1), seen->waiting.value_or(-1)};
@@ -186,7 +192,8 @@ class CppPlayer final : public ScenarioPlayer {
         AcquireOptions options{.ttl = time(step, "ttl", AcquireOptions{}.ttl),
                                .wait = time(step, "wait"),
                                .fence = step.value("fence", true),
-                               .shared = step.value("shared", false)};
+                               .shared = step.value("shared", false),
+                               .label = text(step, "label")};
         if (step.value("renew", false))
             options.renew = {time(step, "renew_every"), time(step, "max_hold")};
         if (step["name"].is_array()) return service_->acquire_all(step["name"], options).get();
@@ -221,7 +228,8 @@ class CppPlayer final : public ScenarioPlayer {
             const Result<std::string> handover = hand_over(locks(step));
             if (!handover) return outcome(handover);
             const AdoptOptions options{.ttl = time(step, "ttl"),
-                                       .renew = step.value("renew", true)};
+                                       .renew = step.value("renew", true),
+                                       .label = text(step, "label")};
             return keep(adopt_all(*service_, *handover, options).get(), step);
         };
     }
@@ -300,11 +308,17 @@ class CppPlayer final : public ScenarioPlayer {
     void add_job_steps() {
         steps["once"] = [this](const Json& step) -> Json {
             const OnceOptions options{.key = text(step, "run_key"),
-                                      .again = step.value("again", false)};
-            const auto done = service_->once(
-                text(step, "job"), time(step, "period"),
-                [&] { return step.value("succeeds", true); }, options);
+                                      .again = step.value("again", false),
+                                      .label = text(step, "label")};
+            std::string label;
+            const auto job = [&] {
+                if (step.contains("label"))
+                    label = service_->inspect(text(step, "job")).get().value().label();
+                return step.value("succeeds", true);
+            };
+            const auto done = service_->once(text(step, "job"), time(step, "period"), job, options);
             if (!done) return outcome(done);
+            if (label != options.label.view()) return "another label";
             return done->ran ? "ran" : "skipped";
         };
         steps["history"] = [this](const Json& step) {

@@ -86,6 +86,8 @@ class Scenario {
             const json& holder = step["holder"];
             EXPECT_EQ(ask("inspect", step)["holder"],
                       holder.is_null() ? json("") : ask("token_of", {{"lock", holder}}));
+        } else if (what == "label") {
+            EXPECT_EQ(ask("label", step), step["is"].is_null() ? json("") : step["is"]);
         } else if (what == "expires") {
             const json remaining = ask("inspect", step)["remaining"];
             EXPECT_GE(remaining, step["between"][0]);

@@ -29,7 +29,9 @@ RUNS = [
     ("hand-over", f"encoding with token {TOKEN}"),
     ("long-jobs", "\n".join(f"importing part {part}" for part in range(1, 11))),
     ("database-row", f"account 7 has 100 with token {TOKEN}"),
+    ("labels", "Ann is editing order 42"),
 ]
+ONLY_IN_CPP = [("follower", "forwarding to http://10.0.0.7:8080")]
 
 
 def cpp(work):
@@ -94,7 +96,7 @@ def test_each_example_does_its_work_and_leaves_no_lock(build, tmp_path):
     with Servers(3) as servers:
         environment = {**os.environ, "QUORUMLOCK_NODES": servers.nodes}
         nothing = output_of(COMMAND, "list", env=environment)
-        for page, expected in RUNS:
+        for page, expected in RUNS + ONLY_IN_CPP * (build is cpp):
             printed = output_of(*(first if page == "first-lock" else [*others, page]), env=environment, timeout=120)
             assert re.fullmatch(expected + "\n", printed), page
             assert output_of(COMMAND, "list", env=environment) == nothing, page

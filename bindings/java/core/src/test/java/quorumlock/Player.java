@@ -122,6 +122,8 @@ final class Player implements AutoCloseable {
                     .isSorted().doesNotHaveDuplicates();
             case "inspect" -> assertThat(service.inspect(name).holder())
                     .isEqualTo(Optional.ofNullable(locks.get(step.get("holder").asText())).map(LockHandle::token));
+            case "label" -> assertThat((step.has("of_leader") ? service.observeLeader(name, null) : service.inspect(name)).label())
+                    .isEqualTo(Optional.ofNullable(step.get("is").textValue()));
             case "expires" -> assertThat(service.inspect(name).remaining().orElseThrow().toMillis())
                     .isBetween(step.get("between").get(0).asLong(), step.get("between").get(1).asLong());
             case "token" -> service.release(name, lock.token());
@@ -279,6 +281,9 @@ final class Player implements AutoCloseable {
         try {
             return service.once(step.get("job").asText(), time(step, "period"), filled(new JobOptions(), step), lock -> {
                 assertThat(lock.isHeld()).isTrue();
+                if (step.has("label")) {
+                    assertThat(service.inspect(lock.name()).label()).contains(step.get("label").asText());
+                }
                 if (!step.get("succeeds").asBoolean()) {
                     throw new IOException();
                 }
