@@ -104,6 +104,7 @@ void Judge::on_key_set(SimServer& server, Link* link, std::string_view key, std:
         verdict.report("commands", "the key " + in_words(key) + " lacks the prefix");
     }
     fences.key_set(server, key, value, expires);
+    if (!lock_of(key, value).empty()) labels.key_set(value);
     cover.key_set(server, lock_of(key, value), expires);
     if (Attempt* const changed = commands.key_set(server, link, key, value, expires)) {
         leftovers.on_set(server, *changed);

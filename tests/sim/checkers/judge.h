@@ -6,6 +6,7 @@
 #include "tests/sim/checkers/deadlines.h"
 #include "tests/sim/checkers/exclusion.h"
 #include "tests/sim/checkers/fences.h"
+#include "tests/sim/checkers/labels.h"
 #include "tests/sim/checkers/leftovers.h"
 #include "tests/sim/checkers/loss.h"
 #include "tests/sim/checkers/progress.h"
@@ -41,6 +42,7 @@ class Judge final : public ServerEvents, public DaprEvents {
           fences(ledger, verdict),
           several(plan, fences, verdict),
           sharing(plan, fences, cover, verdict),
+          labels(plan.seed, verdict),
           world_(world) {}
 
     Verdict verdict;
@@ -62,6 +64,7 @@ class Judge final : public ServerEvents, public DaprEvents {
     Fences fences;
     Several several;
     Sharing sharing;
+    Labels labels;
 
     /// Called when code has run in this process.
     void poll(SimProcess& process) {

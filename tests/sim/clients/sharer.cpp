@@ -53,11 +53,13 @@ void Sharer::acquire() {
         options.wait = std::min(options.wait, Nanos(5 * kMilli));
     }
     options.renew = luck_.chance(1, 3);
+    options.label = judge_.labels.draw();
     asking_ = true;
     stop_ = {};
     service_.locks()
         .acquire(kSharedName, options, stop_.get_token())
-        .then([this](Result<Lock> result) {
+        .then([this, label = options.label](Result<Lock> result) {
+            if (result) judge_.labels.granted(*result, label);
             if (!dead_) on_acquired(std::move(result));
         });
     if (luck_.chance(1, 8))

@@ -153,6 +153,7 @@ void SimClient::acquire() {
     AcquireOptions options;
     options.ttl = ttl_;
     options.fence = !luck_.chance(1, 6);
+    options.label = label_ = judge_.labels.draw();
     floor_ = judge_.fences.highest(resource_);
     if (luck_.chance(3, 4)) options.wait = Nanos(luck_.scaled(5 * kMilli, plan_.busy / 2));
     if (service_.options().retry_delay == Nanos(0)) {
@@ -246,6 +247,7 @@ void SimClient::on_acquired(Result<Lock> result) {
     }
     lock_.emplace(std::move(result).value());
     longest_ttl_ = ttl_;
+    if (!plan_.dapr) judge_.labels.granted(*lock_, label_);
     judge_.answers.granted(process_, *lock_, service_.options().min_validity);
     judge_.fences.granted(process_, *lock_, resource_, floor_);
     belief_ = judge_.exclusion.granted(process_, *lock_);

@@ -113,6 +113,7 @@ class SimClient {
     const Plan& plan_;
     const int index_;
     Random luck_;
+    LockLabel label_;  ///< Of the last acquire.
     int left_;
     bool stopped_ = false;
     bool lingering_ = false;  ///< Its closed service still looks after running work.

@@ -36,6 +36,7 @@ void SimClient::look_around() {
                                          : service_.locks().inspect_slots(name(), 3);
     inspecting.then(guarded([this](const Result<Inspection>& result) {
         finish("inspect", result ? nullptr : &result.error());
+        if (result) judge_.labels.inspected(*result);
         later(luck_.scaled(kMilli, kLongestPause), Will::think);
     }));
 }

@@ -84,6 +84,7 @@ void SimService::open() {
         strict,
         detail::record_key_for(plan_.options, node_count()),
         strict && all_have_info};
+    settings->process = std::string("host, pid ").append(std::to_string(index));
     settings->secrets = std::make_shared<env::Secrets>();
     detail::ServiceState::Nodes nodes;
     for (std::size_t i = 0; i < node_count(); ++i) {

@@ -94,6 +94,7 @@ void SeveralClient::begin_something() {
     const bool hasty = service_.options().retry_delay == Nanos(0);
     if (hasty) options.wait = std::min(options.wait, Nanos(5 * kMilli));
     options.renew = luck_.chance(1, 2);
+    options.label = judge_.labels.draw();
     if (luck_.chance(1, 4)) stop_.emplace();
     const std::uint64_t what = luck_.below(8);
     if (what < 4) {
@@ -142,6 +143,7 @@ void SeveralClient::take_place(int places, AcquireOptions options, Done done) {
         .then(guarded([this, places, options, done = std::move(done)](Result<Lock> lock) {
             note(lock ? "has a place" : "has no place");
             answered();
+            if (lock && !plan_.dapr) judge_.labels.granted(*lock, options.label);
             if (lock) hold_place(*std::move(lock), places, options.renew);
             if (done) return done(lock.has_value());
             later(luck_.scaled(kMilli, kLongestRest));
@@ -159,6 +161,7 @@ void SeveralClient::take_permits(int places, int permits, AcquireOptions options
             if (locks) {
                 if (std::ssize(*locks) != permits)
                     judge_.verdict.report("places", process_.name() + " lacks a permit");
+                check_labels(*locks, options.label);
                 for (Lock& lock : *locks) hold_place(std::move(lock), places, options.renew);
             }
             later(luck_.scaled(kMilli, kLongestRest));
@@ -174,10 +177,11 @@ void SeveralClient::take_names(AcquireOptions options, Done done) {
     if (index_ % 2 != 0) std::reverse(names.begin(), names.end());
     service_.locks()
         .acquire_all(names, options, token())
-        .then(guarded([this, done = std::move(done)](Result<std::vector<Lock>> locks) {
+        .then(guarded([this, options, done = std::move(done)](Result<std::vector<Lock>> locks) {
             note(locks ? "has all names" : "has no names");
             answered();
             if (locks) {
+                check_labels(*locks, options.label);
                 for (Lock& lock : *locks) hold(std::move(lock), Renewal(true));
             }
             if (done) return done(locks.has_value());
@@ -223,6 +227,11 @@ void SeveralClient::observe(std::optional<std::string> known, std::stop_token st
 }
 
 // ---- holding ----
+
+void SeveralClient::check_labels(const std::vector<Lock>& locks, const LockLabel& label) {
+    if (plan_.dapr) return;
+    for (const Lock& lock : locks) judge_.labels.granted(lock, label);
+}
 
 void SeveralClient::hold(Lock lock, const Renewal& renewal) {
     Holding& holding = held_.emplace_back();

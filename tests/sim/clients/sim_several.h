@@ -68,6 +68,7 @@ class SeveralClient {
     /// From now on, any of these locks may be granted before the client knows it.
     void ask(int first, int count);
     void answered();
+    void check_labels(const std::vector<Lock>& locks, const LockLabel& label);
     void hold(Lock lock, const Renewal& renewal);
     void give_up(Holding& holding);
     void note(const char* what);

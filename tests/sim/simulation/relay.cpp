@@ -27,6 +27,7 @@ class Relay final : private FaultEvents {
 
     Outcome run() {
         stage_.cover = &cover_;
+        stage_.labels = &labels_;
         for (const auto& service : stage_.services) service->open();
         pass(kSecond);
         if (luck_.chance(1, 3)) cancel_one_receiver();
@@ -117,10 +118,21 @@ class Relay final : private FaultEvents {
         }
     }
 
-    void adopt_at(int process, const std::string& text, const AdoptOptions& options, bool works) {
+    void check_labels(const Locks& locks, const LockLabel& label) {
+        for (const Lock& lock : locks) labels_.granted(lock, label);
+    }
+
+    std::optional<std::string> send(Holding holding) {
+        for (const Lock& lock : *holding) labels_.handed_over(lock);
+        return custody_.send(holding);
+    }
+
+    void adopt_at(int process, const std::string& text, AdoptOptions options, bool works) {
         note(process, "gets " + text);
+        options.label = labels_.draw();
         await(process, adopt_all(service(process).locks(), text, options),
-              [this, process, text, works](Locks locks) {
+              [this, process, text, options, works](Locks locks) {
+                  check_labels(locks, options.label);
                   last_ = custody_.adopted(text, std::move(locks));
                   if (works) work(process, *last_);
               });
@@ -148,7 +160,7 @@ class Relay final : private FaultEvents {
         if (last_ == other) return drill_.verdict.report("progress", "the sender gets no lock");
         const std::string name((*last_)->front().resource()), token((*last_)->front().token());
         for (int process = luck_.number(1, 2); process > 0; --process) {
-            const auto text = custody_.send(*std::exchange(last_, {}));
+            const auto text = send(*std::exchange(last_, {}));
             if (text) adopt_at(process, *text, {.ttl = Nanos(2 * kSecond)}, false);
             pass(500 * kMilli);
             if (!last_) return drill_.verdict.report("progress", "nobody can adopt the text");
@@ -172,14 +184,14 @@ class Relay final : private FaultEvents {
     void interrupt_one_adoption() {
         const auto kind = any_kind();
         await(0, testing::acquire_kind(service(0).locks(), kind, {.ttl = Nanos(kMaxTtl)}),
-              [this](Locks locks) { text_ = custody_.send(custody_.acquired(std::move(locks))); });
+              [this](Locks locks) { text_ = send(custody_.acquired(std::move(locks))); });
         pass(300 * kMilli);
         if (!text_) return drill_.verdict.report("progress", "the sender gets no lock");
         adopt_at(1, *text_, {.ttl = Nanos(kMaxTtl)}, false);
         pass(luck_.scaled(200 * kMicro, 50 * kMilli));
         lose_replies(1);
         pass(5 * kSecond);
-        if (last_) text_ = custody_.send(*last_);
+        if (last_) text_ = send(*last_);
         last_.reset();
         for (int process = 1; text_ && process < kProcesses; ++process) {
             adopt_at(process, *text_, {.ttl = Nanos(kSecond)}, false);
@@ -187,7 +199,7 @@ class Relay final : private FaultEvents {
         pass(1'500 * kMilli);
         if (!last_) return drill_.verdict.report("progress", "nobody can adopt the text");
         const std::string name((*last_)->front().resource());
-        (void)custody_.send(*last_);
+        (void)send(*last_);
         pass(1'100 * kMilli);
         service(0).locks().acquire(name, {.ttl = Nanos(kSecond)}).then([this](Result<Lock> lock) {
             if (!lock) drill_.verdict.report("progress", "a lock outlives its receiver's TTL");
@@ -200,9 +212,13 @@ class Relay final : private FaultEvents {
         const int process = any_process();
         if (service(process).process().dead()) return;
         const AcquireOptions options{.ttl = any_ttl(),
-                                     .wait = Nanos(luck_.between(0, 2) * kSecond)};
+                                     .wait = Nanos(luck_.between(0, 2) * kSecond),
+                                     .label = labels_.draw()};
         await(process, testing::acquire_kind(service(process).locks(), any_kind(), options),
-              [this, process](Locks locks) { work(process, custody_.acquired(std::move(locks))); });
+              [this, process, options](Locks locks) {
+                  check_labels(locks, options.label);
+                  work(process, custody_.acquired(std::move(locks)));
+              });
     }
 
     void check_cover(int process, const Locks& locks) {
@@ -227,7 +243,7 @@ class Relay final : private FaultEvents {
             if (luck_.chance(1, has_readers ? 2 : 8)) return downgrade(process, holding);
             if (luck_.chance(1, 3)) return custody_.release(holding);
             if (luck_.chance(1, 4)) use_token_later(process, holding->front());
-            if (const auto text = custody_.send(holding)) enqueue(*text);
+            if (const auto text = send(holding)) enqueue(*text);
         });
     }
 
@@ -294,6 +310,7 @@ class Relay final : private FaultEvents {
     Random& luck_ = drill_.luck;
     FaultDriver faults_;
     Cover cover_{stage_.world, plan_, stage_.servers};
+    Labels labels_{plan_.seed, drill_.verdict};
     testing::Custody custody_;
     std::optional<std::string> text_;
     std::optional<Holding> last_;  ///< Of the last adoption.

@@ -49,8 +49,9 @@ void Stage::on_command(SimServer& server, Link* link, std::int64_t /*written*/,
     });
 }
 
-void Stage::on_key_set(SimServer& server, Link* link, std::string_view key,
-                       std::string_view /*value*/, WallMicros expires) {
+void Stage::on_key_set(SimServer& server, Link* link, std::string_view key, std::string_view value,
+                       WallMicros expires) {
+    if (labels != nullptr) labels->key_set(value);
     if (cover != nullptr) cover->key_set(server, key, expires);
     if (on_set && link != nullptr) on_set(server.index(), link->process().index(), key);
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tests/sim/checkers/cover.h"
+#include "tests/sim/checkers/labels.h"
 #include "tests/sim/checkers/verdict.h"
 #include "tests/sim/clients/sim_service.h"
 #include "tests/sim/world/sim_names.h"
@@ -40,7 +41,8 @@ class Stage final : private ServerEvents {
     /// Called when a process sets a key on a server. May be empty.
     std::function<void(int server, int process, std::string_view key)> on_set;
     std::function<void(std::string_view key)> on_gone;  ///< Likewise.
-    Cover* cover = nullptr;  ///< If set, it follows all keys by their names.
+    Cover* cover = nullptr;    ///< If set, it follows all keys by their names.
+    Labels* labels = nullptr;  ///< If set, it sees all values.
     /// Called before a server executes or refuses a command of a process. May be empty.
     std::function<void(SimServer& server, const std::vector<std::string_view>& words)> on_request;
 

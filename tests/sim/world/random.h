@@ -40,6 +40,7 @@ enum class Luck : std::uint64_t {
     drill,
     preemption,
     listeners,
+    labels,
 };
 
 class Random {
