@@ -14,16 +14,17 @@ std::optional<Error> check_label(std::string_view source, std::string_view label
 }
 
 void append_labelled(std::string& text, std::string_view process, std::string_view label) {
+    // The first comma of a note must not be the label's.
+    if (process.empty() && label.find(',') != std::string_view::npos) process = "anonymous,";
     text.append(process).append(process.empty() ? "(" : " (").append(label).append(")");
 }
 
 std::string_view label_in(std::string_view who) noexcept {
     if (!who.ends_with(')') || who.starts_with(kAmongReaders)) return {};
-    // Linux calls a host without a name "(none)".
-    const bool is_anonymous = who.starts_with('(') && !who.starts_with("(none), pid ") &&
-                              !who.starts_with("(none), a script ");
-    // A host's name may contain parentheses, so search after its comma.
-    const std::size_t open = is_anonymous ? 0 : who.find('(', who.find(", "));
+    // A host's name may contain parentheses, as in "(none)", so search after its comma.
+    const std::size_t comma = who.find(',');
+    const bool is_bare = comma == std::string_view::npos && who.starts_with('(');
+    const std::size_t open = is_bare ? 0 : who.find('(', comma);
     if (open == std::string_view::npos) return {};
     const std::string_view label = who.substr(open + 1, who.size() - open - 2);
     return label.size() <= limits::kMaxLabelBytes ? label : std::string_view{};

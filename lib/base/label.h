@@ -12,7 +12,8 @@ namespace quorumlock::detail {
 /// `source` names the option or variable in the message.
 std::optional<Error> check_label(std::string_view source, std::string_view label);
 
-/// Appends "host7, pid 4711 (LABEL)". An anonymous service passes no `process`, and gets "(LABEL)".
+/// Appends "host7, pid 4711 (LABEL)". An anonymous service passes no `process`, and gets "(LABEL)",
+/// or "anonymous, (LABEL)" if the label has a comma.
 void append_labelled(std::string& text, std::string_view process, std::string_view label);
 
 /// Returns the label that append_labelled() has put into `who`, which is a Holder::who. Empty if

@@ -25,12 +25,28 @@ using namespace std::chrono_literals;
 
 /// Mostly what could confuse the reader of a note.
 std::string random_label(std::mt19937& random) {
-    static constexpr auto kParts = std::to_array<std::string_view>(
-        {"(",      ")",         " ",          ",",          ", ",
-         " (",     ", pid 7",   ", a script", "readers",    "readers, among them ",
-         "writer", "anonymous", "0",          "1766120000", "\\x0a",
-         "\"",     "%s",        "ü",          "名",         "🔒",
-         "a"});
+    static constexpr auto kParts = std::to_array<std::string_view>({"(",
+                                                                    ")",
+                                                                    " ",
+                                                                    ",",
+                                                                    ", ",
+                                                                    " (",
+                                                                    ", pid 7",
+                                                                    ", a script",
+                                                                    "readers",
+                                                                    "readers, among them ",
+                                                                    "none), pid 1 (",
+                                                                    "writer",
+                                                                    "anonymous",
+                                                                    "0",
+                                                                    "1766120000",
+                                                                    "\\x0a",
+                                                                    "\"",
+                                                                    "%s",
+                                                                    "ü",
+                                                                    "名",
+                                                                    "🔒",
+                                                                    "a"});
     const std::size_t longest = 1 + random() % limits::kMaxLabelBytes;
     std::string label;
     for (;;) {
@@ -60,8 +76,9 @@ TEST(LockLabels, come_back_from_the_note_of_any_process) {
     for (int i = 0; i < 5'000; ++i) {
         const std::string label = random_label(random);
         ASSERT_FALSE(check_label("label", label)) << label;
-        for (const char* process : {"", "host7, pid 4711", "host7, a script", "(none), pid 1",
-                                    "(none), a script", "Mac (2), pid 5", ", pid 9"}) {
+        for (const char* process :
+             {"", "host7, pid 4711", "host7, a script", "(none), pid 1", "(none), a script",
+              "(x), pid 2", "Mac (2), pid 5", ", pid 9"}) {
             std::string who;
             append_labelled(who, process, label);
             const std::string note = holder_note(1'766'120'000s, who);

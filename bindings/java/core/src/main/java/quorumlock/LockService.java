@@ -129,7 +129,7 @@ public final class LockService implements AutoCloseable {
         return offer(wait, options, (rest, own) -> startAll(all, rest, own), this::handle, Function.identity());
     }
 
-    /** Takes over the lock of {@link LockHandle#handOver()}. Only the TTL and the options of renewal apply. */
+    /** Takes over the lock of {@link LockHandle#handOver()}. Only the TTL, the label and the options of renewal apply. */
     public LockHandle adopt(String handover, LockOptions options) {
         Arguments.given("options", options);
         return call(it -> Native.qlAdopt(it, Arguments.text("handover", handover), options.numbers, options.texts), handle(options));
