@@ -256,6 +256,15 @@ TEST_F(PromotedMember, causes_no_requests_for_the_map_during_its_quarantine) {
     EXPECT_TRUE(cluster->ready());
 }
 
+TEST_F(PromotedMember, of_the_only_cluster_is_watched_for_another_failover_in_its_quarantine) {
+    options.record_key.clear();
+    admission.quarantined_until = env.now() + s(60);
+    open_cluster();
+    map = all_at(kSecond);
+    env.advance(s(1));
+    EXPECT_EQ(identities.back().run_id, "run-2");
+}
+
 TEST_F(PromotedMember, a_former_replica_that_gets_some_slots_replaces_nobody) {
     open_cluster();
     redis.replication = kFormerReplica;
