@@ -265,6 +265,19 @@ TEST_F(PromotedMember, of_the_only_cluster_is_watched_for_another_failover_in_it
     EXPECT_EQ(identities.back().run_id, "run-2");
 }
 
+TEST_F(PromotedMember, that_a_resharding_leads_to_votes_as_soon_as_a_new_map_shows_it) {
+    open_cluster();
+    redis.replication = kFormerReplica;
+    map = "*2\r\n" + range(0, 0, kSecond) + range(1, 16383, kFirst);
+    vote = "-ASK " + std::to_string(cluster_slot("r")) + " 10.0.0.2:6379\r\n";
+    const Token mine = token('a');
+    cluster->ask({.step = Step::extend, .resource = "r", .token = &mine, .ttl = s(9)}, *this, 1);
+    env.advance(ms(10));
+    vote = ":1\r\n";
+    env.advance(s(2));
+    EXPECT_FALSE(first_sight_of("run-2").replaced);
+}
+
 TEST_F(PromotedMember, a_former_replica_that_gets_some_slots_replaces_nobody) {
     open_cluster();
     redis.replication = kFormerReplica;
