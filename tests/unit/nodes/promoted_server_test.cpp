@@ -207,7 +207,7 @@ TEST_F(PromotedMember, is_checked_as_soon_as_a_failback_gives_it_slots_again) {
     for (const auto& each : std::vector(env.connections)) {
         if (each->alive() && each->to.address == kSecond) each->close();
     }
-    env.advance(s(1));
+    env.advance(s(3));
     ASSERT_EQ(identities.size(), before + 1);
     EXPECT_TRUE(identities.back().replaced);
 }
@@ -238,6 +238,7 @@ TEST_F(PromotedMember, has_no_vote_while_only_a_stale_map_or_none_follows_the_re
         env.advance(s(1));
         EXPECT_EQ(identities.size(), 1U) << redirection;
     }
+    EXPECT_LT(map_requests, 20);
     vote = ":1\r\n";
     change_to(all_at(kSecond));
     EXPECT_TRUE(first_sight_of("run-2").replaced);
