@@ -64,7 +64,7 @@ TEST_F(RealLabels, are_on_a_job) {
 
 TEST_F(RealLabels, name_a_parallel_run_to_its_rival) {
     LockService locks = connect(), rival = connect();
-    const OnceOptions options{.wait = 0s, .key = "k", .parallel = true, .label = "Ann"};
+    const OnceOptions options{.wait = 1s, .key = "k", .parallel = true, .label = "Ann"};
     std::string refusal;
     const auto job = [&] {
         refusal = rival
