@@ -143,8 +143,8 @@ TEST(HeldLocks, as_json_have_no_tokens) {
     const auto json = locks_json(listed(found), 9);
     EXPECT_EQ(
         json.dump(),
-        R"json([{"resource":"r","held":true,"held_by":"host1, pid 1 (ann)","held_for_ms":12000.0,)json"
-        R"json("remaining_ms":9000.0,"votes":3,"last_fence":7}])json");
+        R"json([{"resource":"r","held":true,"held_by":"host1, pid 1 (ann)","label":"ann",)json"
+        R"json("held_for_ms":12000.0,"remaining_ms":9000.0,"votes":3,"last_fence":7}])json");
     EXPECT_TRUE(locks_json(listed(found), 0).empty());
 }
 
