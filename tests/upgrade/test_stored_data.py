@@ -106,7 +106,7 @@ def test_a_labelled_lock_is_shown_extended_released_and_adopted(programs, call, 
 
     output_of(programs / "labelled")
     seen = inspected(reader)
-    assert seen["held_by"].endswith(f" ({LABEL})") and LABEL in call(reader, "list")
+    assert seen["held_by"].endswith(f" ({LABEL})") and LABEL in call(reader, "list --json")
     call(reader, f"extend r {seen['holder']}")
     assert inspected("new")["label"] == LABEL
     call(reader, f"release r {seen['holder']}")
