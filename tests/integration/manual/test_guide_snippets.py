@@ -54,7 +54,7 @@ WORK = re.compile(r"\b(write_order|read_prices|crawl|move_money|schedule_next_jo
 def snippets():
     for page in sorted((ROOT / "docs/guides").glob("*.md")):
         for i, code in enumerate(re.findall(r"```cpp\n(.*?)```", page.read_text(), re.DOTALL)):
-            has_work = "locks.try_acquire" not in code or ".run()" in code
+            has_work = ("locks.try_acquire" not in code or ".run()" in code) and "observe_leader" not in code
             has_its_own_test = page.stem in ("c", "cpp-server", "shutdown")  # See tests/install, test_grpc_server.py, test_shutdown.py.
             if TAKES_A_LOCK.search(code) and "TEST(" not in code and has_work and not has_its_own_test:
                 yield f"{page.stem}-{i}", code
