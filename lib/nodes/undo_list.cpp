@@ -82,11 +82,6 @@ bool UndoList::hasten(std::string_view resource) noexcept {
     return found != undos_.end();
 }
 
-void UndoList::set_ends(Instant now) noexcept {
-    for (Undo& undo : undos_)
-        undo.plan.until = std::min(undo.plan.until, undo.plan.end(now, undo.ttl));
-}
-
 void UndoList::drop_ended(Instant now) {
     std::erase_if(undos_, [now](const Undo& undo) { return undo.plan.until <= now; });
 }

@@ -72,8 +72,6 @@ class UndoList {
 
     /// Ends the pause of a refused undo of this resource. Returns false if there is none.
     bool hasten(std::string_view resource) noexcept;
-    /// No acquire is on its way to this server, so each lease ends within its TTL from now.
-    void set_ends(Instant now) noexcept;
     /// Drops the undos whose lease has certainly ended.
     void drop_ended(Instant now);
     /// Passes the undos that are due to `f` and drops them. `f` must not add any.

@@ -109,8 +109,6 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void set_named(bool named) { connector_.set_named(named); }
     /// The member has no slots any more. If it is silent or down, `heir` gets its undos.
     void pass_undos_to(Node& heir);
-    /// For a member that may never be connected: its undos expire with their locks.
-    void let_undos_expire();
     /// Sets the key in which this cluster member records its promotion. See NodeOptions.
     void keep_promotion_at(std::string key) { connector_.keep_promotion_at(std::move(key)); }
     /// Likewise for the restart record.

@@ -279,30 +279,6 @@ TEST_F(PromotedMember, that_a_resharding_leads_to_votes_as_soon_as_a_new_map_sho
     EXPECT_FALSE(first_sight_of("run-2").replaced);
 }
 
-TEST_F(PromotedMember, that_waits_for_its_first_slot_causes_no_growing_load) {
-    open_cluster();
-    redis.replication = kFormerReplica;
-    vote = "-ASK " + std::to_string(cluster_slot("r")) + " 10.0.0.2:6379\r\n";
-    const Token mine = token('a');
-    const auto release = [&] {
-        cluster->ask({.step = Step::release, .resource = "r", .token = &mine, .ttl = s(9)}, *this,
-                     1);
-        env.advance(ms(20));
-    };
-    for (int i = 0; i < 100; ++i) release();
-    EXPECT_EQ(std::ranges::count_if(env.connections,
-                                    [](const auto& each) { return each->to.address == kSecond; }),
-              1);
-    env.advance(s(30));
-    EXPECT_EQ(cluster->pending_undos(), 0U);
-
-    map = "*2\r\n" + range(0, 0, kSecond) + range(1, 16383, kFirst);
-    release();
-    vote = ":1\r\n";
-    env.advance(s(1));
-    EXPECT_EQ(identities.back().run_id, "run-2");
-}
-
 TEST_F(PromotedMember, a_former_replica_that_gets_some_slots_replaces_nobody) {
     open_cluster();
     redis.replication = kFormerReplica;
