@@ -20,7 +20,7 @@ class PromotedServer : public RedisNodeTest {
             for (const std::string& command : redis.take()) connection.feed(reply_to(command));
         };
     }
-    std::string reply_to(const std::string& command) {
+    virtual std::string reply_to(const std::string& command) {
         if (command.find(": GET ") != std::string::npos) return "$-1\r\n";
         if (command.find(": PROMOTION") == std::string::npos) return vote;
         dated.push_back(command.substr(command.find("quorumlock")));
@@ -307,6 +307,64 @@ TEST_F(PromotedMember, replaces_nobody_in_the_only_cluster) {
     change_to(all_at(kSecond));
     EXPECT_FALSE(first_sight_of("run-2").replaced);
     EXPECT_THAT(dated, ::testing::IsEmpty());
+}
+
+/// The maps have ids, and name the second server as a replica. ASK leads to it as a primary.
+class RedirectedMember : public PromotedServer {
+  protected:
+    static constexpr const char* kSource = "10.0.0.1";
+    static constexpr const char* kTarget = "10.0.0.2";
+
+    RedirectedMember() {
+        env.on_sent = [this, server = env.on_sent](testing::FakeConnection& connection) {
+            const bool is_target = connection.to.address == kTarget;
+            slots = is_target ? own_map : shard(kSource, kTarget);
+            redis.replication = is_target ? kFormerReplica : "role:master\r\n";
+            vote = is_target ? ":1\r\n"
+                             : "-ASK " + std::to_string(cluster_slot("r")) + " 10.0.0.2:6379\r\n";
+            server(connection);
+        };
+    }
+    std::string reply_to(const std::string& command) override {
+        if (command.ends_with("ASKING")) return "+OK\r\n";
+        return command.ends_with("SLOTS") ? slots : PromotedServer::reply_to(command);
+    }
+    static std::string shard(const char* primary, const char* replica) {
+        std::string map = "*1\r\n*4\r\n:0\r\n:16383\r\n";
+        for (const char* host : {primary, replica})
+            map += "*3\r\n" + testing::bulk(host) + ":6379\r\n" + testing::bulk(host);
+        return map;
+    }
+    void on_node_changed(int) override {}
+    void on_answer(std::uint32_t, const Answer& answer) override { votes.push_back(answer.vote); }
+    /// The first request only opens the connection (rule N1).
+    void extend_twice() {
+        ClusterNode cluster(parse_node_uri("redis+cluster://10.0.0.1").value(), options, env);
+        cluster.open(3, *this);
+        env.advance(s(2));
+        const Token mine = token('a');
+        for (const std::uint32_t tag : {1U, 2U}) {
+            cluster.ask({.step = Step::extend, .resource = "r", .token = &mine, .ttl = s(9)}, *this,
+                        tag);
+            env.advance(s(1));
+        }
+    }
+
+    std::string own_map, slots;
+    std::vector<NodeVote> votes;
+};
+
+TEST_F(RedirectedMember, that_receives_its_first_slot_renews_its_locks) {
+    own_map = shard(kSource, "10.0.0.3");
+    extend_twice();
+    EXPECT_THAT(votes, ::testing::ElementsAre(NodeVote::failed, NodeVote::granted));
+    EXPECT_FALSE(identities.at(1).replaced);
+}
+
+TEST_F(RedirectedMember, whose_own_map_shows_a_failover_replaces_the_primary) {
+    own_map = shard(kTarget, kSource);
+    extend_twice();
+    EXPECT_TRUE(identities.at(1).replaced);
 }
 
 }  // namespace

@@ -20,7 +20,9 @@ class ClusterIds {
             const resp::Value& range = slots.elements[i];
             for (std::size_t m = 2; m < size_of(range); ++m) {
                 const resp::Value& member = range.elements[m];
-                if (size_of(member) > 2) ids_.emplace(member.elements[2].text);
+                if (size_of(member) <= 2) continue;
+                ids_.emplace(member.elements[2].text);
+                if (m == 2) owners_.emplace(member.elements[2].text);
             }
         }
     }
@@ -34,6 +36,10 @@ class ClusterIds {
                    return ids_.contains(id);
                });
     }
+    /// Returns true if each owner of slots in this reply is known as an owner.
+    bool knows_all_owners(const resp::Value& slots) const {
+        return std::ranges::includes(owners_, ClusterIds(slots).owners_);
+    }
 
   private:
     static std::size_t size_of(const resp::Value& value) noexcept {
@@ -41,6 +47,7 @@ class ClusterIds {
     }
 
     std::set<std::string> ids_;
+    std::set<std::string> owners_;  ///< Without the replicas.
 };
 
 }  // namespace quorumlock::nodes

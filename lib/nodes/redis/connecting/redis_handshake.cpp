@@ -243,6 +243,7 @@ bool RedisHandshake::take(Part part, const resp::Value& reply) {
 
 /// Rule N15
 bool RedisHandshake::take_slots(const resp::Value& reply) {
+    server_.has_known_owners = cluster_->knows_all_owners(reply);
     if (!cluster_->is_foreign(reply)) return true;
     if (reply.type == resp::Type::error) {
         const Cause cause = cause_of(reply.text);

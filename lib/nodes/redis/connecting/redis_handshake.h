@@ -70,6 +70,7 @@ struct ServerInfo {
     std::int64_t client_id = 0;  ///< Of this connection. 0: not known, so it cannot be killed.
     std::string replication_id;  ///< Changes with a promotion or a first replica. Empty: not known.
     bool in_cluster = false;     ///< See is_cluster_member().
+    bool has_known_owners = false;  ///< Its slot map has no owner that the node's last map lacks.
     bool shows_promotions = false;  ///< It reports master_replid and master_replid2.
     bool has_history = false;       ///< See was_replica().
     bool was_replica = false;  ///< Likewise, unless rule G8 has found that it only loaded a file.
