@@ -65,6 +65,8 @@ def test_the_site_is_complete_and_works_without_a_network():
     for file in HTML.rglob("*.html"):
         for tag in re.findall(r'<(?:script|img|link)\b[^>]*\b(?:src|href)="?https?:[^>]*>', file.read_text(encoding="utf-8")):
             faults.append(f"{file.relative_to(HTML)} needs the network: {tag}")
+        if re.search(r"<td>(?:(?!</td>).)*\\\|", file.read_text(encoding="utf-8")):
+            faults.append(f"{file.relative_to(HTML)} shows a backslash before a bar in a table")
     for header, page in SOURCES.items():
         text = (HTML / f"reference/{page}.html").read_text(encoding="utf-8")
         faults += [f"{page} lacks {name}() of {header}" for name in functions(header) if f">{name}<" not in text]
