@@ -117,6 +117,7 @@ TEST(LockLabels, that_are_invalid_set_no_key) {
           std::string("a\n"), std::string("a\0b", 3), std::string("\x7f"), std::string("\xc3"),
           std::string("\xc2\x85"), std::string("\xed\xa0\x80")}) {
         const AcquireOptions options{.label = label};
+        ASSERT_FALSE(locks.acquire("a", options).get());
         for (const Error& error :
              {locks.acquire("a", options).get().error(),
               locks.acquire_all({"a", "b"}, options).get().error(),
