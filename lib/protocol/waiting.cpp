@@ -412,8 +412,9 @@ void Waiting::on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t
         announcement_.on_needless();
         return;
     }
+    // Another survey would find a vetoed slot free again (rule G10).
     if (++caller.refusals <= kMaxResurveys && keys_.size() > 1 && !was_woken(caller) &&
-        !surveys_.had_no_quorum())
+        !surveys_.had_no_quorum() && why.vetoes.empty())
         caller.needs_survey = surveys_.next_number();
     if (!caller.waits) return;
     refused_reader_ = caller.shared;
