@@ -111,6 +111,28 @@ TEST_F(waiting, a_try_gives_up_a_vetoed_slot_without_another_survey) {
     }
 }
 
+TEST_F(waiting, a_try_asks_for_each_vetoed_slot_once) {
+    begin(4, 2);
+    caller = {.permits = 2};
+    plan.on_joined(caller);
+    const auto step = [&](Nanos time) {
+        return plan.next({.now = at(time), .next_try = &caller}).step;
+    };
+    ASSERT_EQ(step(0ms), Step::survey);
+    const std::vector<NodeSet> taken(4);
+    plan.on_surveyed({.answered = all, .taken = taken}, at(0ms), 0);
+    std::vector<int> vetoed;
+    for (Nanos time = 0ms; vetoed.size() < 3; time += 500ms) {
+        ASSERT_EQ(step(time), Step::ask);
+        for (const int key : vetoed) EXPECT_FALSE(asks_for(key));
+        int key = 0;
+        while (!asks_for(key)) ++key;
+        vetoed.push_back(key);
+        fail(time + 500ms, {.key = key, .refused = true, .vetoes = nodes({2})});
+    }
+    EXPECT_EQ(step(1500ms), Step::give_up);
+}
+
 TEST_F(waiting, asks_nothing_while_it_asks) {
     ask(0ms);
     push({0, 1}, 1ms);
