@@ -100,7 +100,7 @@ def test_a_lock_is_handed_over_to_one_receiver(programs, call, servers, writer, 
     assert output_of(programs / writer, text, input="") == "lost\n"
 
 
-def test_a_labelled_lock_is_shown_extended_released_and_adopted(programs, call, writer, reader):
+def test_a_labelled_lock_is_shown_extended_released_and_adopted(programs, call, version, writer, reader):
     def inspected(who):
         return json.loads(call(who, "inspect r --json"))
 
@@ -113,7 +113,8 @@ def test_a_labelled_lock_is_shown_extended_released_and_adopted(programs, call, 
     text = output_of(programs / "labelled").strip()
     with subprocess.Popen([programs / reader, text], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as receiver:
         assert receiver.stdout.readline() == "ok\n"
-        assert "label" not in inspected("new")
+        keeps_the_senders_key = (reader, version) == ("old", "0.5.2")
+        assert inspected("new").get("label") == (LABEL if keeps_the_senders_key else None)
     call(writer, "acquire r --wait 1m --label (billing),2")
     assert inspected("new")["label"] == "(billing),2"
 
