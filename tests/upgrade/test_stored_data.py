@@ -114,7 +114,7 @@ def test_a_labelled_lock_is_shown_extended_released_and_adopted(programs, call, 
     with subprocess.Popen([programs / reader, text], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as receiver:
         assert receiver.stdout.readline() == "ok\n"
         keeps_the_senders_key = (reader, version) == ("old", "0.5.2")
-        assert inspected("new").get("label") == (LABEL if keeps_the_senders_key else None)
+        assert inspected("new").get("label", "absent") == (LABEL if keeps_the_senders_key else "absent")
     call(writer, "acquire r --wait 1m --label (billing),2")
     assert inspected("new")["label"] == "(billing),2"
 
