@@ -124,7 +124,8 @@ TEST_F(CliLead, run_takes_the_options_of_flock) {
     EXPECT_EQ(with_nodes({"run", "-n", "-E", "9", "a", "--", "true"}).how, "exit code 9");
     const auto start = std::chrono::steady_clock::now();
     EXPECT_EQ(with_nodes({"run", "-w", "0.3", "a", "--", "true"}).how, "exit code 75");
-    EXPECT_GE(std::chrono::steady_clock::now() - start, std::chrono::milliseconds(300));
+    // The last try begins 10 ms before the deadline, and its refusal ends the wait (rule A9).
+    EXPECT_GE(std::chrono::steady_clock::now() - start, std::chrono::milliseconds(290));
     for (const char* typo : {"-shared", "-config", "-wait", "-u"}) {
         const CliEnd end = with_nodes({"run", "b", typo});
         EXPECT_EQ(end.how, "exit code 64") << typo;
