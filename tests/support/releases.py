@@ -16,10 +16,10 @@ from project import ROOT, lacks, output_of
 COMMITS = {"0.1.0": "ee0cbff", "0.2.0": "eaf9f39", "0.3.0": "e12e5ae", "0.4.0": "0d3fa1e", "0.5.0": "5e690a4",
            "0.5.1": "6a1c0be", "0.5.2": "ba2a215", "0.6.0": "8baf1c14", "0.7.0": "a31a9a95", "0.8.0": "322d84a6",
            "0.9.0": "740c7412", "0.10.0": "12f3ceda", "0.11.0": "16538bd1", "0.12.0": "9ebcc9f0", "0.13.0": "03fec2cd",
-           "0.13.1": "393f882a", "0.13.2": "65dd29d1", "0.13.3": "cdbbe9bc"}
+           "0.13.1": "393f882a", "0.13.2": "65dd29d1", "0.13.3": "cdbbe9bc", "0.14.0": "0938641c"}
 PACKAGES = {"0.1.0": "libcurl4-openssl-dev"}  # beside those of today's version
 # Their commands are built for CI. Older ones are left to tools/test --full and the weekly workflow.
-RECENT = ("0.13.3",)
+RECENT = ("0.14.0",)
 
 
 def each_of(*versions):

@@ -13,13 +13,14 @@ from project import BUILD, ROOT, output_of
 pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
 DEFINITIONS = {"0.1.0": ["-DQUORUMLOCK_COMPAT_0_1"]}
 COUNTS = {"0.1.0": 22, "0.2.0": 23, "0.5.2": 23, "0.6.0": 21, "0.7.0": 21, "0.8.0": 22, "0.9.0": 22, "0.10.0": 22, "0.11.0": 22,
-          "0.12.0": 22, "0.13.0": 22, "0.13.1": 19, "0.13.2": 19, "0.13.3": 19}
+          "0.12.0": 22, "0.13.0": 22, "0.13.1": 19, "0.13.2": 19, "0.13.3": 19, "0.14.0": 20}
 COMMON = "chrono coroutine functional future iostream map memory optional stop_token string thread vector".split()
 LIBRARIES = {"gtest/": ["-lgmock", "-lgtest"], "sqlite3.h": ["-lsqlite3"]}
 BESIDE = {  # Programs that start the server that an example needs, and then the example.
     "spans_to_a_collector": ["tests/support/otlp_receiver.py", "--run"],
     "to_a_collector": ["tests/support/otlp_receiver.py", "--run"],
     "fence_redis_key": ["tests/support/with_redis.py"],
+    "migrating": ["tests/support/with_redis.py"],
 }
 
 
