@@ -43,7 +43,9 @@ nav:
       - start/ways-to-lock.md
       - start/link.md
       - guarantees.md
-      - limits.md
+      - setups/one-server.md
+      - setups/one-primary.md
+      - setups/three-servers.md
   - Guides:
       - guides/patterns.md
       - guides/cpp-server.md
@@ -69,6 +71,7 @@ nav:
       - guides/own-node.md
   - Reference:
       - reference/glossary.md
+      - limits.md
       - reference/errors.md
       - reference/failures.md
       - reference/stopping.md
@@ -111,6 +114,7 @@ nav:
       - internals/first-rules.md
       - internals/protocol.md
       - internals/safety.md
+      - internals/edge-cases.md
       - internals/threat-model.md
       - internals/testing.md
       - internals/releasing.md

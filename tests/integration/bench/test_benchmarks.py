@@ -166,7 +166,7 @@ def test_a_published_table_has_its_own_date_and_leaves_the_others(tmp_path):
 
     docs = shutil.copytree(ROOT / "docs", tmp_path / "docs")
     shutil.copy(ROOT / "README.md", tmp_path)
-    tables.save(tmp_path, "fleet.md", "| new |")
+    tables.save(tmp_path, "memory.md", "| new |")
     tables.publish(tmp_path, docs)
     assert f"| new |\n\n{tables.origin()}\n" in (docs / "internals/performance.md").read_text()
     assert dates(docs)[:-1] == dates(ROOT / "docs")[:-1] != []

@@ -122,6 +122,7 @@ def test_the_charts():
     values = redis["master"]
     valkey["primary"]["count"] = valkey["primary"].pop("replicaCount")
     assert valkey["primary"] == values
+    assert values["podAntiAffinityPreset"] == "hard"  # By default, the pods may share a machine.
     assert redis["architecture"] == valkey["architecture"] == "standalone"
     update(values["count"], ["--appendonly", "yes" if values["persistence"]["enabled"] else "no"], values["minReadySeconds"])
 
