@@ -120,5 +120,4 @@ nav:
       - internals/releasing.md
       - internals/new-language.md
       - internals/performance.md
-      - internals/contention.md
       - internals/peers.md
