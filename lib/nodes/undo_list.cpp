@@ -52,13 +52,15 @@ void UndoList::on_ready(Instant now, Former former) {
         if (each.until == Instant::max()) each.until = now + std::max(kOneSecond, each.ttl);
     }
     for (Undo& undo : undos_) {
-        if (former == Former::unsure) {
+        const UndoPlan anew = plan_for(undo.token, now);
+        if (anew.unsure && (former == Former::unsure || !undo.plan.unsure)) {
             undo.due = now;
-            undo.plan = {Instant::max(), now, true, 0};
+            undo.plan = anew;
             undo.plan.until = undo.plan.end(now, undo.ttl);
             continue;
         }
-        if (former == Former::replaced) undo.plan.unsure = false;
+        // A request that had its reply cannot run again, so it cannot overtake its undo (rule N6).
+        if (former != Former::killed) undo.plan.unsure = false;
         undo.plan.until = std::min(undo.plan.until, undo.plan.end(now, undo.ttl));
         // A repetition keeps its time, unless it was already sent on the former connection.
         if (!undo.plan.unsure || undo.due == Instant::max()) undo.due = now;

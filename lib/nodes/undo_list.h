@@ -57,13 +57,14 @@ class UndoList {
     void add(std::string_view resource, const Token& token, Nanos ttl, const UndoPlan& plan = {},
              Instant due = Instant::max());
 
-    /// This acquire was sent on a connection that broke before the answer.
+    /// This acquire, repair or swap was sent on a connection that broke before the answer.
     void add_unanswered(const Token& token, Nanos ttl);
     /// Returns true if the last connection must be killed, because its commands may still be
     /// executed.
     bool needs_kill() const noexcept;
-    /// A connection is ready. All undos become due and get an end. If the last connection was
-    /// killed, repetitions that an earlier connection requires keep their time.
+    /// A connection is ready. All undos become due and get an end. Only those whose token is in an
+    /// unanswered request are repeated. If the last connection was killed, repetitions that an
+    /// earlier connection requires keep their time.
     void on_ready(Instant now, Former former);
     /// Returns the plan for an undo whose acquire was sent on this connection or on an earlier one.
     UndoPlan plan_for(const Token& token, Instant now) const;

@@ -153,6 +153,7 @@ TEST_F(RedisNodeUndo, each_former_connection_is_killed_and_a_lost_one_is_not_an_
 }
 
 TEST_F(RedisNodeUndo, a_server_that_hides_its_run_id_now_is_not_asked_to_kill) {
+    acquire('a', 1);
     undo('a');
     env.run();
     redis.take();
@@ -181,6 +182,7 @@ TEST_F(RedisNodeUndo, a_break_while_killing_does_not_forget_which_connection_to_
 
 TEST_F(RedisNodeUndo, without_client_kill_the_undo_is_said_at_0_and_1_s_and_ttl) {
     redis.kill_reply = "-NOPERM this user has no permissions to run 'client|kill'\r\n";
+    acquire('a', 1);
     undo('a', s(10));
     env.run();
     redis.take();
@@ -262,11 +264,59 @@ TEST_F(RedisNodeUndo, without_client_kill_an_open_acquire_is_remembered_over_two
     EXPECT_EQ(node->pending_undos(), 1u);
 }
 
+TEST_F(RedisNodeUndo, without_client_kill_the_release_of_an_answered_acquire_is_confirmed_once) {
+    redis.kill_reply = "-NOPERM no\r\n";
+    acquire('a', 1);
+    env.run();
+    redis.reply("+OK\r\n");
+    ask(Step::extend, 'a', 2);  // It cannot set the key.
+    ask(Step::release, 'a', 3);
+    leave_acquire_behind('b');
+    while (!node->ready()) env.advance(ms(1));
+    EXPECT_THAT(redis.take(), ElementsAre("2: CLIENT KILL ID 7", release(2, 'a')));
+    redis.reply(":1\r\n");
+    EXPECT_EQ(node->pending_undos(), 0u);
+}
+
+TEST_F(RedisNodeUndo, without_client_kill_an_open_repair_or_swap_is_like_an_open_acquire) {
+    redis.kill_reply = "-NOPERM no\r\n";
+    for (const Step step : {Step::repair, Step::swap}) {
+        open();
+        const Token mine = token('a');
+        node->ask(
+            {.step = step, .resource = "r", .token = &mine, .ttl = s(10), .former = token('b')},
+            *this, 1);
+        undo('a');
+        env.run();
+        reconnect();
+        redis.reply(":1\r\n");
+        EXPECT_EQ(node->pending_undos(), 1u);
+    }
+}
+
+TEST_F(RedisNodeUndo, without_client_kill_reconnects_do_not_keep_an_undo_forever) {
+    redis.kill_reply = "-NOPERM no\r\n";
+    leave_acquire_behind('a', s(10));
+    undo('a', s(10));
+    env.advance(s(1));
+    for (int i = 0; i < 15; ++i) {
+        for (const std::string& command : redis.take()) {
+            if (command.find("RELEASE") != command.npos) redis.reply(":0\r\n");
+        }
+        if (i < 10) {
+            EXPECT_EQ(node->pending_undos(), 1u) << "the acquire may still arrive";
+        }
+        reconnect();
+    }
+    EXPECT_EQ(node->pending_undos(), 0u);
+}
+
 TEST_F(RedisNodeUndo, without_an_id_or_a_run_id_it_is_the_same) {
     for (const char* refused : {"CLIENT ID", "INFO"}) {
         redis.instead.clear();
         redis.instead[refused] = "-NOPERM no\r\n";
         open();
+        acquire('a', 1);
         undo('a', s(10));
         env.run();
         env.last().close();

@@ -77,6 +77,7 @@ TEST(UndoList, what_is_unsure_is_of_use_until_what_its_last_repetition_meets_has
 TEST(UndoList, an_unsure_connection_begins_the_repetitions_anew) {
     UndoList undos;
     undos.add("a", Token{}, 10s, {Instant::max(), at(1s), true, 2}, at(5s));
+    undos.add_unanswered(Token{}, 10s);
     undos.on_ready(at(100s), Former::unsure);
     undos.take_due(at(100s), [](const UndoList::Undo& undo) {
         EXPECT_TRUE(undo.plan.unsure);
@@ -153,6 +154,16 @@ TEST(UndoList, a_restart_ends_what_all_connections_carried) {
     undos.on_ready(at(101s), Former::replaced);
     EXPECT_FALSE(undos.plan_for(token('a'), at(105s)).unsure);
     EXPECT_FALSE(undos.plan_for(token('b'), at(105s)).unsure);
+}
+
+TEST(UndoList, an_undo_that_waited_for_a_killed_connection_is_repeated_for_an_earlier_one) {
+    UndoList undos;
+    undos.add_unanswered(token('a'), 10s);
+    undos.on_ready(at(100s), Former::unsure);
+    undos.add("a", token('a'), 10s);
+    undos.on_ready(at(101s), Former::killed);
+    undos.take_due(at(101s), [](const UndoList::Undo& undo) { EXPECT_TRUE(undo.plan.unsure); });
+    EXPECT_TRUE(undos.empty());
 }
 
 TEST(UndoList, a_second_unsure_connection_does_not_prolong_the_first) {
