@@ -138,6 +138,16 @@ bool rejected_by_too_many(const RoundReport& report) {
     return total - static_cast<int>(rejecting) < protocol::quorum(total);
 }
 
+/// Returns true if a quorum would be left if the replicas among those nodes were promoted.
+bool failover_would_help(const RoundReport& report) {
+    const int total = static_cast<int>(report.replies.size());
+    const auto rejecting = std::ranges::count_if(report.replies, [](const NodeReply& reply) {
+        const bool is_replica = reply.cause.text.find("replicas never vote") != std::string::npos;
+        return needs_a_person(reply.cause.kind) && !is_replica;
+    });
+    return total - static_cast<int>(rejecting) >= protocol::quorum(total);
+}
+
 /// Returns true if a connected node has let the time limit pass, in this round or an earlier one.
 bool met_time_limit(const RoundReport& report) {
     bool met = false;
@@ -172,7 +182,11 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
                 short_duration(*report.quorum_in);
     }
     if (rejected_by_too_many(report)) {
-        return {Errc::rejected_by_server, text + "; retrying will not help", lines(report)};
+        text += failover_would_help(report)
+                    ? "; name the primary instead of a replica, or try again if a failover is "
+                      "under way"
+                    : "; retrying will not help";
+        return {Errc::rejected_by_server, std::move(text), lines(report)};
     }
     if (met_time_limit(report)) {
         text +=

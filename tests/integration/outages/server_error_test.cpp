@@ -74,7 +74,6 @@ ServerError cannot_save() {
 
 ServerError becomes_replica() {
     return {.name = "readonly",
-            .code = Errc::rejected_by_server,
             .words = {"name a primary"},
             .begin =
                 [](RedisServer&, Admin& admin) {

@@ -109,9 +109,8 @@ TEST_F(RedisNodeErrors, readonly_asks_for_the_role_again) {
     env.run();
     redis.replication = "role:slave\r\nmaster_host:h\r\nmaster_port:1\r\n";
     redis.reply("-READONLY You can't write against a read only replica.\r\n");
-    EXPECT_THAT(take_outcomes(),
-                ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::not_primary}));
-    EXPECT_EQ(cause_kind(), CauseClass::not_primary);
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::failed, 0, CauseClass::busy}));
+    EXPECT_EQ(cause_kind(), CauseClass::busy) << "this may be a failover";
     env.advance(ms(1251));
     EXPECT_EQ(cause(),
               "is a replica of h:1; replicas never vote (name the primary; use only names or "

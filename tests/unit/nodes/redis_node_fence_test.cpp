@@ -192,7 +192,7 @@ TEST_F(RedisNodeFence, a_repair_is_a_set_that_counts_nothing) {
     redis.reply("+OK\r\n$-1\r\n-READONLY x\r\n");
     EXPECT_THAT(take_outcomes(),
                 ElementsAre(Heard{1, NodeVote::granted, -1}, Heard{2, NodeVote::refused, -1},
-                            Heard{3, NodeVote::failed, 0, CauseClass::not_primary}));
+                            Heard{3, NodeVote::failed, 0, CauseClass::busy}));
 }
 
 TEST_F(RedisNodeFence, an_unanswered_repair_makes_its_undo_unsure_where_nothing_can_be_killed) {

@@ -212,7 +212,7 @@ TEST_F(RedisNodeServer, a_replica_is_refused_and_so_is_a_server_that_becomes_one
     other.command({"REPLICAOF", "127.0.0.1", std::to_string(primary.port())});
     const StepResult reported = ask(Step::acquire, 'a');
     EXPECT_NE(reported.vote, NodeVote::granted);
-    EXPECT_EQ(reported.kind, CauseClass::not_primary);
+    EXPECT_EQ(reported.kind, CauseClass::busy);
     const std::string expected =
         "is a replica of 127.0.0.1:" + std::to_string(primary.port()) + "; replicas never vote";
     run_until([&] { return node_->status().cause.text.find(expected) != std::string::npos; });

@@ -522,7 +522,7 @@ void RedisConnector::address_failed(Cause cause) {
 }
 
 void RedisConnector::note_failure(Cause cause) {
-    excuse_failover(cause);
+    excuse_failover(cause, /*is_replica=*/server().role == "replica");
     // At an unconfirmed address, a refusal may come from another server, and says nothing about our
     // configuration.
     if (session_.guessed()) cause.kind = CauseClass::unreachable;
@@ -588,8 +588,10 @@ bool RedisConnector::lost_a_replica(std::string_view info) {
     return true;
 }
 
-void RedisConnector::excuse_failover(Cause& cause) const {
-    const bool moves = watch_ || uri_.in_cluster || (session_.by_name() && known_.former().known());
+void RedisConnector::excuse_failover(Cause& cause, bool is_replica) const {
+    // An address that has led to a primary may lead to its successor soon, as a virtual IP does.
+    const bool may_move = known_.former().known() && (session_.by_name() || is_replica);
+    const bool moves = watch_ || uri_.in_cluster || may_move;
     if (moves && cause.kind == CauseClass::not_primary) cause.kind = CauseClass::busy;
 }
 

@@ -142,8 +142,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
         if (watch_) watch_->on_vote();
     }
     /// During a failover, the address may still lead to a server that is a replica by now. This
-    /// passes by itself, so the cause becomes `busy`.
-    void excuse_failover(Cause& cause) const;
+    /// passes by itself, so the cause becomes `busy`. `is_replica`: the server has said so.
+    void excuse_failover(Cause& cause, bool is_replica) const;
     /// The cause for a reply that its command cannot have.
     Cause bad_reply() const;
 

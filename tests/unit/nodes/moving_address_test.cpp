@@ -1,0 +1,78 @@
+// An IP address that moves to the successor of its primary. Rule N16.
+#include <gmock/gmock.h>
+
+#include "tests/unit/service/redis_service_fixture.h"
+
+namespace quorumlock::testing {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class MovingAddress : public RedisServiceTest {
+  protected:
+    static constexpr const char* kReplica = "role:slave\r\nmaster_host:h\r\nmaster_port:1\r\n";
+    static constexpr const char* kNoReplicas = "-NOREPLICAS Not enough good replicas\r\n";
+
+    const char* reply_to(const std::string& command) override {
+        const bool is_write = !command.ends_with("PING") && command.find("KILL") == command.npos;
+        if (refusal != nullptr && is_write && std::stoul(command) <= last_refusing) return refusal;
+        return command.ends_with("PING") ? "" : RedisServiceTest::reply_to(command);
+    }
+    /// The open connections stay with the former server.
+    void move_address() {
+        last_refusing = env.connections.size();
+        redis.run_id = "run-2";
+    }
+    Lock hold_and_renew(Nanos ttl) {
+        auto acquiring = locks->acquire("job", {.ttl = ttl, .renew = true, .fence = false});
+        env.run();
+        return acquiring.get().value();
+    }
+    Error failure_of_a_try() {
+        auto acquiring = locks->try_acquire("r", kTry);
+        env.advance(10s);
+        return acquiring.get().error();
+    }
+    /// Returns how many connections a waiter opens in that time.
+    std::size_t connections_within(Nanos time) {
+        const std::size_t before = env.connections.size();
+        EXPECT_EQ(time_to_succeed(locks->acquire("r", {.wait = time, .fence = false})), -1);
+        return env.connections.size() - before;
+    }
+
+    const char* refusal = nullptr;
+    std::size_t last_refusing = SIZE_MAX;  ///< Later connections lead to the successor.
+};
+
+// ---- a former primary that is a replica ----
+
+TEST_F(MovingAddress, a_running_program_takes_a_replica_for_a_failover) {
+    open();
+    refusal = "-READONLY You can't write against a read only replica.\r\n";
+    redis.replication = kReplica;
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(failure_of_a_try().code(), Errc::no_quorum);
+}
+
+TEST_F(MovingAddress, a_new_program_fails_at_once_on_a_replica_and_allows_for_a_failover) {
+    redis.replication = kReplica;
+    open();
+    auto acquiring = locks->try_acquire("r", kTry);
+    env.run();
+    ASSERT_TRUE(acquiring.done());
+    const Error error = acquiring.get().error();
+    EXPECT_EQ(error.code(), Errc::rejected_by_server);
+    EXPECT_THAT(error.message(), AllOf(HasSubstr("failover"), Not(HasSubstr("will not help"))));
+}
+
+TEST_F(MovingAddress, a_member_of_a_cluster_stays_a_wrong_configuration) {
+    open();
+    refusal = "-MOVED 1 10.0.0.2:6379\r\n";
+    const Error error = failure_of_a_try();
+    EXPECT_EQ(error.code(), Errc::rejected_by_server);
+    EXPECT_THAT(error.message(), HasSubstr("retrying will not help"));
+}
+
+}  // namespace
+}  // namespace quorumlock::testing
