@@ -21,7 +21,7 @@ struct ErrorOutcome {
     enum class Reconnect : std::uint8_t {
         no,
         yes,
-        to_new_primary,  ///< Only if a name, the Sentinels or the endpoints may lead to one.
+        to_new_primary,  ///< Only if a new connection may lead to one.
         as_cluster,      ///< Only if the node's owner can switch to a cluster.
     };
 

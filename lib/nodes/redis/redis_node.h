@@ -162,6 +162,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void drop_silent_connection();
     void reconnect_with(Urgency urgency) {
         if (!connector_.ready()) return connector_.skip_back_off(urgency);
+        if (urgency.lock_expires) connector_.seek_successor_before_expiry();
         if (silence_.check_early(pipeline_.empty(), urgency, connector_.round_trip())) notify();
     }
     void notify();

@@ -74,5 +74,57 @@ TEST_F(MovingAddress, a_member_of_a_cluster_stays_a_wrong_configuration) {
     EXPECT_THAT(error.message(), HasSubstr("retrying will not help"));
 }
 
+// ---- a former primary that replies NOREPLICAS ----
+
+TEST_F(MovingAddress, a_program_follows_it_from_a_primary_that_refuses_writes) {
+    for (const bool hides_info : {false, true}) {
+        if (hides_info) redis.instead["INFO"] = "-NOPERM no\r\n";
+        redis.run_id = "run-1";
+        open();
+        refusal = kNoReplicas;
+        move_address();
+        const auto took = time_to_succeed(locks->acquire("r", {.wait = 5s, .fence = false}));
+        EXPECT_THAT(took, AllOf(::testing::Ge(0), ::testing::Le(1'000))) << hides_info;
+    }
+}
+
+TEST_F(MovingAddress, a_holder_follows_it_shortly_before_its_lock_expires) {
+    for (Nanos moves_after = 20s; moves_after <= 27s; moves_after += 1s) {
+        redis.run_id = "run-1";
+        refusal = nullptr;
+        open();
+        const Lock lock = hold_and_renew(30s);
+        refusal = kNoReplicas;
+        last_refusing = SIZE_MAX;
+        env.advance(moves_after);
+        move_address();
+        env.advance(20s);
+        EXPECT_TRUE(lock.held()) << moves_after / 1s;
+    }
+}
+
+TEST_F(MovingAddress, without_a_successor_a_program_connects_seldom) {
+    open();
+    refusal = kNoReplicas;
+    EXPECT_LE(connections_within(60s), 14u);
+    EXPECT_TRUE(env.connections.front()->alive());
+
+    // Each question then ends with a new connection.
+    redis.instead["INFO"] = "-NOPERM no\r\n";
+    open();
+    EXPECT_LE(connections_within(60s), 3 * 14u);
+}
+
+TEST_F(MovingAddress, without_a_successor_a_holder_keeps_its_connection_and_its_lock) {
+    open();
+    const Lock lock = hold_and_renew(30s);
+    refusal = kNoReplicas;
+    redis.accepts = false;  // The server is full, for example.
+    env.advance(28s);
+    refusal = nullptr;
+    env.advance(30s);
+    EXPECT_TRUE(lock.held());
+}
+
 }  // namespace
 }  // namespace quorumlock::testing

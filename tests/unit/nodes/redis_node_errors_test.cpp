@@ -42,13 +42,15 @@ TEST_F(RedisNodeErrors, only_errors_raised_before_execution_are_failed) {
         acquire('a', 1);
         acquire('b', 2);
         env.run();
-        redis.reply(std::string(one.reply) + "+OK\r\n");
+        env.connections.front()->feed(std::string(one.reply) + "+OK\r\n");
+        env.run();
         EXPECT_THAT(take_outcomes(),
                     ElementsAre(Heard{1, one.vote, 0, one.kind}, Heard{2, NodeVote::granted, 0}))
             << one.reply;
         EXPECT_TRUE(node->ready()) << "the connection is kept";
     }
-    EXPECT_EQ(env.connections.size(), 1u);
+    EXPECT_TRUE(env.connections.front()->alive());
+    EXPECT_EQ(env.connections.size(), 2u) << "one has looked for a successor after NOREPLICAS";
 }
 
 TEST_F(RedisNodeErrors, the_servers_words_are_kept_and_our_advice_follows) {

@@ -38,16 +38,29 @@ struct Urgency {
     bool lock_expires = false;  ///< See Node::reconnect_before_expiry().
 };
 
-/// The pause is as long as the outage so far. The jitter keeps a fleet from probing in step.
-constexpr Nanos pause_before_probe(Nanos outage, std::uint64_t random) {
-    const Nanos pause = std::clamp(outage, kMinProbePause, kMaxProbePause);
+/// Up to a quarter less, which keeps a fleet from probing in step.
+constexpr Nanos with_jitter(Nanos pause, std::uint64_t random) {
     const std::uint64_t jitter = random % static_cast<std::uint64_t>(pause.count() / 4);
     return pause - Nanos(static_cast<std::int64_t>(jitter));
+}
+
+/// The pause is as long as the outage so far.
+constexpr Nanos pause_before_probe(Nanos outage, std::uint64_t random) {
+    return with_jitter(std::clamp(outage, kMinProbePause, kMaxProbePause), random);
 }
 
 /// A knock costs the server little, but a line in its log.
 constexpr Nanos pause_before_knock(Nanos outage) {
     return std::clamp<Nanos>(outage / 5, std::chrono::seconds(1), kMinProbePause);
+}
+
+inline constexpr Nanos kMaxSuccessorPause = std::chrono::seconds(8);
+
+/// The pause between two questions for the successor of a primary that refuses writes. There may be
+/// none, so the pause grows with the outage.
+constexpr Nanos pause_before_successor(Nanos outage, std::uint64_t random) {
+    return with_jitter(std::clamp<Nanos>(outage, std::chrono::seconds(2), kMaxSuccessorPause),
+                       random);
 }
 
 /// How often a service without a quorum urges its nodes to reconnect.

@@ -80,6 +80,7 @@ void RedisConnector::reconnect(Cause why, Instant last_alive, bool at_once) {
     former_connection_.on_lost(server().client_id, server().run_id);
     session_.drop();
     name_.stop();
+    successor_.stop();
     known_.on_lost(last_alive);
     cause_ = std::move(why);
     wait_for_next_attempt(at_once);
@@ -121,6 +122,7 @@ void RedisConnector::set_named(bool named) {
 
 void RedisConnector::close() {
     name_.stop();
+    successor_.stop();
     phase_ = Phase::closed;
     others_.reset();
     if (watch_) watch_->stop();
@@ -399,6 +401,7 @@ void RedisConnector::become_ready(Former former) {
     cause_ = {};
     uri_.last_address = session_.by_name() && !server().run_id.empty() ? session_.address() : "";
     name_.start(session_, server().run_id);
+    successor_.start(server().run_id, options_.connect_timeout + silence_timeout());
     events_.on_ready(former);
 }
 
@@ -503,6 +506,10 @@ void RedisConnector::on_name_moved() {
     events_.on_deposed({CauseClass::broken, uri_.host + " leads to another server now"});
 }
 
+void RedisConnector::on_successor() {
+    events_.on_deposed({CauseClass::broken, "refuses writes, and may have a successor"});
+}
+
 void RedisConnector::on_disconnected(const Cause& cause) {
     if (phase_ == Phase::ready) {
         events_.on_broken({CauseClass::broken, cause.text});
@@ -586,6 +593,13 @@ bool RedisConnector::lost_a_replica(std::string_view info) {
     if (!fewer && !left) return false;
     watch_->suspect_failover();
     return true;
+}
+
+bool RedisConnector::suspect_successor() {
+    if (watch_ || session_.by_name()) return true;
+    // A member's successor has another address, and a Unix socket has none.
+    if (!uri_.in_cluster && !session_.address().empty()) successor_.on_refusal();
+    return false;
 }
 
 void RedisConnector::excuse_failover(Cause& cause, bool is_replica) const {

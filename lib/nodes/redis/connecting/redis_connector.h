@@ -32,6 +32,7 @@
 #include "lib/nodes/redis/connecting/primary_watch.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/connecting/redis_session.h"
+#include "lib/nodes/redis/connecting/successor_watch.h"
 #include "lib/nodes/undo_list.h"
 
 namespace quorumlock::nodes {
@@ -141,6 +142,12 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void on_vote() {
         if (watch_) watch_->on_vote();
     }
+    /// The server has replied NOREPLICAS, so it may have a successor. Returns true if a new
+    /// connection should look for that. At an IP address, the connector looks itself, and calls
+    /// on_deposed() if it finds one.
+    [[nodiscard]] bool suspect_successor();
+    /// See SuccessorWatch::before_expiry().
+    void seek_successor_before_expiry() { successor_.before_expiry(); }
     /// During a failover, the address may still lead to a server that is a replica by now. This
     /// passes by itself, so the cause becomes `busy`. `is_replica`: the server has said so.
     void excuse_failover(Cause& cause, bool is_replica) const;
@@ -200,6 +207,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void on_cluster() override;
     void on_primary_deposed() override;
     void on_name_moved();
+    void on_successor();
     void on_disconnected(const Cause& cause) override;
     void address_failed(Cause cause);
     void note_failure(Cause cause);
@@ -240,6 +248,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     std::unique_ptr<OtherAddresses> others_;
     env::TaskOf<&RedisConnector::on_name_moved> name_moved_{*this};
     NameWatch name_{uri_, options_.connect_timeout, env_, name_moved_};
+    env::TaskOf<&RedisConnector::on_successor> successor_found_{*this};
+    SuccessorWatch successor_{uri_, env_, successor_found_};
     bool named_ = true;
     bool unconfirmed_ = false;  ///< This attempt has skipped step 1, so it asks in step 2.
     bool awaits_password_ = false;
