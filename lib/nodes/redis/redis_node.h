@@ -176,7 +176,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     /// A cluster's member, in a service that has several nodes and guards against restarts.
     bool is_member_among_nodes() const noexcept {
         const bool is_alone = options_.commands && options_.commands->has_one_node();
-        return connector_.uri().in_cluster && !options_.record_key.empty() && !is_alone;
+        return connector_.uri().in_cluster && options_.safety != SafetyMode::trusting && !is_alone;
     }
     RedisSession& session() noexcept { return connector_.session(); }
     const RedisSession& session() const noexcept { return connector_.session(); }

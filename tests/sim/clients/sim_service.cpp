@@ -81,7 +81,7 @@ void SimService::open() {
         std::make_shared<nodes::RedisCommands>(settings->options.fence_retention,
                                                plan_.options.prefix, node_count(),
                                                world_plan_.guesses_new_names),
-        strict,
+        detail::safety_mode_for(plan_.options, node_count()),
         detail::record_key_for(plan_.options, node_count()),
         strict && all_have_info};
     settings->process = std::string("host, pid ").append(std::to_string(index));

@@ -58,7 +58,7 @@ class Client {
         options.restart_guard = guard;
         auto uri = nodes::parse_node_uri("redis://endpoint");
         nodes::NodeOptions node{options.connect_timeout, options.max_backlog, "ql"};
-        node.dates_promotions = guard == RestartGuard::strict;
+        if (guard == RestartGuard::strict) node.safety = nodes::SafetyMode::strict;
         detail::ServiceState::Nodes nodes;
         nodes.push_back(nodes::make_node(std::move(*uri), node, env_));
         locks_.emplace(detail::open_service(options, std::move(nodes),

@@ -14,11 +14,16 @@ class PromotedServer : public RedisNodeTest {
         "role:master\r\nmaster_replid:promoted\r\nmaster_replid2:former\r\n";
 
     PromotedServer() {
+        options.safety = SafetyMode::doubting;
         options.record_key = "quorumlock:restarts";
         env.on_sent = [this, server = env.on_sent](testing::FakeConnection& connection) {
             server(connection);
             for (const std::string& command : redis.take()) connection.feed(reply_to(command));
         };
+    }
+    void be_the_only_node() {
+        options.safety = SafetyMode::trusting;
+        options.record_key.clear();
     }
     virtual std::string reply_to(const std::string& command) {
         if (command.find(": GET ") != std::string::npos) return "$-1\r\n";
@@ -68,7 +73,7 @@ TEST_F(PromotedServer, is_trusted_without_a_remark_if_the_acl_forbids_the_key) {
 TEST_F(PromotedServer, the_only_node_and_a_server_without_a_past_get_no_command) {
     open();
     EXPECT_EQ(date_of_a_grant(), std::nullopt);
-    options.record_key.clear();
+    be_the_only_node();
     redis.replication = kFormerReplica;
     open();
     EXPECT_EQ(date_of_a_grant(), std::nullopt);
@@ -258,7 +263,7 @@ TEST_F(PromotedMember, causes_no_requests_for_the_map_during_its_quarantine) {
 }
 
 TEST_F(PromotedMember, of_the_only_cluster_is_watched_for_another_failover_in_its_quarantine) {
-    options.record_key.clear();
+    be_the_only_node();
     admission.quarantined_until = env.now() + s(60);
     open_cluster();
     map = all_at(kSecond);
@@ -301,7 +306,7 @@ TEST_F(PromotedMember, replaces_nobody_if_its_primary_was_never_reached) {
 }
 
 TEST_F(PromotedMember, replaces_nobody_in_the_only_cluster) {
-    options.record_key.clear();
+    be_the_only_node();
     open_cluster();
     redis.replication = kFormerReplica;
     change_to(all_at(kSecond));

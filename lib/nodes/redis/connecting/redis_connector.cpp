@@ -313,14 +313,14 @@ bool RedisConnector::clock_is_behind() const {
 void RedisConnector::date_promotion() {
     promoted_at_.reset();
     if (!server().was_replica) return admit();
-    if (options_.dates_promotions) promoted_at_ = env_.event_now();
+    if (options_.dates_promotions()) promoted_at_ = env_.event_now();
     const bool is_new = known_.former().replication_id() != server().replication_id;
     if (known_.former().known() && is_new) known_.info().promotion_seen = env_.event_now();
     // Until the record says otherwise, the promotion may have been a moment ago (rule G10).
     const bool doubts = options_.doubts_promotions();
     if (doubts)
         known_.info().doubted_since = is_new ? env_.event_now() : known_.former().doubted_since();
-    const bool needs_date = doubts ? is_new : options_.dates_promotions || clock_is_behind();
+    const bool needs_date = doubts ? is_new : options_.dates_promotions() || clock_is_behind();
     if (!needs_date || promotion_key_.empty()) return admit();
     phase_ = Phase::dating;  // within the handshake's time limit
     session_.write(
@@ -338,7 +338,7 @@ void RedisConnector::on_promotion_reply(const resp::Value& reply) {
             add_remark(
                 known_.info().note,
                 "it was promoted, and may not record when (allow the key " + promotion_key_ +
-                    (options_.dates_promotions
+                    (options_.dates_promotions()
                          ? "), so each program that starts waits a quarantine"
                          : "), and its clock is behind, so a fencing token may be too small"));
         }
@@ -351,14 +351,14 @@ void RedisConnector::on_promotion_reply(const resp::Value& reply) {
     } else {
         known_.info().promotion_seen = seen;
     }
-    if (options_.dates_promotions) promoted_at_ = seen;
+    if (options_.dates_promotions()) promoted_at_ = seen;
     admit();
 }
 
 /// Rules G1, G2: the service decides whether the server may vote, because it knows the other nodes.
 void RedisConnector::admit() {
     if (is_handshake_stale()) return greet();
-    Candidate candidate{known_.former().compare(server(), promoted_at_, options_.dates_promotions,
+    Candidate candidate{known_.former().compare(server(), promoted_at_, options_.dates_promotions(),
                                                 env_.event_now()),
                         known_.former().comparable(server()), promoted_at_};
     // The server has only just become reachable: it was too busy for the previous attempt, or was

@@ -18,9 +18,14 @@ bool agree(Nanos a, Nanos b) { return a - b <= kClockBound && b - a <= kClockBou
 
 }  // namespace
 
+nodes::SafetyMode safety_mode_for(const ServiceOptions& options, std::size_t nodes) {
+    if (options.restart_guard == RestartGuard::strict) return nodes::SafetyMode::strict;
+    const bool doubts = options.restart_guard == RestartGuard::automatic && nodes > 1;
+    return doubts ? nodes::SafetyMode::doubting : nodes::SafetyMode::trusting;
+}
+
 std::string record_key_for(const ServiceOptions& options, std::size_t nodes) {
-    const bool needed = options.restart_guard == RestartGuard::strict ||
-                        (options.restart_guard == RestartGuard::automatic && nodes > 1);
+    const bool needed = safety_mode_for(options, nodes) != nodes::SafetyMode::trusting;
     return needed ? options.prefix + std::string(nodes::kRecordPrefix) : std::string();
 }
 

@@ -11,11 +11,14 @@
 #include <quorumlock/error.h>
 #include <quorumlock/node.h>
 
+#include "lib/nodes/node_uri.h"
 #include "lib/protocol/quarantine.h"
 #include "lib/service/settings.h"
 
 namespace quorumlock::detail {
 
+/// Returns NodeOptions::safety for a service with this many nodes.
+nodes::SafetyMode safety_mode_for(const ServiceOptions& options, std::size_t nodes);
 /// Returns NodeOptions::record_key for a service with this many nodes. The only server needs no
 /// record where it has no quarantine.
 std::string record_key_for(const ServiceOptions& options, std::size_t nodes);
