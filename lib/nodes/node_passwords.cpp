@@ -50,7 +50,7 @@ std::string source_of(const NodeUri& uri) {
 
 /// Null unless the password comes from a file or a variable, and has been read.
 const std::string* last_read(const NodeUri& uri) {
-    const bool is_read = uri.secrets && uri.new_password->empty() && has_secret_elsewhere(uri);
+    const bool is_read = uri.secrets && uri.given->in_use.empty() && has_secret_elsewhere(uri);
     return is_read ? uri.secrets->last(source_of(uri)) : nullptr;
 }
 
@@ -78,7 +78,7 @@ std::string token_from_dapr(const NodeUri& uri, env::Env& env) {
 
 bool read_secret(const NodeUri& uri, env::Env& env, std::string& secret, Cause& why) {
     wipe(secret);
-    secret = uri.new_password->empty() ? uri.password : *uri.new_password;
+    secret = uri.given->in_use.empty() ? uri.password : uri.given->in_use;
     if (!secret.empty()) return true;
     if (!has_secret_elsewhere(uri)) {
         if (uri.is_dapr()) secret = token_from_dapr(uri, env);
@@ -158,8 +158,8 @@ std::optional<Error> check_secrets(const NodeUri& uri) {
 std::string remark_about_password(const NodeUri& uri, std::string_view password) {
     if (std::string remark = remark_about_variables(uri.user, password); !remark.empty())
         return remark;
-    if (!uri.other_form->empty()) return "it was tried with and without its line end";
-    if (uri.secrets && uri.new_password->empty()) {
+    if (!uri.given->other_form.empty()) return "it was tried with and without its line end";
+    if (uri.secrets && uri.given->in_use.empty()) {
         const std::string why(uri.secrets->why_stale(source_of(uri)));
         if (!why.empty()) return "it is the password that was last read, because " + why;
     }
@@ -171,7 +171,7 @@ std::string remark_about_password(const NodeUri& uri, std::string_view password)
     if (unwrapped(password) != password) return "the password has quotes around it";
     if (!is_utf8(password)) return "the password is not UTF-8";
     if (uri.user == "h") return "the user h in Heroku's URLs is a placeholder: remove it";
-    if (!uri.new_password->empty()) return "it is the password that the program has set";
+    if (!uri.given->in_use.empty()) return "it is the password that the program has set";
     return uri.password_file.empty() ? "" : "the whole first line of password_file is the password";
 }
 

@@ -529,9 +529,9 @@ std::string NodeUri::address() const {
     return is_dapr() ? place() + "/" + store : place();
 }
 
-void NodeUri::set_password(std::string_view given) const {
-    *new_password = without_line_end(given);
-    other_form->assign(given == *new_password ? "" : given);
+void NodeUri::set_password(std::string_view text) const {
+    given->in_use = without_line_end(text);
+    given->other_form.assign(text == given->in_use ? "" : text);
 }
 
 HostAndPort NodeUri::reachable(HostAndPort announced) const {

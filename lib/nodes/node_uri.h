@@ -28,6 +28,13 @@ struct AddressMapping {
     HostAndPort from{}, to{};
 };
 
+/// The password that the program has set while the node is open.
+struct GivenPassword {
+    std::string in_use;  ///< Unless it is empty, it replaces the password of the URI.
+    /// A password that came with a line end has two forms. This is the one that is not in use.
+    std::string other_form;
+};
+
 /// redis://[user[:password]@]host[:port][/db]?name=&password_file=&password_env=
 /// unix:///path?db=&user=&name=&password_file=&password_env=
 /// memory:[?name=]
@@ -71,10 +78,8 @@ struct NodeUri {
     std::string label;                   ///< ?name=, else address().
 
     // What changes while a node is open.
-    /// Unless it is empty, it replaces the password. All copies of the URI share it.
-    std::shared_ptr<std::string> new_password = std::make_shared<std::string>();
-    /// A new password that came with a line end has two forms. This is the one that is not in use.
-    std::shared_ptr<std::string> other_form = std::make_shared<std::string>();
+    /// All copies of the URI share it.
+    std::shared_ptr<GivenPassword> given = std::make_shared<GivenPassword>();
     /// One of its servers has sent a byte, so its scheme is right. All copies share it.
     std::shared_ptr<bool> has_replied = std::make_shared<bool>();
     /// The service's memory of the files and variables above. Null: nothing is remembered.
@@ -91,10 +96,10 @@ struct NodeUri {
     }
     bool has_password() const noexcept {
         return !(password.empty() && password_file.empty() && password_env.empty() &&
-                 new_password->empty());
+                 given->in_use.empty());
     }
-    /// Sets new_password, first without its line end.
-    void set_password(std::string_view given) const;
+    /// Sets `given`, first without its line end.
+    void set_password(std::string_view text) const;
     /// Applies `map`.
     HostAndPort reachable(HostAndPort announced) const;
     /// "host:port", "[v6]:port" or the path.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/phrases.h"
+#include "lib/base/wipe.h"
 #include "lib/env/tls.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/cause_advice.h"
@@ -60,6 +61,7 @@ RedisSession::RedisSession(const NodeUri& uri, Nanos limit, env::Env& env, Sessi
       limit_(limit),
       env_(env),
       events_(events),
+      any_has_replied_(uri.has_replied),
       reconnect_probes_(uri, limit, env, pacer_, *this) {
     DialerEvents& self = *this;
     dialer_ = std::make_unique<Dialer>(uri, limit, env, self);
@@ -68,45 +70,21 @@ RedisSession::RedisSession(const NodeUri& uri, Nanos limit, env::Env& env, Sessi
 RedisSession::~RedisSession() = default;
 
 bool RedisSession::read_password(Cause& why) {
-    has_other_form_ = !uri_.other_form->empty();
-    refused_.clear();
-    return read_secret(uri_, env_, password_, why);
-}
-
-/// Rule N20
-bool RedisSession::take_other_form() {
-    if (!std::exchange(has_other_form_, false) || uri_.other_form->empty()) return false;
-    // Another connection may have changed the form already.
-    if (password_ == *uri_.new_password) uri_.new_password->swap(*uri_.other_form);
-    password_ = *uri_.new_password;
-    return true;
+    std::string read;
+    const bool is_read = read_secret(uri_, env_, read, why);
+    password_.begin(read, uri_.given);
+    wipe(read);
+    return is_read;
 }
 
 /// A password file may change before the servers do (rule N20). The owner sees only the last
 /// refusal, so no call fails meanwhile.
 bool RedisSession::take_former_password() {
-    // If the password has worked here, it is the server that has changed first.
-    if (refused_.empty() && password_ == accepted_ && where() == accepted_by_) return false;
-    refused_.push_back(password_);
-    for (std::string& former : fallback_passwords(uri_, accepted_)) {
-        if (former.empty() || std::ranges::count(refused_, former) > 0) continue;
-        password_ = std::move(former);
-        return true;
-    }
-    restore_password();
-    return false;
-}
-
-/// Each server gets the newest password first.
-void RedisSession::restore_password() {
-    if (!refused_.empty()) password_ = std::move(refused_.front());
-    refused_.clear();
+    return password_.take_former(where(), fallback_passwords(uri_, password_.accepted()));
 }
 
 void RedisSession::on_logged_in() {
-    if (!note_login(uri_, where(), password_, refused_)) return;
-    accepted_ = password_;
-    accepted_by_ = where();
+    if (note_login(uri_, where(), password(), password_.refused())) password_.on_accepted(where());
 }
 
 void RedisSession::share_tls_with(const RedisSession& other) {
@@ -144,7 +122,7 @@ void RedisSession::connect_again() {
 
 bool RedisSession::try_next() {
     drop();
-    restore_password();
+    password_.restore();
     if (repeats_failure_ || !dialer_->try_next()) return false;
     restart_wait();
     return true;
@@ -184,7 +162,7 @@ std::string RedisSession::place() const {
 bool RedisSession::is_mute() const noexcept {
     if (!dialer_->accepted() || uri_.tls || heard_ > 0 || pacer_.is_server_known()) return false;
     const bool is_unix = !uri_.path.empty() || uri_.port == 0;
-    return !is_unix && !*uri_.has_replied;
+    return !is_unix && !*any_has_replied_;
 }
 
 std::string RedisSession::mute_remark() const {
@@ -235,7 +213,7 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
                        std::string(uri_.scheme_suffix) + "://",
                    CauseClass::rejected);
     }
-    if (first) *uri_.has_replied = true;
+    if (first) *any_has_replied_ = true;
     events_.on_heard();
     reader_->feed(bytes, size);
     while (number == number_) {
@@ -252,10 +230,10 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
             if (logs_in && take_other_form()) return connect();
             if (logs_in && take_former_password()) return connect_again();
             std::string explained(reply.text);
-            add_remark(explained, remark_about_password(uri_, password_));
+            add_remark(explained, remark_about_password(uri_, password()));
             events_.on_reply({.type = resp::Type::error, .text = explained});
         } else {
-            if (logs_in && reply.type == resp::Type::status && !password_.empty()) on_logged_in();
+            if (logs_in && reply.type == resp::Type::status && !password().empty()) on_logged_in();
             events_.on_reply(reply);
         }
     }

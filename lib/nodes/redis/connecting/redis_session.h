@@ -11,6 +11,7 @@
 #include "lib/env/env.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/connecting/dialer.h"
+#include "lib/nodes/redis/connecting/password_choice.h"
 #include "lib/nodes/redis/connecting/reconnect_pacer.h"
 #include "lib/nodes/redis/connecting/reconnect_probes.h"
 #include "lib/resp/reader.h"
@@ -44,10 +45,9 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     /// Reads the current password. Returns false if it cannot be read, and sets `why`.
     bool read_password(Cause& why);
     /// Begins with this password, in place of read_password().
-    void use_password(std::string_view password) { password_ = password; }
-    /// The server has refused the password. If that came with a line end, the line end may be part
-    /// of it. Returns true, once for each read_password(), if password() is the other form now.
-    bool take_other_form();
+    void use_password(std::string_view password) { password_.begin(password); }
+    /// See PasswordChoice::take_other_form().
+    bool take_other_form() { return password_.take_other_form(); }
     /// Looks up the name and connects to one of its addresses, or only to the given one.
     void connect(const std::string& only = {});
     /// Like connect(), for a server that is silent on another connection. Over TLS it knocks first.
@@ -106,7 +106,7 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     /// To be appended to the text of a timeout. Empty unless is_mute().
     std::string mute_remark() const;
 
-    const std::string& password() const noexcept { return password_; }
+    const std::string& password() const noexcept { return password_.current(); }
     /// Null without TLS, and before connect().
     const std::shared_ptr<env::TlsServer>& tls() const noexcept { return tls_; }
     /// The next connections resume the TLS sessions of `other`, which must have the same options.
@@ -134,7 +134,6 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     void dial(const std::string& only, bool is_beside_silence);
     void connect_again();
     bool take_former_password();
-    void restore_password();
     void on_logged_in();
     bool needs_knock() const noexcept { return tls_ && !pacer_.has_knock_answer(); }
     void on_dialing() override;
@@ -169,13 +168,10 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     std::unique_ptr<Dialer> dialer_;
     std::unique_ptr<resp::Reader> reader_;
     bool greeting_ = false;
-    bool has_other_form_ = false;
     bool replied_ = false;  ///< On this connection.
-    std::string password_;
-    std::vector<std::string> refused_;  ///< The passwords that this address has just refused.
-    std::string accepted_;              ///< The last one from a file or a variable that worked.
-    std::string accepted_by_;           ///< where() it worked.
-    std::string heard_from_;            ///< The last host and port that have replied.
+    PasswordChoice password_;
+    const std::shared_ptr<bool> any_has_replied_;  ///< See NodeUri::has_replied.
+    std::string heard_from_;                       ///< The last host and port that have replied.
     std::uint64_t number_ = 0;
     std::uint32_t heard_ = 0;
     std::uint32_t heard_before_ = 0;  ///< heard_ when this connection was opened.

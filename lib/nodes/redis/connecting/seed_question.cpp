@@ -259,8 +259,7 @@ bool share_password(const NodeUri& uri, NodeUri& seed) {
     seed.password = uri.password;
     seed.password_file = uri.password_file;
     seed.password_env = uri.password_env;
-    seed.new_password = uri.new_password;
-    seed.other_form = uri.other_form;
+    seed.given = uri.given;
     return seed.has_password();
 }
 
