@@ -14,7 +14,8 @@ from ._connection import Connection
 from ._errors import Closed
 from ._lock import Time, ms, text
 from ._log import logger, warn
-from ._mistakes import check_has_run, check_runs_when_called, question
+from ._mistakes import check_runs_when_called, question
+from ._results import check_has_run
 
 _ASYNC_ADVICE = "in asyncio, lead inside `async with locks.acquire(name, wait=None)`"
 

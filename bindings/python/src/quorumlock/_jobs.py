@@ -16,7 +16,8 @@ from ._connection import Connection
 from ._errors import Contended, check
 from ._lock import CancelOnLoss, Lock, Time, ms, text, typed
 from ._log import logger
-from ._mistakes import check_has_run, check_runs_when_called
+from ._mistakes import check_runs_when_called
+from ._results import check_has_run
 
 
 class Run(NamedTuple):

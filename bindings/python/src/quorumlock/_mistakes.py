@@ -7,7 +7,6 @@ import inspect
 import linecache
 import re
 import warnings
-from collections.abc import AsyncGenerator, Awaitable, Coroutine, Generator
 from types import CodeType, FrameType, MethodType
 from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
@@ -109,18 +108,6 @@ def warn_if_registered(function: object) -> None:
         if below and (found := _REGISTERS.match(line)):
             warn_caller(f"this function is called without the lock: put @locked below {found[0]})")
         below = below or (line.startswith("@") and "locked(" in line)
-
-
-def check_has_run(result: object, advice: str) -> None:
-    """Refuses the result of a function that has put off its work."""
-    if isinstance(result, Awaitable):
-        if isinstance(result, Coroutine):
-            result.close()
-        raise TypeError(f"the function returned an awaitable: {advice}")
-    if isinstance(result, (Generator, AsyncGenerator)):
-        raise TypeError("the function returned a generator, which would run after the release")
-    if type(result).__module__ == "contextlib" and hasattr(result, "gen"):
-        raise TypeError("a @contextmanager would run after the release: acquire the lock inside it")
 
 
 class _Answer:

@@ -19,7 +19,6 @@ from ._holds import Hold, holds_of
 from ._lock import Acquire, CancelOnLoss, Lock, Time, aend_block, end_block, text, typed
 from ._log import warn
 from ._mistakes import (
-    check_has_run,
     check_runs_when_called,
     question,
     refused_message,
@@ -29,6 +28,7 @@ from ._mistakes import (
     warn_if_registered,
 )
 from ._owner import Receiver, current_task
+from ._results import check_has_run
 
 F = TypeVar("F", bound=Callable[..., Any])
 
