@@ -15,7 +15,7 @@ from ._errors import Closed
 from ._lock import Time, ms, text
 from ._log import logger, warn
 from ._mistakes import check_runs_when_called, question
-from ._results import check_has_run
+from ._results import check_result
 
 _ASYNC_ADVICE = "in asyncio, lead inside `async with locks.acquire(name, wait=None)`"
 
@@ -45,6 +45,7 @@ class Election(_c.Unique):
         self._changed = threading.Condition()
         self._error: Exception | None = None
         self._ended = False
+        self._left: list[tuple[object, object]] = []  # Functions of the last term, and their unfinished results.
         self._warned_process = 0
         self._block_thread: int | None = None  # It does the leader's work in a `with` block.
         # The program finds out whether it leads.
@@ -101,6 +102,10 @@ class Election(_c.Unique):
         with self._calls:  # The leader's loop keeps the lock until it has stopped.
             resigned = _c.resign(self._election)
             self._notify()
+            while self._left:
+                function, result = self._left.pop()
+                if work := check_result(result, None):
+                    warn(self.name, work.outlasts_lock(function))
         self._connection.wait(resigned)
 
     def __bool__(self) -> bool:
@@ -183,9 +188,10 @@ class Election(_c.Unique):
                 return
             if event == _c.ELECTED:
                 self._error = None
+                self._left.clear()
             self._notify()
             if event == _c.TERM_LOST and self._on_lost is not None:
-                check_has_run(self._on_lost(), _ASYNC_ADVICE)
+                self._check(self._on_lost, self._on_lost(), leads=False)
             elif event == _c.ELECTED and not (self._on_elected is None and self._on_term is None):
                 self._lead(term, stop)
 
@@ -195,11 +201,19 @@ class Election(_c.Unique):
         threading.Thread(target=self._watch, args=watch, name="quorumlock-term", daemon=True).start()
         try:
             if self._on_elected is not None:
-                check_has_run(self._on_elected(term), _ASYNC_ADVICE)
+                self._check(self._on_elected, self._on_elected(term), leads=True)
             if self._on_term is not None and not stop.is_set():
-                check_has_run(self._on_term(term, stop), _ASYNC_ADVICE)
+                self._check(self._on_term, self._on_term(term, stop), leads=True)
         finally:
             returned.set()
+
+    def _check(self, function: object, result: object, leads: bool) -> None:
+        """A leader keeps the lock after its function has returned, so running work has until the release."""
+        work = check_result(result, _ASYNC_ADVICE)
+        if work and not work.started:
+            warn(self.name, work.never_ran(function))
+        elif work and leads:
+            self._left.append((function, result))
 
     def _watch(self, end: _c.Ticket, stop: threading.Event, returned: threading.Event) -> None:
         """The election's thread may be busy with the leader's loop."""

@@ -16,8 +16,8 @@ from ._connection import Connection
 from ._errors import Contended, check
 from ._lock import CancelOnLoss, Lock, Time, ms, text, typed
 from ._log import logger
-from ._mistakes import check_runs_when_called
-from ._results import check_has_run
+from ._mistakes import check_runs_when_called, warn_caller
+from ._results import Unfinished, check_result
 
 
 class Run(NamedTuple):
@@ -99,6 +99,11 @@ def _call(function: Callable[..., object], lock: Lock) -> object:
     return function()
 
 
+def _counts(unfinished: Unfinished | None) -> bool:
+    """False if the job never started. If a part of it may have run, a failure would repeat that part."""
+    return unfinished is None or unfinished.started
+
+
 class _LeftRunning(threading.local):
     """The jobs whose futures may be waiting for this thread."""
 
@@ -129,6 +134,8 @@ class Job:
         self._connection, self._name, self._function = connection, name, function
         self._arguments = (connection.service, text("job", name), ms("period", period), options)
         self._options = options
+        self._result: object = None  # Of the function.
+        self._advice: str | None = "use aonce()"  # None if the result was awaited.
         connection.log.follow()
 
     def run(self) -> Run:
@@ -139,9 +146,8 @@ class Job:
             return _run_of(turn, ran=False)
         work = _pools.Work(None)
         try:
-            result = _call(self._function, self._begin(turn))
-            check_has_run(result, "use aonce()")
-            work = _pools.Work(result)
+            self._result = _call(self._function, self._begin(turn))
+            work = _pools.Work(self._result)
             if work.may_need_this_thread() and work.stalls():
                 return self._leave_running(turn, work)
         except BaseException:
@@ -161,11 +167,8 @@ class Job:
         try:
             result = _call(self._function, lock)
             if isinstance(result, Awaitable):
-                result = await result
-            else:
-                check_has_run(result, "")
-            if asyncio.isfuture(result):
-                await result
+                result, self._advice = await result, None
+            self._result = await result if asyncio.isfuture(result) else result
             work = _pools.Work(result)
             if work.may_need_this_thread() and await asyncio.to_thread(work.stalls):
                 watch.end(None)
@@ -174,6 +177,7 @@ class Job:
                 await asyncio.gather(*waits, return_exceptions=True)
                 for each in waits:
                     each.result()
+            unfinished = check_result(self._result, self._advice)
         except BaseException as error:
             loss, end = watch.end(error), self._fail(turn, work)
             if end and not isinstance(error, GeneratorExit):  # Otherwise the event loop is gone.
@@ -182,7 +186,8 @@ class Job:
                 raise loss from error
             raise
         watch.end(None)
-        return _run_of(await self._connection.get_async(_c.end_job(turn, True)), ran=True)
+        await self._connection.wait_async(end := _c.end_job(turn, _counts(unfinished)))
+        return self._report(end, unfinished)
 
     def _begin(self, turn: _c.Ticket) -> Lock:
         self._started = datetime.now(timezone.utc)
@@ -195,11 +200,25 @@ class Job:
     def _finish(self, turn: _c.Ticket, work: _pools.Work) -> Run:
         try:
             work.wait()
+            unfinished = check_result(self._result, self._advice)
         except BaseException:
             if end := self._fail(turn, work):
                 self._connection.wait(end)
             raise
-        return _run_of(self._connection.get(_c.end_job(turn, True)), ran=True)
+        self._connection.wait(end := _c.end_job(turn, _counts(unfinished)))
+        return self._report(end, unfinished)
+
+    def _report(self, end: _c.Ticket, unfinished: Unfinished | None) -> Run:
+        """Warns after the run is recorded, so that `-W error` does not change the record."""
+        run = _run_of(end, ran=True) if _counts(unfinished) else self._uncounted()
+        if unfinished is not None and unfinished.started:
+            warn_caller(unfinished.outlasts_lock(self._function))
+        elif unfinished is not None:
+            warn_caller(f"the run is recorded as failed, because {unfinished.never_ran(self._function)}")
+        return run
+
+    def _uncounted(self) -> Run:
+        return Run(True, f"{socket.gethostname()}, pid {os.getpid()}", self._started, timedelta())
 
     def _fail(self, turn: _c.Ticket, work: _pools.Work) -> Any:
         """Ends the run, and returns that ticket. Futures outlast an exit or a cancellation of their
@@ -220,7 +239,7 @@ class Job:
 
     def _leave_running(self, turn: _c.Ticket, work: _pools.Work) -> Run:
         """Frees this thread for the job's futures. The run keeps its lock until they are done."""
-        left = Run(True, f"{socket.gethostname()}, pid {os.getpid()}", self._started, timedelta())
+        left = self._uncounted()
         _left_running.jobs += ((self, left, work),)
         self._finish_later(turn, work)
         return left

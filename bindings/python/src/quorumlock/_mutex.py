@@ -8,7 +8,6 @@ import sys
 import threading
 import warnings
 import weakref
-from concurrent.futures import Future
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any, Callable, NoReturn, TypeVar, cast
 
@@ -28,7 +27,7 @@ from ._mistakes import (
     warn_if_registered,
 )
 from ._owner import Receiver, current_task
-from ._results import check_has_run
+from ._results import check_result
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -371,18 +370,19 @@ class Decorator:
         def start(arguments: Any, keywords: Any) -> Acquire:
             return self._acquire(name(*arguments, **keywords) if callable(name) else name)
 
+        def checked(result: object, advice: str | None) -> object:
+            if work := check_result(result, advice):
+                warn_caller(work.outlasts_lock(function))
+            return result
+
         @functools.wraps(function)
         async def in_asyncio(*arguments: Any, **keywords: Any) -> Any:
             async with start(arguments, keywords):
-                return await function(*arguments, **keywords)
+                return checked(await function(*arguments, **keywords), None)
 
         @functools.wraps(function)
         def blocking(*arguments: Any, **keywords: Any) -> Any:
             with start(arguments, keywords):
-                result = function(*arguments, **keywords)
-                check_has_run(result, "decorate an `async def` function")
-                if isinstance(result, Future) and not result.done():
-                    warn_caller("the lock is released before the returned future is done")
-                return result
+                return checked(function(*arguments, **keywords), "decorate an `async def` function")
 
         return cast(F, in_asyncio if iscoroutinefunction(function) else blocking)

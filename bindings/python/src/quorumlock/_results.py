@@ -2,16 +2,120 @@
 
 from __future__ import annotations
 
+import asyncio
+import dis
+import inspect
+import sys
 from collections.abc import AsyncGenerator, Awaitable, Coroutine, Generator
+from concurrent.futures import Future
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
+from typing import Any, NamedTuple
+
+_WORK = (Future, Awaitable, Generator, AsyncGenerator)
+# Most results consist of these types, which need no slower test.
+_VALUES = frozenset((type(None), bool, int, float, str, bytes))
+_COLLECTIONS = frozenset((list, tuple, set, frozenset, dict))
 
 
-def check_has_run(result: object, advice: str) -> None:
-    """Refuses the result of a function that has put off its work."""
+class Unfinished(NamedTuple):
+    """Work in the result of a function."""
+
+    kind: str
+    started: bool  #: False only if it is certain that none of it has run.
+
+    def outlasts_lock(self, function: object) -> str:
+        return (
+            f"the lock is released before the returned {self.kind} is done: "
+            f"finish that work inside {_name_of(function)}"
+        )
+
+    def never_ran(self, function: object) -> str:
+        return f"nobody has run the {self.kind} that {_name_of(function)} returned: run it inside that function"
+
+
+def check_result(result: object, advice: str | None) -> Unfinished | None:
+    """The check for every call that runs a user's function under a lock. Returns the work that is
+    left in the result, or in the items of a list, tuple, set or dict.
+
+    If the result was not awaited, pass `advice`. An awaitable or a generator is then a TypeError.
+    All else is only worth a warning, because working programs return it."""
+    if type(result) in _VALUES:
+        return None
+    if advice is not None and type(result) not in _COLLECTIONS:
+        _refuse(result, advice)
+    return _unfinished(result, depth=2)
+
+
+def _refuse(result: object, advice: str) -> None:
     if isinstance(result, Awaitable):
         if isinstance(result, Coroutine):
             result.close()
         raise TypeError(f"the function returned an awaitable: {advice}")
     if isinstance(result, (Generator, AsyncGenerator)):
         raise TypeError("the function returned a generator, which would run after the release")
-    if type(result).__module__ == "contextlib" and hasattr(result, "gen"):
+    if _is_of_contextlib(type(result)) and hasattr(result, "gen"):
         raise TypeError("a @contextmanager would run after the release: acquire the lock inside it")
+
+
+def _unfinished(result: Any, depth: int) -> Unfinished | None:
+    """Goes by types, because isinstance() evaluates a lazy object. `depth` is the number of futures
+    that it opens: pool.submit() of a coroutine function only makes a coroutine."""
+    items = _items_of(result)
+    if _VALUES.issuperset(map(type, items)) or not any(map(_may_be_work, set(map(type, items)))):
+        return None
+    found = [_state_of(each, depth) for each in items]
+    if (first := next(filter(None, found), None)) is None:
+        return None
+    return first._replace(started=any(each is None or each.started for each in found))
+
+
+def _items_of(result: Any) -> tuple[object, ...]:
+    """A copy, because another thread may change the result. A subclass may be lazy."""
+    if type(result) is dict:
+        return tuple(result.values())
+    return tuple(result) if type(result) in _COLLECTIONS else (result,)
+
+
+def _may_be_work(kind: type) -> bool:
+    return issubclass(kind, _WORK) or _is_of_contextlib(kind)
+
+
+def _is_of_contextlib(kind: type) -> bool:
+    return getattr(kind, "__module__", None) == "contextlib"
+
+
+def _state_of(item: Any, depth: int) -> Unfinished | None:
+    kind = type(item)
+    if _is_of_contextlib(kind):
+        kind = type(item := getattr(item, "gen", None))
+    if issubclass(kind, Future):
+        if not item.done():
+            return Unfinished("future", started=True)
+        has_result = not item.cancelled() and item.exception() is None
+        return _unfinished(item.result(), depth - 1) if has_result and depth else None
+    if issubclass(kind, asyncio.Future):  # Reading its error would keep asyncio from logging it.
+        return None if item.done() else Unfinished("task or future", started=True)
+    if kind is CoroutineType:
+        created = inspect.getcoroutinestate(item) == inspect.CORO_CREATED
+        return None if item.cr_frame is None else Unfinished("coroutine", not created)
+    if kind is GeneratorType:
+        created = inspect.getgeneratorstate(item) == inspect.GEN_CREATED
+        return None if item.gi_frame is None else Unfinished("generator", not created)
+    if kind is AsyncGeneratorType:
+        return None if item.ag_frame is None else Unfinished("generator", _has_started(item))
+    if issubclass(kind, _WORK):  # Its state is unknown.
+        return Unfinished("awaitable" if issubclass(kind, Awaitable) else "generator", started=True)
+    return None
+
+
+def _has_started(generator: Any) -> bool:
+    if sys.version_info >= (3, 12):
+        return inspect.getasyncgenstate(generator) != inspect.AGEN_CREATED
+    else:
+        at: int = generator.ag_frame.f_lasti
+        return at >= 0 and dis.opname[generator.ag_code.co_code[at]] != "RETURN_GENERATOR"
+
+
+def _name_of(function: object) -> str:
+    """Python shows a warning once for each text. With the name of a lock, it would store one for each."""
+    return f"{getattr(function, '__qualname__', type(function).__name__)}()"

@@ -1,0 +1,196 @@
+"""Every call that runs a function of the user notices work that the function has left unfinished."""
+
+import asyncio
+import contextlib
+import inspect
+import threading
+import warnings
+from concurrent.futures import Future, ThreadPoolExecutor
+
+import pytest
+from conftest import eventually
+
+import quorumlock
+
+
+@pytest.fixture
+def locks():
+    with quorumlock.connect("memory:") as locks:
+        yield locks
+
+
+@pytest.fixture
+def said():
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        warnings.filterwarnings("ignore", "coroutine .* was never awaited")
+        yield caught
+
+
+async def coroutine():
+    pass
+
+
+def generator():
+    yield 1
+    yield 2
+
+
+def async_generator(item=1):
+    async def closure():  # Its code begins with other instructions than that of a global function.
+        yield item
+        yield item
+
+    return closure()
+
+
+def advanced(its, steps):
+    for _ in range(steps):
+        with contextlib.suppress(StopIteration, StopAsyncIteration):
+            its.asend(None).send(None) if inspect.isasyncgen(its) else its.send(None)
+    return its
+
+
+def done(future, result=None):
+    future.set_result(result)
+    return future
+
+
+class Query:
+    """Only its own library knows whether this is work or a value."""
+
+    def __await__(self):
+        return iter(())
+
+
+NOT_STARTED = {
+    "coroutine": coroutine,
+    "generator": generator,
+    "async generator": async_generator,
+    "context manager": contextlib.contextmanager(generator),
+    "async context manager": contextlib.asynccontextmanager(async_generator),
+    "list": lambda: [coroutine(), coroutine()],
+    "dict": lambda: {"a": coroutine()},
+    "result of a future": lambda: done(Future(), coroutine()),
+}
+STARTED = {
+    "generator": lambda: advanced(generator(), 1),
+    "async generator": lambda: advanced(async_generator(), 1),
+    "tasks": lambda: {asyncio.ensure_future(asyncio.sleep(3600))},
+    "one of several": lambda: (200, generator()),
+    "other awaitable": Query,
+}
+FINISHED = {
+    "none": lambda: None,
+    "empty": list,
+    "data": lambda: {"rows": [1, 2], "more": iter([3])},
+    "future": lambda: done(Future()),
+    "asyncio future": lambda: done(asyncio.Future()),
+    "futures": lambda: [done(Future()), done(asyncio.Future())],
+    "coroutine": lambda: [advanced(coroutine(), 1)],
+    "generator": lambda: advanced(generator(), 3),
+    "async generator": lambda: advanced(async_generator(), 3),
+}
+
+
+def each_of(results):
+    return pytest.mark.parametrize("make", results.values(), ids=list(results))
+
+
+def as_async(make):
+    async def function():
+        return make()
+
+    return function
+
+
+def outcomes(locks):
+    return [run.outcome for run in locks.job_history("job").runs]
+
+
+@each_of({**NOT_STARTED, **{f"started {kind}": make for kind, make in STARTED.items()},
+          "future": Future, "task": lambda: asyncio.ensure_future(coroutine())})
+def test_a_decorated_coroutine_function_warns_and_returns_its_result(locks, said, make):
+    async def main():
+        assert await locks.locked("a")(as_async(lambda: made.append(make()) or made[0]))() is made[0]
+
+    made = []
+    asyncio.run(main())
+    [warning] = said
+    assert "the lock is released before" in str(warning.message) and warning.filename == __file__
+
+
+@each_of(FINISHED)
+def test_finished_work_is_an_ordinary_result(locks, said, make):
+    asyncio.run(locks.locked("a")(as_async(make))())
+    assert asyncio.run(locks.aonce("job", 60, as_async(make))).ran
+    assert outcomes(locks) == ["succeeded"] and not said
+
+
+@pytest.mark.parametrize("kind", ["list", "dict", "result of a future"])
+def test_a_decorated_function_warns_of_work_inside_its_result(locks, said, kind):
+    assert locks.locked("a")(NOT_STARTED[kind])()
+    assert len(said) == 1
+
+
+@each_of(NOT_STARTED)
+@pytest.mark.parametrize("form", ["async def", "task", "once", "once in a pool"])
+def test_a_job_that_never_started_does_not_count(locks, said, make, form):
+    if form == "async def":
+        assert not asyncio.run(locks.aonce("job", 60, as_async(make))).counts_for
+    elif form == "task":
+        asyncio.run(locks.aonce("job", 60, as_async(lambda: asyncio.ensure_future(as_async(make)()))))
+    elif form == "once":
+        try:
+            locks.once("job", 60, lambda: make())
+        except TypeError as error:
+            said.append(error)
+    else:
+        with ThreadPoolExecutor(1) as pool:
+            locks.once("job", 60, lambda: pool.submit(make))
+    assert outcomes(locks) == ["failed"] and len(said) == 1
+    assert locks.once("job", 60, dict).ran
+
+
+@each_of(STARTED)
+def test_a_job_that_may_have_done_work_counts_and_warns(locks, said, make):
+    assert asyncio.run(locks.aonce("job", 60, as_async(make))).ran
+    assert outcomes(locks) == ["succeeded"] and len(said) == 1
+
+
+def test_a_warning_that_is_an_error_does_not_fail_the_run(locks):
+    with pytest.raises(RuntimeWarning):
+        locks.once("job", 60, STARTED["one of several"])
+    assert outcomes(locks) == ["succeeded"]
+
+
+def test_the_check_leaves_the_error_of_a_task_unretrieved(locks):
+    async def main():
+        asyncio.get_running_loop().set_exception_handler(lambda _, context: errors.append(context))
+        await locks.locked("a")(as_async(failed))()
+
+    def failed():
+        (future := asyncio.Future()).set_exception(ArithmeticError())
+        return future
+
+    errors = []
+    asyncio.run(main())
+    assert len(errors) == 1
+
+
+@pytest.mark.parametrize("function", ["on_elected", "on_term"])
+@pytest.mark.parametrize("finishes", [False, True])
+def test_a_leaders_future_is_reported_if_it_outlasts_the_lock(locks, caplog, function, finishes):
+    future, called = Future(), threading.Event()
+    with locks.elect("a", **{function: lambda *_: called.set() or future}):
+        assert called.wait(30)
+        if finishes:
+            future.set_result(None)
+    assert caplog.text.count("released before the returned future") == (not finishes)
+
+
+def test_a_leaders_work_that_never_started_is_reported_at_once(locks, caplog):
+    with locks.elect("a", on_elected=lambda term: [generator()]) as election:
+        eventually(lambda: "nobody has run" in caplog.text)
+        assert election.leads()
+    assert len(caplog.records) == 1
