@@ -62,11 +62,12 @@ def _release_all_in_child() -> None:
 
 
 def _block(ticket: _c.Ticket, timeout: int) -> None:
-    if threading.get_ident() == threading.main_thread().ident:
-        while not 0 <= timeout <= 50:  # Python handles Ctrl-C between the calls.
-            if _c.wait(ticket, 50):
-                return
-            timeout -= 50 if timeout > 0 else 0
+    while not 0 <= timeout <= 50:  # Python handles Ctrl-C between the calls.
+        if _c.wait(ticket, 50):
+            return
+        timeout -= 50 if timeout > 0 else 0
+        if threading.get_ident() != threading.main_thread().ident:  # Most waits end before this question.
+            break
     _c.wait(ticket, timeout)
 
 
@@ -110,7 +111,8 @@ class Connection:
                 self._passwords.serve_until(ticket)
             if not _green.wait(ticket, timeout):
                 _block(ticket, timeout)
-            _exit.end_daemon_thread()
+            if _exit.exiting:
+                _exit.end_daemon_thread()
             self.log.flush()
         except BaseException:
             ticket.free()

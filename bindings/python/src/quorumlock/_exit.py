@@ -5,17 +5,14 @@ from __future__ import annotations
 import asyncio
 import sys
 import threading
+from typing import Callable
 
 from . import _c
 
 exiting = False
 
-
-def running_loop() -> asyncio.AbstractEventLoop | None:
-    try:
-        return asyncio.get_running_loop()
-    except RuntimeError:
-        return None
+# asyncio exports this form too. It returns None, which is much faster than raising an exception.
+running_loop: Callable[[], asyncio.AbstractEventLoop | None] = asyncio._get_running_loop
 
 
 def end_daemon_thread() -> None:

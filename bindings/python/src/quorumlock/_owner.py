@@ -9,6 +9,7 @@ import weakref
 from typing import Any, Callable
 
 from . import _green
+from ._exit import running_loop
 
 # A context never forgets a variable, so they are used again. One variable for all owners would have
 # to be copied at each acquire.
@@ -17,10 +18,7 @@ _spare_variables: list[contextvars.ContextVar[object]] = []
 
 def _runner() -> Any:
     """The task, greenlet or thread that is running."""
-    try:
-        task = asyncio.current_task()
-    except RuntimeError:  # No event loop runs.
-        task = None
+    task = None if (loop := running_loop()) is None else asyncio.current_task(loop)
     return task or _green.current() or threading.current_thread()
 
 
