@@ -11,7 +11,7 @@ from collections.abc import Awaitable
 from datetime import datetime, timedelta, timezone
 from typing import Any, Callable, NamedTuple
 
-from . import _c, _pools
+from . import _c, _nesting, _pools
 from ._connection import Connection
 from ._errors import Contended, check
 from ._lock import CancelOnLoss, Lock, Time, ms, text, typed
@@ -193,8 +193,9 @@ class Job:
         self._started = datetime.now(timezone.utc)
         if not (handle := _c.job_lock(turn)):
             raise MemoryError
-        lock = Lock((self._name,), handle, self._connection)
+        lock = self._lock = Lock((self._name,), handle, self._connection, shared=self._options.parallel != 0)
         lock._entered = True  # The end of a `with` block would release it before the run is recorded.
+        _nesting.enter(lock)
         return lock
 
     def _finish(self, turn: _c.Ticket, work: _pools.Work) -> Run:
@@ -235,6 +236,7 @@ class Job:
             except Exception:
                 logger.exception("quorumlock: %r failed after once() had returned", self._name)
 
+        _nesting.leave(self._lock)
         work.then(finish)
 
     def _leave_running(self, turn: _c.Ticket, work: _pools.Work) -> Run:

@@ -12,13 +12,15 @@ from numbers import Real
 from types import FrameType
 from typing import Any, Callable, NoReturn, SupportsIndex, TypeVar, Union, cast
 
-from . import _c
+from . import _c, _nesting
 from ._connection import Connection
 from ._errors import Closed, InvalidArgument, LockLost, NotHeld, check, error_of, make_error
 from ._exit import running_loop
 from ._mistakes import (
     dropped_message,
+    own_lock_message,
     question,
+    warn_caller,
     warn_if_discarded,
     warn_if_loop_blocked,
     warn_if_slow,
@@ -101,16 +103,28 @@ class Lock(_c.Unique):
     Any thread may call any method. Methods that begin with an `a` are for asyncio.
     """
 
-    __slots__ = ("name", "names", "_lock", "_connection", "_entered", "_table", "_watch", "_seen")
+    __slots__ = (
+        "name", "names", "_lock", "_connection", "_entered", "_table", "_watch", "_seen",
+        "_shared", "_semaphore", "__weakref__",
+    )
 
     name: str  #: For a slot it is the name of the slot's own lock, such as "{crawler}:3".
     names: tuple[str, ...]  #: The name of each lock, if you acquired several at once.
 
-    def __init__(self, names: tuple[str, ...], lock: _c.Lock, connection: Connection) -> None:
+    def __init__(
+        self,
+        names: tuple[str, ...],
+        lock: _c.Lock,
+        connection: Connection,
+        shared: bool = False,
+        semaphore: str | None = None,
+    ) -> None:
         self.name = ", ".join(names)
         self.names = names
         self._connection = connection
         self._entered = False
+        self._shared = shared  # It may be a reader's.
+        self._semaphore = semaphore  # The name whose slots it holds.
         self._table: _c.Table | None = None  # Keeps the lock of a Mutex that is gone.
         self._watch: CancelOnLoss | None = None
         self._lock = lock
@@ -177,9 +191,11 @@ class Lock(_c.Unique):
         writes first. Afterwards `fence` and `token` are the reader's.
 
         Raises LockLost, or NoQuorum: then you still hold the lock, and may try again."""
+        self._shared = True
         self._connection.get(_c.downgrade(self._lock))
 
     async def adowngrade(self) -> None:
+        self._shared = True
         await self._connection.get_async(_c.downgrade(self._lock))
 
     def release(self, *, wait: bool = True) -> None:
@@ -253,6 +269,7 @@ class Lock(_c.Unique):
             raise NotHeld(f"the lock {self.name!r} is not held any more: acquire it again")
         if self._entered:
             raise RuntimeError(f"the lock {self.name!r} is in a `with` block already")
+        _nesting.enter(self)
         if _c.begin_block(self._lock) != _c.OK:
             raise Closed("the service is closed")
         self._entered = True
@@ -353,7 +370,7 @@ class Acquire(_c.Unique):
     lock = await locks.acquire("orders:42")
     """
 
-    __slots__ = ("_names", "_several", "_options", "_connect", "_lock", "_handover", "_table")
+    __slots__ = ("_names", "_several", "_options", "_connect", "_lock", "_handover", "_table", "_nested_mutex")
 
     def __init__(
         self,
@@ -364,6 +381,7 @@ class Acquire(_c.Unique):
     ) -> None:
         self._handover = handover
         self._table: _c.Table | None = None  # Of a Mutex.
+        self._nested_mutex = False  # The caller of that Mutex holds one of the same name.
         self._several = not isinstance(name, (str, bytes)) and isinstance(name, Iterable)
         self._names: tuple[str, ...] = tuple(name) if self._several else (cast(str, name),)
         self._options = options
@@ -394,11 +412,13 @@ class Acquire(_c.Unique):
                 raise RuntimeError(str(error_of(ticket)))
             raise error_of(ticket)
         if not self._options.slots and self._handover is None:
-            return Lock(self._names, lock, connection)
+            return Lock(self._names, lock, connection, self._options.shared != 0)
         names: list[str] = []
         while name := _c.resource_at(lock, len(names)):
             names.append(name.decode(errors="replace"))
-        return Lock(tuple(names), lock, connection)
+        if self._handover is not None:
+            return Lock(tuple(names), lock, connection, shared=True)
+        return Lock(tuple(names), lock, connection, semaphore=self._names[0])
 
     def get(self) -> Lock:
         """Blocks until you hold the lock, and returns it."""
@@ -409,6 +429,8 @@ class Acquire(_c.Unique):
 
     def _get(self, if_slow: tuple[int, Callable[[], None]] | None = None) -> Lock:
         connection, ticket = self._start()
+        if self._options.wait >= _nesting.ENDLESS_MS and self._warn_if_own(connection, ticket):
+            if_slow = None  # One warning is enough.
         if self._options.wait > 0 and running_loop() is not None:
             warn_if_loop_blocked(connection, ticket, ", ".join(self._names))
         elif if_slow is not None:
@@ -418,8 +440,21 @@ class Acquire(_c.Unique):
 
     async def _get_async(self) -> Lock:
         connection, ticket = self._start()
+        if self._options.wait >= _nesting.ENDLESS_MS:
+            self._warn_if_own(connection, ticket)
         await connection.wait_async(ticket)
         return self._take(ticket, connection)
+
+    def _warn_if_own(self, connection: Connection, ticket: _c.Ticket) -> bool:
+        """Warns, and returns True, if the caller waits for itself. Working programs end such a wait with
+        a signal or an expiry, so `-W error` makes it an error only between two mutexes."""
+        try:
+            if (name := _nesting.own_obstacle(connection, self._names, self._options)) is not None:
+                warn_caller(own_lock_message(name), may_raise=self._nested_mutex)
+        except BaseException:
+            ticket.free()
+            raise
+        return name is not None
 
     def __await__(self) -> Generator[Any, None, Lock]:
         lock = yield from self._get_async().__await__()

@@ -42,12 +42,25 @@ def unused_mutex_message(name: str) -> str:
     )
 
 
-def warn_caller(message: str) -> None:
-    """Warns at the line that has called into this package."""
+def own_lock_message(name: str) -> str:
+    return (
+        f"you hold the lock {name!r} and now wait for it: release it first. "
+        "rlock() is only for nested calls of one piece of work"
+    )
+
+
+def warn_caller(message: str, may_raise: bool = True) -> None:
+    """Warns at the line that has called into this package. Without `may_raise`, `-W error` only shows it."""
     level, frame = 1, inspect.currentframe()
     while frame is not None and frame.f_globals.get("__package__") == __package__:
         level, frame = level + 1, frame.f_back
-    warnings.warn(message, RuntimeWarning, stacklevel=level)
+    try:
+        warnings.warn(message, RuntimeWarning, stacklevel=level)
+    except RuntimeWarning as warning:
+        if may_raise:
+            raise
+        place = ("sys", 1) if frame is None else (frame.f_code.co_filename, frame.f_lineno)
+        warnings.showwarning(warning, RuntimeWarning, *place)
 
 
 def warn_if_loop_blocked(connection: Connection, ticket: _c.Ticket, name: str) -> None:

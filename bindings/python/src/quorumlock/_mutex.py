@@ -166,9 +166,9 @@ class Mutex(_c.Unique):
         __exit__ = _Exit()
 
     async def __aenter__(self) -> Lock:
-        if (outer := self._outer(waits_forever=True)) is not None:
+        if (outer := self._outer()) is not None and self._reentrant:
             return self._enter_again(outer, None)
-        start, table = self._first(None)
+        start, table = self._first(None, outer)
         if_slow = self._deadlock_warning()
         timer = None if if_slow is None else asyncio.get_running_loop().call_later(*if_slow)
         try:
@@ -186,18 +186,18 @@ class Mutex(_c.Unique):
         if (verdict := holds_of(connection).end(hold)) is not None:
             await aend_block(connection, verdict, error, hold.watch)
 
-    def _first(self, wait: Time | None) -> tuple[Acquire, _c.Table]:
+    def _first(self, wait: Time | None, outer: Hold | None = None) -> tuple[Acquire, _c.Table]:
         table = _c.table_new(self._connect().service)
         if not table:
             raise MemoryError
         start = self._start(wait)
-        start._table = table
+        start._table, start._nested_mutex = table, outer is not None
         return start, table
 
     def _take(self, wait: Time | None, block: weakref.ref[Any] | None) -> Lock:
-        if (outer := self._outer(waits_forever=wait is None)) is not None:
+        if (outer := self._outer()) is not None and self._reentrant:
             return self._enter_again(outer, block)
-        (start, table), hold = self._first(wait), None
+        (start, table), hold = self._first(wait, outer), None
         try:
             receiver = None if block is not None else Receiver.of(self._maker)
             lock = start._get(self._deadlock_warning() if wait is None else None).__enter__()
@@ -236,20 +236,12 @@ class Mutex(_c.Unique):
     def _own(self) -> Hold | None:
         return self._find(Hold.is_caller) or self._find(Hold.on_this_runner)
 
-    def _outer(self, waits_forever: bool) -> Hold | None:
-        """The hold that a re-entrant acquire joins."""
+    def _outer(self) -> Hold | None:
+        """The caller's hold, which a re-entrant acquire joins."""
         self._used = True
         if self._reminder is not None:
             self._reminder.due = False
-        hold = self._find(lambda each: each.is_caller() and not each.disowned)
-        if hold is None or self._reentrant:
-            return hold
-        if waits_forever and hold.lock.held():
-            warn_caller(
-                f"you hold the lock {self.name!r} and now wait for it: release it first. "
-                "rlock() is only for nested calls of one piece of work"
-            )
-        return None
+        return self._find(lambda each: each.is_caller() and not each.disowned)
 
     def _deadlock_warning(self) -> tuple[int, Callable[[], None]] | None:
         """When and how to warn that the holder may be waiting for this caller."""
