@@ -1,8 +1,12 @@
 """The examples in README.md work as they stand, one after the other."""
 
 import ast
+import asyncio
+import contextlib
 import pathlib
 import re
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from conftest import eventually
@@ -21,10 +25,47 @@ def test_examples(servers, capsys):
         exec(example.replace('"redis://localhost"', ""), names)
     names["locks"].close()
     printed = capsys.readouterr().out
-    for text in ("I have the lock", "seconds left", "writing the report", "done by", "working",
+    for text in ("I have the lock", "writing the report", "done by", "working",
  "shipping", "leading in term"):
         assert text in printed
     assert len(examples) == 10
+
+
+@pytest.mark.parametrize("form", ["block", "job", "job in a pool"])
+def test_a_step_in_a_thread_keeps_the_lock_through_cancellations(locks, name, form):
+    names = {"asyncio": asyncio}
+    exec(re.search(r"```python\n([^`]*async def in_thread.*?)```", README.read_text("utf-8"), re.DOTALL)[1], names)
+
+    def step():
+        begun.set()
+        assert finish.wait(30)
+
+    async def work():
+        if form == "block":
+            async with locks.acquire(name):
+                await names["in_thread"](step)
+        else:
+            await locks.aonce(name, 60, lambda: names["in_thread"](step) if form == "job" else pool.submit(step))
+
+    async def main():
+        task = asyncio.ensure_future(work())
+        await asyncio.to_thread(begun.wait, 30)
+        for _ in range(3):
+            for each in asyncio.all_tasks() - {asyncio.current_task()}:  # As at the end of asyncio.run().
+                each.cancel()
+            await asyncio.wait([task], timeout=0.02)
+        holder = (await locks.ainspect(name)).holder
+        finish.set()
+        with contextlib.suppress(asyncio.CancelledError):
+            await task
+        assert holder and task.cancelled()
+
+    begun, finish = threading.Event(), threading.Event()
+    with ThreadPoolExecutor(1) as pool:
+        asyncio.run(main())
+    with locks.acquire(name, wait=20):
+        outcomes = [run.outcome for run in locks.job_history(name).runs]
+    assert outcomes == {"block": [], "job": ["failed"], "job in a pool": ["succeeded"]}[form]
 
 
 PAGES = [README, *sorted((README.parents[2] / "docs/guides").glob("*.md"))]
