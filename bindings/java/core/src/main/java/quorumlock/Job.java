@@ -7,6 +7,9 @@ package quorumlock;
  */
 @FunctionalInterface
 public interface Job<E extends Exception> {
-    /** A run that throws does not count. The lock is for its fencing token and its loss; don't release it. */
+    /**
+     * A run that throws does not count. The lock is for its fencing token and its loss; don't release it. A future that a lambda
+     * returns is dropped, so {@code join()} it.
+     */
     void run(LockHandle lock) throws E;
 }

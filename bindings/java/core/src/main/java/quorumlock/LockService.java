@@ -180,6 +180,9 @@ public final class LockService implements AutoCloseable {
     /**
      * Runs a job on this thread, once per period on all machines together. It is skipped if a successful run was invoked less than
      * five sixths of a period ago. While another machine runs it, this call waits, to take over if that run fails.
+     *
+     * <p>The run ends when the job returns. If the job starts a future, for example through an {@code @Async} method, {@code join()}
+     * it in the job. Otherwise the run counts as a success at once, and the work continues without the lock.
      */
     public <E extends Exception> Run once(String name, Duration period, Job<E> job) throws E, InterruptedException {
         return once(name, period, new JobOptions(), job);
