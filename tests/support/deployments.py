@@ -14,6 +14,7 @@ from project import BIN, ROOT, until
 from redis_servers import HOST, Server, free_port
 
 OLD = "redis-server"
+Place = tuple[str, int]
 ADMIN = "admin on nopass ~* &* +@all".split()
 
 
@@ -90,12 +91,20 @@ class Deployment:
                  "the replicas have caught up": lambda: self.offset(old) <= min(map(self.offset, self.servers)),
                  "the roles have changed": lambda: self.is_primary(new()) and self.is_in_sync(old)}
         for where, commands, wait in rows:
+            if where == "any machine":
+                until(lambda commands=commands: all(self.succeeds(command, old) for command in commands))
+                continue
             for place, command in itertools.product(places[where], commands):
                 words = command.replace("NAME", "main").replace("HOST PORT", "{} {}".format(*new())).split()
                 # A server refuses a failover until it has heard from its restarted replicas.
                 until(lambda place=place, words=words: self.cli(place, *words).startswith("OK"))
             until(waits[wait])
             self.after_step(old)
+
+    def succeeds(self, command: str, place: Place) -> bool:
+        """Runs a shell command of the manual, in which HOST:PORT is any server."""
+        words = command.replace("HOST:PORT", "{}:{}".format(*place)).split()
+        return subprocess.run(words, capture_output=True, check=False, timeout=60).returncode == 0
 
     def lead_to(self, place):
         """Moves the name or the proxy, if there is one."""
@@ -119,6 +128,10 @@ class Deployment:
         return subprocess.run(["redis-cli", "-h", place[0], "-p", str(place[1]), "--user", "admin", "--pass", "any",
                                "--no-auth-warning", *words], capture_output=True, text=True, check=False,
                               timeout=60).stdout.strip()
+
+    def must(self, place: Place, *words: str) -> None:
+        reply = self.cli(place, *words)
+        assert reply.startswith("OK"), f"{' '.join(words)} on {place}: {reply}"
 
     def is_primary(self, place):
         return place in self.processes and "role:master" in self.cli(place, "INFO", "replication")
@@ -353,16 +366,30 @@ class Cluster(Deployment):
     def reshard(self):
         """As redis-cli --cluster reshard does it."""
         until(self.agrees_on_roles)
-        slot, old, all_of_them = str(self.slot()), self.owner(), self.primaries()
-        new = next(place for place in all_of_them if place != old)
-        self.cli(new, "CLUSTER", "SETSLOT", slot, "IMPORTING", all_of_them[old][0])
-        self.cli(old, "CLUSTER", "SETSLOT", slot, "MIGRATING", all_of_them[new][0])
+        slot, old = self.slot(), self.owner()
+        new = next(place for place in self.primaries() if place != old)
+        self.open_slot(slot, old, new)
         time.sleep(0.5)
-        while keys := self.cli(old, "CLUSTER", "GETKEYSINSLOT", slot, "10").split():
-            moved = self.cli(old, "MIGRATE", *map(str, new), "", "0", "5000", "KEYS", *keys)
+        while self.move_keys(slot, old, new, 10):
+            pass
+        self.close_slot(slot, old, new)
+
+    def open_slot(self, slot: int, old: Place, new: Place) -> None:
+        self.must(new, "CLUSTER", "SETSLOT", str(slot), "IMPORTING", self.cli(old, "CLUSTER", "MYID"))
+        self.must(old, "CLUSTER", "SETSLOT", str(slot), "MIGRATING", self.cli(new, "CLUSTER", "MYID"))
+
+    def move_keys(self, slot: int, old: Place, new: Place, count: int) -> bool:
+        """Returns false if no key was left."""
+        keys = self.cli(old, "CLUSTER", "GETKEYSINSLOT", str(slot), str(count)).split()
+        if keys:
+            moved = self.cli(old, "MIGRATE", *map(str, new), "", "0", "50000", "KEYS", *keys)
             assert moved in ("OK", "NOKEY"), moved
-        for place in all_of_them:
-            self.cli(place, "CLUSTER", "SETSLOT", slot, "NODE", all_of_them[new][0])
+        return bool(keys)
+
+    def close_slot(self, slot: int, old: Place, new: Place) -> None:
+        """The receiver comes first, so that the slot always has an owner."""
+        for place in dict.fromkeys([new, old, *self.primaries()]):
+            self.cli(place, "CLUSTER", "SETSLOT", str(slot), "NODE", self.cli(new, "CLUSTER", "MYID"))
 
     def failover(self):
         old = self.owner()
@@ -375,8 +402,11 @@ class Cluster(Deployment):
         replica = self.replace(self.owner())
         until(lambda: self.owner() == replica)
 
+    def replica_of(self, primary: Place) -> Place:
+        return next(p for p in self.servers if f"master_port:{primary[1]}" in self.cli(p, "INFO", "replication").split())
+
     def replace(self, primary):
-        replica = next(p for p in self.servers if f"master_port:{primary[1]}" in self.cli(p, "INFO", "replication").split())
+        replica = self.replica_of(primary)
         # A server stands for election only once in four times cluster-node-timeout.
         time.sleep(max(0, self.may_stand.get(replica, 0) - time.monotonic()))
         self.may_stand[replica] = time.monotonic() + 63

@@ -6,10 +6,11 @@ under each restart guard. Half of these have never seen the server that is repla
 run in a loop and two long jobs go on. A database outside Redis shows whether two held at once.
 
 Then come planned failovers by the recipes of docs/operations/replication.md, also beside the
-command of 0.2.0. These must never give two holders.
+command of 0.2.0. These must never give two holders. In a cluster, that needs the check for open slots.
 
 The servers have default settings. A primary that is cut off has the two that this page asks for, and its
 Sentinels reconfigure two replicas at once."""
+import concurrent.futures
 import contextlib
 import itertools
 import os
@@ -22,7 +23,7 @@ import time
 
 import pytest
 import releases
-from deployments import Cluster, Endpoint, Replicas, Sentinels, running
+from deployments import Cluster, Endpoint, Replicas, Sentinels, documented_failover, running
 from project import BIN, COMMAND, ROOT, output_of, until
 from redis_proxy import Proxy
 
@@ -276,6 +277,43 @@ def test_planned_failovers_never_give_two_holders(kind, count, old):
     with running(KINDS[kind]) as deployment:
         trial.strike(deployment, deployment.folder)
         assert not trial.wrong
+
+
+@pytest.mark.parametrize("checks", [True, False])
+def test_only_the_check_for_open_slots_keeps_a_moved_lock_from_a_second_holder(checks):
+    if not checks and "Valkey" in output_of("redis-server", "--version"):
+        pytest.skip("Valkey tells its replicas of open slots")
+    with running(Cluster, ("--repl-diskless-sync-delay", "0")) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        def acquire():
+            """Returns whether the lock is granted, once the cluster has said yes or no."""
+            for _ in range(300):
+                tried = subprocess.run([COMMAND, "--nodes", cluster.uri, "acquire", f"{cluster.name}order", "--ttl", "1h"],
+                                       text=True, capture_output=True, check=False)
+                if tried.returncode == 0 or "the lock is held" in tried.stderr:
+                    return tried.returncode == 0
+                time.sleep(0.2)
+            pytest.fail(tried.stderr)
+
+        assert acquire()
+        slot, old = cluster.slot(), cluster.owner()
+        new = next(place for place in cluster.primaries() if place != old)
+        cluster.open_slot(slot, old, new)
+        while cluster.move_keys(slot, old, new, 10):
+            pass
+        assert not acquire()
+        if checks:
+            results, check = [], cluster.succeeds
+            cluster.succeeds = lambda *words: results.append(check(*words)) or results[-1]
+            failover = pool.submit(cluster.replace, old)
+            until(lambda: len(results) >= 3 or failover.done())
+            assert results[:3] == [False] * 3 and cluster.is_primary(old)
+            cluster.close_slot(slot, old, new)
+            failover.result()
+        else:
+            replica = cluster.replica_of(old)
+            cluster.fail_over([row for row in documented_failover("Cluster") if row[0] != "any machine"], old, lambda: replica)
+        assert not cluster.is_primary(old)
+        assert acquire() != checks
 
 
 @pytest.mark.parametrize(("kind", "by_proxy"), [
