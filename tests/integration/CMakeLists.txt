@@ -13,6 +13,8 @@ target_compile_definitions(quorumlock_fault_rows PUBLIC
 
 quorumlock_program(history_client SOURCES histories/client.cpp)
 target_compile_options(history_client PRIVATE ${quick_to_build})
+quorumlock_program(maintenance_client SOURCES histories/maintenance_client.cpp)
+target_compile_options(maintenance_client PRIVATE ${quick_to_build})
 quorumlock_program(history_recorder
                    SOURCES histories/bare_majority.cpp histories/clients.cpp histories/history_faults.cpp histories/recorder.cpp
                    LIBRARIES quorumlock_fault_rows)

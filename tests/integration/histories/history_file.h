@@ -19,7 +19,7 @@ namespace quorumlock::testing {
 /// Appends the events of one thread. Unbuffered, because the process may be killed at any time.
 class HistoryFile {
   public:
-    /// Of the lock named "semaphore".
+    /// Of the locks whose names begin with "semaphore".
     static constexpr int kSlots = 2;
 
     HistoryFile(const std::string& path, int thread)
@@ -55,7 +55,7 @@ class HistoryFile {
   private:
     void append(const char* kind, const std::string& name, const Lock& lock, Nanos call,
                 Nanos returned) const {
-        const bool is_slot = name == "semaphore";
+        const bool is_slot = name.starts_with("semaphore");
         std::ostringstream line;
         line << thread_ << ' ' << kind << ' ' << name << ' ' << (is_slot ? lock.slot() : 0) << '/'
              << (is_slot ? kSlots : 1) << ' ' << lock.fence() << ' ' << call.count() << ' '

@@ -6,8 +6,9 @@ import shutil
 import subprocess
 from pathlib import Path
 
+import demands
 import pytest
-from project import BIN, BUILD, lacks, output_of
+from project import BIN, BUILD, ROOT, lacks, output_of
 
 pytestmark = pytest.mark.ci
 GOOD, HOLDERS, TOKEN = "linearizable", "too many holders", "a fencing token did not grow"
@@ -34,6 +35,34 @@ EXAMPLES = {
     "two slots": (GOOD, SLOT, "write 1/2 1 30 40"),
     "one slot twice": (HOLDERS, SLOT, "write 0/2 6 30 40"),
     "a third slot of two": (HOLDERS, SLOT, "write 2/2 6 30 40"),
+}
+# Each run is a list of events: SOURCE BEGIN END KIND TOKEN, in seconds. Each finding is a fault, or the limit that excuses it.
+FAULT = None
+HOLD, CLOSED = "0 1 2 hold a", "0 50 51 closed -"
+RUNS = {
+    "a key during its hold": ([], f"0 1 40 hold a, r 2 2 seen a, r 39 39 seen a, {CLOSED}"),
+    "a release is under way": ([], f"{HOLD}, r 5 5 seen a, {CLOSED}"),
+    "a release never arrives": ([FAULT], f"{HOLD}, r 20 20 seen a, {CLOSED}"),
+    "a release waits for a failover": ([], f"{HOLD}, r 2 15 outage -, r 20 20 seen a, {CLOSED}"),
+    "a failover does not excuse the time after it": ([FAULT], f"{HOLD}, r 2 4 outage -, r 20 20 seen a, {CLOSED}"),
+    "a release waits for its paused client": ([], f"{HOLD}, 0 2 19 pause -, r 20 20 seen a, {CLOSED}"),
+    "another client is paused": ([FAULT], f"{HOLD}, 1 2 19 pause -, r 20 20 seen a, {CLOSED}"),
+    "a key outlasts a close": ([FAULT], f"{HOLD}, 0 2 3 closed -, r 4 4 seen a"),
+    "a failed acquire leaves its key": ([FAULT], f"r 2 2 seen b, r 20 20 seen b, {CLOSED}"),
+    "a close fails": ([FAULT], "r 1 2 outage -, 0 5 6 unclosed -"),
+    "a kill does not excuse a close": ([FAULT], "r 5 6 kill -, 0 5 6 unclosed -"),
+    "a close fails in a stall": ([demands.CLOSE_IN_AN_OUTAGE], "r 5 6 stall -, 0 5 6 unclosed -"),
+    "a close in a failover leaves its lock": ([demands.CLOSE_IN_AN_OUTAGE, demands.LEFT_BY_THAT_CLOSE],
+                                              f"{HOLD}, r 1 5 outage -, 0 2 3 unclosed -, r 25 25 seen a"),
+    "such a close does not excuse an old key": ([demands.CLOSE_IN_AN_OUTAGE, FAULT],
+                                                f"{HOLD}, r 20 23 outage -, 0 21 22 unclosed -, r 25 25 seen a"),
+    "a lock is lost in a short outage": ([FAULT], "r 30 35 outage -, 0 1 40 lost a"),
+    "a lock is lost in a long outage": ([demands.LONG_OUTAGE], "r 20 40 outage -, 0 1 40 lost a"),
+    "a downgrade loses its lock": ([FAULT], "r 1 2 kill -, 0 5 6 dropped -"),
+    "a downgrade loses its connection": ([demands.BROKEN_DOWNGRADE], "r 5 6 kill -, 0 5 6 dropped -"),
+    "a new program meets a replica": ([demands.NEW_PROGRAM], "r 1 5 outage -, 0 2 3 refused -, 0 6 7 grant a"),
+    "a running program blames its configuration": ([FAULT], "0 0 1 grant a, r 1 5 outage -, 0 2 3 refused -"),
+    "a client is stuck": ([FAULT], "r 1 91 stuck -"),
 }
 
 
@@ -99,3 +128,18 @@ def test_sabotage_is_found(check, fault, verdict):
             break
     assert result.returncode == 1 and verdict in result.stdout, result
     assert list(directory.glob("*.html"))
+
+
+@pytest.mark.parametrize("name", RUNS)
+def test_only_a_stated_limit_excuses_a_failure_in_maintenance(name):
+    excuses, text = RUNS[name]
+    lines = [event.split() for event in text.split(", ")]
+    run = demands.Run(demands.Event(source, float(begin), float(end), kind, "name", token, "") for source, begin, end, kind, token in lines)
+    assert [finding.excuse for finding in run.findings()] == excuses
+
+
+@pytest.mark.parametrize("limit", demands.LIMITS)
+def test_each_excuse_names_a_section_of_the_manual(limit):
+    page, anchor = re.search(r"\((\S+)#(\S+)\)$", limit).groups()
+    titles = re.findall(r"(?m)^#+ (.*)", (ROOT / page).read_text())
+    assert anchor in [re.sub(r"[^\w -]", "", title).lower().replace(" ", "-") for title in titles]
