@@ -387,11 +387,12 @@ TEST(BenchOutages, a_cluster_is_not_named_after_its_seed) {
               "The cluster was down for 2.0 s in at least one shard");
 }
 
-/// The verdicts of these shards. The first one replies CLUSTERDOWN from 3 s to 5 s.
-std::vector<std::string> beside_cluster_down(BenchRecord shards) {
+/// The verdicts of these shards. The first one replies CLUSTERDOWN from 3 s to 5 s, but is not
+/// asked from `last_ms` on.
+std::vector<std::string> beside_cluster_down(BenchRecord shards, int last_ms = 5000) {
     const Cause cause{CauseClass::busy, "CLUSTERDOWN The cluster is down"};
     shards.servers[0].absences.push_back({ms(3000), ms(5000), ServerState::refusing, cause});
-    for (int at = 3000; at < 5000; at += 50) shards.servers[0].add_failure(ms(at), cause);
+    for (int at = 3000; at < last_ms; at += 50) shards.servers[0].add_failure(ms(at), cause);
     BenchRecord record = shards;
     record.servers = {{.name = "seed",
                        .kind = "cluster",
@@ -421,7 +422,7 @@ TEST(BenchShards, cluster_down_is_a_fault_only_if_other_shards_are_seen_to_work)
 TEST(BenchShards, only_a_missing_shard_excuses_cluster_down) {
     const auto beside = [](ServerState state, const Cause& cause) {
         BenchRecord shards = record_of({});
-        shards.servers[2].absences.push_back({ms(3500), ms(4000), state, cause});
+        shards.servers[2].absences.push_back({ms(3200), ms(4800), state, cause});
         return beside_cluster_down(shards)[0];
     };
     const auto is_blamed = StartsWith("refused locks for 2.0 s: CLUSTERDOWN");
@@ -431,6 +432,33 @@ TEST(BenchShards, only_a_missing_shard_excuses_cluster_down) {
     EXPECT_EQ(beside(ServerState::refusing, {CauseClass::busy, "CLUSTERDOWN"}), "");
     EXPECT_EQ(beside(ServerState::disconnected, {}), "");
     EXPECT_EQ(beside(ServerState::silent, {}), "");
+}
+
+TEST(BenchShards, a_restarted_shard_is_blamed_from_when_the_others_work_again) {
+    const Cause cause{CauseClass::busy, "CLUSTERDOWN"};
+    BenchRecord shards = record_of({});
+    shards.servers[0].absences.push_back({ms(1000), ms(3000), ServerState::down, {}});
+    shards.servers[1].absences.push_back({ms(2000), ms(3100), ServerState::refusing, cause});
+    shards.servers[2].absences.push_back({ms(2100), ms(3300), ServerState::refusing, cause});
+    for (int at = 2100; at < 3100; at += 50) {
+        shards.servers[1].add_failure(ms(at), cause);
+        shards.servers[2].add_failure(ms(at), cause);
+    }
+    EXPECT_THAT(beside_cluster_down(shards),
+                ElementsAre(StartsWith("was down for 2.0 s; refused locks for 1.7 s: CLUSTERDOWN"),
+                            "", ""));
+}
+
+TEST(BenchShards, only_the_time_of_another_shards_absence_is_excused) {
+    BenchRecord shards = record_of({});
+    shards.servers[2].absences.push_back({ms(3800), ms(4200), ServerState::down, {}});
+    EXPECT_THAT(beside_cluster_down(shards)[0], StartsWith("refused locks for 1.6 s"));
+}
+
+TEST(BenchShards, a_shard_is_not_blamed_for_the_time_until_its_next_request) {
+    BenchRecord shards = record_of({});
+    shards.servers[2].absences.push_back({ms(1000), ms(3300), ServerState::down, {}});
+    EXPECT_EQ(beside_cluster_down(shards, /*last_ms=*/3500)[0], "");
 }
 
 TEST(BenchOutages, are_cut_at_both_ends_of_the_counting) {
