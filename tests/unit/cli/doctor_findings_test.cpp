@@ -204,7 +204,7 @@ TEST(DoctorFindings, a_server_that_does_not_identify_itself) {
     nodes[0].redis->info.clear();
     nodes[0].redis->refused[static_cast<std::size_t>(nodes::Right::info)] = "NOPERM";
     const auto findings = judge(nodes, {});
-    EXPECT_EQ(not_in_order(findings, 0), "note info, warning rights");
+    EXPECT_EQ(not_in_order(findings, 0), "note info, warning rights, note failover");
     EXPECT_THAT(words(findings, 0, "rights"),
                 AllOf(HasSubstr("+info"), HasSubstr("no quarantine")));
     EXPECT_EQ(words(findings, 0, "role"), "");

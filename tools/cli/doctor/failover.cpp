@@ -201,7 +201,7 @@ class FailoverJudge {
                            "don't promote it; check the node URI, and see that server's log"});
         }
         judge_settings(index_, server, terms_, alone_, all);
-        judge_rights(index_, its, terms_, all);
+        judge_rights(index_, its, terms_, alone_, all);
         judge_certificates(index_, server, terms_, all);
         judge_min_replicas(its, all);
         return all;

@@ -69,7 +69,7 @@ void judge_redis(int index, const DoctorNode& node, const DoctorTerms& terms, bo
     }
     judge_server(index, node, terms, alone, findings);
     if (node.kind == "cluster" || node.redis->wrong_mode(node.tls.has_value()).empty()) {
-        judge_rights(index, *node.redis, terms, findings);
+        judge_rights(index, *node.redis, terms, alone, findings);
     }
 }
 

@@ -52,7 +52,7 @@ std::vector<Finding> judge(const std::vector<DoctorNode>& nodes, const DoctorTer
 /// (rights.cpp). `alone`: there is no other node.
 void judge_server(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                   std::vector<Finding>& findings);
-void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms,
+void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms, bool alone,
                   std::vector<Finding>& findings);
 /// Whether no lock was named, and this user may not use the key that doctor has made up instead.
 bool refuses_invented_keys(const nodes::RedisFacts& facts, const DoctorTerms& terms);

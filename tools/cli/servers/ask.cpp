@@ -213,7 +213,8 @@ const char* kind_of(const nodes::NodeUri& uri) {
     return uri.kind == nodes::NodeUri::Kind::memory ? "memory" : "redis";
 }
 
-nodes::CheckupOptions options_for(const ServiceOptions& service, const DoctorQuestions& questions) {
+nodes::CheckupOptions options_for(const Settings& settings, const DoctorQuestions& questions) {
+    const ServiceOptions& service = settings.service;
     nodes::CheckupOptions options;
     options.time_limit = service.connect_timeout;
     options.clock_span = kClockSpan;
@@ -223,6 +224,7 @@ nodes::CheckupOptions options_for(const ServiceOptions& service, const DoctorQue
     options.scan_pattern = questions.scan_pattern;
     options.scan_limit = questions.scan_limit;
     options.scan_max_ttl = limits::kMaxTtl;
+    options.promotion_key = doubts_promotions(service, /*alone=*/settings.nodes.size() == 1);
     return options;
 }
 
@@ -258,7 +260,7 @@ Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
         if (uri.tls) node.tls = uri.tls->verify;
         const std::string_view kind = all.back().kind;
         if (kind == "cluster") {
-            checkups.start_cluster(uri, options_for(settings.service, questions));
+            checkups.start_cluster(uri, options_for(settings, questions));
             clusters.push_back(i);
         }
         if (kind != "redis" && kind != "sentinel") {
@@ -267,7 +269,7 @@ Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
             others.push_back(std::move(*other));
             continue;
         }
-        checkups.start(uri, options_for(settings.service, questions));
+        checkups.start(uri, options_for(settings, questions));
         places.push_back(i);
     }
     checkups.wait();

@@ -128,6 +128,7 @@ void RedisCheckup::on_connected() {
     facts_.asked = env_.now();
     ask_first();
     ask_rights();
+    if (options_.promotion_key) ask_promotion_key();
     questions_.send();
 }
 
@@ -210,6 +211,19 @@ void RedisCheckup::ask_rights() {
         const std::string record = options_.prefix + std::string(kRecordPrefix) + ":check";
         ask({Part::record_write}, {"SET", record + options_.tag, "", "NX", "XX"});
     }
+}
+
+/// Uses the key as the script that dates a promotion does, but writes nothing (rule G10). A server
+/// that refuses one of these commands still checks the key in the others.
+void RedisCheckup::ask_promotion_key() {
+    NodeOptions client;
+    client.safety = SafetyMode::doubting;
+    client.record_key = options_.prefix + std::string(kRecordPrefix);
+    const std::string key =
+        promotion_key(client) + (options_.tag.empty() ? "" : ":" + options_.tag);
+    ask({Part::promotion}, {"GET", key});
+    ask({Part::promotion}, {"SET", key, "", "NX", "XX"});
+    ask({Part::promotion}, {"EVAL", "return 1", "1", key});
 }
 
 /// Asks only what is still unknown, because each refusal adds to the server's ACL LOG.
@@ -311,6 +325,10 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
             break;
         case Part::record_write:
             if (denied_by(reply.text) == Denied::key) facts_.record_refused = one_line(reply.text);
+            break;
+        case Part::promotion:
+            if (denied_by(reply.text) == Denied::key)
+                facts_.promotion_refused = one_line(reply.text);
             break;
         case Part::holder:
             facts_.resource_foreign = shows_foreign_key(reply);

@@ -32,6 +32,7 @@ struct CheckupOptions {
     std::size_t scan_limit = 0;         ///< About how many keys to check at most.
     Nanos scan_max_ttl = Nanos::max();  ///< Keys that live longer count as odd too.
     std::string prefix;                 ///< In front of `resource`, `scan_pattern` and all keys.
+    bool promotion_key = false;  ///< Checks the rights on the key with the date of a promotion.
 };
 
 class CheckupEvents {
@@ -81,6 +82,7 @@ class RedisCheckup final : private QuestionEvents {
         sentinels,
         record,
         record_write,
+        promotion,
         clock,
         scan,
         pttl,
@@ -97,6 +99,7 @@ class RedisCheckup final : private QuestionEvents {
     void ask(Question question, std::initializer_list<std::string_view> words);
     void ask_first();
     void ask_rights();
+    void ask_promotion_key();
     void ask_last();
     void ask_clock();
     void ask_scan();
