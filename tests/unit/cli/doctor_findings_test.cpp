@@ -129,6 +129,76 @@ TEST(DoctorFindings, the_only_replica_must_not_be_needed_for_writes) {
     EXPECT_EQ(not_in_order(judge({node}, {}), 0), "warning failover");
 }
 
+/// Sentinels with a quorum of two, and these values of down-after-milliseconds.
+DoctorNode watched_primary(std::initializer_list<Nanos> timeouts, const char* replicas = "1") {
+    DoctorNode node = primary("sentinel", replicas);
+    for (const Nanos timeout : timeouts) {
+        SentinelView& view = node.sentinels.emplace_back();
+        view.primary = "main";
+        view.quorum = 2;
+        view.down_after = timeout;
+    }
+    return node;
+}
+
+/// The note about the time of a failover, and its advice. Empty if there is none.
+std::string slow_failover(const std::vector<DoctorNode>& nodes, const DoctorTerms& terms = {}) {
+    for (const Finding& each : judge(nodes, terms)) {
+        if (each.means.find("the failover takes") == std::string::npos) continue;
+        EXPECT_EQ(each.severity, Severity::note);
+        return each.means + " -> " + each.advice;
+    }
+    return "";
+}
+
+TEST(DoctorFindings, a_slow_failover_gets_both_figures_and_both_cures) {
+    EXPECT_THAT(slow_failover({watched_primary({30s})}),
+                AllOf(HasSubstr("about 32.0 s"), HasSubstr("only 10.0 s"), HasSubstr("of 15.0 s"),
+                      HasSubstr("SENTINEL SET main down-after-milliseconds 5000"),
+                      HasSubstr("--ttl 2m, and all programs --max-ttl 2m")));
+    EXPECT_EQ(slow_failover({watched_primary({8s})}), "");
+    EXPECT_EQ(slow_failover({watched_primary({})}), "");
+    EXPECT_EQ(slow_failover({watched_primary({30s}, /*replicas=*/"0")}), "");
+}
+
+TEST(DoctorFindings, a_failover_begins_when_a_quorum_has_noticed) {
+    EXPECT_NE(slow_failover({watched_primary({30s, 3s, 30s})}), "");
+    EXPECT_EQ(slow_failover({watched_primary({3s, 30s, 3s})}), "");
+
+    DoctorNode cluster;
+    cluster.kind = "cluster";
+    cluster.members.assign(3, primary("cluster", "1"));
+    EXPECT_EQ(slow_failover({cluster}), "");
+    for (DoctorNode& member : cluster.members) member.redis->node_timeout = 15s;
+    cluster.members[0].redis->node_timeout = 5s;
+    EXPECT_THAT(slow_failover({cluster}),
+                AllOf(HasSubstr("about 24.5 s"), HasSubstr("SET cluster-node-timeout 5000")));
+    cluster.members[2].redis->config_refused = true;
+    EXPECT_THAT(slow_failover({cluster}), HasSubstr("ask the provider"));
+    cluster.members[1].redis->node_timeout = 5s;
+    EXPECT_EQ(slow_failover({cluster}), "");
+}
+
+TEST(DoctorFindings, the_cures_of_a_slow_failover_fit_max_ttl) {
+    DoctorTerms terms;
+    terms.service.max_ttl = 2min;
+    EXPECT_THAT(slow_failover({watched_primary({30s})}, terms), HasSubstr("--ttl 2m ("));
+    terms.service.max_ttl = 6s;
+    EXPECT_THAT(slow_failover({watched_primary({3s})}, terms),
+                AllOf(HasSubstr("only 2.0 s"), HasSubstr("-> give your jobs and locks --ttl 15s")));
+}
+
+TEST(DoctorFindings, a_slow_failover_matters_only_if_the_other_nodes_are_no_majority) {
+    const DoctorNode slow = watched_primary({30s});
+    EXPECT_EQ(slow_failover({slow, server("b"), server("c")}), "");
+    EXPECT_THAT(slow_failover({slow, server("b")}), HasSubstr("-> use three independent servers"));
+    DoctorTerms terms;
+    terms.service.restart_guard = RestartGuard::strict;
+    EXPECT_THAT(slow_failover({slow}, terms), HasSubstr("-> use three independent servers"));
+    terms.service.restart_guard = RestartGuard::off;
+    EXPECT_THAT(slow_failover({slow, server("b")}, terms), HasSubstr("-> run SENTINEL SET"));
+}
+
 TEST(DoctorFindings, only_real_replicas_count) {
     const std::string real = "slave0:ip=10.0.0.2,port=6379,state=online\r\n";
     const std::pair<std::string, std::string> cases[] = {

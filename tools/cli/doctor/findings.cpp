@@ -118,6 +118,7 @@ std::vector<Finding> judge(const std::vector<DoctorNode>& nodes, const DoctorTer
             judge_certificates(index, node, terms, findings);
         }
         judge_failover(index, node, terms, alone, findings);
+        judge_failover_time(index, node, terms, nodes.size(), findings);
     }
     judge_set(nodes, terms, findings);
     judge_records(nodes, terms, findings);

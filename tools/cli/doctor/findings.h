@@ -63,6 +63,9 @@ void judge_settings(int index, const DoctorNode& node, const DoctorTerms& terms,
 /// Judges whether locks would work after a failover. Call it after the node's other checks.
 void judge_failover(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                     std::vector<Finding>& findings);
+/// Judges whether jobs and locks outlast a failover of one of `count` nodes (failover_time.cpp).
+void judge_failover_time(int index, const DoctorNode& node, const DoctorTerms& terms,
+                         std::size_t count, std::vector<Finding>& findings);
 /// Whether a replica can take the place of this primary, as far as the servers show.
 bool has_successor(const DoctorNode& primary);
 /// Judges when its certificates expire (certificates.cpp), even if it was not reached.

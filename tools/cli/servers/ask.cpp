@@ -79,6 +79,7 @@ class Checkups final : private nodes::CheckupEvents {
                 if (!seed.failure().empty()) all[node].failed_seeds.push_back(seed.failure());
                 if (seed.view().none_spare) all[node].needs_every_sentinel = true;
                 const SentinelView& view = seed.view();
+                if (!view.place.empty()) all[node].sentinels.push_back(view);
                 if (view.primary_down || !view.no_quorum.empty()) {
                     all[node].troubled_sentinels.push_back(view);
                 } else if (view.unreached > 0 && !all[node].misses_sentinels) {

@@ -43,8 +43,10 @@ struct SentinelView {
     std::string primary;    ///< Its name for the primary.
     std::string no_quorum;  ///< Its NOQUORUM reply. Empty: it has a quorum, or does not say.
     bool primary_down = false;
-    bool none_spare = false;  ///< A failover needs all the Sentinels that it reaches.
-    int unreached = 0;        ///< How many Sentinels it remembers, but does not reach.
+    bool none_spare = false;          ///< A failover needs all the Sentinels that it reaches.
+    int unreached = 0;                ///< How many Sentinels it remembers, but does not reach.
+    int quorum = 1;                   ///< How many Sentinels must report the primary as down.
+    std::optional<Nanos> down_after;  ///< Its down-after-milliseconds.
 };
 
 struct DoctorNode {
@@ -66,6 +68,7 @@ struct DoctorNode {
     std::vector<DoctorNode> standbys;
     /// The Sentinels or cluster members in the URI that lead to no server, and why.
     std::vector<std::string> failed_seeds;
+    std::vector<SentinelView> sentinels;  ///< Those in the URI that know the primary.
     /// The Sentinels in the URI that lack a quorum, or report the primary as down.
     std::vector<SentinelView> troubled_sentinels;
     bool needs_every_sentinel = false;  ///< See SentinelView::none_spare.

@@ -148,8 +148,10 @@ void RedisCheckup::ask_first() {
     ask({Part::config_set}, {"CONFIG", "SET", "quorumlock-checkup", ""});
     ask({Part::save}, {"CONFIG", "GET", "save"});
     ask({Part::min_replicas}, {"CONFIG", "GET", "min-replicas-*"});
-    if (questions_.uri().in_cluster)
+    if (questions_.uri().in_cluster) {
         ask({Part::no_failover}, {"CONFIG", "GET", "cluster-replica-no-failover"});
+        ask({Part::node_timeout}, {"CONFIG", "GET", "cluster-node-timeout"});
+    }
     ask({Part::sentinels}, {"PUBSUB", "NUMSUB", "__sentinel__:hello"});
     if (options_.tag.empty())
         ask({Part::record}, {"GET", options_.prefix + std::string(kRecordPrefix)});
@@ -295,6 +297,10 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
         case Part::no_failover:
             facts_.never_fails_over = reply.is_array_of({resp::Type::string, resp::Type::string}) &&
                                       reply.elements[1].text == "yes";
+            break;
+        case Part::node_timeout:
+            if (reply.is_array_of({resp::Type::string, resp::Type::string}))
+                facts_.node_timeout = timeout_in(reply.elements[1].text);
             break;
         case Part::select_in_script:
             facts_.scripts_select = !refused;

@@ -76,6 +76,7 @@ class RedisCheckup final : private QuestionEvents {
         save,
         min_replicas,
         no_failover,
+        node_timeout,
         config_name,
         user,
         shard,

@@ -14,6 +14,11 @@ bool seems_behind_proxy(std::string_view no_id, std::string_view info) {
            (!info.empty() && info_field(info, "role").empty());
 }
 
+std::optional<Nanos> timeout_in(std::string_view setting) {
+    const auto ms = parse_number<std::uint32_t>(setting);
+    return ms ? std::optional<Nanos>(std::chrono::milliseconds(*ms)) : std::nullopt;
+}
+
 bool RedisFacts::behind_proxy() const {
     return seems_behind_proxy(refused[static_cast<std::size_t>(Right::client_id)], info);
 }

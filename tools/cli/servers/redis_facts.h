@@ -60,6 +60,9 @@ inline constexpr const char* kOneServerPerProxy =
 /// `no_id`: the error reply to CLIENT ID, if any. `info` is empty if it was refused.
 bool seems_behind_proxy(std::string_view no_id, std::string_view info);
 
+/// The value of a setting in milliseconds. nullopt: it is not a number from 0 to 49 days.
+std::optional<Nanos> timeout_in(std::string_view setting);
+
 /// The server's clock, compared with ours.
 struct ClockSample {
     Nanos ahead{0};  ///< Ahead of this machine's wall clock, in the middle of the round trip.
@@ -100,7 +103,8 @@ struct RedisFacts {
     bool config_refused = false;
     /// It does not know CONFIG by that name, or by any name. Neither depends on the user.
     bool config_unknown = false, config_removed = false;
-    bool never_fails_over = false;  ///< It has cluster-replica-no-failover.
+    bool never_fails_over = false;      ///< It has cluster-replica-no-failover.
+    std::optional<Nanos> node_timeout;  ///< Its cluster-node-timeout. nullopt: not known.
     /// How many Sentinels watch it. nullopt: PUBSUB NUMSUB is refused.
     std::optional<std::int64_t> sentinels;
     std::string user = "default";  ///< The ACL user that has asked. Empty: not known.

@@ -87,8 +87,10 @@ void SeedCheckup::on_answer(std::size_t /*index*/, const resp::Value& reply) {
                 std::ranges::count(split(value, ','), std::string_view("s_down")) > 0;
         if (name == "num-other-sentinels") others = parse_number<std::uint16_t>(value);
         if (name == "quorum") quorum = parse_number<int>(value);
+        if (name == "down-after-milliseconds") view_.down_after = nodes::timeout_in(value);
     }
     if (!others || !quorum) return;
+    view_.quorum = *quorum;
     const int known = *others + 1, usable = usable_.value_or(known);
     view_.unreached = std::max(0, known - usable);
     // A failover also needs a majority of all that it knows, including the dead ones.
