@@ -5,6 +5,11 @@
 #include <fstream>
 #include <ostream>
 #include <sstream>
+#include <tuple>
+
+#include <quorumlock/election.h>
+#include <quorumlock/handover.h>
+#include <quorumlock/jobs.h>
 
 #include "tests/integration/support/cli_doctor.h"
 
@@ -41,7 +46,8 @@ std::vector<std::string> documented_acl() {
 std::vector<std::string> documented_patterns_for_braces() {
     std::ifstream page(QUORUMLOCK_PROJECT "/docs/operations/permissions.md");
     std::string item;
-    while (std::getline(page, item) && !item.starts_with("- If your names have braces")) {
+    while (std::getline(page, item) &&
+           !item.starts_with("- If your names or run keys have braces")) {
     }
     for (std::string line; std::getline(page, line) && line.starts_with(' ');) item += line;
     std::vector<std::string> patterns;
@@ -184,6 +190,142 @@ TEST_F(Acl, names_with_braces_need_the_documented_patterns_and_no_more) {
     const CliEnd slot = with_nodes({"run", name, "--slots", "2", "--", "true"});
     EXPECT_EQ(slot.how, "exit code 0") << slot.err;
     for (int i = 0; i < kServers; ++i) EXPECT_EQ(server(i).command({"ACL", "LOG"}), "");
+}
+
+/// The number of servers, and whether the names have braces.
+class AclKinds : public Acl, public ::testing::WithParamInterface<std::tuple<int, bool>> {
+  protected:
+    void SetUp() override {
+        servers_ = start_servers(std::get<0>(GetParam()));
+        std::vector<std::string> acl = documented_acl();
+        if (std::get<1>(GetParam())) {
+            for (const std::string& each : documented_patterns_for_braces()) acl.push_back(each);
+        }
+        for (const auto& each : servers_) ASSERT_EQ(each->command(acl), "OK");
+    }
+    static std::string name(const std::string& kind) {
+        return std::get<1>(GetParam()) ? "orders:{" + kind + "}" : "orders:" + kind;
+    }
+    LockService connect(const std::string& label = "") const {
+        ServiceOptions options;
+        options.label = label;
+        options.on_warning = [](std::string_view) {};  // The servers are new.
+        options.node_timeout = options.connect_timeout = 10s;
+        return LockService::open(nodes(), options).value();
+    }
+    std::string refusals() {
+        std::string all;
+        for (const auto& each : servers_) all += each->command({"ACL", "LOG"});
+        return all;
+    }
+    /// Waits until a server has this many keys that match, or has refused something.
+    void await_keys(const std::string& pattern, int wanted) {
+        const auto has_them = [&] {
+            for (int i = 0; i < std::ssize(servers_); ++i) {
+                if (count(i, pattern) >= wanted) return true;
+            }
+            return !refusals().empty();
+        };
+        EXPECT_TRUE(eventually(has_them, 30s)) << pattern;
+    }
+    /// A holder without a label writes its note only after 2 s.
+    void await_notes(const std::string& kind, int wanted) {
+        await_keys("*" + name(kind) + "*#quorumlock:holder:*", wanted);
+    }
+};
+
+TEST_P(AclKinds, are_never_refused_anything) {
+    const AcquireOptions hold{.ttl = 60s, .wait = 60s, .renew = true};
+    AcquireOptions read = hold;
+    read.shared = true;
+    std::atomic<std::size_t> served = 0;
+    LockService one = connect(), two = connect(), labelled = connect("worker");
+    std::vector<Lock> held;
+    const auto keep = [&](Operation<Lock> asked) { held.push_back(asked.get().value()); };
+    const auto keep_all = [&](Operation<std::vector<Lock>> asked) {
+        std::vector<Lock> locks = asked.get().value();
+        for (Lock& lock : locks) held.push_back(std::move(lock));
+    };
+
+    keep(one.acquire(name("plain"), hold));
+    keep(labelled.acquire(name("labelled"), hold));
+    keep(one.acquire(name("lone"), read));
+    for (LockService* each : {&one, &two, &labelled}) keep(each->acquire(name("read"), read));
+    keep(one.acquire(name("downgraded"), hold));
+    ASSERT_TRUE(held.back().downgrade().get());
+    keep_all(one.acquire_slots(name("pool"), 4, 2, hold));
+    keep(two.acquire_slot(name("pool"), 4, hold));
+    keep(labelled.acquire_slot(name("pool"), 4, hold));
+    keep_all(one.acquire_all({name("first"), name("second")}, hold));
+
+    std::vector<Lock> sent = one.acquire_all({name("sent1"), name("sent2")}, hold).get().value();
+    sent.push_back(one.acquire(name("sent3"), read).get().value());
+    sent.push_back(one.acquire_slot(name("sent4"), 2, hold).get().value());
+    keep_all(adopt_all(two, hand_over(std::span(sent).first(2)).value()));
+    for (Lock& lock : std::span(sent).last(2)) keep(adopt(two, hand_over(lock).value()));
+
+    // A service with a label, or with several calls, has a note in the queue.
+    std::vector<Operation<Lock>> waiters;
+    for (LockService* each : {&two, &two, &labelled}) {
+        waiters.push_back(each->acquire(name("plain"), hold));
+        waiters.push_back(each->acquire_slot(name("pool"), 4, hold));
+    }
+    waiters.push_back(two.acquire(name("read"), hold));
+    {
+        const Election election(one, name("leader"), {.ttl = 60s, .on_elected = [](auto) {}});
+        const auto job = [&](Lock&) { await_notes("job", 1); };
+        EXPECT_TRUE(one.once(name("job"), 1h, job).value().ran);
+        await_notes("leader", 1);
+        EXPECT_TRUE(observe_leader(two, name("leader")).get());
+    }
+    for (const char* kind :
+         {"plain", "lone", "downgraded", "first", "second", "sent1", "sent2", "sent3", "sent4"})
+        await_notes(kind, 1);
+    await_notes("pool", 3);
+    await_keys("*#quorumlock:line:*#note", 2);
+    await_keys("*#quorumlock:slots:*#note", 2);
+
+    const auto keyed = [&](Lock&) { await_keys("*keyed*#quorumlock:holder:*", 1); };
+    EXPECT_TRUE(one.once(name("keyed"), 1h, keyed, {.key = "a", .parallel = true}).value().ran);
+    EXPECT_TRUE(one.once(name("keyed"), 1h, [](Lock&) {}, {.key = "b"}).value().ran);
+    EXPECT_TRUE(one.once(name("job"), 1h, [](Lock&) {}, {.again = true}).value().ran);
+    EXPECT_FALSE(two.once(name("job"), 1h, [](Lock&) {}).value().ran);
+    (void)two.once(name("failing"), 1h, [](Lock&) { return false; });
+    EXPECT_TRUE(job_history(two, name("job")).get());
+    for (const char* kind : {"plain", "read", "pool"}) {
+        EXPECT_EQ(with_nodes({"inspect", name(kind)}).how, "exit code 0");
+    }
+    EXPECT_TRUE(two.inspect_slots(name("pool"), 4).get());
+    for (Lock& lock : held) {
+        EXPECT_TRUE(two.inspect(lock.resource()).get());
+        EXPECT_TRUE(lock.extend(60s).get());
+    }
+
+    const Lock broken = one.acquire_slot(name("broken"), 2, hold).get().value();
+    EXPECT_TRUE(two.break_lock(broken.resource(), broken.token(), "a test").get());
+    for (Lock& lock : held) EXPECT_TRUE(lock.release_after(100ms).get()) << lock.resource();
+    for (Operation<Lock>& waiter : waiters) {
+        waiter.then([&served](Result<Lock> lock) { served += lock ? 1 : 0; });
+    }
+    EXPECT_TRUE(eventually([&] { return served == waiters.size(); }, 60s));
+    for (LockService* each : {&one, &two, &labelled}) EXPECT_TRUE(each->close().get());
+    EXPECT_EQ(refusals(), "");
+}
+
+INSTANTIATE_TEST_SUITE_P(, AclKinds,
+                         ::testing::Values(std::tuple(1, false), std::tuple(3, false),
+                                           std::tuple(3, true)));
+
+TEST_F(Acl, doctor_names_the_notes_of_a_semaphores_holders) {
+    std::vector<std::string> older = documented_acl();
+    ASSERT_EQ(std::erase(older, "~quorumlock:writer::{orders:*"), 1U);
+    ASSERT_EQ(server(0).command(older), "OK");
+    const CliEnd end = doctor(nodes(), {"--resource", "orders:10"});
+    EXPECT_EQ(end.how, "exit code 0") << end.out;
+    const std::string rule = "~quorumlock:writer::{orders:10}:*";
+    EXPECT_THAT(said(end, "rights", "note", server(0).label()), HasSubstr("lacks " + rule + ":"));
+    ASSERT_EQ(server(0).command({"ACL", "SETUSER", "locks", rule}), "OK");
+    said(doctor(nodes(), {"--resource", "orders:10"}), "rights", "ok", server(0).label());
 }
 
 TEST_F(Acl, a_writer_that_may_not_announce_itself_says_so_once) {

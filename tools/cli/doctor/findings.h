@@ -17,8 +17,9 @@ struct Finding {
     int node = -1;      ///< Index; -1: the whole set.
     std::string check;  ///< "reach", "role", "eviction", ...
     Severity severity = Severity::ok;
-    std::string means;   ///< What was found, and what follows from it. One line.
-    std::string advice;  ///< What to do; empty: nothing.
+    std::string means;        ///< What was found, and what follows from it. One line.
+    std::string advice;       ///< What to do; empty: nothing.
+    bool locks_work = false;  ///< It cannot be the reason why a trial lock fails.
 };
 
 /// A restart with this setting only in the file would load an empty log instead of the snapshot.

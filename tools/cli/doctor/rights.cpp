@@ -4,6 +4,7 @@
 
 #include "lib/base/phrases.h"
 #include "lib/base/text.h"
+#include "lib/nodes/redis/redis_commands.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/doctor/findings.h"
@@ -220,6 +221,15 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
             key_rule(terms.service.prefix + detail::slot_name(terms.questions.resource, 0));
         places.back() = '*';
         lacks(Severity::note, places, "no semaphores (--slots)", facts.place_refused);
+    }
+    // The rule that is advised for the line covers these keys too.
+    if (!facts.place_note_refused.empty() && facts.line_refused.empty()) {
+        const std::string key =
+            prefix + nodes::writer_key(prefix + detail::slot_name(terms.questions.resource, 0));
+        lacks(Severity::note, key_rule(key.substr(0, key.rfind('0'))) + "*",
+              "list and inspect name the holder of a semaphore's slot only if it has a label",
+              facts.place_note_refused);
+        findings.back().locks_work = true;
     }
     if (findings.size() == before) {
         findings.push_back(

@@ -142,7 +142,8 @@ void try_locks(const Settings& settings, const std::vector<DoctorNode>& nodes,
         const int node = static_cast<int>(i);
         bool broken = false, explained = false;
         for (const Finding& finding : findings) {
-            if (finding.node != node || finding.severity == Severity::ok) continue;
+            if (finding.node != node || finding.severity == Severity::ok || finding.locks_work)
+                continue;
             broken = broken || finding.severity == Severity::error;
             explained = explained || finding.check == "rights" || finding.check == "version";
         }

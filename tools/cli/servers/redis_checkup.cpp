@@ -208,6 +208,8 @@ void RedisCheckup::ask_rights() {
             ask({part}, {"PTTL", name});
             ask({part}, {"SET", name, "", "NX", "XX"});
         }
+        const std::string place = options_.prefix + detail::slot_name(options_.resource, 0);
+        ask({Part::place_note}, {"SET", options_.prefix + note_key(place, ""), "", "NX", "XX"});
         ask({Part::holder}, {"EVAL", kInspectScript, "1", lock});
     } else {
         const std::string record = options_.prefix + std::string(kRecordPrefix) + ":check";
@@ -328,6 +330,10 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
             break;
         case Part::line:
             if (denied_by(reply.text) == Denied::key) facts_.line_refused = one_line(reply.text);
+            break;
+        case Part::place_note:
+            if (denied_by(reply.text) == Denied::key)
+                facts_.place_note_refused = one_line(reply.text);
             break;
         case Part::record_write:
             if (denied_by(reply.text) == Denied::key) facts_.record_refused = one_line(reply.text);

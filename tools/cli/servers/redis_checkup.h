@@ -67,10 +67,11 @@ class RedisCheckup final : private QuestionEvents {
         time_in_script,
         right,  ///< Question::right says which.
         resource,
-        counter,  ///< The counter of that resource.
-        place,    ///< The first place of a semaphore of that name.
-        line,     ///< The line of its waiters, or of any lock.
-        holder,   ///< What its key has.
+        counter,     ///< The counter of that resource.
+        place,       ///< The first place of a semaphore of that name.
+        place_note,  ///< The note of that place's holder.
+        line,        ///< The line of its waiters, or of any lock.
+        holder,      ///< What its key has.
         appendfsync,
         config_set,
         save,

@@ -112,15 +112,16 @@ struct RedisFacts {
     std::array<std::string, kRights> refused;
     /// Why the counters' keys are refused. With CheckupOptions::resource: the key of its counter.
     std::string counter_refused;
-    std::string channel_refused;    ///< The same for the channel of the wake-ups.
-    std::string resource_refused;   ///< The same for CheckupOptions::resource.
-    std::string place_refused;      ///< The same for the places of a semaphore of that name.
-    std::string line_refused;       ///< The same for the line of its waiters, or of any lock.
-    std::string record_refused;     ///< The same for the restart records, if no lock is named.
-    std::string promotion_refused;  ///< The same for CheckupOptions::promotion_key.
-    std::string select_refused;     ///< The same for the URI's database.
-    std::string scripts_refused;    ///< The error of a server without Lua.
-    Cause writes_refused;           ///< OOM, MISCONF and the like: no lock is granted.
+    std::string channel_refused;     ///< The same for the channel of the wake-ups.
+    std::string resource_refused;    ///< The same for CheckupOptions::resource.
+    std::string place_refused;       ///< The same for the places of a semaphore of that name.
+    std::string place_note_refused;  ///< The same for the notes of their holders.
+    std::string line_refused;        ///< The same for the line of its waiters, or of any lock.
+    std::string record_refused;      ///< The same for the restart records, if no lock is named.
+    std::string promotion_refused;   ///< The same for CheckupOptions::promotion_key.
+    std::string select_refused;      ///< The same for the URI's database.
+    std::string scripts_refused;     ///< The error of a server without Lua.
+    Cause writes_refused;            ///< OOM, MISCONF and the like: no lock is granted.
     /// writes_refused applies to reads too, as LOADING does, so the other facts are incomplete.
     bool refuses_all = false;
     bool resource_foreign = false;  ///< Another program uses the key of CheckupOptions::resource.
