@@ -46,8 +46,7 @@ std::vector<std::string> documented_acl() {
 std::vector<std::string> documented_patterns_for_braces() {
     std::ifstream page(QUORUMLOCK_PROJECT "/docs/operations/permissions.md");
     std::string item;
-    while (std::getline(page, item) &&
-           !item.starts_with("- If your names or run keys have braces")) {
+    while (std::getline(page, item) && !item.starts_with("- If your names have braces")) {
     }
     for (std::string line; std::getline(page, line) && line.starts_with(' ');) item += line;
     std::vector<std::string> patterns;
