@@ -115,11 +115,12 @@ void remember_passwords(const NodeUri& uri, env::Env& env) {
     wipe(secret);
 }
 
-std::vector<std::string> fallback_passwords(const NodeUri& uri, const std::string& accepted_here) {
+Fallbacks fallback_passwords(const NodeUri& uri, const std::string& accepted_here) {
     const std::string* const last = last_read(uri);
     if (last == nullptr) return {};
     auto [newest, older] = uri.secrets->accepted().of(source_of(uri));
-    return {*last, accepted_here, std::move(newest), std::move(older)};
+    const bool are_retired = newest == *last;
+    return {{*last, accepted_here, std::move(newest), std::move(older)}, are_retired};
 }
 
 bool note_login(const NodeUri& uri, const std::string& server, const std::string& password,

@@ -156,10 +156,14 @@ env::TlsOptions tls_options_for(const NodeUri& uri);
 std::optional<Error> check_files(const NodeUri& uri);
 /// Reads the passwords into uri.secrets now, before the program can lose its access to them.
 void remember_passwords(const NodeUri& uri, env::Env& env);
-/// The passwords that are worth a try after a refusal, if the password comes from a file or a
-/// variable: the last one that was read, then `accepted_here`, then those that other connections
-/// have logged in with. Some may be empty or equal. Rule N20.
-std::vector<std::string> fallback_passwords(const NodeUri& uri, const std::string& accepted_here);
+/// What is worth a try after a refusal, if the password comes from a file or a variable. Rule N20.
+struct Fallbacks {
+    /// The last one that was read, then `accepted_here`, then those that other connections have
+    /// logged in with. Some may be empty or equal.
+    std::vector<std::string> passwords;
+    bool are_retired = false;  ///< The service's last login was with the first one.
+};
+Fallbacks fallback_passwords(const NodeUri& uri, const std::string& accepted_here);
 /// `server` has accepted `password`, after it has refused those in `refused`. Returns false if the
 /// password does not come from a file or a variable.
 bool note_login(const NodeUri& uri, const std::string& server, const std::string& password,

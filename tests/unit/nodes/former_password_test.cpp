@@ -3,6 +3,7 @@
 #include <map>
 
 #include "lib/env/secrets.h"
+#include "lib/nodes/redis/cluster/cluster_node.h"
 #include "tests/unit/nodes/redis_node_fixture.h"
 
 namespace quorumlock::nodes {
@@ -116,6 +117,60 @@ TEST_F(FormerPassword, does_not_hide_a_second_server_behind_the_name) {
         open();
         EXPECT_THAT(cause(), HasSubstr("resolves to different servers"));
     }
+}
+
+/// The URI names a replica, which only the questions for the map reach.
+class FormerPasswordOfACluster : public FormerPassword {
+  protected:
+    FormerPasswordOfACluster() {
+        env.on_sent = [this, server = env.on_sent](testing::FakeConnection& connection) {
+            const std::string sent = connection.take();
+            if (sent.find("SLOTS") == sent.npos) return server(connection);
+            const std::size_t at = sent.find("hush");
+            if (at != sent.npos) {
+                const std::string password = sent.substr(at, 5);
+                redis.handshakes.push_back("map: AUTH " + password);
+                if (password != redis.password) return connection.feed("-WRONGPASS no\r\n");
+                connection.feed("+OK\r\n");
+            }
+            connection.feed("*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n" + testing::bulk("10.0.0.1") +
+                            ":6379\r\n");
+        };
+        NodeUri members = parse_node_uri("redis+cluster://10.0.0.2?password_file=/pw").value();
+        members.secrets = uri.secrets;
+        cluster = std::make_unique<ClusterNode>(members, options, env);
+        cluster->open(3, *this);
+        env.advance(s(2));
+    }
+    void on_node_changed(int) override {}
+    void change_password_to(const std::string& password) {
+        redis.password = password;
+        for (const auto& each : std::vector(env.connections)) {
+            if (each->alive()) each->close();
+        }
+    }
+    /// A service without a quorum urges its nodes.
+    void urge_for(Nanos time) {
+        for (const Instant end = env.now() + time; env.now() < end; env.advance(ms(150)))
+            cluster->reconnect();
+    }
+
+    std::unique_ptr<ClusterNode> cluster;
+};
+
+TEST_F(FormerPasswordOfACluster, is_not_sent_with_each_question_for_the_map) {
+    change_password_to(env.files["/pw"] = "hush2");
+    urge_for(s(2));
+    ASSERT_TRUE(cluster->ready());
+    logins();
+    change_password_to("hush3");
+    urge_for(s(50));
+    const std::vector<std::string> sent = logins();
+    EXPECT_GT(std::ranges::count(sent, "hush2"), 10);
+    EXPECT_LE(std::ranges::count(sent, "hush1"), 2) << "once for each server";
+    env.files["/pw"] = "hush3";
+    urge_for(s(1));
+    EXPECT_TRUE(cluster->ready());
 }
 
 }  // namespace

@@ -1,11 +1,21 @@
 #include "lib/nodes/redis/connecting/password_choice.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "lib/base/wipe.h"
 
 namespace quorumlock::nodes {
+
+namespace {
+
+/// The servers may still need a former password. This is the longest back-off after a refusal.
+constexpr Nanos kFormerPasswordPause = std::chrono::seconds(10);
+/// They have moved on to the current one, so only a server that was left out may need it.
+constexpr Nanos kRetiredPasswordPause = std::chrono::minutes(1);
+
+}  // namespace
 
 void PasswordChoice::begin(std::string_view password, std::shared_ptr<GivenPassword> given) {
     wipe(current_);
@@ -23,16 +33,28 @@ bool PasswordChoice::take_other_form() {
     return true;
 }
 
-bool PasswordChoice::take_former(const std::string& server, std::vector<std::string> formers) {
-    // If the password has worked here, it is the server that has changed first.
-    if (refused_.empty() && current_ == accepted_ && server == accepted_by_) return false;
+bool PasswordChoice::take_former(const std::string& server, Fallbacks formers, Instant now) {
+    if (refused_.empty()) {
+        // If the password has worked here, it is the server that has changed first.
+        if (current_ == accepted_ && server == accepted_by_) return false;
+        std::erase_if(paused_until_, [&](const auto& each) {
+            return each.second <= now || current_ != paused_for_;
+        });
+        if (paused_until_.contains(server)) return false;
+    }
     refused_.push_back(current_);
-    for (std::string& former : formers) {
+    for (std::string& former : formers.passwords) {
         if (former.empty() || std::ranges::count(refused_, former) > 0) continue;
         current_ = std::move(former);
         return true;
     }
+    const bool has_tried_one = refused_.size() > 1;
     restore();
+    if (pauses_ && has_tried_one) {
+        paused_for_ = current_;
+        paused_until_[server] =
+            now + (formers.are_retired ? kRetiredPasswordPause : kFormerPasswordPause);
+    }
     return false;
 }
 

@@ -80,7 +80,8 @@ bool RedisSession::read_password(Cause& why) {
 /// A password file may change before the servers do (rule N20). The owner sees only the last
 /// refusal, so no call fails meanwhile.
 bool RedisSession::take_former_password() {
-    return password_.take_former(where(), fallback_passwords(uri_, password_.accepted()));
+    return password_.take_former(where(), fallback_passwords(uri_, password_.accepted()),
+                                 env_.event_now());
 }
 
 void RedisSession::on_logged_in() {

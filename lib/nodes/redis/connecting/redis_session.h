@@ -48,6 +48,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     void use_password(std::string_view password) { password_.begin(password); }
     /// See PasswordChoice::take_other_form().
     bool take_other_form() { return password_.take_other_form(); }
+    /// See PasswordChoice::pause_between_fallbacks().
+    void pause_between_fallbacks() noexcept { password_.pause_between_fallbacks(); }
     /// Looks up the name and connects to one of its addresses, or only to the given one.
     void connect(const std::string& only = {});
     /// Like connect(), for a server that is silent on another connection. Over TLS it knocks first.

@@ -111,7 +111,10 @@ SeedQuestion::Call::Call(SeedQuestion& owner, const HostAndPort& place)
     : all(owner), seed(seed_access(owner.uri_)), session(seed, owner.limit_, owner.env_, *this) {
     seed.host = place.host;
     seed.port = place.port;
-    if (owner.keeps_connections_) session.keep_slow_connections();
+    if (owner.keeps_connections_) {
+        session.keep_slow_connections();
+        session.pause_between_fallbacks();
+    }
     if (owner.has_answer_) session.pacer().mark_server_known();
 }
 
