@@ -1,6 +1,7 @@
 // A lock is on a bare majority, and a failover loses one of its keys. Its holder has detached it,
 // and all programs start afterwards. A seed draws their calls, and the distance of the servers that
-// still have the key. Rule G10.
+// still have the key. At last, a program starts far away from servers that were all promoted long
+// ago. Rules G10 and N23.
 #include <array>
 #include <chrono>
 #include <optional>
@@ -23,7 +24,7 @@ class PromotionDrill {
 
     Outcome run() {
         for (int node = 0; node < plan_.quorum(); ++node) set_key(node, "held");
-        promote();
+        promote(kPromoted);
         for (int process = 0; process < kProcesses - 1; ++process) is_refused(process);
         waiter_follows_the_release();
         rivals_have_a_winner();
@@ -34,20 +35,22 @@ class PromotionDrill {
         drill_.server(1).thaw();
         drill_.pass(80 * kSecond, 80 * kSecond);
         set_key(1, "leftover");
-        drill_.stage.services.back()->open();
+        drill_.stage.services.at(kProcesses - 1)->open();
         is_granted(kProcesses - 1, "leftover", "a leftover key, long after the failover");
+        distant_program_gets_a_lock();
         return drill_.finish();
     }
 
   private:
     static constexpr int kProcesses = 5;
+    static constexpr int kDistant = kProcesses;  ///< One more process.
     static constexpr int kPromoted = 0;
     /// Its result is empty while the call is open.
     using Call = std::optional<Result<std::vector<Lock>>>;
 
     static Plan draw(std::uint64_t seed) {
         Random random(seed, Luck::drill, 2);
-        Plan plan = Drill::draw_plan(seed, random.pick(std::array{3, 3, 5}), kProcesses);
+        Plan plan = Drill::draw_plan(seed, random.pick(std::array{3, 3, 5}), kProcesses + 1);
         const bool polls = random.chance(1, 4);
         const bool is_far = random.chance(1, 2);
         for (NodePlan& node : plan.nodes) node.no_tracking = polls;
@@ -62,11 +65,11 @@ class PromotionDrill {
             drill_.server(node).execute({"SET", key, std::string(32, 'a'), "PX", "60000"});
     }
 
-    void promote() {
-        drill_.announce("node 0 is replaced by a replica that lacks the lock");
-        drill_.server(kPromoted).redis().state.readonly = true;
-        drill_.server(kPromoted).sync();
-        drill_.server(kPromoted).redis().promote();
+    void promote(int node) {
+        drill_.announce("node " + std::to_string(node) + " is replaced by an empty replica");
+        drill_.server(node).redis().state.readonly = true;
+        drill_.server(node).sync();
+        drill_.server(node).redis().promote();
     }
 
     LockService& locks(int process) { return drill_.stage.services.at(process)->locks(); }
@@ -138,6 +141,27 @@ class PromotionDrill {
         await(call);
         if (*call) return;
         drill_.verdict.report("progress", beside + " stops a try: " + call->error().to_string());
+    }
+
+    /// A connect and a handshake take two round trips. If these fit into connect_timeout, a try
+    /// succeeds on servers that were never promoted, and so it must on these.
+    void distant_program_gets_a_lock() {
+        for (int node = 1; node < static_cast<int>(plan_.nodes.size()); ++node) promote(node);
+        drill_.pass(2 * kMinute, 2 * kMinute);
+        const Time limit = ServiceOptions{}.connect_timeout.count();
+        const Time round_trip = luck_.between(limit * 3 / 10, limit * 9 / 10);
+        drill_.announce("a program starts with a round trip of " + text_of(round_trip));
+        for (int node = 0; node < static_cast<int>(plan_.nodes.size()); ++node) {
+            Path& path = drill_.stage.network.path(kDistant, node);
+            path.base = round_trip / 2;
+            path.jitter = kMilli;
+        }
+        drill_.stage.services.at(kDistant)->open();
+        const Time wait = round_trip < limit * 45 / 100 ? 0 : 10 * kSecond;
+        Call call;
+        begin(call, kDistant, "distant", {.wait = Nanos(wait)});
+        await(call);
+        if (!*call) drill_.verdict.report("progress", "far away: " + call->error().to_string());
     }
 
     const Plan plan_;

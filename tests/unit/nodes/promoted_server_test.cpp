@@ -80,6 +80,59 @@ TEST_F(PromotedServer, the_only_node_and_a_server_without_a_past_get_no_command)
     EXPECT_THAT(dated, ::testing::IsEmpty());
 }
 
+/// Each reply takes 0.9 of connect_timeout.
+class DistantPromotedServer : public PromotedServer {
+  protected:
+    static constexpr auto kRoundTrip = ms(900);
+
+    DistantPromotedServer() : server_(std::exchange(env.on_sent, nullptr)) {
+        redis.replication = kFormerReplica;
+    }
+    void pass_round_trip() {
+        env.advance(kRoundTrip);
+        const auto wall = std::chrono::duration_cast<std::chrono::microseconds>(env.wall_now());
+        redis.server_lines =
+            "uptime_in_seconds:1000\r\nserver_time_usec:" + std::to_string(wall.count()) + "\r\n";
+        server_(**std::ranges::find_if(env.connections, &testing::FakeConnection::alive));
+        env.run();
+    }
+
+  private:
+    std::function<void(testing::FakeConnection&)> server_;
+};
+
+TEST_F(DistantPromotedServer, needs_one_handshake_and_its_clock_and_age_are_exact) {
+    redis.replication += "second_repl_offset:1\r\nrepl_backlog_first_byte_offset:1\r\n";
+    redis.instead["INFO stats"] = testing::bulk("total_net_repl_input_bytes:5\r\n");
+    for (const SafetyMode mode : {SafetyMode::doubting, SafetyMode::strict}) {
+        options.safety = mode;
+        node.reset();
+        env.advance(s(1));
+        open();
+        pass_round_trip();
+        const Instant started = env.now() - s(1000);
+        for (const char* const question : {"its statistics", "its date"}) {
+            EXPECT_EQ(cause_kind(), CauseClass::busy) << question;
+            pass_round_trip();
+        }
+        ASSERT_TRUE(node->ready()) << cause();
+        EXPECT_THAT(std::exchange(ready_changes, {}), ::testing::ElementsAre(true));
+        EXPECT_EQ(identities.back().started, started);
+        EXPECT_LT(std::chrono::abs(identities.back().clock_ahead.value()), ms(1));
+    }
+}
+
+TEST_F(DistantPromotedServer, repeats_the_handshake_after_a_stall) {
+    open();
+    pass_round_trip();
+    env.advance(ms(1100));
+    EXPECT_EQ(cause_kind(), CauseClass::unreachable);
+    pass_round_trip();
+    EXPECT_FALSE(node->ready());
+    for (int i = 0; i < 2; ++i) pass_round_trip();
+    EXPECT_TRUE(node->ready());
+}
+
 /// The cluster begins with one primary, which the node has reached.
 class PromotedMember : public PromotedServer {
   protected:

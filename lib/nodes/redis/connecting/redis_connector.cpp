@@ -66,6 +66,11 @@ void RedisConnector::expect_first_answer() {
 }
 
 void RedisConnector::add_progress(Cause& copy) const {
+    // It is about to vote, so a new service's first call waits for it (rule A12).
+    const bool is_asked = (phase_ == Phase::examining || phase_ == Phase::dating) &&
+                          env_.event_now() - asked_at_ < options_.connect_timeout;
+    if (is_asked && copy.kind == CauseClass::unreachable)
+        copy = {CauseClass::busy, "has answered, and is being asked whether it was just promoted"};
     if (phase_ == Phase::locating ? watch_->has_mute_server() : session_.is_mute())
         explain_first_wait(copy.text, uri_.scheme_suffix, options_.connect_timeout);
 }
@@ -197,6 +202,7 @@ void RedisConnector::greet() {
     phase_ = Phase::handshaking;
     greeted_at_ = env_.event_now();
     fresh_until_ = greeted_at_ + options_.connect_timeout;
+    discounted_ = {};
     session_.greet(handshake_.begin(uri_, session_.password(), options_.client_name, record_key_));
 }
 
@@ -289,13 +295,26 @@ void RedisConnector::on_others_known() {
     others_.reset();
     if (!known_.former().may_have_only_restarted(server(), env_.event_now()))
         return date_promotion();
-    phase_ = Phase::examining;  // within the handshake's time limit
-    session_.write(resp::command({"INFO", "stats", "commandstats"}));
+    ask_about_promotion(Phase::examining, resp::command({"INFO", "stats", "commandstats"}));
+}
+
+/// Each question has a time limit of its own. Within that of the handshake, a distant server that
+/// was once promoted would never get through (rule N23).
+void RedisConnector::ask_about_promotion(Phase phase, const std::string& command) {
+    phase_ = phase;
+    asked_at_ = env_.event_now();
+    session_.restart_wait();
+    session_.write(command);
+}
+
+void RedisConnector::discount_question() {
+    discounted_ += std::min(env_.event_now() - asked_at_, options_.connect_timeout);
 }
 
 /// A restart from a file can look like a promotion, and the statistics tell the two apart
 /// (rule G8). Redis 6.2 replies with an error, but there a primary takes no history from its file.
 void RedisConnector::on_statistics(const resp::Value& reply) {
+    discount_question();
     known_.info().was_replica = !never_replicated(reply.text);
     date_promotion();
 }
@@ -322,14 +341,14 @@ void RedisConnector::date_promotion() {
         known_.info().doubted_since = is_new ? env_.event_now() : known_.former().doubted_since();
     const bool needs_date = doubts ? is_new : options_.dates_promotions() || clock_is_behind();
     if (!needs_date || promotion_key_.empty()) return admit();
-    phase_ = Phase::dating;  // within the handshake's time limit
-    session_.write(
-        resp::command({"EVAL", kPromotionScript, "1", promotion_key_, server().replication_id}));
+    ask_about_promotion(Phase::dating, resp::command({"EVAL", kPromotionScript, "1", promotion_key_,
+                                                      server().replication_id}));
 }
 
 /// The first client of a promoted server records when it was promoted. Programs that start later
 /// read the record, so they don't start a new quarantine.
 void RedisConnector::on_promotion_reply(const resp::Value& reply) {
+    discount_question();
     if (reply.type == Type::error) {
         if (options_.doubts_promotions()) {
             // Without the record, every program that starts would doubt this server.
@@ -358,8 +377,10 @@ void RedisConnector::on_promotion_reply(const resp::Value& reply) {
 /// Rules G1, G2: the service decides whether the server may vote, because it knows the other nodes.
 void RedisConnector::admit() {
     if (is_handshake_stale()) return greet();
+    // The server's clock has run on during step 4, and its age is from before.
+    if (server().wall_us > 0) known_.info().wall_us += in_us(discounted_);
     Candidate candidate{known_.former().compare(server(), promoted_at_, options_.dates_promotions(),
-                                                env_.event_now()),
+                                                env_.event_now() - discounted_),
                         known_.former().comparable(server()), promoted_at_};
     // The server has only just become reachable: it was too busy for the previous attempt, or was
     // in its first second when this one began.

@@ -185,6 +185,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void confirm_primary();
     void ask_other_addresses();
     void on_others_known();
+    void ask_about_promotion(Phase phase, const std::string& command);
+    void discount_question();
     void on_statistics(const resp::Value& reply);
     bool clock_is_behind() const;
     void date_promotion();
@@ -196,7 +198,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
 
     // A server that is slow or loading.
     void on_overdue(const Cause& cause) override;
-    bool is_handshake_stale() const { return env_.event_now() > fresh_until_; }
+    bool is_handshake_stale() const { return env_.event_now() - discounted_ > fresh_until_; }
     void await_loading(const Cause& cause);
     void on_loading_reply(const resp::Value& reply);
     void plan_loading_ping();
@@ -239,6 +241,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     Instant loading_at_ = Instant::min();  ///< When the server was last too busy for a handshake.
     Instant greeted_at_{};
     Instant fresh_until_{};            ///< The end of that handshake's time limit.
+    Instant asked_at_{};               ///< When the last question of step 4 was sent.
+    Nanos discounted_{0};              ///< What step 4 has taken. That limit does not include it.
     std::size_t skipped_replies_ = 0;  ///< Still due for a handshake that has failed.
     /// The primary had this many replicas when the watch was last asked during this connection.
     std::optional<std::int64_t> confirmed_replicas_;
