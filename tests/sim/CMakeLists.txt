@@ -16,7 +16,7 @@ target_link_libraries(quorumlock_sim_redis
     PRIVATE PkgConfig::QUORUMLOCK_LUA)
 
 file(GLOB world_sources CONFIGURE_DEPENDS
-     world/*.cpp dapr/*.cpp plan/*.cpp record/*.cpp clients/*.cpp simulation/*.cpp checkers/*.cpp)
+     world/*.cpp dapr/*.cpp plan/*.cpp record/*.cpp clients/*.cpp simulation/*.cpp checkers/*.cpp cluster/*.cpp)
 add_library(quorumlock_sim_world STATIC ${world_sources})
 quorumlock_target_options(quorumlock_sim_world)
 quorumlock_unity_by_directory(quorumlock_sim_world)

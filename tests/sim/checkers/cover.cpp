@@ -1,6 +1,7 @@
 #include "tests/sim/checkers/cover.h"
 
 #include <algorithm>
+#include <span>
 
 namespace quorumlock::sim {
 
@@ -64,10 +65,11 @@ bool Cover::covers(const SimServer& server, const Key& key, Time until, bool any
 void Cover::demand(Verdict& verdict, std::string_view lock, Time until, bool any_key) const {
     if (until <= world_.now()) return;
     const auto keys = keys_.find(lock);
-    const auto count = std::ranges::count_if(servers_, [&](const auto& server) {
-        return keys != keys_.end() &&
-               covers(*server, keys->second.at(server->index()), until, any_key);
-    });
+    const auto count = std::ranges::count_if(
+        std::span(servers_).first(plan_.nodes.size()), [&](const auto& server) {
+            return keys != keys_.end() &&
+                   covers(*server, keys->second.at(server->index()), until, any_key);
+        });
     if (count >= plan_.quorum()) return;
     verdict.report("cover", std::string(lock) + " is promised until " + text_of(until) +
                                 ", but only " + std::to_string(count) +

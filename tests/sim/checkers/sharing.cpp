@@ -1,6 +1,7 @@
 #include "tests/sim/checkers/sharing.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorumlock::sim {
 
@@ -19,10 +20,12 @@ bool may_miss_a_failover(const Plan& plan) {
 
 }  // namespace
 
-Sharing::Sharing(const Plan& plan, const Fences& fences, const Cover& cover, Verdict& verdict)
+Sharing::Sharing(const Plan& plan, const Fences& fences, const Cover& cover, Verdict& verdict,
+                 std::string name)
     : fences_(fences),
       cover_(cover),
       verdict_(verdict),
+      name_(std::move(name)),
       judges_holders_(plan.strict && !may_miss_a_failover(plan)) {}
 
 Time Sharing::end_of(const Share& share) {
@@ -30,7 +33,7 @@ Time Sharing::end_of(const Share& share) {
     return share.process->clock().when(share.lock->validity_end().time_since_epoch().count());
 }
 
-Share* Sharing::granted(SimProcess& process, const Lock& lock, bool reads) {
+Share* Sharing::holds(SimProcess& process, const Lock& lock, bool reads) {
     ++grants_;
     std::erase_if(open_, [](const Share* open) { return open->end != kNever; });
     std::erase_if(shares_, [&](const Share& share) {
@@ -48,7 +51,12 @@ Share* Sharing::granted(SimProcess& process, const Lock& lock, bool reads) {
     open_.push_back(&share);
     check(share);
     check_cover();
-    if (lock.fence() == 0) return &share;
+    return &share;
+}
+
+Share* Sharing::granted(SimProcess& process, const Lock& lock, bool reads) {
+    Share& share = *holds(process, lock, reads);
+    if (share.end != kNever || lock.fence() == 0) return &share;
     fences_.check_reached(lock);
     const std::uint64_t before = reads ? written_ : std::max(read_, written_);
     if (judges_holders_ && lock.fence() <= before && !fences_.excuses(lock.fence())) {
@@ -85,7 +93,7 @@ void Sharing::poll(SimProcess& process) {
 void Sharing::check_cover() {
     for (const Share* const share : open_) {
         if (share->end == kNever && !share->process->dead())
-            cover_.demand(verdict_, kSharedName, end_of(*share));
+            cover_.demand(verdict_, name_, end_of(*share));
     }
 }
 
@@ -97,6 +105,7 @@ void Sharing::check(Share& share) {
         const Time begin = std::max(share.begin, other.begin);
         // If the grant came too late, the end is before the beginning.
         if (std::min(end_of(share), end_of(other)) <= begin) continue;
+        if (excuses && excuses(share, other)) continue;
         return verdict_.report(
             "sharing", share.process->name() + (share.reads ? " reads" : " writes") + " while " +
                            other.process->name() + (other.reads ? " reads" : " writes"));

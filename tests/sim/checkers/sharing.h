@@ -7,7 +7,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
+#include <string>
 #include <vector>
 
 #include <quorumlock/lock.h>
@@ -33,16 +35,22 @@ struct Share {
 
 class Sharing {
   public:
-    Sharing(const Plan& plan, const Fences& fences, const Cover& cover, Verdict& verdict);
+    Sharing(const Plan& plan, const Fences& fences, const Cover& cover, Verdict& verdict,
+            std::string name = kSharedName);
 
     /// `lock` must not move until let_go().
     Share* granted(SimProcess& process, const Lock& lock, bool reads);
+    /// Likewise for a lock that has no new fencing token, such as one that was handed over.
+    Share* holds(SimProcess& process, const Lock& lock, bool reads);
     void let_go(Share& share);
     /// Called when code has run in this process.
     void poll(SimProcess& process);
     void check_cover();
 
     int grants() const noexcept { return grants_; }
+
+    /// Returns true if a stated limit explains that these two overlap. May be empty.
+    std::function<bool(const Share& one, const Share& other)> excuses;
 
   private:
     static Time end_of(const Share& share);
@@ -52,6 +60,7 @@ class Sharing {
     const Fences& fences_;
     const Cover& cover_;
     Verdict& verdict_;
+    const std::string name_;
     bool judges_holders_;
     std::list<Share> shares_;
     std::vector<Share*>

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "lib/base/check.h"
+#include "lib/base/text.h"
 #include "lib/env/secrets.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/redis_commands.h"
@@ -43,7 +44,7 @@ void SimService::check_invariants() {
 }
 
 std::string SimService::uri(std::size_t i) const {
-    if (!world_plan_.uri.empty()) return world_plan_.uri;
+    if (!world_plan_.uri.empty()) return std::string(split(world_plan_.uri, ' ').at(i));
     const NodePlan& node = world_plan_.nodes[i];
     const std::string number = std::to_string(i);
     std::string query = "?name=node" + number;

@@ -79,9 +79,7 @@ class SimService {
     };
     void check_invariants();
     std::string uri(std::size_t node) const;
-    std::size_t node_count() const noexcept {
-        return world_plan_.uri.empty() ? world_plan_.nodes.size() : 1;
-    }
+    std::size_t node_count() const noexcept { return world_plan_.voters(); }
 
     SimProcess& process_;
     const Plan& world_plan_;

@@ -28,6 +28,8 @@ void print_digest(const Scenario& scenario, const Outcome& outcome) {
         {"connections", its.connections}};
     for (const auto& [reason, count] : its.excused_passes)
         totals.emplace_back("passed: " + std::string(reason), count);
+    for (const auto& [limit, count] : its.excuses)
+        totals.emplace_back("limit: " + std::string(limit), count);
     std::string text;
     for (const auto& [name, value] : totals)
         text += (text.empty() ? "\"" : ", \"") + name + "\": " + std::to_string(value);

@@ -2,6 +2,8 @@
 // does not change the rest of it.
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -65,7 +67,8 @@ struct Plan {
     RestartGuard guard = RestartGuard::off;  ///< The same for every process.
     bool dapr = false;  ///< The only node is a Dapr sidecar with a server behind it.
     std::vector<NodePlan> nodes;
-    /// If not empty, clients have this one node, and `nodes` lists the servers behind it.
+    /// If not empty, clients have these nodes, and `nodes` lists the servers behind them. Several
+    /// URIs are separated by spaces.
     std::string uri;
     std::vector<ProcessPlan> processes;
     std::vector<ClientPlan> clients;
@@ -83,6 +86,11 @@ struct Plan {
     NetworkTraits network;
     std::vector<Fault> faults;
 
+    /// The number of nodes that clients have.
+    std::size_t voters() const noexcept {
+        return uri.empty() ? nodes.size()
+                           : 1 + static_cast<std::size_t>(std::ranges::count(uri, ' '));
+    }
     /// A resource's key on the servers.
     std::string key(const std::string& resource) const {
         return dapr ? kDaprKeys + resource : prefix + resource;

@@ -37,7 +37,7 @@ bool Tally::is_on_servers(const std::string& resource, std::string_view token) c
         return value != nullptr && !server->redis().state.readonly &&
                value->find(token) != std::string::npos;
     };
-    return std::ranges::count_if(servers_, has_it) >= (plan_.uri.empty() ? plan_.quorum() : 1);
+    return std::ranges::count_if(servers_, has_it) > static_cast<int>(plan_.voters() / 2);
 }
 
 }  // namespace quorumlock::sim

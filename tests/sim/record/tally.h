@@ -27,6 +27,8 @@ struct Totals {
     std::int64_t connections = 0;
     /// By reason: how often a checker has excused that a waiter was passed.
     std::map<std::string_view, std::int64_t> excused_passes{};
+    /// By the stated limit: how often a checker of the clusters has excused something.
+    std::map<std::string_view, std::int64_t> excuses{};
 };
 
 /// One lock that a service has been granted.

@@ -3,6 +3,7 @@
 
 #include <quorumlock/node.h>
 
+#include "tests/sim/redis/cluster_commands.h"
 #include "tests/sim/redis/command.h"
 #include "tests/sim/redis/errors_said.h"
 #include "tests/sim/redis/handlers.h"
@@ -72,6 +73,7 @@ std::string refusal(const RedisCore& server, const Client& client, const Command
     if (forbidden(state, row)) return noperm(row);
     if (forbidden_key(state, row, words)) return std::string(kNoKey);
     if (state.no_channels && row.run == run_subscribe) return std::string(kNoChannel);
+    if (std::string moved = redirection(server, client, row, words); !moved.empty()) return moved;
     const bool grows = is(kDenyOom) || (state.subscribing_needs_memory && row.run == run_subscribe);
     if (is_full(state) && !state.busy && grows) return std::string(kOom);
     if (state.misconf && (is(kWrite) || row.run == run_ping)) return std::string(kMisconf);

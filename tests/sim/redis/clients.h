@@ -27,6 +27,9 @@ struct Client {
     std::string name{};
     int database = 0;
     bool authenticated = false;
+    bool asking = false;  ///< Its previous command was ASKING.
+    /// The commands that wait for the end of a pause of writes.
+    std::vector<std::vector<std::string>> postponed{};
     ClientTracking tracking{};
     /// A client with channels is a subscriber, and may send few other commands.
     std::set<std::string, std::less<>> channels{};

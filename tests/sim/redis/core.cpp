@@ -1,5 +1,8 @@
 #include "tests/sim/redis/core.h"
 
+#include <utility>
+
+#include "tests/sim/redis/cluster_commands.h"
 #include "tests/sim/redis/command.h"
 #include "tests/sim/redis/sentinel.h"
 
@@ -90,6 +93,7 @@ void RedisCore::receive(ClientId id, std::string_view bytes, WallMicros now) {
     Client* client = clients.find(id);
     if (client == nullptr || client->closing) return;
     set_now(now);
+    resume(*client);
     client->parser.feed(bytes);
     take_commands(*client);
     client->parser.keep();
@@ -102,7 +106,11 @@ void RedisCore::take_commands(Client& client) {
             case RequestParser::Found::nothing:
                 return;
             case RequestParser::Found::command:
-                execute(client, words_);
+                if (client.postponed.empty() && !must_wait(client, words_)) {
+                    execute(client, words_);
+                } else {
+                    client.postponed.emplace_back(words_.begin(), words_.end());
+                }
                 break;
             case RequestParser::Found::error:
                 if (!client.parser.error().empty()) {
@@ -111,6 +119,21 @@ void RedisCore::take_commands(Client& client) {
                 client.closing = true;
                 break;
         }
+    }
+}
+
+/// A command that the server refuses anyway does not wait.
+bool RedisCore::must_wait(const Client& client, const Words& words) const {
+    const CommandRow* const row = state.pauses_writes ? find_command(state, words) : nullptr;
+    if (row == nullptr || !row->takes(words.size())) return false;
+    const bool may_write = (row->flags & kWrite) != 0 || row->keys == KeyWords::counted;
+    return may_write && refusal(*this, client, *row, words).empty();
+}
+
+void RedisCore::resume(Client& client) {
+    if (state.pauses_writes) return;
+    for (const std::vector<std::string>& words : std::exchange(client.postponed, {})) {
+        if (!client.closing) execute(client, Words(words.begin(), words.end()));
     }
 }
 
@@ -129,6 +152,7 @@ void RedisCore::execute(Client& client, const Words& words) {
     answer(client, row, words);
     if (state.shared_database) state.shared_database = client.database;
     tracking.command_ends(client);
+    if (client.asking && !is_word(words.front(), "asking")) client.asking = false;
     // CLIENT CACHING applies to the next command that is not a CLIENT command.
     if (row == nullptr || !row->name.starts_with("client|")) client.tracking.caching = false;
 }
@@ -141,6 +165,7 @@ void RedisCore::answer(Client& client, const CommandRow* row, const Words& words
     if (!state.shard.empty() && is_word(words.front(), "cluster")) {
         return answer_cluster_slots(state.shard, reply);
     }
+    if (state.cluster && answer_as_member(*state.cluster, client, words, reply)) return;
     if (row == nullptr) return reply.error(unknown_command(words));
     if (!row->takes(words.size())) {
         return reply.error("ERR wrong number of arguments for '" + std::string(row->name) +

@@ -82,6 +82,8 @@ class RedisCore {
 
   private:
     void take_commands(Client& client);
+    bool must_wait(const Client& client, const Words& words) const;
+    void resume(Client& client);
     void answer(Client& client, const CommandRow* row, const Words& words);
 
     SimRedisEvents* events_;

@@ -71,6 +71,16 @@ void KeySpace::set_sorted(Key* found, std::string_view name, std::vector<Scored>
     report_set(*found, moment);
 }
 
+void KeySpace::put(const Key& key, Moment moment) {
+    Key* copy = table_.find(key.name);
+    if (copy == nullptr) copy = &table_.insert(key.name);
+    copy->value = key.value;
+    copy->expires_ms = key.expires_ms;
+    copy->list_length = key.list_length;
+    copy->sorted = key.sorted;
+    report_set(*copy, moment);
+}
+
 void KeySpace::erase(Key& key, Gone why, Moment moment) {
     tracking_.changed(key.name);
     take_away(key, why, moment);
@@ -101,6 +111,14 @@ void KeySpace::load(std::int64_t ms) {
 std::size_t KeySpace::count(std::int64_t ms) const {
     std::size_t live = 0;
     table_.for_each([&](const Key& key) { live += ms <= key.expires_ms ? 1 : 0; });
+    return live;
+}
+
+std::vector<std::string> KeySpace::names(std::int64_t ms) const {
+    std::vector<std::string> live;
+    table_.for_each([&](const Key& key) {
+        if (ms <= key.expires_ms) live.push_back(key.name);
+    });
     return live;
 }
 

@@ -5,7 +5,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "tests/sim/redis/key_table.h"
 #include "tests/sim/redis/sim_redis.h"
@@ -49,6 +51,8 @@ class KeySpace {
     void set_list(Key* found, std::string_view name, std::int64_t length, Moment moment);
     /// Likewise the members of a sorted set.
     void set_sorted(Key* found, std::string_view name, std::vector<Scored> members, Moment moment);
+    /// Writes a copy of another database's key.
+    void put(const Key& key, Moment moment);
     void erase(Key& key, Gone why, Moment moment);
     /// The caller must notify Tracking, once for all keys.
     void clear(Gone why, Moment moment);
@@ -58,6 +62,7 @@ class KeySpace {
     void load(std::int64_t ms);
 
     std::size_t count(std::int64_t ms) const;
+    std::vector<std::string> names(std::int64_t ms) const;
     /// Whether the key exists, even if expired, and has an expiry.
     bool is_mortal(std::string_view name) const noexcept {
         const Key* const key = table_.find(name);

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "lib/base/check.h"
+#include "tests/sim/redis/cluster_commands.h"
 #include "tests/sim/redis/errors_said.h"
 #include "tests/sim/redis/handlers.h"
 #include "tests/sim/redis/lua.h"
@@ -37,6 +38,8 @@ class ScriptRun final : public ScriptHost {
         }
         const std::string_view error = refusal_in_script(server_, *row, words, wrote_);
         if (!error.empty()) return reply.error(error);
+        if (!redirection(server_, client_, *row, words).empty())
+            return reply.error("ERR Script attempted to access a non local key in a cluster node");
         if ((row->flags & kWrite) != 0) wrote_ = true;
         Call inner{server_, client_, database_, words, reply};
         row->run(inner);

@@ -39,7 +39,8 @@ void add_server(const RedisCore& server, InfoText& info) {
     const ConditionalDelete command = server.state.conditional_delete;
     info.line("redis_version", command == ConditionalDelete::delex ? "8.4.0" : "7.0.15");
     if (command == ConditionalDelete::delifeq) info.line("valkey_version", "9.0.0");
-    const bool cluster = server.state.proxy == Proxy::newer_envoy || !server.state.shard.empty();
+    const bool cluster = server.state.proxy == Proxy::newer_envoy || !server.state.shard.empty() ||
+                         server.state.cluster;
     info.line("redis_mode", cluster ? "cluster" : "standalone");
     info.line("arch_bits", 64);
     info.line("process_id", server.identity.pid);

@@ -113,6 +113,11 @@ bool SimRedis::delete_key(std::string_view key, WallMicros now) {
     return found != nullptr;
 }
 
+void SimRedis::put_key(const Key& key, WallMicros now) {
+    impl_->core.set_now(now);
+    impl_->core.keys(0).put(key, impl_->core.moment_by_hand());
+}
+
 void SimRedis::plant_list(std::string_view key, WallMicros now) {
     impl_->core.set_now(now);
     KeySpace& keys = impl_->core.keys(0);
@@ -134,6 +139,14 @@ std::optional<WallMicros> SimRedis::expires(std::string_view key, WallMicros now
 
 std::size_t SimRedis::keys(WallMicros now) const {
     return std::as_const(impl_->core).keys().count(whole_ms_of(now));
+}
+
+const Key* SimRedis::key(std::string_view name, WallMicros now) const {
+    return std::as_const(impl_->core).keys().peek(name, whole_ms_of(now));
+}
+
+std::vector<std::string> SimRedis::key_names(WallMicros now) const {
+    return std::as_const(impl_->core).keys().names(whole_ms_of(now));
 }
 
 const std::string& SimRedis::run_id() const { return impl_->core.identity.run_id; }

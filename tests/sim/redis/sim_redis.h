@@ -18,6 +18,9 @@
 #include <string_view>
 #include <vector>
 
+#include "tests/sim/redis/cluster_view.h"
+#include "tests/sim/redis/key_table.h"
+
 namespace quorumlock::sim {
 
 /// A connection's number, as CLIENT ID returns it. Each server process starts at 1.
@@ -116,6 +119,11 @@ struct SimRedisState {
     std::optional<SentinelView> sentinel;  ///< With it, the server has the command SENTINEL.
     /// For CLUSTER SLOTS: a primary, and then its replicas. An empty peer begins the next shard.
     std::vector<KnownPeer> shard;
+    /// Unlike `shard`, it also makes the server redirect the keys that it does not serve.
+    std::optional<ClusterView> cluster;
+    /// As after CLIENT PAUSE WRITE: a write or a script waits, and its client's later commands
+    /// too. After the pause, receive() executes them, even if it gets no bytes.
+    bool pauses_writes = false;
 };
 
 class SimRedis {
@@ -173,6 +181,8 @@ class SimRedis {
     void flush_scripts();
     bool has_script(std::string_view sha) const;
     bool delete_key(std::string_view key, WallMicros now);
+    /// Copies a key of another server, as replication and MIGRATE do.
+    void put_key(const Key& key, WallMicros now);
     /// Replaces a key with a list.
     void plant_list(std::string_view key, WallMicros now);
 
@@ -184,6 +194,9 @@ class SimRedis {
     const std::string* value(std::string_view key, WallMicros now) const;
     std::optional<WallMicros> expires(std::string_view key, WallMicros now) const;
     std::size_t keys(WallMicros now) const;
+    /// A key that is alive at `now`, or null. It is valid until the next change.
+    const Key* key(std::string_view name, WallMicros now) const;
+    std::vector<std::string> key_names(WallMicros now) const;
     const std::string& run_id() const;
     /// Whether INFO shows an earlier replication id, and whether that comes from a promotion.
     bool has_history() const;

@@ -38,9 +38,10 @@ void Stage::run_until(Time end, const Verdict* verdict) {
     }
 }
 
-void Stage::on_command(SimServer& server, Link* link, std::int64_t /*written*/,
+void Stage::on_command(SimServer& server, Link* link, std::int64_t written,
                        const std::vector<std::string_view>& words) {
     if (link == nullptr) return;
+    if (watcher != nullptr) watcher->on_command(server, link, written, words);
     if (on_request) on_request(server, words);
     trace.note(world.now(), Mark::sent, static_cast<std::uint64_t>(server.index()), words[0], [&] {
         std::string text = server.name() + " reads from " + link->process().name();
@@ -51,6 +52,7 @@ void Stage::on_command(SimServer& server, Link* link, std::int64_t /*written*/,
 
 void Stage::on_key_set(SimServer& server, Link* link, std::string_view key, std::string_view value,
                        WallMicros expires) {
+    if (watcher != nullptr) watcher->on_key_set(server, link, key, value, expires);
     if (labels != nullptr) labels->key_set(value);
     if (cover != nullptr) cover->key_set(server, key, expires);
     if (on_set && link != nullptr) on_set(server.index(), link->process().index(), key);

@@ -41,8 +41,9 @@ class Stage final : private ServerEvents {
     /// Called when a process sets a key on a server. May be empty.
     std::function<void(int server, int process, std::string_view key)> on_set;
     std::function<void(std::string_view key)> on_gone;  ///< Likewise.
-    Cover* cover = nullptr;    ///< If set, it follows all keys by their names.
-    Labels* labels = nullptr;  ///< If set, it sees all values.
+    Cover* cover = nullptr;           ///< If set, it follows all keys by their names.
+    Labels* labels = nullptr;         ///< If set, it sees all values.
+    ServerEvents* watcher = nullptr;  ///< If set, it sees all commands and changes of keys.
     /// Called before a server executes or refuses a command of a process. May be empty.
     std::function<void(SimServer& server, const std::vector<std::string_view>& words)> on_request;
 
@@ -60,8 +61,9 @@ class Stage final : private ServerEvents {
     void on_key_loaded(SimServer& server, std::string_view key, std::string_view) override {
         if (cover != nullptr) cover->key_loaded(server, key);
     }
-    void on_key_gone(SimServer& server, Link*, std::string_view key, std::string_view,
+    void on_key_gone(SimServer& server, Link* link, std::string_view key, std::string_view value,
                      Gone why) override {
+        if (watcher != nullptr) watcher->on_key_gone(server, link, key, value, why);
         if (cover != nullptr && why != Gone::overwritten)
             cover->key_gone(server, key, why == Gone::deleted);
         if (on_gone) on_gone(key);

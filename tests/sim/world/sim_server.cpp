@@ -313,6 +313,17 @@ void SimServer::thaw() {
     schedule();
 }
 
+void SimServer::resume_writes() {
+    redis_.state.pauses_writes = false;
+    for (Link* const link : std::vector(links_)) {
+        if (link->peer() != Link::Peer::talking) continue;
+        serving_ = link;
+        redis_.receive(link->client_id, {}, wall());
+        serving_ = nullptr;
+        readable(*link);  // Its next turn sends the replies.
+    }
+}
+
 void SimServer::crash(bool host) {
     process_down_ = true;
     world_.disarm(serve_);

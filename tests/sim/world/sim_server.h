@@ -90,6 +90,8 @@ class SimServer final : private SimRedisEvents {
     void freeze();
     void thaw();
     bool frozen() const noexcept { return frozen_ > 0; }
+    /// Ends SimRedisState::pauses_writes, and executes the commands that have waited.
+    void resume_writes();
     void set_service(Time service) noexcept { service_ = service; }
     Time service() const noexcept { return traits_.service; }
     /// The process ends. `host`: its machine goes down too, so clients are not notified.

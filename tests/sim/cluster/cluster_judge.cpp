@@ -1,0 +1,185 @@
+#include "tests/sim/cluster/cluster_judge.h"
+
+#include <algorithm>
+
+#include "lib/nodes/redis/redis_scripts.h"
+
+namespace quorumlock::sim {
+
+namespace {
+
+Plan with_one_server_for_each_node(Plan plan) {
+    plan.nodes.resize(plan.voters());
+    return plan;
+}
+
+}  // namespace
+
+ClusterJudge::ClusterJudge(const Plan& plan, Stage& stage, SimCluster& cluster)
+    : plan_(plan),
+      of_nodes_(with_one_server_for_each_node(plan)),
+      stage_(stage),
+      cluster_(cluster) {
+    stage.watcher = this;
+}
+
+// ---- what the servers do ----
+
+SimServer& ClusterJudge::as_node(SimServer& server) {
+    return SimCluster::member_of(server) == kNoMember ? server : cluster_.server(0);
+}
+
+std::string_view ClusterJudge::lock_of(std::string_view key) const {
+    key.remove_prefix(plan_.prefix.size());
+    return key.starts_with("quorumlock:") ? std::string_view() : key;
+}
+
+void ClusterJudge::on_command(SimServer& server, Link* link, std::int64_t /*written*/,
+                              const std::vector<std::string_view>& words) {
+    fences.read(words);
+    in_acquire_ =
+        words.size() > 1 && (words[1] == nodes::kAcquireSha || words[1] == nodes::kAcquireScript);
+    const bool is_first = first_commands_.emplace(link->number(), stage_.world.now()).second;
+    if (!must_be_quiet_ || (!is_first && (words[0] == "PING" || words[0] == "INFO"))) return;
+    verdict.report("quiet", link->process().name() + " is idle, but sends " +
+                                std::string(words[0]) + " to " + server.name() +
+                                (is_first ? " on a new connection" : ""));
+}
+
+void ClusterJudge::on_key_set(SimServer& server, Link* link, std::string_view key,
+                              std::string_view value, WallMicros expires) {
+    if (cluster_.is_copying()) return;
+    const std::string_view lock = lock_of(key);
+    fences.key_set(as_node(server), key, value, expires);
+    if (!lock.empty()) cover.key_set(as_node(server), lock, expires);
+    if (std::ranges::count(plan_.resources, lock) > 0) labels.key_set(value);
+    const int member = SimCluster::member_of(server);
+    if (member == kNoMember) return;
+    cluster_.replicate(member, key, server.redis().key(key, server.wall()));
+    if (lock.empty()) return;
+    writers_[std::string(lock)].emplace(link->process().index(), link->service);
+    if (in_acquire_) check_quarantine(member, *link);
+}
+
+void ClusterJudge::on_key_gone(SimServer& server, Link* /*link*/, std::string_view key,
+                               std::string_view /*value*/, Gone why) {
+    if (cluster_.is_copying() || why == Gone::overwritten) return;
+    const std::string_view lock = lock_of(key);
+    const int member = SimCluster::member_of(server);
+    const bool is_stale =
+        member != kNoMember && why == Gone::expired && member != cluster_.owner(hash_slot(key));
+    if (is_stale) return;
+    fences.key_gone(as_node(server), key, why == Gone::expired);
+    if (!lock.empty()) cover.key_gone(as_node(server), lock, why == Gone::deleted);
+    if (member == kNoMember || why != Gone::deleted) return;
+    cluster_.replicate(member, key, nullptr);
+    writers_.erase(std::string(lock));
+}
+
+void ClusterJudge::check_quarantine(int member, Link& link) {
+    const Service service{link.process().index(), link.service};
+    const Promotion& promotion = promotions_.at(member);
+    reached_.at(member).insert(service);
+    // On an older connection, the server executes the acquire that follows the revealing INFO.
+    if (!is_guarded() || first_commands_.at(link.number()) < promotion.at) return;
+    const Nanos max_ttl = plan_.processes.front().options.max_ttl;
+    if (stage_.world.now() > promotion.at + max_ttl.count()) return;
+    if (plan_.guard != RestartGuard::strict && !promotion.reached_former.contains(service)) return;
+    verdict.report("quarantines", cluster_.server(member).name() + " was promoted at " +
+                                      text_of(promotion.at) + ", and grants a lock to " +
+                                      link.process().name());
+}
+
+void ClusterJudge::promoted(int former, int successor, const std::vector<std::string>& lost) {
+    promotions_.at(successor) = {stage_.world.now(), reached_.at(former)};
+    SimServer& its = cluster_.server(successor);
+    SimServer& node = as_node(its);
+    for (const std::string& key : lost) {
+        lost_writes_[hash_slot(key)] = stage_.world.now();
+        fences.key_gone(node, key, /*expired=*/false);
+        if (!lock_of(key).empty()) cover.key_gone(node, lock_of(key), /*released=*/false);
+        const Key* const older = its.redis().key(key, its.wall());
+        if (older == nullptr) continue;
+        fences.key_loaded(node, key, older->value);
+        if (!lock_of(key).empty()) cover.key_loaded(node, lock_of(key));
+    }
+}
+
+// ---- what the programs see ----
+
+Sharing& ClusterJudge::holders_of(std::string_view name) {
+    const std::string key(name);
+    const auto [place, is_new] = holders_.try_emplace(key, of_nodes_, fences, cover, verdict, key);
+    if (is_new) {
+        place->second.excuses = [this, key](const Share& one, const Share& other) {
+            const Time first_began = std::min(one.begin, other.begin);
+            return has_lost_write(first_began - kSecond, key) && excuses_overlap(one, other);
+        };
+    }
+    return place->second;
+}
+
+/// Among several nodes, the other servers must be unable to refuse the second holder (rule G10).
+bool ClusterJudge::excuses_overlap(const Share& one, const Share& other) {
+    if (plan_.guard == RestartGuard::strict) return false;
+    const auto is_other_node = [](const Trouble& each) {
+        return each.of == Trouble::Of::other_node;
+    };
+    if (plan_.voters() > 1 &&
+        troubles.count_since(std::max(one.begin, other.begin) - 5 * kSecond, is_other_node) == 0)
+        return false;
+    excuse("a failover loses a lock");
+    return true;
+}
+
+void ClusterJudge::poll(SimProcess& process) {
+    for (auto& [name, holders] : holders_) holders.poll(process);
+}
+
+bool ClusterJudge::has_lost_write(Time since, std::string_view name) const {
+    since = std::max(since, stage_.world.now() - kClusterTtl.count());
+    const int slot = hash_slot(plan_.key(std::string(name)));
+    return std::ranges::any_of(lost_writes_, [&](const auto& each) {
+        return each.second >= since && (name.empty() || each.first == slot);
+    });
+}
+
+void ClusterJudge::lost(const SimProcess& process, std::string_view name, Time asked) {
+    if (has_lost_write(asked, name)) return excuse("a failover loses a lock");
+    verdict.report("loss", process.name() + " has lost " + std::string(name) +
+                               ", for which it asked at " + text_of(asked));
+}
+
+void ClusterJudge::closed(const SimProcess& process, const Result<void>& result, bool all_is_well) {
+    if (!result && all_is_well)
+        verdict.report("closing", process.name() + ": " + result.error().to_string());
+    // A close does not wait long for a minority (rule R6).
+    if (!result || plan_.voters() > 1) gave_up_.emplace(process.index(), process.service);
+}
+
+bool ClusterJudge::excuses_leftover(const std::string& lock) {
+    const auto gave_up = [this](const Service& writer) { return gave_up_.contains(writer); };
+    const char* const limit = has_lost_write(0, lock) ? "a failover loses a release"
+                              : std::ranges::any_of(writers_[lock], gave_up)
+                                  ? "a close in an outage"
+                              : abandoned_.contains(lock) ? "nobody adopts a lock"
+                                                          : nullptr;
+    if (limit != nullptr) excuse(limit);
+    return limit != nullptr;
+}
+
+void ClusterJudge::demand_no_locks() {
+    if (cluster_.is_down()) return;
+    for (int shard = 0; shard < SimCluster::kShards; ++shard) {
+        SimServer& server = cluster_.server(cluster_.primary(shard));
+        for (const std::string& key : server.redis().key_names(server.wall())) {
+            const std::string lock(lock_of(key));
+            if (lock.empty() || cluster_.owner(hash_slot(key)) == kNoMember) continue;
+            if (excuses_leftover(lock)) continue;
+            verdict.report("released", server.name() + " still has " + key + " for token " +
+                                           server.redis().value(key, server.wall())->substr(0, 6));
+        }
+    }
+}
+
+}  // namespace quorumlock::sim

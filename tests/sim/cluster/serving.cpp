@@ -1,0 +1,64 @@
+#include "tests/sim/cluster/serving.h"
+
+#include <algorithm>
+
+namespace quorumlock::sim {
+
+namespace {
+
+/// After a trouble, the members need up to 2 s to agree, and a program must connect again. If it
+/// has its quorum without the cluster, its back-off has grown to about 5 s (rule N23).
+constexpr Time kRecovery = 3 * kSecond, kRecoveryAmongNodes = 8 * kSecond;
+/// The grace of rule A10 counts from the beginning of an outage, which an earlier trouble may be.
+constexpr Time kCalmBefore = 8 * kSecond;
+
+bool is_of_other_node(const Trouble& trouble) { return trouble.of == Trouble::Of::other_node; }
+
+}  // namespace
+
+bool Serving::must_outlast(const ClusterCall& call) const {
+    // A connection that ends under a downgrade costs the lock (rule C6).
+    if (plan_.voters() > 1 || call.wait > Nanos{0} || call.kind == ClusterCall::Kind::downgrade)
+        return false;
+    // Servers that have never replied fail a call at once (rule A12).
+    const auto is_short = [&](const Trouble& each) {
+        return each.is_short && each.from > call.service_opened + kSecond;
+    };
+    const Time since = call.began - kCalmBefore;
+    return troubles_.count_since(since, [](const Trouble&) { return true; }) == 1 &&
+           troubles_.count_since(since, is_short) == 1;
+}
+
+void Serving::failed(const SimProcess& process, const ClusterCall& call, const Error& error) {
+    const std::string text = std::string(call.what) + " of " + call.names.front() + " that " +
+                             process.name() + " began at " + text_of(call.began) +
+                             " fails: " + error.to_string();
+    if (must_outlast(call)) return verdict_.report("hiccups", text);
+
+    const Time since = call.began - (plan_.voters() > 1 ? kRecoveryAmongNodes : kRecovery);
+    const auto concerns_call = [&](const Trouble& trouble) {
+        return std::ranges::any_of(call.names, [&](const std::string& name) {
+            return troubles_.concerns(trouble, hash_slot(plan_.key(name)));
+        });
+    };
+    if (troubles_.count_since(since, concerns_call) > 0) return;
+
+    const bool is_new =
+        call.kind == ClusterCall::Kind::acquire || call.kind == ClusterCall::Kind::job;
+    const int of_other_node = troubles_.count_since(since, is_of_other_node);
+    if (!is_new && of_other_node > 0) {
+        ++totals_.excuses["bare majority"];
+        return;
+    }
+    const bool has_other_slots =
+        (call.kind == ClusterCall::Kind::job || call.kind == ClusterCall::Kind::adoption) &&
+        std::ranges::any_of(call.names, [](const std::string& name) { return name[0] != '{'; });
+    if (has_other_slots &&
+        troubles_.count_since(since, [](const Trouble&) { return true; }) > of_other_node) {
+        ++totals_.excuses["no hash tag"];
+        return;
+    }
+    verdict_.report("serving", text);
+}
+
+}  // namespace quorumlock::sim
