@@ -83,6 +83,11 @@ class UndoList {
         }
         std::erase_if(undos_, [now](const Undo& undo) { return undo.due <= now; });
     }
+    /// Drops the undos for which `take` returns true. It must not add any to this list.
+    template <class F>
+    void take_if(F&& take) {
+        std::erase_if(undos_, take);
+    }
     /// Returns when the next undo ends or, if connected, becomes due.
     std::optional<Instant> next_event(bool connected) const;
 

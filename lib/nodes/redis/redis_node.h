@@ -109,16 +109,27 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     /// Returns true once after a sign that this member has lost slots.
     bool take_map_suspicion() noexcept { return std::exchange(suspects_map_, false); }
     void set_named(bool named) { connector_.set_named(named); }
-    /// The member has no slots any more. If it is silent or down, `heir` gets its undos.
-    void pass_undos_to(Node& heir);
+    /// A member repeats no release that its server has refused, because the slot may move
+    /// meanwhile. `cluster` must outlive the node.
+    void leave_refused_undos_to(UndoSchedule& cluster) noexcept { cluster_undos_ = &cluster; }
+    /// For a member without slots, whose replies are not worth waiting for.
+    void drop_if_silent() {
+        if (silence_.unresponsive()) drop_silent_connection();
+    }
+    /// Passes the undos that wait for a connection to `take`. See UndoList::take_if().
+    template <class F>
+    void take_stranded_undos_if(F&& take) {
+        if (!takes_commands()) undos_.take_if(take);
+    }
     /// Sets the key in which this cluster member records its promotion. See NodeOptions.
     void keep_promotion_at(std::string key) { connector_.keep_promotion_at(std::move(key)); }
     /// Likewise for the restart record.
     void keep_record_at(std::string key) { connector_.keep_record_at(std::move(key)); }
     /// How a cluster member is asked while the key's slot moves.
     struct Route {
-        bool importing = false;  ///< It is the slot's new server: send ASKING first.
-        bool alone = false;      ///< See requests::Subject::alone.
+        bool importing = false;          ///< It is the slot's new server: send ASKING first.
+        bool alone = false;              ///< See requests::Subject::alone.
+        Instant until = Instant::max();  ///< The end of a release that the cluster repeats.
     };
     Ticket ask_by(Route route, const Ask& ask, AnswerEvents& to, std::uint32_t tag);
     /// Returns the server's error reply if that is the cause of this node's `answer`, or else null.
@@ -218,6 +229,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void finish_unheard();
     void hold(const Answer& answer);
 
+    void repeat_undo(const Outstanding& entry);
     void send_undos();
 
     // Notifications for waiters.
@@ -254,6 +266,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     HeldVotes held_;
     UnsentQuestions unsent_;
     UndoSchedule undos_;
+    UndoSchedule* cluster_undos_ = nullptr;
     RedisWakeups wakeups_;
     RedisSender sender_;
 

@@ -37,6 +37,15 @@ class UndoSchedule : public UndoList {
         add(entry.resource.view(), entry.token, entry.ttl, plan, now + kPause);
         arm_by(std::min(plan.until, now + kPause));
     }
+    /// For a cluster, whose release has not reached the owner of its slot. `until` is the end that
+    /// an earlier call has given it, or max().
+    void retry(std::string_view resource, const Token& token, Nanos ttl, Instant until,
+               Nanos pause = kPause) {
+        const Instant now = env_.event_now();
+        until = std::min(until, lease_end(now, ttl));
+        add(resource, token, ttl, {.until = until, .refused = true}, now + pause);
+        arm_by(std::min(until, now + pause));
+    }
     void arm(bool connected) {
         if (const auto next = next_event(connected)) {
             env_.arm(alarm_, *next);
