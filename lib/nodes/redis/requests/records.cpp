@@ -53,10 +53,11 @@ Reading ReadMark::read(const resp::Value& reply, const ReplyContext& context) co
     const resp::Value& stored = has_time ? reply.elements[0] : reply;
     if (!is_text_or_nil(stored)) return Reading::other(reply);
     if (has_time) context.clock.correct(reply.elements[1].integer, asked);
+    const auto& lost = env::lasting([] {
+        return Cause{CauseClass::busy, "restarted, and may have lost the record of a run"};
+    });
+    const auto& no_doubt = env::lasting([] { return Cause{}; });
     if (stored.type == Type::nil) {
-        const auto& lost = env::lasting([] {
-            return Cause{CauseClass::busy, "restarted, and may have lost the record of a run"};
-        });
         // After a restart, a missing record does not prove that the job has not run (rule G1).
         if (context.quarantined) return Reading::failed(lost);
         return Reading::of({.vote = NodeVote::absent});
@@ -65,8 +66,11 @@ Reading ReadMark::read(const resp::Value& reply, const ReplyContext& context) co
     const Nanos end =
         clamped<std::chrono::milliseconds>(parse_number<std::int64_t>(mark.before).value_or(0));
     context.text = one_line(mark.after);
-    return Reading::of(
-        {.vote = NodeVote::refused, .text = context.text, .until = context.clock.from_server(end)});
+    // The status of a cluster's node does not say which of its members is quarantined.
+    return Reading::of({.vote = NodeVote::refused,
+                        .text = context.text,
+                        .cause = context.quarantined ? &lost : &no_doubt,
+                        .until = context.clock.from_server(end)});
 }
 
 void WriteMark::encode(const Subject& subject, Wire& wire) const {
