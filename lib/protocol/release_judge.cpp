@@ -9,7 +9,8 @@ void ReleaseJudge::begin(ReleaseKind kind, int nodes, NodeSet holders, NodeSet a
     history_ = {kind};
     is_repeated_ = false;
     round_.begin(nodes, asked);
-    if (has_verdict()) first_verdict_.begin(nodes, holders, asked, validity_end);
+    if (keeps_replies())
+        first_verdict_.begin(nodes, has_verdict() ? holders : NodeSet{}, asked, validity_end);
 }
 
 void ReleaseJudge::repeat(ReleaseHistory history, int nodes, NodeSet asked) {
@@ -19,23 +20,26 @@ void ReleaseJudge::repeat(ReleaseHistory history, int nodes, NodeSet asked) {
 }
 
 NodeVote ReleaseJudge::on_reply(int node, const ReleaseReply& reply, bool delay_lasts) {
-    if (has_verdict()) verdict().on_reply(node, reply.vote, reply.at, reply.quarantined);
-    const bool was_released = is_repeated_ && !delay_lasts && shows_earlier_release(reply.vote);
+    if (keeps_replies()) verdict().on_reply(node, reply.vote, reply.at, reply.quarantined);
+    const bool was_released =
+        is_repeated_ && !delay_lasts && shows_earlier_release(node, reply.vote);
     const NodeVote vote = was_released ? NodeVote::granted : reply.vote;
     (void)round_.on_vote(node, vote == NodeVote::absent ? NodeVote::refused : vote);
     return vote;
 }
 
 /// A node executes the first release before a repeated one, which then finds no key (rule R2).
-bool ReleaseJudge::shows_earlier_release(NodeVote vote) const {
+bool ReleaseJudge::shows_earlier_release(int node, NodeVote vote) const {
     switch (kind()) {
         case ReleaseKind::valid_handle:  // The verdict knows where a release may have run.
             break;
         case ReleaseKind::invalid_handle:
         case ReleaseKind::delayed:
             return vote == NodeVote::absent || vote == NodeVote::refused;
-        case ReleaseKind::bare_token:  // Nothing shows that a lock with another token was ours.
-            return vote == NodeVote::absent;
+        case ReleaseKind::bare_token:  // Only a deletion shows that a lock with another token was
+                                       // ours.
+            return vote == NodeVote::absent ||
+                   (vote == NodeVote::refused && verdict().released().has(node));
     }
     return false;
 }
@@ -58,7 +62,7 @@ Votes ReleaseJudge::votes() const {
 }
 
 bool ReleaseJudge::share_verdict() {
-    if (!has_verdict() || history_.verdict) return false;
+    if (!keeps_replies() || history_.verdict) return false;
     history_.verdict = std::make_shared<ReleaseVerdict>(first_verdict_);
     return true;
 }

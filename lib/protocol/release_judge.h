@@ -20,7 +20,7 @@ enum class ReleaseKind : std::uint8_t {
 /// What a call passes from a failed round to the next.
 struct ReleaseHistory {
     ReleaseKind kind = ReleaseKind::bare_token;
-    /// For `valid_handle`. Replies that arrive between the rounds go there too.
+    /// For `valid_handle` and `bare_token`. Replies that arrive between the rounds go there too.
     std::shared_ptr<ReleaseVerdict> verdict{};
 };
 
@@ -65,7 +65,9 @@ class ReleaseJudge {
     const ReleaseVerdict& verdict() const {
         return history_.verdict ? *history_.verdict : first_verdict_;
     }
-    bool shows_earlier_release(NodeVote vote) const;
+    /// For a bare token, the verdict decides nothing. It only shows where the key was deleted.
+    bool keeps_replies() const { return has_verdict() || kind() == ReleaseKind::bare_token; }
+    bool shows_earlier_release(int node, NodeVote vote) const;
 
     ReleaseRound round_;
     ReleaseHistory history_;

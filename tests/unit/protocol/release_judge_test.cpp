@@ -78,6 +78,22 @@ TEST(ReleaseJudge, a_repeated_round_may_find_the_work_of_the_first) {
     expect_judgement(ReleaseKind::bare_token, ReleaseDecision::not_held, {"U T", "F T"});
 }
 
+TEST(ReleaseJudge, a_bare_token_was_released_where_a_reply_has_shown_its_deletion) {
+    expect_judgement(ReleaseKind::bare_token, ReleaseDecision::released, {"DFF TDF"});
+    for (const NodeVote of_undo : {NodeVote::granted, NodeVote::absent, NodeVote::refused}) {
+        const NodeSet node = NodeSet::only(0);
+        ReleaseJudge judge;
+        judge.begin(ReleaseKind::bare_token, 1, node, node, Instant{});
+        judge.on_reply(0, {NodeVote::unknown});
+        ASSERT_TRUE(judge.share_verdict());
+        const ReleaseHistory history = judge.history();
+        history.verdict->on_reply(0, of_undo, Instant{}, /*quarantined=*/false);
+        judge.repeat(history, 1, node);
+        judge.on_reply(0, {NodeVote::refused});
+        EXPECT_EQ(judge.decide() == ReleaseDecision::released, of_undo == NodeVote::granted);
+    }
+}
+
 TEST(ReleaseJudge, a_key_must_be_there_while_its_delay_lasts) {
     ReleaseJudge judge;
     judge.repeat({ReleaseKind::delayed}, 1, NodeSet::only(0));
