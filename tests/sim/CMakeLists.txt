@@ -49,6 +49,9 @@ endif()
 file(GLOB sources CONFIGURE_DEPENDS self/*.cpp truth/*.cpp)
 quorumlock_tests(sim TIMEOUT ${computing_seconds} SOURCES ${sources} LIBRARIES quorumlock_sim_world)
 quorumlock_test_code(sim_tests)
+# These test the library's rules too, so .ci/run has them.
+add_test(NAME integration.simulated_cluster COMMAND sim_tests --gtest_filter=SimulatedCluster*:TruthCluster*)
+set_tests_properties(integration.simulated_cluster PROPERTIES LABELS integration TIMEOUT 900)
 
 # The tests of our scripts again, under Lua 5.4. Its library must come before that of 5.1.
 quorumlock_program(lua54_tests SOURCES self/portable_scripts_test.cpp ${lua_sources}

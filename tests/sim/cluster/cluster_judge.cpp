@@ -8,6 +8,9 @@ namespace quorumlock::sim {
 
 namespace {
 
+/// A ping may reveal a failback much later. Then a program connects again, and reads the map.
+constexpr int kRequestsOfOneReconnect = 10;
+
 Plan with_one_server_for_each_node(Plan plan) {
     plan.nodes.resize(plan.voters());
     return plan;
@@ -40,10 +43,12 @@ void ClusterJudge::on_command(SimServer& server, Link* link, std::int64_t /*writ
     in_acquire_ =
         words.size() > 1 && (words[1] == nodes::kAcquireSha || words[1] == nodes::kAcquireScript);
     const bool is_first = first_commands_.emplace(link->number(), stage_.world.now()).second;
-    if (!must_be_quiet_ || (!is_first && (words[0] == "PING" || words[0] == "INFO"))) return;
-    verdict.report("quiet", link->process().name() + " is idle, but sends " +
-                                std::string(words[0]) + " to " + server.name() +
-                                (is_first ? " on a new connection" : ""));
+    const bool is_ping = words[0] == "PING" || words[0] == "INFO";
+    const bool is_handshake = words[0] == "CLIENT" || words[0] == "SCRIPT";
+    if (!must_be_quiet_ || (!is_first && (is_ping || is_handshake))) return;
+    if (++idle_requests_[link->process().index()] <= kRequestsOfOneReconnect) return;
+    verdict.report("quiet", link->process().name() + " is idle, but keeps sending " +
+                                std::string(words[0]) + " to " + server.name());
 }
 
 void ClusterJudge::on_key_set(SimServer& server, Link* link, std::string_view key,
@@ -159,13 +164,22 @@ void ClusterJudge::closed(const SimProcess& process, const Result<void>& result,
 
 bool ClusterJudge::excuses_leftover(const std::string& lock) {
     const auto gave_up = [this](const Service& writer) { return gave_up_.contains(writer); };
-    const char* const limit = has_lost_write(0, lock) ? "a failover loses a release"
-                              : std::ranges::any_of(writers_[lock], gave_up)
-                                  ? "a close in an outage"
-                              : abandoned_.contains(lock) ? "nobody adopts a lock"
-                                                          : nullptr;
-    if (limit != nullptr) excuse(limit);
-    return limit != nullptr;
+    const auto other_node_has_it = [&](int index) {
+        SimServer& server = *stage_.servers.at(index);
+        return server.redis().key(plan_.key(lock), server.wall()) != nullptr;
+    };
+    if (has_lost_write(0, lock)) {
+        excuse("a failover loses a release");
+    } else if (std::ranges::any_of(writers_[lock], gave_up)) {
+        excuse("a close in an outage");
+    } else if (abandoned_.contains(lock)) {
+        excuse("nobody adopts a lock");
+    } else if (plan_.voters() > 1 && !other_node_has_it(1) && !other_node_has_it(2)) {
+        excuse("a key on a minority");
+    } else {
+        return false;
+    }
+    return true;
 }
 
 void ClusterJudge::demand_no_locks() {

@@ -5,7 +5,7 @@
 // - `loss`: no lock is lost.
 // - `released`: soon after the faults and the work have ended, the cluster has no lock (rule N15).
 // - `closing`: a close succeeds then (rule R6).
-// - `quiet`: an idle program sends only pings, and opens no connection.
+// - `quiet`: an idle program sends only pings, apart from one reconnect.
 //
 // An excuse is counted under the name of its row in the known limits. That of a failover which has
 // lost writes covers only their slots, and only for one TTL.
@@ -104,6 +104,7 @@ class ClusterJudge final : private ServerEvents {
     std::map<std::string, std::set<Service>, std::less<>> writers_;  ///< By lock, while it exists.
     std::set<Service> gave_up_;  ///< They have closed without the cluster's confirmation.
     std::set<std::string, std::less<>> abandoned_;
+    std::map<int, int> idle_requests_;  ///< By process.
     bool in_acquire_ = false;
     bool must_be_quiet_ = false;
 };

@@ -121,7 +121,9 @@ Task<Result<T>> ClusterProgram::call(ClusterCall about, Operation<T> operation) 
         process_, about.what, about.wait + service_.try_limit(kClusterTtl) + more);
     Result<T> result = co_await operation;
     judge_.deadlines.end(*watch);
-    if (!result && result.error().code() != Errc::contended && !shows_loss(result.error()))
+    // The last try of a wait has only 10 ms (rule A9), and some servers are further away.
+    if (!result && result.error().code() != Errc::contended &&
+        result.error().code() != Errc::timed_out && !shows_loss(result.error()))
         judge_.serving.failed(process_, about, result.error());
     co_return result;
 }
@@ -246,7 +248,7 @@ void ClusterProgram::let_go(Holding& holding) {
 
 Task<> ClusterProgram::give_up(Holding& holding) {
     let_go(holding);
-    const int way = luck_.number(0, 9);
+    const int way = work_.is_pipeline && luck_.chance(1, 2) ? 2 : luck_.number(0, 9);
     if (way < 2) co_return;  // The handles are dropped.
     if (way < 4 && !work_.has_ended) {
         for (const Lock& lock : holding.locks) judge_.labels.handed_over(lock);

@@ -37,8 +37,9 @@ struct ClusterWork {
     /// Returns the names of all locks.
     static std::vector<std::string> draw_names(Random& luck);
 
-    std::deque<Handed> handed;
-    std::map<std::string, Tick> ticks;
+    const bool is_pipeline;  ///< Most locks are handed over.
+    std::deque<Handed> handed{};
+    std::map<std::string, Tick> ticks{};
     bool has_ended = false;
 };
 

@@ -27,8 +27,9 @@ class ClusterWorld {
         judge_.demand_no_locks();
         if (!faults_.leave_a_slot_unowned()) close(programs_.size() / 2);
         say("the programs are idle");
-        // Their last undos end with the TTL, and a quarantine after 77 s.
-        pass(judge_.is_guarded() ? 100 * kSecond : 30 * kSecond);
+        // A failed adoption is swapped back for a TTL, and then undone for another (rule P2). A
+        // quarantine lasts 77 s.
+        pass(judge_.is_guarded() ? 100 * kSecond : 70 * kSecond);
         judge_.demand_quiet(true);
         pass(20 * kSecond);
         judge_.demand_quiet(false);
@@ -119,7 +120,7 @@ class ClusterWorld {
     SimCluster cluster_{stage_, Random(plan_.seed, Luck::network, 1)};
     ClusterJudge judge_{plan_, stage_, cluster_};
     ClusterFaults faults_{plan_, stage_, cluster_, judge_};
-    ClusterWork work_;
+    ClusterWork work_{.is_pipeline = plan_.seed / 4 % 3 == 0};
     std::deque<ClusterProgram> programs_;
 };
 

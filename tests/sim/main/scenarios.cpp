@@ -1,5 +1,6 @@
 #include "tests/sim/main/scenarios.h"
 
+#include "tests/sim/cluster/cluster_world.h"
 #include "tests/sim/plan/schedule_plan.h"
 #include "tests/sim/simulation/call_limits.h"
 #include "tests/sim/simulation/closings.h"
@@ -48,6 +49,7 @@ constexpr Scenario kScenarios[] = {
     {"stalls", has_tls_stall, run_tls_stall},
     {"secrets", has_unreadable_secrets, run_unreadable_secrets},
     {"late-servers", has_late_servers, run_late_servers},
+    {"clusters", has_cluster_world, run_cluster_world},
 };
 
 }  // namespace
