@@ -29,6 +29,7 @@ void set_state(KeyStates::Key& key, KeyState state, Instant due = Instant::max()
     key.due = due;
     key.attempt = 0;
     key.watched = false;
+    key.veto = -1;
 }
 
 void unstick(KeyStates::Key& key) {
@@ -37,9 +38,14 @@ void unstick(KeyStates::Key& key) {
     key.out_of_reach = false;
 }
 
+/// A vetoed key needs no watch. That would find it free, and the next attempt would follow without
+/// a pause (rule G10).
 bool is_unwatched(const KeyStates::Key& key) {
-    return key.state == KeyState::taken && !key.watched;
+    return key.state == KeyState::taken && !key.watched && key.veto < 0;
 }
+
+/// The node whose key alone decides, or -1.
+int deciding_node(const KeyStates::Key& key) { return key.veto >= 0 ? key.veto : key.first; }
 
 /// A key that this service may still have comes after the other unknown ones.
 KeyState rank_of(const KeyStates::Key& key) {
@@ -145,12 +151,10 @@ bool KeyStates::on_refused(std::uint32_t attempt, const Refusal& why, Instant no
     // Rule W1: a notification may overtake the refusal that subscribed to it.
     const NodeSet subscribed = why.subscribed.minus(key.notified);
     key.busy = key.busy.minus(key.notified);
-    why.vetoes.each([&](int node) { key.first = static_cast<std::int8_t>(node); });
-    set_state(key, State::taken,
-              now + (key.first >= 0 ? recheck_delay(random) : until_expiry(why.remaining)));
+    set_state(key, State::taken);
+    why.vetoes.each([&](int node) { key.veto = static_cast<std::int8_t>(node); });
+    key.due = now + (deciding_node(key) >= 0 ? recheck_delay(random) : until_expiry(why.remaining));
     key.watched = at_first ? !subscribed.empty() : blocks_quorum(subscribed);
-    // A watch would find a vetoed key free, and the next attempt would follow without a pause.
-    if (!why.vetoes.empty()) key.watched = true;
     if (!at_first) detect_cut_off(key, {why.taken, why.granted, why.mute}, now, random);
     if (!key.notified.empty()) wake_or_recheck(key, now, random);
     return at_first;
@@ -197,7 +201,7 @@ void KeyStates::on_surveyed(const SurveyResult& result, bool keeps_taken, Instan
             set_state(key, State::held, now + until_expiry({}));
         } else if (!proven && (!keeps_taken || key.state != State::taken)) {
             set_state(key, State::disputed);
-        } else if (key.state != State::taken || !key.watched) {
+        } else if (key.state != State::taken || is_unwatched(key)) {
             set_state(key, State::taken);
             key.first = -1;
             key.busy =
@@ -227,7 +231,8 @@ void KeyStates::on_notified(int key, NodeSet nodes, Instant now, std::uint64_t r
 /// Wakes a taken key if enough nodes may be free. Otherwise it is tried again soon, in case the
 /// remaining notifications never come.
 void KeyStates::wake_or_recheck(Key& key, Instant now, std::uint64_t random) const noexcept {
-    if (key.first >= 0 ? key.busy.has(key.first) : blocks_quorum(key.busy)) {
+    const int deciding = deciding_node(key);
+    if (deciding >= 0 ? key.busy.has(deciding) : blocks_quorum(key.busy)) {
         key.due = std::min(key.due, now + recheck_delay(random));
     } else {
         set_state(key, State::woken);

@@ -63,9 +63,9 @@ class KeyStates {
         Instant stuck_since{};
         std::uint32_t attempt = 0;  ///< The number of the open attempt, or 0.
         State state = State::unknown;
-        /// The node whose key alone decides, or -1. It was asked before the others (rule W4), or
-        /// has vetoed their grants (rule G10).
-        std::int8_t first = -1;
+        std::int8_t first = -1;  ///< The node that was asked before the others (rule W4), or -1.
+        /// While `taken`: the node whose key has outweighed the others' grants (rule G10), or -1.
+        std::int8_t veto = -1;
         bool watched = false;   ///< Enough nodes will report its release.
         bool mine = false;      ///< A lease of this service has it, whatever its state.
         bool surveyed = false;  ///< The open survey or watch covers it.
