@@ -51,11 +51,12 @@ void Context::notice(std::string_view text) {
 }
 
 void Context::warn(std::string_view text, std::stop_token withdrawn) {
+    if (withdrawn.stop_requested()) return env_.warn(text);
     if (const auto& take = settings_.options.on_warning) {
         if (voice != Voice::normal) return;
-        runner_.call_back(
-            env::new_task([take, line = std::string(text), withdrawn = std::move(withdrawn)] {
-                if (!withdrawn.stop_requested()) take(line);
+        runner_.call_back(env::new_task(
+            [take, &env = env_, line = std::string(text), withdrawn = std::move(withdrawn)] {
+                withdrawn.stop_requested() ? env.warn(line) : take(line);
             }));
     } else if (warns_on_stderr()) {
         env_.warn(text);

@@ -91,7 +91,8 @@ class Context {
     /// stderr. Does nothing if the observer takes warnings, because that gets each loss as an
     /// event.
     void warn_about_lock(std::string_view key, std::string_view what, LossKind kind);
-    /// Any thread. Keeps those warnings from on_warning from now on, even if they are queued.
+    /// Any thread. The program's logger may be gone, so those warnings go to stderr from now on,
+    /// even if they are queued.
     void end_warnings_about_locks() noexcept { lock_warnings_.request_stop(); }
     void on_loss_told() noexcept { losses_.on_told(); }
     std::uint64_t random() const noexcept { return env_.random_u64(); }

@@ -11,6 +11,7 @@
 #include <quorumlock/telemetry/prometheus.h>
 #include <quorumlock/telemetry/tracing.h>
 
+#include "lib/service/handles/service_ref.h"
 #include "tests/support/service_world.h"
 
 namespace quorumlock::testing {
@@ -175,6 +176,40 @@ TEST_F(LossWarnings, on_warning_gets_them_unless_an_observer_logs_the_losses) {
                 are_about("release", "unnoticed"));
     EXPECT_THAT(taken_with(std::make_shared<LoggingObserver>([](LogLevel, std::string_view) {})),
                 ::testing::IsEmpty());
+}
+
+TEST_F(LossWarnings, that_are_queued_go_to_stderr_too_when_they_are_withdrawn) {
+    int taken = 0;
+    ServiceWorld world(1, {.on_warning = [&](auto) { ++taken; }});
+    world.open();
+    Lock lock = world.try_acquire("r").value();
+    world.env.skip(2s);
+    const auto extension = lock.extend(1s);
+    world.runner->run_in_loop(
+        env::new_task([&] { world.state->core().end_warnings_about_locks(); }));
+    world.env.run();
+    EXPECT_EQ(taken, 0);
+    EXPECT_THAT(world.env.warnings, ::testing::ElementsAre(::testing::HasSubstr("has expired")));
+}
+
+TEST_F(LossWarnings, go_to_stderr_once_the_destructor_or_the_exit_has_begun) {
+    for (const std::string how : {"held", "expired", "work", "exit"}) {
+        std::vector<std::string> taken;
+        ServiceWorld world(1, {.on_warning = [&](auto text) { taken.emplace_back(text); }});
+        world.open();
+        const Lock lock = world.try_acquire(how).value();
+        if (how == "work") detail::ServiceRef::set_use(lock, detail::Use::work);
+        if (how == "expired" || how == "exit") world.env.skip(2s);
+        if (how == "exit") {
+            (void)detail::ServiceRef(*world.locks).close({detail::Closing::Kind::at_exit});
+        } else {
+            world.locks.reset();
+        }
+        world.env.advance(2s);
+        EXPECT_THAT(taken, ::testing::IsEmpty()) << how;
+        EXPECT_THAT(world.env.warnings,
+                    ::testing::Contains(::testing::StartsWith("the lock \"" + how)));
+    }
 }
 
 }  // namespace

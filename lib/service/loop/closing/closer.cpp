@@ -45,6 +45,7 @@ void Closer::start(OperationState& operation) {
         causes_.shutdown = true;
         env_.arm(operation.timer(), operation.deadline);
     }
+    if (operation.closing.exits()) context_.end_warnings_about_locks();
     held_.lose_expired(operation.closing, operation.called_at);
     if (close(operation.closing)) advance();
 }
