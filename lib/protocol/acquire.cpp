@@ -11,7 +11,7 @@ void AcquireRound::begin(int nodes, Instant t0, const Terms& terms, bool fenced)
     min_validity_ = terms.min_validity;
     nodes_ = static_cast<std::int8_t>(nodes);
     if (fenced) count_.begin();
-    raising_ = doubted_ = vetoes_ = {};
+    raising_ = doubted_ = vetoes_ = unvouched_ = {};
     fence_ = 0;
     fenced_ = fenced;
     decision_ = AcquireDecision::open;
@@ -69,7 +69,10 @@ AcquireDecision AcquireRound::on_time_limit(Instant now) {
 
 AcquireDecision AcquireRound::on_cut_short(Instant now) {
     const bool awaited = needs_doubted_grant() && votes_.no.minus(doubted_).empty();
-    if (decision_ == AcquireDecision::open && awaited) decision_ = AcquireDecision::no_quorum;
+    if (decision_ == AcquireDecision::open && awaited) {
+        decision_ = AcquireDecision::no_quorum;
+        if (!unanswered().empty()) unvouched_ = (votes_.yes | raising_) & doubted_;
+    }
     return on_time_limit(now);
 }
 

@@ -119,6 +119,9 @@ class AcquireRound {
     const Votes& votes() const { return votes_; }
     /// The refusals that have outweighed a majority of grants, if that is the decision. Rule G10.
     NodeSet vetoes() const { return vetoes_; }
+    /// The doubted grants that did not count, because on_cut_short() came before the other nodes'
+    /// answers. Rule G10.
+    NodeSet unvouched() const { return unvouched_; }
     /// When the lock ends, once the decision is `acquired` (rule T3).
     Instant validity_end() const { return validity_end_; }
     /// The fencing number, once the decision is `acquired`. 0 without a fence. Rule F1.
@@ -134,7 +137,7 @@ class AcquireRound {
     Nanos min_validity_{0};
     FenceCount count_;
     NodeSet raising_;
-    NodeSet doubted_, vetoes_;
+    NodeSet doubted_, vetoes_, unvouched_;
     std::int64_t fence_ = 0;
     bool fenced_ = false;
     std::int8_t nodes_ = 0;

@@ -198,6 +198,20 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
     return {Errc::no_quorum, std::move(text), lines(report)};
 }
 
+/// A majority may have granted the lock even so, if it needs a promoted server (rule G10).
+std::string cut_short_text(const RoundReport& report) {
+    std::string promoted;
+    report.unvouched.each([&](int node) {
+        promoted +=
+            (promoted.empty() ? "" : " and ") + report.labels[static_cast<std::size_t>(node)];
+    });
+    if (promoted.empty()) return "the wait ended before a quorum had answered";
+    return "the wait ended before all servers had answered; " + promoted +
+           (report.unvouched.size() == 1 ? " was" : " were") +
+           " promoted recently and may have lost locks, so a majority is not enough. Use a longer "
+           "wait, or none";
+}
+
 bool is_foreign(const NodeReport& node) {
     return node.vote == NodeVote::refused && node.kind == CauseClass::wrong_data;
 }
@@ -292,9 +306,7 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
                 : "the nodes took so long to answer that too little of the TTL was left";
         return {Errc::expired, "acquired too late: " + why + "; use a longer TTL", lines(report)};
     }
-    if (cut_by_caller) {
-        return {Errc::timed_out, "the wait ended before a quorum had answered", lines(report)};
-    }
+    if (cut_by_caller) return {Errc::timed_out, cut_short_text(report), lines(report)};
     Error error = no_quorum("granted", report.votes.yes.size(), report);
     if (report.long_quarantine.empty()) return error;
     return {error.code(), error.message() + report.long_quarantine, error.nodes()};

@@ -159,6 +159,7 @@ Error Acquirer::error_of(Attempt& attempt, bool waited) {
         // The last try of a wait has less time than node_timeout, which the error names.
         if (waited && attempt.lease().operation->waiter.last && !attempt.cut_by_caller())
             report.time_limit = rounds_.time_limit(attempt.lease().ttl);
+        report.unvouched = attempt.unvouched();
         report.quorum_in = quorum_in();
         context_.all_nodes().each([&](int node) {
             if (!context_.servers().quarantines().is_lengthened(node, env_.event_now())) return;

@@ -125,6 +125,7 @@ class Attempt final : public Round {
     protocol::AcquireDecision decision() const noexcept { return machine_.decision(); }
     RoundReport report() { return Round::report(machine_.votes()); }
     protocol::Tally tally() const;
+    NodeSet unvouched() const noexcept { return machine_.unvouched(); }
     bool cut_by_caller() const noexcept override {
         return cut_by_caller_ && env_.event_now() >= deadline_;
     }

@@ -1,0 +1,95 @@
+// The error of an acquire names only the servers and holders that the replies show to be the cause.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lib/nodes/memory_node.h"
+#include "tests/support/service_world.h"
+
+namespace quorumlock::testing {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+/// Changes or drops its answers to an acquire.
+class StagedMemory final : public nodes::MemoryNode, private nodes::AnswerEvents {
+  public:
+    using MemoryNode::MemoryNode;
+
+    nodes::Ticket ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) override {
+        if (ask.step != NodeStep::acquire) return MemoryNode::ask(ask, to, tag);
+        to_ = &to;
+        return MemoryNode::ask(ask, *this, tag);
+    }
+
+    bool is_silent = false;
+    std::optional<Instant> promoted_at;
+
+  private:
+    void on_answer(std::uint32_t tag, const nodes::Answer& answer) override {
+        nodes::Answer staged = answer;
+        staged.promoted_at = promoted_at;
+        if (!is_silent) to_->on_answer(tag, staged);
+    }
+
+    nodes::AnswerEvents* to_ = nullptr;
+};
+
+class Blame : public ::testing::Test {
+  protected:
+    Blame() {
+        detail::ServiceState::Nodes owned;
+        for (const char* uri : {"memory:?name=a", "memory:?name=b", "memory:?name=c"}) {
+            auto made = std::make_unique<StagedMemory>(nodes::parse_node_uri(uri).value(),
+                                                       nodes::NodeOptions{}, env);
+            node.push_back(made.get());
+            owned.push_back(std::move(made));
+        }
+        locks.emplace(detail::make_service(std::make_shared<detail::ServiceState>(
+            std::make_unique<SerialRunner>(env), env, nullptr, detail::check_options({}).value(),
+            std::move(owned))));
+        env.run();
+    }
+    ~Blame() override {
+        locks.reset();
+        env.run();
+    }
+
+    Error error_after(Nanos time, const AcquireOptions& options) {
+        Operation<Lock> call = locks->acquire("r", options);
+        env.run();
+        env.advance(time);
+        EXPECT_TRUE(call.done());
+        return call.get().error();
+    }
+
+    VirtualEnv env;
+    std::vector<StagedMemory*> node;
+    std::optional<LockService> locks;
+};
+
+TEST_F(Blame, a_short_wait_ends_in_time_and_names_the_promoted_server) {
+    node[0]->promoted_at = env.now();
+    node[2]->is_silent = true;
+    const Error error = error_after(50ms, {.wait = 50ms});
+    EXPECT_EQ(error.code(), Errc::timed_out);
+    EXPECT_THAT(error.message(), HasSubstr("; " + node[0]->label() + " was promoted"));
+    EXPECT_THAT(error.message(), Not(HasSubstr("quorum had answered")));
+}
+
+TEST_F(Blame, a_promoted_server_is_not_named_without_a_majority) {
+    node[0]->promoted_at = env.now();
+    node[1]->is_silent = node[2]->is_silent = true;
+    EXPECT_EQ(error_after(50ms, {.wait = 50ms}).message(),
+              "r: the wait ended before a quorum had answered");
+}
+
+}  // namespace
+}  // namespace quorumlock::testing
