@@ -100,26 +100,36 @@ std::vector<NodeReport> lines(const RoundReport& report) {
     return out;
 }
 
-/// Uses the note with the longest time. On other nodes, a repair may have restored the lock later.
-std::string holder_text(const RoundReport& report) {
-    std::optional<Holder> holder;
-    bool readers = false;
-    for (const NodeReply& reply : report.replies) {
-        if (!reply.refused() || reply.note.empty()) continue;
-        readers = readers || is_readers_note(reply.note);
-        auto noted = read_holder_note(reply.note, report.wall);
-        if (noted && (!holder || noted->held_for > holder->held_for)) holder = std::move(noted);
-    }
-    return holder ? text_of(*holder) : readers ? "readers" : "";
+protocol::Tally tally_of(const RoundReport& report) {
+    protocol::Tally tally{static_cast<int>(report.replies.size()), report.votes};
+    std::ranges::transform(report.replies, tally.parties.begin(), &NodeReply::party);
+    return tally;
 }
 
 /// Rule R9. The round may have ended before the replies that would show whether anybody holds it.
 bool servers_disagree(const RoundReport& report) {
-    protocol::Tally tally{static_cast<int>(report.replies.size()), report.votes};
-    std::ranges::transform(report.replies, tally.parties.begin(), &NodeReply::party);
+    const protocol::Tally tally = tally_of(report);
     const NodeSet named = tally.votes.no.minus(tally.refused_for(protocol::kUnnamedParty));
     return tally.standing() != protocol::Standing::held &&
            !(tally.votes.yes | named.minus(tally.refused_for(tally.leader()))).empty();
+}
+
+/// A key on a minority may be that of a rival who has lost too, so its note names nobody (rule C7).
+/// Uses the note with the longest time. On other nodes, a repair may have restored the lock later.
+std::string holder_text(const RoundReport& report) {
+    if (servers_disagree(report)) return {};
+    const protocol::Party leader = tally_of(report).leader();
+    std::optional<Holder> holder;
+    const std::string* other_note = nullptr;
+    for (const NodeReply& reply : report.replies) {
+        if (!reply.refused() || reply.party != leader) continue;
+        // If the nodes name no token, only the notes can show that they disagree.
+        if (leader == protocol::kUnnamedParty && other_note && *other_note != reply.note) return {};
+        other_note = &reply.note;
+        auto noted = read_holder_note(reply.note, report.wall);
+        if (noted && (!holder || noted->held_for > holder->held_for)) holder = std::move(noted);
+    }
+    return holder ? text_of(*holder) : leader == protocol::kReadersParty ? "readers" : "";
 }
 
 std::string of(int some, std::size_t all) {

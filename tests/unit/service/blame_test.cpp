@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "lib/nodes/memory_node.h"
+#include "lib/service/errors.h"
 #include "tests/support/service_world.h"
 
 namespace quorumlock::testing {
@@ -30,11 +31,13 @@ class StagedMemory final : public nodes::MemoryNode, private nodes::AnswerEvents
     }
 
     bool is_silent = false;
+    std::string holder;  ///< The token that its refusals name.
     std::optional<Instant> promoted_at;
 
   private:
     void on_answer(std::uint32_t tag, const nodes::Answer& answer) override {
         nodes::Answer staged = answer;
+        staged.text = holder;
         staged.promoted_at = promoted_at;
         if (!is_silent) to_->on_answer(tag, staged);
     }
@@ -70,6 +73,17 @@ class Blame : public ::testing::Test {
         return call.get().error();
     }
 
+    /// Another client sets the key on one node. `who` is empty if it has no label.
+    void set_key(int index, char digit, const std::string& who) {
+        const Token token = Token::parse(std::string(32, digit)).value_or(Token{});
+        const std::string note = who.empty() ? "" : detail::holder_note(env.wall_now(), who);
+        (void)node.at(index)->MemoryNode::ask(
+            {.step = NodeStep::acquire, .resource = "r", .token = &token, .ttl = 60s, .note = note},
+            nodes::nobody(), 0);
+        node.at(index)->holder = token.view();
+        env.advance(2s);
+    }
+
     VirtualEnv env;
     std::vector<StagedMemory*> node;
     std::optional<LockService> locks;
@@ -89,6 +103,38 @@ TEST_F(Blame, a_promoted_server_is_not_named_without_a_majority) {
     node[1]->is_silent = node[2]->is_silent = true;
     EXPECT_EQ(error_after(50ms, {.wait = 50ms}).message(),
               "r: the wait ended before a quorum had answered");
+}
+
+TEST_F(Blame, the_holder_is_named_although_a_rivals_key_is_older) {
+    set_key(0, 'a', "rival");
+    set_key(1, 'b', "holder");
+    set_key(2, 'b', "holder");
+    EXPECT_THAT(error_after(1s, {}).message(), HasSubstr("held by holder,"));
+    // A waiter decides after the first two refusals.
+    EXPECT_THAT(error_after(1s, {.wait = 1s}).to_string(), Not(HasSubstr("rival")));
+}
+
+TEST_F(Blame, a_rival_is_not_named_for_a_holder_without_a_label) {
+    set_key(0, 'a', "rival");
+    set_key(1, 'b', "");
+    set_key(2, 'b', "");
+    EXPECT_THAT(error_after(1s, {}).message(), HasSubstr("another client has the lock"));
+}
+
+TEST_F(Blame, nodes_that_name_no_token_must_agree_on_the_note) {
+    set_key(0, 'a', "rival");
+    set_key(1, 'b', "holder");
+    set_key(2, 'b', "holder");
+    for (StagedMemory* const each : node) each->holder.clear();
+    EXPECT_THAT(error_after(1s, {}).message(), HasSubstr("another client has the lock"));
+}
+
+TEST_F(Blame, nobody_is_named_for_a_key_on_a_minority) {
+    set_key(0, 'a', "rival");
+    node[2]->is_silent = true;
+    const Error error = error_after(10s, {});
+    EXPECT_EQ(error.code(), Errc::contended);
+    EXPECT_THAT(error.message(), HasSubstr("another client has the lock"));
 }
 
 }  // namespace
