@@ -10,7 +10,6 @@
 #include "lib/base/refusal.h"
 #include "lib/base/text.h"
 #include "lib/recipes/cancellation.h"
-#include "lib/service/errors.h"
 #include "lib/service/handles/service_ref.h"
 
 namespace quorumlock {
@@ -47,7 +46,8 @@ class LeaderWatch : public std::enable_shared_from_this<LeaderWatch> {
     void on_seen(Result<Inspection> seen) {
         if (!seen) return answer_.complete(std::move(seen));
         if (cancellation_.token().stop_requested())
-            return answer_.complete(detail::cancelled_error());
+            return answer_.complete(
+                Error(Errc::cancelled, "the wait for a change of the leader was cancelled"));
         // The caller passes it back as text, and another library's token may be any bytes.
         seen->holder = printable(std::move(seen->holder));
         int silent = 0;

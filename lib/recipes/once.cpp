@@ -163,6 +163,11 @@ Task<Result<RecordSet>> read_for_turn(const Invocation* call, Nanos pause) {
     co_return co_await reading;
 }
 
+Error job_cancelled_error(const Invocation& call) {
+    return with_name(call.job,
+                     Error(Errc::cancelled, "the call was cancelled before the job began"));
+}
+
 Unawaited await_turn(std::unique_ptr<const Invocation> call,
                      std::unique_ptr<Cancellation> cancellation, std::stop_token host_stops,
                      OpenOperation<JobTurn> answer) {
@@ -183,7 +188,9 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
         const Instant slice_end = service.now() + slice;
         auto acquiring = acquire_job_locks(*call, slice, of_slice.token());
         Result<JobLocks> lock = co_await acquiring;
-        if (!lock && lock.error().code() == Errc::cancelled && !stop.stop_requested()) continue;
+        const bool is_cancelled = !lock && lock.error().code() == Errc::cancelled;
+        if (is_cancelled && !stop.stop_requested()) continue;
+        if (is_cancelled) co_return answer.complete(job_cancelled_error(*call));
         // An acquire gives up a little early if there is no time for another attempt.
         const bool slice_used = !lock && lock.error().code() != Errc::expired;
         const Instant now = slice_used ? std::max(service.now(), slice_end) : service.now();
@@ -200,7 +207,7 @@ Unawaited await_turn(std::unique_ptr<const Invocation> call,
         // holder works on a later period or on another key.
         Result<RecordSet> records = co_await read_for_turn(call.get(), pause);
         if (!records) co_return answer.complete(std::move(records).error());
-        if (stop.stop_requested()) co_return answer.complete(cancelled_error());
+        if (stop.stop_requested()) co_return answer.complete(job_cancelled_error(*call));
         Result<JobTurn> turn = decide(*call, std::move(lock), *records);
         // A minority may have only a run that was replaced, so wait for more replies (rule O1).
         const std::optional<Error> few = records->check();
