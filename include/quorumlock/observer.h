@@ -76,7 +76,8 @@ const char* hold_end_name(HoldEnd end) noexcept;
 /// lost. A release can reveal a loss, so this event waits for the result of the release.
 struct HoldEvent : ObservedEvent {
     HoldEnd end = HoldEnd::released;
-    /// It was lost before its expiry: somebody broke it, or the servers lost their data.
+    /// It was lost before its expiry: somebody broke it, or the servers lost their data. False if
+    /// it was lost because the servers did not confirm a downgrade.
     bool removed = false;
 };
 

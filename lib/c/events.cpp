@@ -23,6 +23,11 @@ LogOptions log_options(ql_event_mode mode) {
     return {};
 }
 
+const char* cause_of_loss(const detail::HoldReport& loss) {
+    if (loss.by_downgrade) return "no majority has confirmed its downgrade";
+    return loss.removed ? "somebody broke it or the servers lost their data" : "it expired";
+}
+
 Result<void> no_more_events() { return Error(Errc::closed, "the service is closed"); }
 
 }  // namespace
@@ -95,13 +100,11 @@ void Events::on_extend(const ExtendEvent& event) {
 
 void Events::on_hold_end(const HoldEvent& event) {
     if (event.end != HoldEnd::lost) return calls_.on_hold_end(event);
-    const detail::LossKind kind = static_cast<const detail::HoldReport&>(event).kind;
-    if (mode_ == QL_EVENTS_PRINT && !printed_losses_.is_first(kind)) return;
+    const auto& loss = static_cast<const detail::HoldReport&>(event);
+    if (mode_ == QL_EVENTS_PRINT && !printed_losses_.is_first(loss.kind)) return;
     add(QL_EVENT_LOST, LogLevel::warning, event.resource,
         "the lock \"" + std::string(event.resource) + "\" was lost after " +
-            short_duration(event.duration) +
-            (event.removed ? ": somebody broke it or the servers lost their data"
-                           : ": it expired") +
+            short_duration(event.duration) + ": " + cause_of_loss(loss) +
             ", and another client may hold it now");
 }
 

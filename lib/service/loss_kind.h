@@ -34,6 +34,8 @@ class FirstLosses {
 /// Each HoldEvent that a service gives to its observer has this type.
 struct HoldReport : HoldEvent {
     LossKind kind = LossKind::unnoticed;
+    /// The service itself gave the lock up, because no majority had confirmed its downgrade.
+    bool by_downgrade = false;
 };
 
 }  // namespace quorumlock::detail

@@ -27,7 +27,7 @@ bool has_found_a_loss(const OperationState& release, const Error* error, Instant
 
 /// Returns true if it has reported a loss.
 bool report_span(Context& context, const Lease& lease, HoldEnd end, LossKind kind, Instant since,
-                 Instant until) {
+                 Instant until, bool by_downgrade = false) {
     if (lease.released_by_token) end = HoldEnd::released;
     // After a pause of the process, the holder may give the lock up before its timer has fired.
     // And a busy loop may learn only after the validity that the holder gave it up in time.
@@ -38,11 +38,11 @@ bool report_span(Context& context, const Lease& lease, HoldEnd end, LossKind kin
             end = HoldEnd::lost;
         }
     }
-    HoldReport event{{{}, end}, kind};
+    HoldReport event{{{}, end}, kind, by_downgrade};
     event.duration = until - since;
     if (end == HoldEnd::lost) {
         event.error = Errc::lost;
-        event.removed = until < lease.validity_end();
+        event.removed = until < lease.validity_end() && !by_downgrade;
         // HeldLocks warns of the losses that it finds while the lock is held.
         if (lease.hold() != Hold::lost) {
             context.warn_about_lock(lease.resource(),
@@ -70,10 +70,10 @@ void report_hold(Context& context, OperationState& release, const Error* error) 
     report_span(context, *release.observed, end, LossKind::known, since, release.started);
 }
 
-bool report_hold(Context& context, Lease& lease, HoldEnd end, LossKind kind) {
+bool report_hold(Context& context, Lease& lease, HoldEnd end, LossKind kind, bool by_downgrade) {
     const Instant since = std::exchange(lease.held_since, Instant::max());
     return since != Instant::max() &&
-           report_span(context, lease, end, kind, since, context.env().event_now());
+           report_span(context, lease, end, kind, since, context.env().event_now(), by_downgrade);
 }
 
 }  // namespace quorumlock::detail

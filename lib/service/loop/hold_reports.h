@@ -17,7 +17,8 @@ void leave_hold_to(OperationState& release) noexcept;
 /// That release has its result. `error` is null for a success.
 void report_hold(Context& context, OperationState& release, const Error* error);
 /// The hold has ended now. Does nothing if it is reported already, or was left to a release.
-/// Returns true if it has reported a loss.
-bool report_hold(Context& context, Lease& lease, HoldEnd end, LossKind kind);
+/// Returns true if it has reported a loss. See HoldReport for the last two arguments.
+bool report_hold(Context& context, Lease& lease, HoldEnd end, LossKind kind,
+                 bool by_downgrade = false);
 
 }  // namespace quorumlock::detail

@@ -13,6 +13,7 @@
 #include <quorumlock/handover.h>
 #include <quorumlock/lock_service.h>
 
+#include "lib/c/events.h"
 #include "lib/nodes/memory_node.h"
 #include "tests/support/service_world.h"
 
@@ -43,7 +44,7 @@ class Downgrading : public ::testing::Test {
   protected:
     using Fault = UnreliableMemory::Fault;
 
-    Downgrading() {
+    explicit Downgrading(const ServiceOptions& options = {}) {
         detail::ServiceState::Nodes owned;
         for (const char* uri : {"memory:?name=a", "memory:?name=b", "memory:?name=c"}) {
             auto made = std::make_unique<UnreliableMemory>(nodes::parse_node_uri(uri).value(),
@@ -54,7 +55,7 @@ class Downgrading : public ::testing::Test {
         locks = std::make_unique<LockService>(
             detail::make_service(std::make_shared<detail::ServiceState>(
                 std::make_unique<SerialRunner>(env), env, nullptr,
-                detail::check_options({}).value(), std::move(owned))));
+                detail::check_options(options).value(), std::move(owned))));
         env.run();
     }
     ~Downgrading() override {
@@ -166,6 +167,55 @@ TEST_F(Downgrading, a_partial_swap_loses_the_lock_and_leaves_no_key) {
     EXPECT_FALSE(lock.held());
     EXPECT_TRUE(lost.stop_requested());
     EXPECT_EQ(keys(), 0);
+}
+
+/// What the C interface and the other languages log.
+struct DowngradeLog {
+    std::string next_loss() const {
+        for (ql_event event; events->next(&event);) {
+            if (event.kind == QL_EVENT_LOST) return event.message;
+        }
+        return {};
+    }
+    std::shared_ptr<c::Events> events =
+        std::make_shared<c::Events>(std::make_shared<c::Desk>(/*warns=*/false), QL_EVENTS_QUEUE);
+};
+
+class LoggedDowngrading : protected DowngradeLog, public Downgrading {
+  protected:
+    LoggedDowngrading() : Downgrading({.observer = events}) {}
+};
+
+TEST_F(LoggedDowngrading, a_loss_blames_a_break_only_if_the_keys_were_missing) {
+    using ::testing::HasSubstr;
+    Lock lock = take().value();
+    node[0]->faults[NodeStep::swap] = node[1]->faults[NodeStep::swap] = Fault::loses_reply;
+    EXPECT_EQ(soon(lock.downgrade()).error().code(), Errc::lost);
+    EXPECT_THAT(next_loss(), HasSubstr(": no majority has confirmed its downgrade, and"));
+    EXPECT_EQ(soon(lock.extend(30s)).error().message(), "r: the lock is lost");
+
+    node[0]->faults = node[1]->faults = {};
+    lock = take().value();
+    for (UnreliableMemory* const each : node) each->forget(lock);
+    EXPECT_EQ(soon(lock.downgrade()).error().code(), Errc::lost);
+    EXPECT_THAT(next_loss(), HasSubstr("somebody broke it"));
+}
+
+struct DowngradeWarnings {
+    std::vector<std::string> warnings;
+};
+
+class WarnedDowngrading : protected DowngradeWarnings, public Downgrading {
+  protected:
+    WarnedDowngrading()
+        : Downgrading({.on_warning = [this](auto text) { warnings.emplace_back(text); }}) {}
+};
+
+TEST_F(WarnedDowngrading, a_loss_in_a_stall_is_not_called_a_removal) {
+    Lock lock = take({.renew = true}).value();
+    node[0]->faults[NodeStep::swap] = node[1]->faults[NodeStep::swap] = Fault::loses_reply;
+    EXPECT_EQ(soon(lock.downgrade()).error().code(), Errc::lost);
+    EXPECT_THAT(warnings, ::testing::Contains(::testing::EndsWith("confirmed its downgrade")));
 }
 
 TEST_F(Downgrading, a_node_that_missed_the_swap_gets_the_readers_key) {

@@ -40,7 +40,11 @@ bool was_held_at(const Lease& lease, Instant time) {
     return lease.is_tracked && time < lease.validity_end();
 }
 
-std::string_view loss_text(const Lease& lease, Instant now) {
+std::string_view loss_text(const Lease& lease, Instant now, bool by_downgrade) {
+    if (by_downgrade) {
+        return "was lost, and another client may hold it now; no majority has confirmed its "
+               "downgrade";
+    }
     if (!lease.renewal.on() && !lease.is_long()) {
         return "has expired or was removed, and another client may hold it now; to keep a lock for "
                "longer than its TTL, set the option renew";
@@ -60,8 +64,9 @@ protocol::WorkAtClose work_at(const Closing& how) {
 
 }  // namespace
 
-Error not_held_error(Hold hold) {
-    if (hold == Hold::lost) return {Errc::lost, "the lock is lost: it has expired"};
+Error not_held_error(Hold hold, bool has_expired) {
+    if (hold == Hold::lost)
+        return {Errc::lost, has_expired ? "the lock is lost: it has expired" : "the lock is lost"};
     return {Errc::not_held, "the lock was already released"};
 }
 
@@ -177,12 +182,13 @@ void HeldLocks::on_lease_timer(Lease& lease) {
 }
 
 void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
-    if (lease.hold() == Hold::held && env_.event_now() >= lease.validity_end()) lose(lease);
+    const bool has_expired = env_.event_now() >= lease.validity_end();
+    if (lease.hold() == Hold::held && has_expired) lose(lease);
     // A lost lock is never revived: another client may have held it since (rule E4).
     if (lease.hold() != Hold::held) {
         if (lease.hold() == Hold::lost) context_.on_loss_told();
         operation.lease = nullptr;
-        operations_.fail(operation, not_held_error(lease.hold()));
+        operations_.fail(operation, not_held_error(lease.hold(), has_expired));
         return;
     }
     if (is_extending(lease)) {
@@ -247,8 +253,10 @@ void HeldLocks::downgrade(Lease& lease) {
 /// are undone (rule C6).
 void HeldLocks::on_downgrade_decided(Downgrade& round, Downgrade::Outcome outcome) {
     Lease& lease = round.lease();
-    const bool broken = outcome == Downgrade::Outcome::broken;
-    if (broken || env_.event_now() >= lease.validity_end()) lose(lease);
+    const bool is_gone = outcome == Downgrade::Outcome::gone;
+    const bool broken = outcome == Downgrade::Outcome::broken || is_gone;
+    const bool has_expired = env_.event_now() >= lease.validity_end();
+    if (broken || has_expired) lose(lease, Hold::lost, /*by_downgrade=*/!is_gone && !has_expired);
     Result<void> result;
     if (outcome == Downgrade::Outcome::swapped) {
         round.commit();
@@ -261,7 +269,7 @@ void HeldLocks::on_downgrade_decided(Downgrade& round, Downgrade::Outcome outcom
     if (lease.hold() == Hold::held) {
         watch(lease);
     } else if (!broken) {
-        result = not_held_error(lease.hold());
+        result = not_held_error(lease.hold(), has_expired);
     }
     if (broken) rounds_.undo(lease);
     end_turn(lease, std::move(result));
@@ -410,21 +418,22 @@ void HeldLocks::on_taken_over(Lease& lease) {
 }
 
 /// From now on held() is false, and the token of lost() is stopped (rules E4, L1, L2).
-void HeldLocks::lose(Lease& lease, Hold end) {
+void HeldLocks::lose(Lease& lease, Hold end, bool by_downgrade) {
     if (!lease.end_hold(end)) return;
     env_.disarm(WatchedLease::of(lease));
     const bool watched = context_.front().is_watched(lease);
     // The end of a block returns the loss.
     const bool is_told = lease.operation != nullptr || lease.use() == Use::work;
     const LossKind kind = watched || is_told ? LossKind::known : LossKind::unnoticed;
-    const bool is_loss =
-        observe_hold_end(lease, end == Hold::closed ? HoldEnd::closed : HoldEnd::lost, kind);
+    const bool is_loss = observe_hold_end(
+        lease, end == Hold::closed ? HoldEnd::closed : HoldEnd::lost, kind, by_downgrade);
     acquirer_.on_free(lease, context_.all_nodes().minus(lease.keys.may_hold()), /*released=*/false);
     context_.front().on_lost(lease);
     // An alert from the metrics sends its reader to the log, even if the program has stopped its
     // work.
     if (!is_loss || (watched && observations_ == nullptr)) return;
-    context_.warn_about_lock(lease.resource(), loss_text(lease, env_.event_now()), kind);
+    context_.warn_about_lock(lease.resource(), loss_text(lease, env_.event_now(), by_downgrade),
+                             kind);
 }
 
 void HeldLocks::lose_expired(const Closing& how, Instant called_at) {
@@ -445,7 +454,7 @@ void HeldLocks::warn_of_held() {
     }
 }
 
-bool HeldLocks::observe_hold_end(Lease& lease, HoldEnd end, LossKind kind) {
+bool HeldLocks::observe_hold_end(Lease& lease, HoldEnd end, LossKind kind, bool by_downgrade) {
     if (!lease.is_tracked) return false;
     const bool lingered = lingers() && is_in_use(lease);
     --rounds_.outage().held_locks;
@@ -454,7 +463,7 @@ bool HeldLocks::observe_hold_end(Lease& lease, HoldEnd end, LossKind kind) {
     if (lingered && --lingering_ == 0) env_.arm(*lingered_, env_.event_now());
     if (observations_ != nullptr) observations_->on_hold_end();
     if (context_.life.is_ending() && end == HoldEnd::lost) end = HoldEnd::closed;
-    const bool is_loss = report_hold(context_, lease, end, kind);
+    const bool is_loss = report_hold(context_, lease, end, kind, by_downgrade);
     if (observations_ != nullptr && lease.is_term) observations_->on_term_end(lease, end);
     gauges_.update();
     return is_loss;

@@ -19,7 +19,7 @@
 namespace quorumlock::detail {
 
 /// The error of a call on a handle whose hold has ended in this way.
-Error not_held_error(Hold hold);
+Error not_held_error(Hold hold, bool has_expired = false);
 
 class HeldLocks final : private LeaseEvents,
                         private Extension::Events,
@@ -84,9 +84,10 @@ class HeldLocks final : private LeaseEvents,
     void fail_extensions(Lease& lease);
     Lease* find_own(const Lease& bare) const;
     void on_taken_over(Lease& lease) override;
-    void lose(Lease& lease, Hold end = Hold::lost);
+    void lose(Lease& lease, Hold end = Hold::lost, bool by_downgrade = false);
     /// Returns true if it has reported a loss.
-    bool observe_hold_end(Lease& lease, HoldEnd end, LossKind kind = LossKind::unnoticed);
+    bool observe_hold_end(Lease& lease, HoldEnd end, LossKind kind = LossKind::unnoticed,
+                          bool by_downgrade = false);
     void close_lock(Lease& lease, const Closing& how);
 
     Context& context_;

@@ -89,7 +89,8 @@ void Downgrade::apply() {
     }
     // If a majority lacks the writer's token, the lock is lost already (rule L2).
     const bool gone = machine_.votes().no.size() >= protocol::quorum(voters_.count());
-    if (gone || !may_have_swapped_.minus(open_).empty()) return decide(Outcome::broken);
+    if (gone) return decide(Outcome::gone);
+    if (!may_have_swapped_.minus(open_).empty()) return decide(Outcome::broken);
     if (open_.empty()) decide(Outcome::unchanged);
 }
 

@@ -17,6 +17,7 @@ class Downgrade final : public Round {
         swapped,    ///< The listener calls commit().
         unchanged,  ///< Certainly no node has swapped.
         broken,     ///< Neither token may have a majority. The listener ends the hold.
+        gone,       ///< Likewise, but a majority has said that it lacks the writer's token.
     };
     class Events {
       public:
