@@ -8,6 +8,13 @@
 namespace quorumlock {
 namespace {
 
+TEST(PrintedTime, is_never_negative) {
+    for (const Nanos time : {Nanos(-1), Nanos(-412'000), Nanos(std::chrono::seconds(-2))}) {
+        EXPECT_EQ(short_duration(time), "0 ms");
+        EXPECT_EQ(rough_duration(time), "0 s");
+    }
+}
+
 TEST(Printable, text_stays_as_it_is) {
     for (const char* text :
          {"", "plain ~", "\xc2\xa0", "\xc3\xa9", "\xe2\x82\xac", "\xf0\x9f\x94\x92"}) {
