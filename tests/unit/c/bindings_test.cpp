@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <cmath>
+#include <cstdlib>
 #include <fstream>
 #include <iterator>
 #include <limits>
@@ -114,6 +115,23 @@ TEST_F(CBinding, a_text_has_its_length_and_no_null_byte) {
     EXPECT_EQ(end(ql_await_election(election)), QL_INVALID_ARGUMENT);
     EXPECT_FALSE(is_taken("a"));
     ql_election_free(election);
+}
+
+TEST(CArguments, are_not_blamed_for_a_variable_of_the_environment) {
+    const auto blamed = [](const char* variable, const char* value, const char* uris) {
+        ::setenv(variable, value, 1);
+        ql_error error{};
+        EXPECT_EQ(ql_open(uris, nullptr, &error), nullptr);
+        ::unsetenv(variable);
+        const std::string argument = ql_argument_in(&error);
+        EXPECT_EQ(std::string(error.message).starts_with(variable), argument.empty());
+        return argument;
+    };
+    EXPECT_EQ(blamed("QUORUMLOCK_LABEL", "a\tb", "memory:"), "");
+    EXPECT_EQ(blamed("QUORUMLOCK_NODES", "ftp://a", nullptr), "");
+    EXPECT_EQ(blamed("QUORUMLOCK_NODES", "redis://127.0.0.1:1,redis://127.0.0.1:1", ""), "");
+    EXPECT_EQ(blamed("QUORUMLOCK_NODES", "memory:", "ftp://a"), "uris");
+    EXPECT_EQ(blamed("QUORUMLOCK_NODES", "", nullptr), "uris");
 }
 
 TEST_F(CBinding, a_number_is_checked_before_it_is_converted) {
