@@ -9,6 +9,7 @@
 
 #include "lib/c/awaiters.h"
 #include "lib/c/service.h"
+#include "lib/env/caller_guard.h"
 #include "lib/env/per_process.h"
 #include "lib/env/stderr_writer.h"
 #include "lib/service/handles/service_ref.h"
@@ -84,6 +85,7 @@ ql_ticket* close_service(ql_service& service, Closing::Kind kind) {
 }
 
 void close_all_services(Closing::Kind kind) noexcept try {
+    const env::CancellationDeferred deferred;
     std::vector<ql_ticket*> closing;
     if (OpenServices* const open = env::PerProcess<OpenServices>::find()) {
         const std::lock_guard guard(open->mutex);

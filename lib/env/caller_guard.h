@@ -29,7 +29,9 @@ class OwnThreadMark {
     ~OwnThreadMark();
 };
 
-/// Defers pthread_cancel() of this thread, which would unwind it in a wait or a system call.
+/// Defers pthread_cancel() of this thread, which would unwind it in a wait or a system call. That
+/// aborts the process in a destructor or a noexcept function. So a thread of the program needs this
+/// wherever it waits on a condition, sleeps, or opens, reads, writes or closes a descriptor.
 class CancellationDeferred {
   public:
     CancellationDeferred() noexcept;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/env/caller_guard.h"
 #include "lib/env/guest_runner.h"
 #include "lib/env/thread_runner.h"
 
@@ -109,6 +110,7 @@ void LoopRunner::run_callback_batch(Lock& lock) {
 }
 
 void LoopRunner::drain() {
+    const CancellationDeferred deferred;
     std::shared_ptr<void> owner;
     Lock lock(mutex_);
     if (draining_) return;

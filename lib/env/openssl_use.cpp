@@ -10,6 +10,7 @@
 #include <openssl/crypto.h>
 #include <openssl/ssl.h>
 
+#include "lib/env/caller_guard.h"
 #include "lib/env/os/plug_in.h"
 
 namespace quorumlock::env {
@@ -29,6 +30,7 @@ constexpr auto kLongestForkDelay = std::chrono::seconds(5);
 constexpr auto kForkPoll = std::chrono::microseconds(100);
 
 [[maybe_unused]] void before_fork() noexcept {
+    const CancellationDeferred deferred;
     ++forks;
     const auto end = std::chrono::steady_clock::now() + kLongestForkDelay;
     while (uses != own_uses && std::chrono::steady_clock::now() < end)

@@ -114,6 +114,7 @@ class StderrWriter {
 
 /// Runs after the services have ended at the exit, which may warn too.
 [[gnu::destructor(101)]] void await_stderr_at_exit() {
+    const CancellationDeferred deferred;
     if (StderrWriter* const writer = PerProcess<StderrWriter>::find()) writer->write_leftovers();
     await_stderr();
 }

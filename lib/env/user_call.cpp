@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "lib/env/caller_guard.h"
+
 namespace quorumlock::env {
 
 namespace {
@@ -25,6 +27,7 @@ bool UserCall::end() {
 }
 
 bool UserCall::wait(bool in_callback) {
+    const CancellationDeferred deferred;
     std::unique_lock guard(mutex_);
     while (thread_ != std::thread::id() && thread_ != std::this_thread::get_id()) {
         if (in_callback && needs_callbacks_) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <new>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@
 
 #include <quorumlock/result.h>
 
+#include "lib/env/caller_guard.h"
 #include "lib/env/env.h"
 #include "lib/env/os/alarm.h"
 #include "lib/env/random.h"
@@ -82,7 +84,10 @@ class UvEnv final : public Env {
     bool needs_turn() const noexcept { return watches_changed_ || wakes_at_ <= now(); }
     /// Ends the wait of the current turn, or makes a caller's loop take a turn. Any thread, any
     /// time before close_handles().
-    void wake() noexcept { uv_async_send(&async_); }
+    void wake() noexcept {
+        const CancellationDeferred deferred;
+        uv_async_send(&async_);
+    }
     /// Closes the handles. Runs the own loop until they are gone. In a caller's loop this is
     /// asynchronous: `done` is called from the loop when the last handle is gone. This object may
     /// be destroyed then.
@@ -107,6 +112,8 @@ class UvEnv final : public Env {
     /// memory is only noted here, and the loop is woken for another turn.
     template <class F>
     void guarded(F&& f) noexcept {
+        std::optional<CancellationDeferred> deferred;  // A borrower has its CallerGuard.
+        if (own_loop_ == nullptr) deferred.emplace();
         try {
             f();
         } catch (const std::bad_alloc&) {

@@ -22,6 +22,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/env/caller_guard.h"
 #include "lib/env/os/alarm.h"
 #include "lib/env/os/os.h"
 #include "lib/env/os/posix/descriptors.h"
@@ -73,6 +74,7 @@ void wake(const void* word) noexcept {
 }
 
 Flag::~Flag() {
+    const CancellationDeferred deferred;
     if (fd_ >= 0) ::close(fd_);
 }
 
@@ -81,9 +83,13 @@ int Flag::open() noexcept {
     return fd_ < 0 ? errno : 0;
 }
 
-void Flag::raise() const noexcept { (void)eventfd_write(fd_, 1); }
+void Flag::raise() const noexcept {
+    const CancellationDeferred deferred;
+    (void)eventfd_write(fd_, 1);
+}
 
 void Flag::lower() const noexcept {
+    const CancellationDeferred deferred;
     eventfd_t count = 0;
     (void)eventfd_read(fd_, &count);
 }

@@ -20,6 +20,7 @@
 #include <quorumlock/time.h>
 
 #include "lib/base/check.h"
+#include "lib/env/caller_guard.h"
 #include "lib/env/os/os.h"
 #include "lib/env/os/posix/descriptors.h"
 #include "lib/env/os/sockets.h"
@@ -89,6 +90,7 @@ bool suppress_sigpipe(int /*fd*/) noexcept { return true; }
 
 void sleep_while(const std::atomic<std::uint32_t>& word, std::uint32_t value,
                  const timespec* limit) noexcept {
+    const CancellationDeferred deferred;
     SleepQueue& queue = sleep_queue_of(&word);
     std::unique_lock lock(queue.mutex);
     if (word.load() != value) return;
@@ -104,6 +106,7 @@ void wake(const void* word) noexcept {
 }
 
 Flag::~Flag() {
+    const CancellationDeferred deferred;
     if (fd_ < 0) return;
     ::close(write_fd_);
     ::close(fd_);
@@ -120,9 +123,13 @@ int Flag::open() noexcept {
 }
 
 /// This object keeps the reading end open, so there is no SIGPIPE.
-void Flag::raise() const noexcept { (void)!::write(write_fd_, "", 1); }
+void Flag::raise() const noexcept {
+    const CancellationDeferred deferred;
+    (void)!::write(write_fd_, "", 1);
+}
 
 void Flag::lower() const noexcept {
+    const CancellationDeferred deferred;
     std::array<char, 64> bytes{};
     while (::read(fd_, bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size())) {
     }

@@ -7,11 +7,14 @@
 
 #include <cerrno>
 
+#include "lib/env/caller_guard.h"
+
 namespace quorumlock::env::os {
 
 /// Opens /dev/null on those of 0, 1 and 2 that are closed, and leaves it there. Closing it again
 /// would let another thread's descriptor have the number.
 inline void fill_standard_descriptors() noexcept {
+    const CancellationDeferred deferred;
     for (int number = 0; number <= STDERR_FILENO; ++number) {
         if (::fcntl(number, F_GETFD) != -1) continue;
         // Not dup2(), because another thread may have opened a file there by now.
@@ -25,6 +28,7 @@ inline void fill_standard_descriptors() noexcept {
 /// the program closes those at this very moment.
 template <class Open>
 int new_descriptor(Open open) noexcept {
+    const CancellationDeferred deferred;
     fill_standard_descriptors();
     const int fd = open();
     if (fd < 0 || fd > STDERR_FILENO) return fd;

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdlib>
 
+#include "lib/env/caller_guard.h"
 #include "lib/env/stderr_writer.h"
 #include "lib/env/system.h"
 
@@ -35,6 +36,7 @@ long running_threads() noexcept {
 
 /// Returns true if no more than `left` threads run within the limit.
 bool await_threads_down_to(long left, Nanos limit) noexcept {
+    const CancellationDeferred deferred;
     const auto end = std::chrono::steady_clock::now() + limit;
     while (running_threads() > left && std::chrono::steady_clock::now() < end)
         std::this_thread::sleep_for(std::chrono::microseconds(200));
