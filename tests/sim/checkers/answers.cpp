@@ -1,7 +1,11 @@
 #include "tests/sim/checkers/answers.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <map>
 #include <string>
+
+#include "lib/base/bounds.h"
 
 namespace quorumlock::sim {
 
@@ -15,6 +19,12 @@ int count(const Error& error, NodeVote vote) {
                                           [vote](const NodeReport& n) { return n.vote == vote; }));
 }
 
+/// An error without node reports was not decided by the nodes.
+bool is_of_nodes(const Error& error) {
+    return error.code() != Errc::closed && error.code() != Errc::cancelled &&
+           !error.nodes().empty();
+}
+
 bool is_split(const Error& error) {
     return error.message().find("nobody holds the lock") != std::string::npos;
 }
@@ -23,26 +33,44 @@ bool is_split(const Error& error) {
 
 void Answers::acquire_failed(const SimProcess& process, const Error& error, std::int64_t deadline) {
     const Errc code = error.code();
-    // An error without node reports was not decided by the nodes.
-    if (code == Errc::closed || code == Errc::cancelled || error.nodes().empty()) return;
-    if (deadline != 0 && process.reading() < deadline - kLastTry) {
+    if (deadline == 0 || !is_of_nodes(error)) return;
+    if (process.reading() < deadline - kLastTry) {
         verdict_.report("answers", process.name() + " waited, and got " + errc_name(code) + " " +
                                        text_of(deadline - process.reading()) +
                                        " before its deadline");
     }
-    check_cause(process, error);
+    // No client waits for longer than this. It may have been paused since its deadline.
+    const Time longest = ledger_.plan().busy / 2 + std::max<Time>(process.reading() - deadline, 0);
+    check_cause(process, error, process.time() - longest - longest / 4);
 }
 
-/// Rule G10: the grants of servers that the client may take for promoted.
-int Answers::doubted_grants(const Error& error) const {
+/// Rule G10: returns true if the process may have doubted the node at this time or later. It dates
+/// a promotion in the handshake, so at the latest by the first grant on that connection. A clock
+/// that is within its bounds is less than a quarter too slow.
+bool Answers::may_doubt(const SimProcess& process, int node, Time since) const {
+    if (!ledger_.had_history(node)) return false;
+    std::map<std::uint32_t, Time> first_grants;  // By connection.
+    for (const Attempt& attempt : ledger_.attempts()) {
+        const Vote& vote = attempt.votes.at(node);
+        if (attempt.process != process.index() || vote.set_at == 0) continue;
+        Time& first = first_grants.try_emplace(vote.set_link, kNever).first->second;
+        first = std::min(first, vote.set_at);
+    }
+    const Time span = ledger_.plan().quarantine_span() + kCutOffPrimaryGrants.count();
+    return std::ranges::any_of(
+        first_grants, [&](const auto& each) { return since < each.second + span + span / 4; });
+}
+
+int Answers::doubted_grants(const SimProcess& process, const Error& error, Time began) const {
     if (ledger_.plan().guard != RestartGuard::automatic) return 0;
     int found = 0;
     for (int node = 0; node < std::ssize(error.nodes()); ++node)
-        found += error.nodes().at(node).vote == NodeVote::granted && ledger_.had_history(node);
+        found +=
+            error.nodes().at(node).vote == NodeVote::granted && may_doubt(process, node, began);
     return found;
 }
 
-void Answers::check_cause(const SimProcess& process, const Error& error) {
+void Answers::check_cause(const SimProcess& process, const Error& error, Time began) {
     const Errc code = error.code();
     const bool blames_nodes = code == Errc::no_quorum || code == Errc::rejected_by_server;
     if (code != Errc::contended && !blames_nodes) return;
@@ -54,7 +82,8 @@ void Answers::check_cause(const SimProcess& process, const Error& error) {
                                          : failed <= spare && count(error, NodeVote::refused) > 0;
     const int granted = count(error, NodeVote::granted);
     const bool lost =
-        granted - (code == Errc::contended ? doubted_grants(error) : 0) < ledger_.plan().quorum();
+        granted - (code == Errc::contended ? doubted_grants(process, error, began) : 0) <
+        ledger_.plan().quorum();
     if (true_cause && lost) return;
     verdict_.report("answers", process.name() + " got an impossible error: " + error.to_string());
 }
@@ -62,14 +91,16 @@ void Answers::check_cause(const SimProcess& process, const Error& error) {
 void Answers::try_failed(const SimProcess& process, const Error& error, int resource, Time began,
                          bool named) {
     constexpr Time kShortestSettlement = 20 * kMilli;  // 25 ms, by a clock that may be fast
+    if (is_of_nodes(error)) check_cause(process, error, began);
     if (is_split(error) && process.time() - began < kShortestSettlement) {
         verdict_.report("splits", process.name() + " gave up at once: " + error.to_string());
     }
     if (error.code() != Errc::contended || !named) return;
     if (error.held_here()) return;
+    const int doubted = doubted_grants(process, error, began);
     for (const Attempt& attempt : ledger_.attempts()) {
         if (attempt.resource != resource) continue;
-        int may_have = doubted_grants(error);
+        int may_have = doubted;
         for (std::size_t node = 0; node < error.nodes().size(); ++node) {
             const NodeReport& line = error.nodes()[node];
             const Vote& vote = attempt.votes[node];

@@ -6,7 +6,8 @@
 // - A try-acquire is `contended` only if one token had, during the call, so many nodes that it may
 //   be a holder: a quorum, if the nodes that could not vote are counted too (rules V1 and V3). If
 //   the votes are split instead, its error is `no_quorum`, after it has tried for a while.
-// - In both, the grant of a promoted server may count for the holder (rule G10).
+// - In both, the grant of a promoted server may count for the holder, but only while the client
+//   may doubt that server (rule G10).
 // - A waiter is not given up until at most 10 ms of its time are left (rule A9).
 // - A granted lock had more than min_validity left when the last node that it needed applied it.
 //   The decision came even later (rule A7).
@@ -25,7 +26,8 @@ class Answers {
   public:
     Answers(Ledger& ledger, Verdict& verdict) : ledger_(ledger), verdict_(verdict) {}
 
-    /// `deadline`: the waiter's, by the process's own clock; 0 if the caller does not wait.
+    /// `deadline`: the waiter's, by the process's own clock; 0 if the caller does not wait. Call
+    /// try_failed() too then.
     void acquire_failed(const SimProcess& process, const Error& error, std::int64_t deadline);
     /// `began`: when it was called, in the world's time. `named`: refusals named the holder.
     void try_failed(const SimProcess& process, const Error& error, int resource, Time began,
@@ -34,8 +36,9 @@ class Answers {
     void extended(const SimProcess& process, const Lock& lock, const Result<void>& result);
 
   private:
-    int doubted_grants(const Error& error) const;
-    void check_cause(const SimProcess& process, const Error& error);
+    bool may_doubt(const SimProcess& process, int node, Time since) const;
+    int doubted_grants(const SimProcess& process, const Error& error, Time began) const;
+    void check_cause(const SimProcess& process, const Error& error, Time began);
 
     Ledger& ledger_;
     Verdict& verdict_;
