@@ -9,6 +9,8 @@ Each line of a file *.events is `BEGIN END KIND NAME TOKEN TEXT`, with nanosecon
     dropped      it lost a lock in a downgrade
     unavailable  a call failed with an error that invites a retry
     refused      a call failed with an error that blames the program or its configuration
+    unanswered   a request that sets a key had no reply
+    withdrew     an acquire gave up or was cancelled, perhaps before its last request had a reply
     closed       its close succeeded
     unclosed     its close failed
     pause        the machine did not run it
@@ -19,6 +21,7 @@ Each line of a file *.events is `BEGIN END KIND NAME TOKEN TEXT`, with nanosecon
     outage       a failover, until clients can reach the new primary
     stall        the machine did not run a server, or the recorder
     seen         a primary had this token in a lock
+    hidden       the servers have no CLIENT
     stuck        a client got no lock after the last operation
 """
 
@@ -41,7 +44,8 @@ LEFT_BY_THAT_CLOSE = "a server that is unreachable during a release keeps the ke
 LONG_OUTAGE = "a renewed lock survives an outage of only half its TTL (docs/guarantees.md#outages)"
 NEW_PROGRAM = "a program that starts at a replica fails at once (docs/reference/failures.md#when-a-program-starts)"
 BROKEN_DOWNGRADE = "a downgrade whose connection breaks loses the lock (docs/guides/read-write.md#downgrade-from-writer-to-reader)"
-LIMITS = (CLOSE_IN_AN_OUTAGE, LEFT_BY_THAT_CLOSE, LONG_OUTAGE, NEW_PROGRAM, BROKEN_DOWNGRADE)
+UNSURE_CLOSE = "without CLIENT KILL, a request that had no reply fails a close for up to two TTLs (docs/limits.md#calls-fail-or-take-longer)"
+LIMITS = (UNSURE_CLOSE, CLOSE_IN_AN_OUTAGE, LEFT_BY_THAT_CLOSE, LONG_OUTAGE, NEW_PROGRAM, BROKEN_DOWNGRADE)
 
 
 class Event(NamedTuple):
@@ -105,13 +109,27 @@ class Run:
             yield Finding("a lost lock", event, LONG_OUTAGE if is_excused else None)
         for event in self.of("dropped"):
             is_killed = any(kill.begin < event.end and event.begin < kill.end + AFTER_A_KILL for kill in self.of("kill"))
-            yield Finding("a lost lock", event, BROKEN_DOWNGRADE if is_killed or self.is_disturbed(event) else None)
+            # With Sentinel, a client closes its own connection when it notices that a replica has left.
+            is_broken = is_killed or self.is_disturbed(event) or "has lost a replica" in event.text
+            yield Finding("a lost lock", event, BROKEN_DOWNGRADE if is_broken else None)
         for event in self.of("unclosed"):
-            yield Finding("a failed close", event, CLOSE_IN_AN_OUTAGE if self.failed_in_an_outage(event) else None)
+            yield Finding("a failed close", event, self.excuse_for_close(event))
         for event in self.of("stuck"):
             yield Finding("a stuck client", event)
         yield from self.refusals()
         yield from self.leftovers()
+
+    def excuse_for_close(self, close: Event) -> str | None:
+        if self.failed_in_an_outage(close):
+            return CLOSE_IN_AN_OUTAGE
+        if not self.of("hidden"):
+            return None
+        breaks = self.of("kill", "outage", "stall")
+        withdrawn = [call for call in self.of("withdrew") if any(each.begin < call.end < each.end for each in breaks)]
+        # The TTL counts from the reconnect, and begins again with another reconnect in that time.
+        is_unsure = any(event.source == close.source and self.undisturbed(event.end, close.begin - 2 * TTL, close.source) < RECOVERY
+                        for event in self.of("unanswered") + withdrawn)
+        return UNSURE_CLOSE if is_unsure else None
 
     def failed_in_an_outage(self, close: Event) -> bool:
         return close.kind == "unclosed" and self.is_disturbed(close)

@@ -49,6 +49,8 @@ class Maintained(Deployment):
     sentinels: Sequence[Place] = ()
     #: What the servers call the command CLIENT.
     client_command = "CLIENT"
+    #: For how many ms writes are paused before connections are killed.
+    pauses: Sequence[int] = (0, 100)
 
     def __init__(self, folder: Path, events: Path) -> None:
         # With the default, each new replica waits for 5 s.
@@ -115,7 +117,7 @@ class Maintained(Deployment):
 
     def kill_clients(self, draw: random.Random) -> None:
         """A short pause first lets requests be under way, as they are with more clients or a longer round trip."""
-        pause, share = draw.choice([0, 100]), draw.choice([0.3, 1])
+        pause, share = draw.choice(self.pauses), draw.choice([0.3, 1])
         victims = random.Random(draw.random())
         with self.noted("kill", f"kill {share:.0%} of the connections after a pause of {pause} ms"):
             for place in [*self.servers, *self.sentinels]:
@@ -180,7 +182,10 @@ class MaintainedEndpoint(Maintained, Replicas):
 
     def hide_client(self) -> None:
         """As Memorystore does."""
+        self.note(now(), "hidden", "")
         self.client_command = "PROVIDER-CLIENT"
+        # A request without a reply excuses the failed closes of the next minute, so it must be rare.
+        self.pauses = (0,)
         self.options = (*self.options, "--rename-command", "CLIENT", self.client_command)
 
     def set_up(self) -> None:
@@ -201,7 +206,7 @@ class MaintainedEndpoint(Maintained, Replicas):
         return [place] if self.is_primary(place) else []
 
     def is_a_program(self, client: dict[str, str]) -> bool:
-        return client.get("laddr", "").startswith(f"{HOST}:")
+        return client.get("laddr") == f"{HOST}:{self.now_at[1]}"
 
     def lead_to(self, place: Place) -> None:
         """The connections to the former primary stay open."""

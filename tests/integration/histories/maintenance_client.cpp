@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdio>
 #include <fstream>
+#include <memory>
 #include <mutex>
 #include <random>
 #include <stop_token>
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include <quorumlock/lock_service.h>
+#include <quorumlock/observer.h>
 
 #include "tests/integration/histories/history_file.h"
 
@@ -43,6 +45,22 @@ class Events {
   private:
     std::mutex mutex_;
     std::ofstream file_;
+};
+
+/// Reports the requests that may still set a key, because they had no reply.
+class Unanswered final : public Observer {
+  public:
+    explicit Unanswered(Events& events) : events_(events) {}
+
+    void on_node_answer(const NodeAnswerEvent& answer) override {
+        const bool sets_a_key = answer.step == NodeStep::acquire ||
+                                answer.step == NodeStep::repair || answer.step == NodeStep::swap;
+        if (!sets_a_key || answer.vote != NodeVote::unknown) return;
+        events_.add(HistoryFile::now(), "unanswered", "-", "-", answer.cause);
+    }
+
+  private:
+    Events& events_;
 };
 
 std::string text_of(const Error& error) { return std::string(format_as(error)); }
@@ -131,9 +149,11 @@ class Worker {
         if (result) return;
         const Errc code = result.error().code();
         const bool is_lost = code == Errc::lost || code == Errc::not_held;
-        if (code == Errc::contended || code == Errc::cancelled || (is_lost && dropped_)) return;
-        const bool may_pass =
-            code == Errc::no_quorum || code == Errc::timed_out || code == Errc::expired;
+        if (is_lost && dropped_) return;
+        if (code == Errc::contended || code == Errc::cancelled || code == Errc::timed_out) {
+            return events_.add(call, "withdrew", name, "-", errc_name(code));
+        }
+        const bool may_pass = code == Errc::no_quorum || code == Errc::expired;
         const char* failure = may_pass ? "unavailable" : "refused";
         events_.add(call, is_lost ? "lost" : failure, name, "-", text_of(result.error()));
     }
@@ -172,7 +192,9 @@ int main(int argc, char** argv) {
     }
     Events events(stem + ".events");
     const std::jthread watch([&](const std::stop_token& stop) { watch_for_pauses(stop, events); });
-    auto service = LockService::open(argv[3]);
+    ServiceOptions options;
+    options.observer = std::make_shared<Unanswered>(events);
+    auto service = LockService::open(argv[3], options);
     if (!service) return std::fprintf(stderr, "%s\n", service.error().to_string().c_str()), 1;
 
     Worker workers[] = {{*service, events, stem, /*thread=*/0, seed, brief},

@@ -121,7 +121,7 @@ class Recorder:
                 value = cli(place, "GET", key)
                 if value.startswith("the-readers-"):
                     value = cli(place, "ZRANGEBYSCORE", f"quorumlock:readers:{{{key}}}", str(round(1000 * time.time())), "+inf")
-                seen += [(str(place), key, token) for token in re.findall(r"(?m)^[0-9a-f]{32}\b", value)]
+                seen += [(str(place), key, token) for token in re.findall(r"(?m)^[0-9a-z]{32}\b", value)]
         if self.servers.serving() == primaries:  # A former primary may be out of date.
             for sighting in seen:
                 self.servers.note(begin, "seen", *sighting)

@@ -1,4 +1,6 @@
-"""Porcupine accepts the histories of real clients under faults, and rejects those under sabotage."""
+"""Porcupine accepts the histories of real clients under faults, and rejects those under sabotage.
+
+Maintenance that loses no write must also meet the demands of demands.py."""
 
 import os
 import re
@@ -51,6 +53,12 @@ RUNS = {
     "a failed acquire leaves its key": ([FAULT], f"r 2 2 seen b, r 20 20 seen b, {CLOSED}"),
     "a close fails": ([FAULT], "r 1 2 outage -, 0 5 6 unclosed -"),
     "a kill does not excuse a close": ([FAULT], "r 5 6 kill -, 0 5 6 unclosed -"),
+    "a close without CLIENT": ([FAULT], "r 0 0 hidden -, 1 1 1 unanswered -, 0 5 6 unclosed -"),
+    "the same after a request without a reply": ([demands.UNSURE_CLOSE], "r 0 0 hidden -, 0 1 1 unanswered -, 0 25 26 unclosed -"),
+    "the same after a call that ended in a kill": ([demands.UNSURE_CLOSE], "r 0 0 hidden -, r 1 3 kill -, 0 0 2 withdrew -, 0 25 26 unclosed -"),
+    "the same after a call that ended before it": ([FAULT], "r 0 0 hidden -, r 3 4 kill -, 0 0 2 withdrew -, 0 25 26 unclosed -"),
+    "the same two TTLs later": ([FAULT], "r 0 0 hidden -, 0 1 1 unanswered -, 0 65 66 unclosed -"),
+    "a request without a reply, with CLIENT": ([FAULT], "0 1 1 unanswered -, 0 5 6 unclosed -"),
     "a close fails in a stall": ([demands.CLOSE_IN_AN_OUTAGE], "r 5 6 stall -, 0 5 6 unclosed -"),
     "a close in a failover leaves its lock": ([demands.CLOSE_IN_AN_OUTAGE, demands.LEFT_BY_THAT_CLOSE],
                                               f"{HOLD}, r 1 5 outage -, 0 2 3 unclosed -, r 25 25 seen a"),
@@ -128,6 +136,14 @@ def test_sabotage_is_found(check, fault, verdict):
             break
     assert result.returncode == 1 and verdict in result.stdout, result
     assert list(directory.glob("*.html"))
+
+
+def test_a_cluster_is_maintained_without_harm(check):
+    directory = BUILD / "histories/cluster"
+    shutil.rmtree(directory, ignore_errors=True)
+    print(output_of(ROOT / "tools/pytest", "--python", Path(__file__).with_name("record_maintenance.py"), "cluster", "30", directory))
+    result = check(directory)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
 @pytest.mark.parametrize("name", RUNS)
