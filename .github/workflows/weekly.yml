@@ -42,6 +42,13 @@ jobs:
             command: tools/histories 120
             # After a build, it records for 120 minutes.
             minutes: 260
+          - name: maintenance
+            command: >-
+              tools/histories --parallel 3 30 cluster sentinel endpoint &&
+              tools/histories --parallel 3 --server redis-8.8 15 cluster sentinel endpoint &&
+              tools/histories --parallel 3 --server valkey-9.1 15 cluster sentinel endpoint
+            # After a build, it records for about 70 minutes.
+            minutes: 180
           - name: models
             command: .ci/models
             # The smaller worlds need 6 CPU minutes, and the rest is for the larger ones.
