@@ -121,9 +121,7 @@ Task<Result<T>> ClusterProgram::call(ClusterCall about, Operation<T> operation) 
         process_, about.what, about.wait + service_.try_limit(kClusterTtl) + more);
     Result<T> result = co_await operation;
     judge_.deadlines.end(*watch);
-    // The last try of a wait has only 10 ms (rule A9), and some servers are further away.
-    if (!result && result.error().code() != Errc::contended &&
-        result.error().code() != Errc::timed_out && !shows_loss(result.error()))
+    if (!result && result.error().code() != Errc::contended && !shows_loss(result.error()))
         judge_.serving.failed(process_, about, result.error());
     co_return result;
 }

@@ -27,9 +27,9 @@ class ClusterWorld {
         judge_.demand_no_locks();
         if (!faults_.leave_a_slot_unowned()) close(programs_.size() / 2);
         say("the programs are idle");
-        // A failed adoption is swapped back for a TTL, and then undone for another (rule P2). A
-        // quarantine lasts 77 s.
-        pass(judge_.is_guarded() ? 100 * kSecond : 70 * kSecond);
+        // A release by token has the TTL max_ttl. Its last repetition comes after that time (rule
+        // N6), and may be refused for as long again.
+        pass(135 * kSecond);
         judge_.demand_quiet(true);
         pass(20 * kSecond);
         judge_.demand_quiet(false);
