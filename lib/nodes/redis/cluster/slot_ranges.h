@@ -1,0 +1,28 @@
+// The slots of a Redis Cluster: their hash tags, and the reply to CLUSTER SLOTS.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "lib/nodes/node_uri.h"
+#include "lib/nodes/redis/cluster/moved_slots.h"
+#include "lib/resp/reader.h"
+
+namespace quorumlock::nodes {
+
+/// Returns a hash tag, in braces, that belongs to this slot.
+std::string tag_of_slot(std::size_t slot);
+
+/// A range of slots that one primary has.
+struct SlotRange {
+    std::size_t first = 0, last = 0;
+    HostAndPort owner;
+    std::vector<HostAndPort> replicas{};
+};
+/// The command CLUSTER SLOTS, as RESP.
+std::string slots_question();
+/// Parses its reply, which `seed` has sent. Empty: the reply is something else.
+std::vector<SlotRange> slot_ranges(const resp::Value& reply, const NodeUri& seed);
+
+}  // namespace quorumlock::nodes
