@@ -13,6 +13,7 @@
 
 #include "lib/base/observer_check.h"
 #include "lib/base/text.h"
+#include "lib/env/caller_guard.h"
 #include "lib/env/loop_runner.h"
 #include "lib/telemetry/otlp_sender.h"
 #include "lib/telemetry/otlp_text.h"
@@ -371,6 +372,7 @@ void OtlpExporter::State::end_flushes() {
 // ---- public interface ----
 
 Result<std::shared_ptr<OtlpExporter>> OtlpExporter::open(OtlpOptions options) {
+    const env::CancellationDeferred deferred;
     auto runner = env::LoopRunner::create(nullptr);
     if (!runner) return std::move(runner).error();
     auto settings = telemetry::read_otlp_settings(std::move(options), (*runner)->env());
@@ -397,9 +399,11 @@ OtlpExporter::~OtlpExporter() {
         new std::shared_ptr<State>(std::move(state_));
         return;
     }
+    const env::CancellationDeferred deferred;
     (void)flush(state_->options().drain_timeout);
     state_->runner().stop(state_);
     state_->lose_the_rest();
+    state_.reset();  // It closes descriptors and logs, so the cancellation must still be deferred.
 }
 
 Result<void> OtlpExporter::flush(Nanos limit) {

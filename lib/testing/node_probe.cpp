@@ -8,6 +8,7 @@
 
 #include <quorumlock/options.h>
 
+#include "lib/env/caller_guard.h"
 #include "lib/env/loop_runner.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/service/handles/node_loop.h"
@@ -43,6 +44,7 @@ struct NodeProbe::World final : nodes::AnswerEvents, nodes::NodeEvents {
     };
 
     World() {
+        const env::CancellationDeferred deferred;
         auto made = env::LoopRunner::create(nullptr);
         if (!made) throw std::runtime_error(made.error().to_string());
         runner = std::move(*made);
@@ -99,6 +101,7 @@ NodeProbe::NodeProbe(const nodes::NodeFactory& make) : world_(std::make_unique<W
 }
 
 NodeProbe::NodeProbe(std::string_view uri) : world_(std::make_unique<World>()) {
+    const env::CancellationDeferred deferred;
     auto parsed = nodes::parse_node_uri(uri);
     if (!parsed) throw std::runtime_error(parsed.error().to_string());
     const ServiceOptions defaults;
@@ -109,6 +112,7 @@ NodeProbe::NodeProbe(std::string_view uri) : world_(std::make_unique<World>()) {
 }
 
 NodeProbe::~NodeProbe() {
+    const env::CancellationDeferred deferred;
     close();
     World& world = *world_;
     on_loop([&](nodes::Node&) { world.loop->close(); });
@@ -118,6 +122,8 @@ NodeProbe::~NodeProbe() {
     world.runner->env().turn(false);
     world.loop->end();
     world.node.reset();
+    world.loop.reset();
+    world.runner.reset();
 }
 
 void NodeProbe::on_loop(const std::function<void(nodes::Node&)>& f) {

@@ -16,6 +16,8 @@
 #include <quorumlock/lock_service.h>
 #include <quorumlock/mutex.h>
 #include <quorumlock/task.h>
+#include <quorumlock/telemetry/otlp.h>
+#include <quorumlock/testing/node_probe.h>
 #include <quorumlock/testing/scripted_node.h>
 
 #include "tests/support/own_memory.h"
@@ -110,6 +112,14 @@ TEST_F(PendingCancellation, waits_while_an_election_waits_for_its_leader) {
                                      ElectionOptions{.on_term = lead});
     leads.get_future().wait();
     EXPECT_TRUE(returns([&] { election.reset(); }));
+}
+
+TEST_F(PendingCancellation, waits_for_an_exporter_and_a_probe) {
+    EXPECT_TRUE(returns([] {
+        const auto exporter = OtlpExporter::open({.endpoint = "http://127.0.0.1:1"});
+        EXPECT_TRUE(exporter);
+        const NodeProbe probe("memory:");
+    }));
 }
 
 TEST_F(PendingCancellation, waits_for_the_start_of_a_task) {
