@@ -159,6 +159,25 @@ void draw_clients(Plan& plan, Random& random) {
     }
 }
 
+/// Rule G10: a server is promoted early, and the clients go on until every doubt has ended. Then an
+/// operator deletes keys on a bare majority, which leaves some on a minority.
+void draw_early_failover(Plan& plan) {
+    Random random(plan.seed, Luck::faults, 2);
+    const bool doubts = plan.guard == RestartGuard::automatic && plan.nodes.size() >= 3;
+    if (!doubts || plan.strict || !random.chance(1, 8)) return;
+    const std::uint32_t processes = (1U << plan.processes.size()) - 1;
+    plan.faults.push_back(
+        {.kind = FaultKind::readonly, .length = kSecond, .nodes = 1, .processes = processes});
+    plan.busy = 45 * kSecond;
+    for (Time start = 30 * kSecond; start < plan.busy; start += kSecond / 2) {
+        plan.faults.push_back({.kind = FaultKind::foreign_delete,
+                               .start = start,
+                               .nodes = (1U << plan.quorum()) - 1,
+                               .processes = processes});
+    }
+    for (ClientPlan& client : plan.clients) client.operations *= 10;
+}
+
 /// Rule E8: TTLs above max_ttl.
 void draw_long_locks(Plan& plan) {
     Random random(plan.seed, Luck::options, 8);
@@ -268,6 +287,7 @@ Plan Plan::draw(std::uint64_t seed) {
     draw_notification_faults(plan, waiting);
     Random operators(seed, Luck::faults, 1);
     draw_operators_faults(plan, operators);
+    draw_early_failover(plan);
     return plan;
 }
 
