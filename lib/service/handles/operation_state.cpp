@@ -124,6 +124,11 @@ bool OperationState::must_not_block() const noexcept {
     return service_ != nullptr && service_->runner().on_callback_thread();
 }
 
+void OperationState::await_warning() const {
+    if (service_ != nullptr && !orphaned()) service_->await_warning();
+    env::await_usual_write();
+}
+
 void OperationState::map(Continuation f) {
     if (!map_) {
         map_ = std::move(f);
@@ -225,8 +230,8 @@ void OperationState::on_timer() { service_->on_timer(*this); }
 bool is_done(const OperationState& state) noexcept { return state.poll(); }
 bool block(OperationState& state) {
     if (!state.block()) return false;
-    // The call may have caused a warning, and its result may make the program abort.
-    if (!state.must_not_block()) env::await_usual_write();
+    // The call may have caused a warning, and its result may make the program exit.
+    if (!state.must_not_block()) state.await_warning();
     return true;
 }
 void attach(OperationState& state, Continuation f) { state.attach(std::move(f)); }

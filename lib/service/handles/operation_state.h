@@ -42,6 +42,8 @@ class OperationHome {
     virtual OperationState& new_custom_operation() = 0;
     /// Any thread. The last reference is gone.
     virtual void recycle(OperationState& operation) = 0;
+    /// A blocking call is about to return.
+    virtual void await_warning() = 0;
     // On the loop.
     virtual void on_start(OperationState& operation) = 0;
     virtual void on_cancel(OperationState& operation) = 0;
@@ -88,6 +90,8 @@ class OperationState final : public ListHook<OperationState>,
     /// Like done(), for a consumer that does not block.
     bool poll() const noexcept;
     bool must_not_block() const noexcept;
+    /// Waits briefly for a warning that is on its way to the program or to stderr.
+    void await_warning() const;
     void attach(Continuation continuation);
     /// Drops the consumer's reference. Also called if a waiting coroutine is destroyed.
     void consumer_left();

@@ -138,6 +138,8 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
     void finish_close();
     void on_lost(Lease& lease) override;
     bool is_watched(const Lease& lease) override;
+    void on_warning_queued() override;
+    void await_warning() override;
     void on_held(Lease& lease) override;
     void call_provider(std::size_t node, std::uint64_t call) override;
     void on_leases(std::size_t live, std::size_t pooled_bytes) noexcept override {
@@ -147,6 +149,7 @@ class ServiceState final : public std::enable_shared_from_this<ServiceState>,
 
     env::Env& env_;
     env::LoopRunner* loop_runner_;
+    std::atomic<bool> has_queued_warning_{false};
     std::shared_ptr<NodeLoop> node_loop_;
     std::atomic<std::size_t> live_leases_{0};
     std::atomic<std::size_t> pooled_bytes_{0};  ///< Of leases and rounds.

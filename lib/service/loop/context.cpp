@@ -67,6 +67,7 @@ void Context::warn_about_lock(std::string_view key, std::string_view what, LossK
     if (observer_takes_warnings_ || !losses_.is_first(kind)) return;
     const std::string name(key.substr(settings_.options.prefix.size()));
     warn("the lock \"" + printable(name) + "\" " + std::string(what), lock_warnings_.get_token());
+    if (settings_.options.on_warning) front_.on_warning_queued();
 }
 
 }  // namespace quorumlock::detail

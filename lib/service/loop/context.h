@@ -41,6 +41,8 @@ class Front {
     virtual void on_lost(Lease& lease) = 0;
     /// Returns true if the holder has such a token that on_lost() has yet to stop.
     virtual bool is_watched(const Lease& lease) = 0;
+    /// A warning about a lock is on its way to on_warning.
+    virtual void on_warning_queued() = 0;
     /// The lease gets a handle, which keeps the service alive.
     virtual void on_held(Lease& lease) = 0;
     /// Calls the password provider off the loop, and later Core::on_password().

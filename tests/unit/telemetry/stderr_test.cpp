@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <future>
 #include <memory>
 #include <string>
 #include <utility>
@@ -190,6 +191,21 @@ TEST_F(LossWarnings, that_are_queued_go_to_stderr_too_when_they_are_withdrawn) {
     world.env.run();
     EXPECT_EQ(taken, 0);
     EXPECT_THAT(world.env.warnings, ::testing::ElementsAre(::testing::HasSubstr("has expired")));
+}
+
+TEST_F(LossWarnings, reach_on_warning_before_the_call_returns_or_has_waited) {
+    std::promise<void> returned;
+    ServiceOptions options{.node_timeout = 20s};
+    options.on_warning = [&](std::string_view text) {
+        if (text.starts_with("the lock ")) returned.get_future().wait();
+    };
+    LockService locks = LockService::open("memory:", options).value();
+    Lock lock = locks.acquire("r").get().value();
+    EXPECT_TRUE(locks.break_lock("r", lock.token(), "an operator").get());
+    const Instant start = BootClock::now();
+    EXPECT_FALSE(lock.release().get());
+    EXPECT_GE(BootClock::now() - start, 90ms);
+    returned.set_value();
 }
 
 TEST_F(LossWarnings, go_to_stderr_once_the_destructor_or_the_exit_has_begun) {
