@@ -4,7 +4,6 @@
 
 #include "lib/base/phrases.h"
 #include "lib/base/text.h"
-#include "lib/nodes/redis/redis_commands.h"
 #include "lib/service/slot_name.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/doctor/findings.h"
@@ -225,7 +224,7 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
     // The rule that is advised for the line covers these keys too.
     if (!facts.place_note_refused.empty() && facts.line_refused.empty()) {
         const std::string key =
-            prefix + nodes::writer_key(prefix + detail::slot_name(terms.questions.resource, 0));
+            prefix + nodes::writer_of(prefix + detail::slot_name(terms.questions.resource, 0));
         lacks(Severity::note, key_rule(key.substr(0, key.rfind('0'))) + "*",
               "list and inspect name the holder of a semaphore's slot only if it has a label",
               facts.place_note_refused);

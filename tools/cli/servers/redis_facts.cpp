@@ -82,5 +82,6 @@ std::pair<std::string, std::string> facts_and_advice(const std::string& cause, N
 }
 
 std::string counter_of(std::string_view resource) { return counter_key(resource); }
+std::string writer_of(std::string_view resource) { return writer_key(resource); }
 
 }  // namespace quorumlock::nodes

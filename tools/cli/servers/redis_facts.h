@@ -161,5 +161,7 @@ std::pair<std::string, std::string> facts_and_advice(const std::string& cause, N
 
 /// The key of the fencing counter of `resource`.
 std::string counter_of(std::string_view resource);
+/// The key with which those of a lock's line and notes begin.
+std::string writer_of(std::string_view resource);
 
 }  // namespace quorumlock::nodes
