@@ -25,8 +25,9 @@ ClusterFaults::ClusterFaults(const Plan& plan, Stage& stage, SimCluster& cluster
 void ClusterFaults::begin(Time end) {
     const Time length = end - stage_.world.now();
     for (auto left = luck_.scaled(1, 12); left > 0; --left) strike_after(luck_.between(0, length));
-    if (plan_.voters() > 1 && luck_.chance(2, 3))
-        fail_other_node(luck_.between(0, length / 2), luck_.between(length / 4, length));
+    if (plan_.voters() == 1 || luck_.chance(1, 3)) return;
+    const Time from = luck_.between(0, length / 2);
+    fail_other_node(from, luck_.between(length / 4, length));
 }
 
 detail::Unawaited ClusterFaults::strike_after(Time delay) {

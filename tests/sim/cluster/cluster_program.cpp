@@ -258,13 +258,21 @@ Task<> ClusterProgram::give_up(Holding& holding) {
     Lock& lock = holding.locks.front();
     const std::string name(lock.resource()), token(lock.token());
     if (way == 4) lock.detach();
+    const Time began = now();
     auto releasing = call({Kind::of_holder, "a release", {name}},
                           way == 4   ? service_.locks().release(name, token)
                           : way == 5 ? lock.release_after(Nanos(luck_.scaled(kMilli, kSecond)))
                           : way < 8  ? detail::end_block(lock)
                                      : lock.release());
     const Result<void> result = co_await std::move(releasing);
-    if (!result && shows_loss(result.error())) judge_.lost(process_, name, holding.asked);
+    if (result || !shows_loss(result.error())) co_return;
+    // If the reply to a deletion is lost, only a handle knows that the lock was ours (rule R2).
+    const auto concerns_lock = [&](const Trouble& trouble) {
+        return judge_.troubles.concerns(trouble, hash_slot(plan_.key(name)));
+    };
+    if (way == 4 && judge_.troubles.count_since(began, concerns_lock) > 0)
+        co_return judge_.excuse("a release by token is repeated");
+    judge_.lost(process_, name, holding.asked);
 }
 
 // ---- jobs ----
