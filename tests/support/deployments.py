@@ -374,9 +374,14 @@ class Cluster(Deployment):
             pass
         self.close_slot(slot, old, new)
 
+    def set_slot(self, place: Place, slot: int, state: str, other: Place) -> str:
+        """Valkey refuses this while a replica of that server is restarting or lags."""
+        words = ("CLUSTER", "SETSLOT", str(slot), state, self.cli(other, "CLUSTER", "MYID"))
+        return until(lambda: not (reply := self.cli(place, *words)).startswith("NOREPLICAS") and reply)
+
     def open_slot(self, slot: int, old: Place, new: Place) -> None:
-        self.must(new, "CLUSTER", "SETSLOT", str(slot), "IMPORTING", self.cli(old, "CLUSTER", "MYID"))
-        self.must(old, "CLUSTER", "SETSLOT", str(slot), "MIGRATING", self.cli(new, "CLUSTER", "MYID"))
+        assert self.set_slot(new, slot, "IMPORTING", old) == "OK"
+        assert self.set_slot(old, slot, "MIGRATING", new) == "OK"
 
     def move_keys(self, slot: int, old: Place, new: Place, count: int) -> bool:
         """Returns false if no key was left."""
@@ -388,8 +393,9 @@ class Cluster(Deployment):
 
     def close_slot(self, slot: int, old: Place, new: Place) -> None:
         """The receiver comes first, so that the slot always has an owner."""
-        for place in dict.fromkeys([new, old, *self.primaries()]):
-            self.cli(place, "CLUSTER", "SETSLOT", str(slot), "NODE", self.cli(new, "CLUSTER", "MYID"))
+        assert self.set_slot(new, slot, "NODE", new) == "OK"
+        for place in dict.fromkeys([old, *self.primaries()]):
+            self.set_slot(place, slot, "NODE", new)  # A primary that has lost its last slot refuses, as a replica.
 
     def failover(self):
         old = self.owner()
