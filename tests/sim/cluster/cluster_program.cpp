@@ -19,6 +19,7 @@ constexpr int kPlainLocks = 6, kFirstJob = 6, kJobs = 3, kFirstSlot = 9, kSemaph
 
 std::vector<std::string> names_of(const std::vector<Lock>& locks) {
     std::vector<std::string> names;
+    names.reserve(locks.size());
     for (const Lock& lock : locks) names.emplace_back(lock.resource());
     return names;
 }
@@ -285,7 +286,8 @@ Task<> ClusterProgram::run_job() {
     options.key = std::to_string(now() / (2 * kSecond));
     const Time asked = now();
     ClusterWork::Tick& tick =
-        work_.ticks.try_emplace(job + options.key, Ticks(judge_.verdict, 1), asked).first->second;
+        work_.ticks.try_emplace(job + options.key, ClusterWork::Tick{{judge_.verdict, 1}, asked})
+            .first->second;
     auto beginning = call({Kind::job, "a job", {job}, options.wait},
                           recorded(process_, detail::begin_job(service_.locks(), job,
                                                                std::chrono::hours(1), options)));

@@ -84,8 +84,8 @@ void SimCluster::set_owner(int slot, int member) {
 /// Nobody reads from a replica, so it gets its keys only when it is promoted.
 void SimCluster::replicate(int member, std::string_view name, const Key* key) {
     if (member != primary(shard_of(member))) return;
-    Change& change =
-        streams_.at(shard_of(member)).emplace_back(stage_.world.now(), std::string(name));
+    Change& change = streams_.at(shard_of(member))
+                         .emplace_back(Change{stage_.world.now(), std::string(name), {}});
     if (key != nullptr) change.key = *key;
 }
 
