@@ -36,12 +36,9 @@ def generator():
     yield 2
 
 
-def async_generator(item=1):
-    async def closure():  # Its code begins with other instructions than that of a global function.
-        yield item
-        yield item
-
-    return closure()
+async def async_generator():
+    yield 1
+    yield 2
 
 
 def advanced(its, steps):
@@ -65,15 +62,18 @@ class Query:
 
 NOT_STARTED = {
     "coroutine": coroutine,
-    "generator": generator,
-    "async generator": async_generator,
-    "context manager": contextlib.contextmanager(generator),
-    "async context manager": contextlib.asynccontextmanager(async_generator),
     "list": lambda: [coroutine(), coroutine()],
     "dict": lambda: {"a": coroutine()},
     "result of a future": lambda: done(Future(), coroutine()),
 }
 STARTED = {
+    "unread generator": generator,
+    "unread async generator": async_generator,
+    "context manager": contextlib.contextmanager(generator),
+    "async context manager": contextlib.asynccontextmanager(async_generator),
+    "generators": lambda: {"rows": generator()},
+    "generator of a future": lambda: done(Future(), generator()),
+    "coroutine and generator": lambda: [coroutine(), generator()],
     "generator": lambda: advanced(generator(), 1),
     "async generator": lambda: advanced(async_generator(), 1),
     "tasks": lambda: {asyncio.ensure_future(asyncio.sleep(3600))},
@@ -158,6 +158,24 @@ def test_a_job_that_may_have_done_work_counts_and_warns(locks, said, make):
     assert outcomes(locks) == ["succeeded"] and len(said) == 1
 
 
+@pytest.mark.parametrize("wrap", [lambda rows: [rows], lambda rows: {"rows": rows}, lambda rows: done(Future(), rows)])
+def test_a_job_that_returns_the_unread_results_of_a_pool_runs_once(locks, said, wrap):
+    def job():
+        with ThreadPoolExecutor(1) as pool:
+            return wrap(pool.map(paid.append, ["Ann"]))
+
+    paid = []
+    assert [locks.once("job", 60, job).ran for _ in range(2)] == [True, False]
+    assert paid == ["Ann"] and len(said) == 1
+
+
+@pytest.mark.parametrize("kind", ["unread generator", "unread async generator", "context manager", "async context manager"])
+def test_a_plain_function_must_not_return_a_generator(locks, kind):
+    with pytest.raises(TypeError):
+        locks.once("job", 60, lambda: STARTED[kind]())
+    assert outcomes(locks) == ["failed"]
+
+
 def test_a_warning_that_is_an_error_does_not_fail_the_run(locks):
     with pytest.raises(RuntimeWarning):
         locks.once("job", 60, STARTED["one of several"])
@@ -189,8 +207,8 @@ def test_a_leaders_future_is_reported_if_it_outlasts_the_lock(locks, caplog, fun
     assert caplog.text.count("released before the returned future") == (not finishes)
 
 
-def test_a_leaders_work_that_never_started_is_reported_at_once(locks, caplog):
-    with locks.elect("a", on_elected=lambda term: [generator()]) as election:
+def test_a_leaders_work_that_never_started_is_reported_at_once(locks, caplog, said):
+    with locks.elect("a", on_elected=lambda term: [coroutine()]) as election:
         eventually(lambda: "nobody has run" in caplog.text)
         assert election.leads()
     assert len(caplog.records) == 1

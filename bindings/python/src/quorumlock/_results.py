@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import dis
 import inspect
-import sys
 from collections.abc import AsyncGenerator, Awaitable, Coroutine, Generator
 from concurrent.futures import Future
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
@@ -21,7 +19,7 @@ class Unfinished(NamedTuple):
     """Work in the result of a function."""
 
     kind: str
-    started: bool  #: False only if it is certain that none of it has run.
+    started: bool = True  #: False only if the whole result is coroutines that nobody has started.
 
     def outlasts_lock(self, function: object) -> str:
         return (
@@ -90,30 +88,22 @@ def _state_of(item: Any, depth: int) -> Unfinished | None:
         kind = type(item := getattr(item, "gen", None))
     if issubclass(kind, Future):
         if not item.done():
-            return Unfinished("future", started=True)
+            return Unfinished("future")
         has_result = not item.cancelled() and item.exception() is None
         return _unfinished(item.result(), depth - 1) if has_result and depth else None
     if issubclass(kind, asyncio.Future):  # Reading its error would keep asyncio from logging it.
-        return None if item.done() else Unfinished("task or future", started=True)
+        return None if item.done() else Unfinished("task or future")
     if kind is CoroutineType:
         created = inspect.getcoroutinestate(item) == inspect.CORO_CREATED
         return None if item.cr_frame is None else Unfinished("coroutine", not created)
+    # An unread generator proves nothing: that of Executor.map() only has the results of the work.
     if kind is GeneratorType:
-        created = inspect.getgeneratorstate(item) == inspect.GEN_CREATED
-        return None if item.gi_frame is None else Unfinished("generator", not created)
+        return None if item.gi_frame is None else Unfinished("generator")
     if kind is AsyncGeneratorType:
-        return None if item.ag_frame is None else Unfinished("generator", _has_started(item))
+        return None if item.ag_frame is None else Unfinished("generator")
     if issubclass(kind, _WORK):  # Its state is unknown.
         return Unfinished("awaitable" if issubclass(kind, Awaitable) else "generator", started=True)
     return None
-
-
-def _has_started(generator: Any) -> bool:
-    if sys.version_info >= (3, 12):
-        return inspect.getasyncgenstate(generator) != inspect.AGEN_CREATED
-    else:
-        at: int = generator.ag_frame.f_lasti
-        return at >= 0 and dis.opname[generator.ag_code.co_code[at]] != "RETURN_GENERATOR"
 
 
 def _name_of(function: object) -> str:
