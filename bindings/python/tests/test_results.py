@@ -176,10 +176,23 @@ def test_a_plain_function_must_not_return_a_generator(locks, kind):
     assert outcomes(locks) == ["failed"]
 
 
-def test_a_warning_that_is_an_error_does_not_fail_the_run(locks):
-    with pytest.raises(RuntimeWarning):
-        locks.once("job", 60, STARTED["one of several"])
-    assert outcomes(locks) == ["succeeded"]
+@pytest.mark.parametrize("call", [
+    lambda locks: locks.once("job", 60, STARTED["one of several"]),
+    lambda locks: asyncio.run(locks.aonce("job", 60, as_async(generator))),
+    lambda locks: locks.locked("a")(lambda: [Future()])(),
+    lambda locks: locks.locked("a")(STARTED["generator of a future"])(),
+    lambda locks: asyncio.run(locks.locked("a")(as_async(Future))()),
+])
+def test_a_call_that_has_done_its_work_returns_if_warnings_are_errors(locks, said, call):
+    warnings.simplefilter("error")
+    assert call(locks)
+    [warning] = said
+    assert warning.category is RuntimeWarning and "failed" not in outcomes(locks)
+
+
+def test_the_pending_future_of_a_plain_function_raises_if_warnings_are_errors(locks):
+    with pytest.raises(RuntimeWarning, match="the lock is released before the returned future is done"):
+        locks.locked("a")(Future)()
 
 
 def test_the_check_leaves_the_error_of_a_task_unretrieved(locks):

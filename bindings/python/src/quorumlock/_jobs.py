@@ -213,7 +213,7 @@ class Job:
         """Warns after the run is recorded, so that `-W error` does not change the record."""
         run = _run_of(end, ran=True) if _counts(unfinished) else self._uncounted()
         if unfinished is not None and unfinished.started:
-            warn_caller(unfinished.outlasts_lock(self._function))
+            warn_caller(unfinished.outlasts_lock(self._function), may_raise=False)
         elif unfinished is not None:
             warn_caller(f"the run is recorded as failed, because {unfinished.never_ran(self._function)}")
         return run

@@ -8,6 +8,7 @@ import sys
 import threading
 import warnings
 import weakref
+from concurrent.futures import Future
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any, Callable, NoReturn, TypeVar, cast
 
@@ -364,7 +365,9 @@ class Decorator:
 
         def checked(result: object, advice: str | None) -> object:
             if work := check_result(result, advice):
-                warn_caller(work.outlasts_lock(function))
+                # The function has run, so `-W error` raises only for the pending future of a plain function.
+                may_raise = advice is not None and isinstance(result, Future) and not result.done()
+                warn_caller(work.outlasts_lock(function), may_raise)
             return result
 
         @functools.wraps(function)
