@@ -78,11 +78,12 @@ STARTED = {
     "async generator": lambda: advanced(async_generator(), 1),
     "tasks": lambda: {asyncio.ensure_future(asyncio.sleep(3600))},
     "one of several": lambda: (200, generator()),
-    "other awaitable": Query,
 }
 FINISHED = {
     "none": lambda: None,
     "empty": list,
+    "other awaitable": Query,
+    "other awaitables": lambda: [Query()],
     "data": lambda: {"rows": [1, 2], "more": iter([3])},
     "future": lambda: done(Future()),
     "asyncio future": lambda: done(asyncio.Future()),
@@ -169,10 +170,10 @@ def test_a_job_that_returns_the_unread_results_of_a_pool_runs_once(locks, said, 
     assert paid == ["Ann"] and len(said) == 1
 
 
-@pytest.mark.parametrize("kind", ["unread generator", "unread async generator", "context manager", "async context manager"])
-def test_a_plain_function_must_not_return_a_generator(locks, kind):
+@pytest.mark.parametrize("kind", ["unread generator", "unread async generator", "context manager", "other awaitable"])
+def test_a_plain_function_must_not_return_a_generator_or_an_awaitable(locks, kind):
     with pytest.raises(TypeError):
-        locks.once("job", 60, lambda: STARTED[kind]())
+        locks.once("job", 60, lambda: {**STARTED, **FINISHED}[kind]())
     assert outcomes(locks) == ["failed"]
 
 

@@ -9,7 +9,8 @@ from concurrent.futures import Future
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Any, NamedTuple
 
-_WORK = (Future, Awaitable, Generator, AsyncGenerator)
+# Other awaitables, such as the models of an ORM, may be ordinary values.
+_WORK = (Future, asyncio.Future, CoroutineType, GeneratorType, AsyncGeneratorType)
 # Most results consist of these types, which need no slower test.
 _VALUES = frozenset((type(None), bool, int, float, str, bytes))
 _COLLECTIONS = frozenset((list, tuple, set, frozenset, dict))
@@ -101,8 +102,6 @@ def _state_of(item: Any, depth: int) -> Unfinished | None:
         return None if item.gi_frame is None else Unfinished("generator")
     if kind is AsyncGeneratorType:
         return None if item.ag_frame is None else Unfinished("generator")
-    if issubclass(kind, _WORK):  # Its state is unknown.
-        return Unfinished("awaitable" if issubclass(kind, Awaitable) else "generator", started=True)
     return None
 
 
