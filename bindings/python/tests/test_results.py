@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import inspect
+import itertools
 import threading
 import warnings
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -77,11 +78,16 @@ STARTED = {
     "generator": lambda: advanced(generator(), 1),
     "async generator": lambda: advanced(async_generator(), 1),
     "tasks": lambda: {asyncio.ensure_future(asyncio.sleep(3600))},
+    "keys": lambda: {Future(): "item"},
+    "coroutine under a finished key": lambda: {done(Future()): coroutine()},
+    "too many to check": lambda: [coroutine() for _ in range(100)],
     "one of several": lambda: (200, generator()),
 }
 FINISHED = {
     "none": lambda: None,
     "empty": list,
+    "long list, whose end is not read": lambda: [*range(100), generator()],
+    "long dict, whose end is not read": lambda: {**dict.fromkeys(range(100)), Future(): generator()},
     "other awaitable": Query,
     "other awaitables": lambda: [Query()],
     "data": lambda: {"rows": [1, 2], "more": iter([3])},
@@ -194,6 +200,17 @@ def test_a_call_that_has_done_its_work_returns_if_warnings_are_errors(locks, sai
 def test_the_pending_future_of_a_plain_function_raises_if_warnings_are_errors(locks):
     with pytest.raises(RuntimeWarning, match="the lock is released before the returned future is done"):
         locks.locked("a")(Future)()
+
+
+def test_another_thread_may_change_the_result(locks, monkeypatch):
+    def islice(items, count):
+        begun = itertools.islice(items, count)
+        result[len(result)] = None
+        return begun
+
+    result = {}
+    monkeypatch.setattr(quorumlock._results, "islice", islice)
+    assert locks.locked("a")(lambda: result)() is result
 
 
 def test_the_check_leaves_the_error_of_a_task_unretrieved(locks):

@@ -6,6 +6,7 @@ import asyncio
 import inspect
 from collections.abc import AsyncGenerator, Awaitable, Coroutine, Generator
 from concurrent.futures import Future
+from itertools import islice
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Any, NamedTuple
 
@@ -14,6 +15,7 @@ _WORK = (Future, asyncio.Future, CoroutineType, GeneratorType, AsyncGeneratorTyp
 # Most results consist of these types, which need no slower test.
 _VALUES = frozenset((type(None), bool, int, float, str, bytes))
 _COLLECTIONS = frozenset((list, tuple, set, frozenset, dict))
+_MAX_ITEMS = 32  # The check runs under the lock, so its time must not grow with the result.
 
 
 class Unfinished(NamedTuple):
@@ -34,7 +36,7 @@ class Unfinished(NamedTuple):
 
 def check_result(result: object, advice: str | None) -> Unfinished | None:
     """The check for every call that runs a user's function under a lock. Returns the work that is
-    left in the result, or in the items of a list, tuple, set or dict.
+    left in the result, or in the first items of a list, tuple, set or dict.
 
     If the result was not awaited, pass `advice`. An awaitable or a generator is then a TypeError.
     All else is only worth a warning, because working programs return it."""
@@ -59,24 +61,25 @@ def _refuse(result: object, advice: str) -> None:
 def _unfinished(result: Any, depth: int) -> Unfinished | None:
     """Goes by types, because isinstance() evaluates a lazy object. `depth` is the number of futures
     that it opens: pool.submit() of a coroutine function only makes a coroutine."""
-    items = _items_of(result)
-    if _VALUES.issuperset(map(type, items)) or not any(map(_may_be_work, set(map(type, items)))):
+    items = _first_items(result)
+    if _VALUES.issuperset(map(type, items)):
         return None
     found = [_state_of(each, depth) for each in items]
     if (first := next(filter(None, found), None)) is None:
         return None
-    return first._replace(started=any(each is None or each.started for each in found))
+    has_more = type(result) in _COLLECTIONS and len(result) > _MAX_ITEMS
+    return first._replace(started=has_more or any(each is None or each.started for each in found))
 
 
-def _items_of(result: Any) -> tuple[object, ...]:
-    """A copy, because another thread may change the result. A subclass may be lazy."""
-    if type(result) is dict:
-        return tuple(result.values())
-    return tuple(result) if type(result) in _COLLECTIONS else (result,)
-
-
-def _may_be_work(kind: type) -> bool:
-    return issubclass(kind, _WORK) or _is_of_contextlib(kind)
+def _first_items(result: Any) -> list[object]:
+    """A subclass of a collection may be lazy. A key that is not work is only a label."""
+    try:
+        if type(result) is dict:
+            keys = [key for key in islice(result, _MAX_ITEMS) if issubclass(type(key), _WORK)]
+            return [*keys, *islice(result.values(), _MAX_ITEMS)]
+        return list(islice(result, _MAX_ITEMS)) if type(result) in _COLLECTIONS else [result]
+    except RuntimeError:  # Another thread has changed the collection.
+        return []
 
 
 def _is_of_contextlib(kind: type) -> bool:
