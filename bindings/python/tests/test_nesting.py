@@ -174,6 +174,17 @@ def test_a_wait_that_something_else_ends_works_if_warnings_are_errors(locks):
     assert len(caught) == 1
 
 
+@pytest.mark.parametrize("timeout", [float("inf"), threading.TIMEOUT_MAX])
+def test_a_mutex_with_a_huge_timeout_waits_for_another_thread_if_warnings_are_errors(locks, timeout):
+    mutex = locks.lock("a")
+    assert mutex.acquire()
+    with warnings.catch_warnings(), ThreadPoolExecutor(1) as pool:
+        warnings.simplefilter("error")
+        warnings.showwarning = lambda *warning: pool.submit(mutex.release).result()
+        assert mutex.acquire(timeout=timeout)
+    mutex.release()
+
+
 def test_a_warning_that_is_an_error_leaves_no_waiter(locks):
     with locks.lock("a"), pytest.raises(RuntimeWarning) as kept:
         locks.lock("a").acquire()

@@ -381,7 +381,7 @@ class Acquire(_c.Unique):
     ) -> None:
         self._handover = handover
         self._table: _c.Table | None = None  # Of a Mutex.
-        self._nested_mutex = False  # The caller of that Mutex holds one of the same name.
+        self._nested_mutex = False  # The caller of that Mutex holds one of the same name, and gave no timeout.
         self._several = not isinstance(name, (str, bytes)) and isinstance(name, Iterable)
         self._names: tuple[str, ...] = tuple(name) if self._several else (cast(str, name),)
         self._options = options
@@ -447,7 +447,7 @@ class Acquire(_c.Unique):
 
     def _warn_if_own(self, connection: Connection, ticket: _c.Ticket) -> bool:
         """Warns, and returns True, if the caller waits for itself. Working programs end such a wait with
-        a signal or an expiry, so `-W error` makes it an error only between two mutexes."""
+        a signal or an expiry, so `-W error` makes it an error only for a nested mutex without a timeout."""
         try:
             if (name := _nesting.own_obstacle(connection, self._names, self._options)) is not None:
                 warn_caller(own_lock_message(name), may_raise=self._nested_mutex)

@@ -192,7 +192,7 @@ class Mutex(_c.Unique):
         if not table:
             raise MemoryError
         start = self._start(wait)
-        start._table, start._nested_mutex = table, outer is not None
+        start._table, start._nested_mutex = table, outer is not None and wait is None
         return start, table
 
     def _take(self, wait: Time | None, block: weakref.ref[Any] | None) -> Lock:
