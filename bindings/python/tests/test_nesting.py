@@ -63,7 +63,7 @@ WAYS = {
     "get": lambda locks, work: under(locks.acquire("a", wait=float("inf")).get(), work),
     "several": lambda locks, work: under(locks.acquire(["a", "b" + work.__name__], wait=None), work),
     "locked": lambda locks, work: locks.locked("a", wait=None)(work)(),
-    "job": lambda locks, work: locks.once("a", 60, work),
+    "job": lambda locks, work: locks.once("a", 60, work, wait=None),
 }
 ASYNC_WAYS = {
     "lock": lambda locks, work: aunder(locks.lock("a"), work),
@@ -73,7 +73,7 @@ ASYNC_WAYS = {
 JOINS = {("lock", "rlock"), ("rlock", "rlock")}
 
 
-@pytest.mark.parametrize("outer, inner", [p for p in itertools.product(WAYS, WAYS) if p not in JOINS and p[1] != "job"])
+@pytest.mark.parametrize("outer, inner", [p for p in itertools.product(WAYS, WAYS) if p not in JOINS])
 def test_a_nested_wait_warns_once(locks, warnings_of_wait, outer, inner):
     def work():
         counts.append(warnings_of_wait(lambda: WAYS[inner](locks, dict)))
@@ -112,6 +112,21 @@ def test_only_a_lock_that_is_in_the_way_warns(locks, warnings_of_wait, held, wan
         for options in held:
             stack.enter_context(locks.acquire("a", **options))
         assert warnings_of_wait(locks.acquire("a", **{"wait": None, **wanted}).get) == count
+
+
+@pytest.mark.parametrize("outer, inner, count", [
+    ({}, {}, 1),
+    ({}, {"wait": 3600}, 0),
+    ({"run_key": "1", "parallel": True}, {}, 1),
+    ({"run_key": "1", "parallel": True}, {"run_key": "2", "parallel": True}, 0),
+])
+def test_a_job_inside_its_own_run_warns(locks, warnings_of_wait, outer, inner, count):
+    async def job():
+        counts.append(warnings_of_wait(lambda: locks.aonce("a", 60, dict, **{"wait": None, **inner})))
+
+    counts = []
+    asyncio.run(locks.aonce("a", 60, job, **outer))
+    assert counts == [count]
 
 
 def test_a_downgraded_writer_is_a_reader(locks, warnings_of_wait):

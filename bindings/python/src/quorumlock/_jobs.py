@@ -16,7 +16,7 @@ from ._connection import Connection
 from ._errors import Contended, check
 from ._lock import CancelOnLoss, Lock, Time, ms, text, typed
 from ._log import logger
-from ._mistakes import check_runs_when_called, warn_caller
+from ._mistakes import check_runs_when_called, own_lock_message, warn_caller
 from ._results import Unfinished, check_result
 
 
@@ -141,7 +141,7 @@ class Job:
     def run(self) -> Run:
         if left := self._in_the_way():
             return left
-        self._connection.wait(turn := _c.once(*self._arguments))
+        self._connection.wait(turn := self._start())
         if not _c.must_run(turn):
             return _run_of(turn, ran=False)
         work = _pools.Work(None)
@@ -159,7 +159,7 @@ class Job:
     async def run_async(self) -> Run:
         if left := self._in_the_way():
             return left
-        await self._connection.wait_async(turn := _c.once(*self._arguments))
+        await self._connection.wait_async(turn := self._start())
         if not _c.must_run(turn):
             return _run_of(turn, ran=False)
         lock = self._begin(turn)
@@ -188,6 +188,13 @@ class Job:
         watch.end(None)
         await self._connection.wait_async(end := _c.end_job(turn, _counts(unfinished)))
         return self._report(end, unfinished)
+
+    def _start(self) -> Any:
+        """Returns the ticket that waits for the job's lock."""
+        endless = self._options.wait >= _nesting.ENDLESS_MS
+        if endless and _nesting.own_obstacle(self._connection, (self._name,), self._options):
+            warn_caller(own_lock_message(self._name), may_raise=False)
+        return _c.once(*self._arguments)
 
     def _begin(self, turn: _c.Ticket) -> Lock:
         self._started = datetime.now(timezone.utc)

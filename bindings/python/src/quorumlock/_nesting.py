@@ -83,7 +83,7 @@ def own_obstacle(connection: Connection, names: tuple[str, ...], options: _c.Acq
             blocked = len(list(islice(others, needed))) < needed <= options.slots
         else:
             lock = caller.held(connection, name)
-            blocked = lock is not None and not (lock._shared and options.shared)
+            blocked = lock is not None and not (lock._shared and (options.shared or options.parallel))
         if blocked:
             return name if caller.runner() is _runner() else None
     return None
