@@ -77,15 +77,11 @@ TEST_F(MovingAddress, a_member_of_a_cluster_stays_a_wrong_configuration) {
 // ---- a former primary that replies NOREPLICAS ----
 
 TEST_F(MovingAddress, a_program_follows_it_from_a_primary_that_refuses_writes) {
-    for (const bool hides_info : {false, true}) {
-        if (hides_info) redis.instead["INFO"] = "-NOPERM no\r\n";
-        redis.run_id = "run-1";
-        open();
-        refusal = kNoReplicas;
-        move_address();
-        const auto took = time_to_succeed(locks->acquire("r", {.wait = 5s, .fence = false}));
-        EXPECT_THAT(took, AllOf(::testing::Ge(0), ::testing::Le(1'000))) << hides_info;
-    }
+    open();
+    refusal = kNoReplicas;
+    move_address();
+    const auto took = time_to_succeed(locks->acquire("r", {.wait = 5s, .fence = false}));
+    EXPECT_THAT(took, AllOf(::testing::Ge(0), ::testing::Le(1'000)));
 }
 
 TEST_F(MovingAddress, a_holder_follows_it_shortly_before_its_lock_expires) {
@@ -109,10 +105,10 @@ TEST_F(MovingAddress, without_a_successor_a_program_connects_seldom) {
     EXPECT_LE(connections_within(60s), 14u);
     EXPECT_TRUE(env.connections.front()->alive());
 
-    // Each question then ends with a new connection.
+    // Then no question could show a successor.
     redis.instead["INFO"] = "-NOPERM no\r\n";
     open();
-    EXPECT_LE(connections_within(60s), 3 * 14u);
+    EXPECT_EQ(connections_within(60s), 0u);
 }
 
 TEST_F(MovingAddress, without_a_successor_a_holder_keeps_its_connection_and_its_lock) {

@@ -16,8 +16,8 @@ namespace quorumlock::nodes {
 class OtherAddresses {
   public:
     /// Asks all `addresses` (at least one) at once. `done` is posted when one of them turns out to
-    /// be another primary, when all have answered, or after `limit`. Without a `run_id`, each
-    /// primary counts as another one. The references must outlive this.
+    /// be another primary, when all have answered, or after `limit`. The references must outlive
+    /// this.
     OtherAddresses(std::span<const std::string> addresses, std::string_view run_id, Nanos limit,
                    const NodeUri& uri, std::string_view password, env::Env& env, env::Task& done)
         : run_id_(run_id), env_(env), done_(done), open_(addresses.size()) {
@@ -46,7 +46,7 @@ class OtherAddresses {
             const auto progress = handshake.on_reply(reply);
             if (progress == RedisHandshake::Progress::more) return;
             const std::string& run_id = handshake.server().run_id;
-            const bool is_other = all.run_id_.empty() || (!run_id.empty() && run_id != all.run_id_);
+            const bool is_other = !run_id.empty() && run_id != all.run_id_;
             if (progress == RedisHandshake::Progress::done && is_other)
                 all.other_ = session.address();
             on_disconnected({});

@@ -31,8 +31,9 @@ bool SuccessorWatch::refuses_writes() const {
     return env_.event_now() < last_refusal_ + kMaxSuccessorPause;
 }
 
+/// Without a run_id, a successor cannot be told from the server itself.
 void SuccessorWatch::ask() {
-    if (question_) return;
+    if (question_ || run_id_.empty()) return;
     const Instant now = env_.event_now();
     next_question_ = now + pause_before_successor(now - first_refusal_, env_.random_u64());
     std::string password;

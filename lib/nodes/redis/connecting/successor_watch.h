@@ -16,8 +16,8 @@ namespace quorumlock::nodes {
 
 class SuccessorWatch {
   public:
-    /// `found` is posted when the address leads to another primary, or to one that cannot be told
-    /// from the first. The references must outlive the watch.
+    /// `found` is posted when the address leads to another primary. The references must outlive the
+    /// watch.
     SuccessorWatch(const NodeUri& uri, env::Env& env, env::Task& found)
         : uri_(uri), env_(env), found_(found) {}
     ~SuccessorWatch() { stop(); }
@@ -42,7 +42,6 @@ class SuccessorWatch {
     env::Task& found_;
     std::string run_id_;
     Nanos limit_{0};
-    // These outlast a connection, or a server without a run_id would be asked without a pause.
     Instant first_refusal_{};
     Instant last_refusal_ = Instant::min();
     Instant next_question_ = Instant::min();
