@@ -25,8 +25,8 @@ class MovingAddress : public RedisServiceTest {
         last_refusing = env.connections.size();
         redis.run_id = "run-2";
     }
-    Lock hold_and_renew(Nanos ttl) {
-        auto acquiring = locks->acquire("job", {.ttl = ttl, .renew = true, .fence = false});
+    Lock hold_and_renew(Nanos ttl, const std::string& name = "job") {
+        auto acquiring = locks->acquire(name, {.ttl = ttl, .renew = true, .fence = false});
         env.run();
         return acquiring.get().value();
     }
@@ -109,6 +109,17 @@ TEST_F(MovingAddress, without_a_successor_a_program_connects_seldom) {
     redis.instead["INFO"] = "-NOPERM no\r\n";
     open();
     EXPECT_EQ(connections_within(60s), 0u);
+}
+
+TEST_F(MovingAddress, without_a_successor_a_holder_of_many_locks_connects_once_a_second_at_most) {
+    open();
+    std::vector<Lock> held;
+    for (Nanos ttl = 5s; ttl < 15s; ttl += 100ms)
+        held.push_back(hold_and_renew(ttl, std::to_string(ttl.count())));
+    const std::size_t before = env.connections.size();
+    refusal = kNoReplicas;
+    env.advance(10s);
+    EXPECT_THAT(env.connections.size() - before, AllOf(::testing::Ge(2u), ::testing::Le(10u)));
 }
 
 TEST_F(MovingAddress, without_a_successor_a_holder_keeps_its_connection_and_its_lock) {

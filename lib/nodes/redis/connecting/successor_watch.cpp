@@ -1,5 +1,6 @@
 #include "lib/nodes/redis/connecting/successor_watch.h"
 
+#include <chrono>
 #include <span>
 
 #include "lib/nodes/redis/connecting/reconnect_pace.h"
@@ -19,7 +20,9 @@ void SuccessorWatch::on_refusal() {
 }
 
 void SuccessorWatch::before_expiry() {
-    if (refuses_writes()) ask();
+    // Each of many locks may have its own expiry.
+    constexpr Nanos kLeastPause = std::chrono::seconds(1);
+    if (refuses_writes() && env_.event_now() >= last_question_ + kLeastPause) ask();
 }
 
 void SuccessorWatch::stop() {
@@ -35,6 +38,7 @@ bool SuccessorWatch::refuses_writes() const {
 void SuccessorWatch::ask() {
     if (question_ || run_id_.empty()) return;
     const Instant now = env_.event_now();
+    last_question_ = now;
     next_question_ = now + pause_before_successor(now - first_refusal_, env_.random_u64());
     std::string password;
     Cause unread;

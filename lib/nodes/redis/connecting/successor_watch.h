@@ -27,7 +27,7 @@ class SuccessorWatch {
     void start(std::string_view run_id, Nanos limit);
     /// The server has replied NOREPLICAS. Asks, unless the last question is too recent.
     void on_refusal();
-    /// A lock is about to expire. Asks at once if the server has been refusing writes.
+    /// A lock is about to expire. Asks early if the server has been refusing writes.
     void before_expiry();
     /// No event follows.
     void stop();
@@ -44,6 +44,7 @@ class SuccessorWatch {
     Nanos limit_{0};
     Instant first_refusal_{};
     Instant last_refusal_ = Instant::min();
+    Instant last_question_ = Instant::min();
     Instant next_question_ = Instant::min();
     env::TaskOf<&SuccessorWatch::on_answer> answered_{*this};
     std::unique_ptr<OtherAddresses> question_;
