@@ -38,13 +38,16 @@ class UndoSchedule : public UndoList {
         arm_by(std::min(plan.until, now + kPause));
     }
     /// For a cluster, whose release has not reached the owner of its slot. `until` is the end that
-    /// an earlier call has given it, or max().
+    /// an earlier call has given it, or max(). All of these become due together, so that the
+    /// cluster can merge the copies of one release.
     void retry(std::string_view resource, const Token& token, Nanos ttl, Instant until,
-               Nanos pause = kPause) {
+               bool at_once = false) {
         const Instant now = env_.event_now();
+        if (next_retry_ <= now) next_retry_ = now + kPause;
+        const Instant due = at_once ? now : next_retry_;
         until = std::min(until, lease_end(now, ttl));
-        add(resource, token, ttl, {.until = until, .refused = true}, now + pause);
-        arm_by(std::min(until, now + pause));
+        add(resource, token, ttl, {.until = until, .refused = true}, due);
+        arm_by(std::min(until, due));
     }
     void arm(bool connected) {
         if (const auto next = next_event(connected)) {
@@ -63,6 +66,7 @@ class UndoSchedule : public UndoList {
 
     env::Env& env_;
     env::Timer& alarm_;
+    Instant next_retry_ = Instant::min();
 };
 
 }  // namespace quorumlock::nodes

@@ -149,6 +149,15 @@ TEST_F(SimulatedCluster, a_release_between_members_that_disagree_is_paced_and_en
     EXPECT_LE(requests_until_quiet(), 33 * 4 * 12);
 }
 
+TEST_F(SimulatedCluster, the_rounds_of_a_failed_release_leave_one_undo) {
+    Lock lock = acquire("b");
+    cluster_.set_starting(0, true);
+    EXPECT_FALSE(await(lock.release()));
+    pass(kSecond);
+    EXPECT_EQ(stage_.services[0]->pending_undos(), 1U);
+    EXPECT_LE(requests_until_quiet(), 33 * 4 * 2);
+}
+
 TEST_F(SimulatedCluster, a_release_waits_for_an_owner_of_its_slot) {
     std::optional<Lock> lock = acquire("b");
     cluster_.set_owner(hash_slot("b"), kNoMember);
