@@ -131,6 +131,24 @@ TEST_F(ClusterNewcomer, follows_the_undo_that_has_waited_for_the_member) {
     EXPECT_THAT(env.last().take(), ::testing::ContainsRegex("a{32}.*b{32}"));
 }
 
+TEST_F(ClusterMembers, a_waiting_question_that_an_earlier_answer_gives_up_stays_given_up) {
+    redis.accepts = false;
+    open_cluster("10.0.0.1");
+    const auto inspect = [this](std::uint32_t tag) {
+        return cluster->ask({.step = Step::inspect, .resource = "r"}, *this, tag);
+    };
+    inspect(1);
+    const Ticket second = inspect(2);
+    then = [&] { cluster->give_up(second, /*unresponsive=*/false); };
+    env.advance(s(1));
+    // Each of these needs a place of its own.
+    for (std::uint32_t tag = 3; tag <= 5; ++tag) inspect(tag);
+    env.advance(s(1));
+    std::vector<std::uint32_t> tags;
+    for (const Heard& each : heard) tags.push_back(each.tag);
+    EXPECT_THAT(tags, ::testing::ElementsAre(1, 3, 4, 5));
+}
+
 TEST_F(ClusterMembers, a_question_after_the_close_does_not_wait_for_a_member) {
     primary = "10.0.0.3";
     silent = {primary};
