@@ -170,6 +170,17 @@ TEST_F(SimulatedCluster, a_release_waits_for_an_owner_of_its_slot) {
     EXPECT_FALSE(is_locked("b"));
 }
 
+TEST_F(SimulatedCluster, a_try_for_a_slot_without_an_owner_says_so_and_leaves_nothing_to_undo) {
+    cluster_.set_owner(hash_slot("b"), kNoMember);
+    tell_all();
+    const Result<Lock> lock = await(locks().acquire("b"));
+    ASSERT_FALSE(lock);
+    EXPECT_THAT(lock.error().to_string(),
+                ::testing::HasSubstr("no server of the cluster has this slot"));
+    EXPECT_TRUE(await(stage_.services[0]->close()));
+    stage_.services[0]->abandon();
+}
+
 TEST_F(SimulatedCluster, nothing_waits_forever_for_a_slot_without_an_owner) {
     std::optional<Lock> lock = acquire("b");
     pass(3 * kSecond);  // The lock has a note now, whose removal has no time limit either.
