@@ -224,7 +224,8 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     }
     void on_reading(const requests::Reading& reading, const resp::Value& reply);
     void on_error_reply(std::string_view text);
-    void on_bad_reply();
+    /// Rule N3: all open commands, including this one, are unknown.
+    void on_bad_reply() { lose(connector_.bad_reply()); }
     void finish(const Answer& answer);
     void finish_unheard();
     void hold(const Answer& answer);

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <quorumlock/detail/job_turn.h>
 #include <quorumlock/handover.h>
@@ -21,6 +22,8 @@ namespace {
 /// "b" is in shard 0, and "a" in shard 2.
 class SimulatedCluster : public ::testing::Test {
   protected:
+    static constexpr std::size_t kBacklog = 16;
+
     explicit SimulatedCluster(const std::string& other_nodes = "") : plan_(draw(other_nodes)) {
         stage_.on_request = [this](SimServer&, const auto& words) {
             if (words[0] != "PING" && words[0] != "INFO") ++requests_;
@@ -35,6 +38,7 @@ class SimulatedCluster : public ::testing::Test {
     static Plan draw(const std::string& other_nodes) {
         Plan plan = Drill::draw_plan(1, SimCluster::kServers, 1);
         for (NodePlan& node : plan.nodes) node.server = plan.nodes[0].server;
+        plan.processes[0].options.max_backlog = kBacklog;
         plan.uri = "redis+cluster://10.0.0.0,10.0.0.3" + other_nodes;
         return plan;
     }
@@ -200,6 +204,17 @@ TEST_F(SimulatedCluster, a_release_for_an_importing_member_that_is_down_ends_wit
     lock.reset();
     pass(45 * kSecond);
     EXPECT_EQ(stage_.services[0]->pending_undos(), 0U);
+}
+
+TEST_F(SimulatedCluster, more_releases_than_a_member_keeps_all_arrive) {
+    std::vector<Lock> held;
+    while (held.size() < 12 * kBacklog)
+        held.push_back(acquire("{b}" + std::to_string(held.size())));
+    refuse_connections(cluster_.server(0), 10 * kSecond);
+    pass(kSecond);
+    for (Lock& lock : held) (void)detail::end_block(lock);
+    pass(12 * kSecond);
+    for (const Lock& lock : held) EXPECT_FALSE(is_locked(std::string(lock.resource())));
 }
 
 TEST_F(SimulatedCluster, a_release_by_token_succeeds_although_the_lock_has_a_new_holder) {
