@@ -55,10 +55,13 @@ void ClusterJudge::on_key_set(SimServer& server, Link* link, std::string_view ke
                               std::string_view value, WallMicros expires) {
     if (cluster_.is_copying()) return;
     const std::string_view lock = lock_of(key);
+    const int member = SimCluster::member_of(server);
+    // A key can expire on a member that no longer has its slot, where nobody notices.
+    if (member != kNoMember && std::exchange(expiries_[std::string(key)], expires) <= server.wall())
+        fences.key_gone(as_node(server), key, /*expired=*/true);
     fences.key_set(as_node(server), key, value, expires);
     if (!lock.empty()) cover.key_set(as_node(server), lock, expires);
     if (std::ranges::count(plan_.resources, lock) > 0) labels.key_set(value);
-    const int member = SimCluster::member_of(server);
     if (member == kNoMember) return;
     cluster_.replicate(member, key, server.redis().key(key, server.wall()));
     if (lock.empty()) return;
@@ -105,6 +108,7 @@ void ClusterJudge::promoted(int former, int successor, const std::vector<std::st
         if (!lock_of(key).empty()) cover.key_gone(node, lock_of(key), /*released=*/false);
         const Key* const older = its.redis().key(key, its.wall());
         if (older == nullptr) continue;
+        expiries_[key] = its.redis().expires(key, its.wall()).value_or(kNoExpiry);
         fences.key_loaded(node, key, older->value);
         if (!lock_of(key).empty()) cover.key_loaded(node, lock_of(key));
     }

@@ -104,7 +104,8 @@ class ClusterJudge final : private ServerEvents {
     std::map<std::string, std::set<Service>, std::less<>> writers_;  ///< By lock, while it exists.
     std::set<Service> gave_up_;  ///< They have closed without the cluster's confirmation.
     std::set<std::string, std::less<>> abandoned_;
-    std::map<int, int> idle_requests_;  ///< By process.
+    std::map<std::string, WallMicros> expiries_;  ///< Of the cluster's keys.
+    std::map<int, int> idle_requests_;            ///< By process.
     bool in_acquire_ = false;
     bool must_be_quiet_ = false;
 };
