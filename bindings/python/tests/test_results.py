@@ -62,6 +62,7 @@ class Query:
 
 
 NOT_STARTED = {
+    "long list": lambda: [coroutine() for _ in range(100)],
     "coroutine": coroutine,
     "list": lambda: [coroutine(), coroutine()],
     "dict": lambda: {"a": coroutine()},
@@ -80,7 +81,7 @@ STARTED = {
     "tasks": lambda: {asyncio.ensure_future(asyncio.sleep(3600))},
     "keys": lambda: {Future(): "item"},
     "coroutine under a finished key": lambda: {done(Future()): coroutine()},
-    "too many to check": lambda: [coroutine() for _ in range(100)],
+    "many coroutines and a value": lambda: [*(coroutine() for _ in range(100)), 1],
     "one of several": lambda: (200, generator()),
 }
 FINISHED = {

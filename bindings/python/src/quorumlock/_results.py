@@ -67,17 +67,19 @@ def _unfinished(result: Any, depth: int) -> Unfinished | None:
     found = [_state_of(each, depth) for each in items]
     if (first := next(filter(None, found), None)) is None:
         return None
-    has_more = type(result) in _COLLECTIONS and len(result) > _MAX_ITEMS
-    return first._replace(started=has_more or any(each is None or each.started for each in found))
+    if all(each is not None and not each.started for each in found):
+        # Only a mistake comes here, so it may take the time to look at all items.
+        found = [_state_of(each, depth) for each in _first_items(result, None)] or [None]
+    return first._replace(started=any(each is None or each.started for each in found))
 
 
-def _first_items(result: Any) -> list[object]:
+def _first_items(result: Any, count: int | None = _MAX_ITEMS) -> list[object]:
     """A subclass of a collection may be lazy. A key that is not work is only a label."""
     try:
         if type(result) is dict:
-            keys = [key for key in islice(result, _MAX_ITEMS) if issubclass(type(key), _WORK)]
-            return [*keys, *islice(result.values(), _MAX_ITEMS)]
-        return list(islice(result, _MAX_ITEMS)) if type(result) in _COLLECTIONS else [result]
+            keys = [key for key in islice(result, count) if issubclass(type(key), _WORK)]
+            return [*keys, *islice(result.values(), count)]
+        return list(islice(result, count)) if type(result) in _COLLECTIONS else [result]
     except RuntimeError:  # Another thread has changed the collection.
         return []
 
