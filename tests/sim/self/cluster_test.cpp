@@ -266,6 +266,14 @@ TEST_F(SimulatedCluster, a_lock_survives_a_restart_and_a_reconnect_during_the_he
     }
 }
 
+TEST_F(SimulatedCluster, a_try_for_more_slots_than_its_service_has_left_is_contended_in_an_outage) {
+    const std::vector<Lock> held = await(locks().acquire_slots("b", 3, 2)).value();
+    refuse_connections(cluster_.server(0), kSecond);
+    pass(100 * kMilli);
+    EXPECT_EQ(await(locks().acquire_slots("b", 3, 2)).error().code(), Errc::contended);
+    pass(2 * kSecond);
+}
+
 // ---- jobs ----
 
 class SimulatedClusterOfThree : public SimulatedCluster {

@@ -51,7 +51,7 @@ Error wait_error(const WaitQueue& queue, const OperationState& operation) {
         return with_doubtful_slot(*last, operation, queue.survey.doubtful());
     const protocol::KeyStates& keys = queue.plan.keys();
     const bool met_others =
-        queue.place.entered() || (queue.slots > 0 && keys.mine() == keys.size());
+        queue.place.entered() || (queue.slots > 0 && keys.mine() + operation.permits > keys.size());
     if (queue.slots > 0 && (last != nullptr || met_others || !queue.plan.blind())) {
         const bool here = keys.mine() > 0 || (last != nullptr && last->held_here());
         const Error error = slots_error(operation, last, queue.slots > 1 && keys.has_free(), here);
