@@ -174,15 +174,18 @@ TEST_F(SimulatedCluster, a_release_waits_for_an_owner_of_its_slot) {
     EXPECT_FALSE(is_locked("b"));
 }
 
-TEST_F(SimulatedCluster, a_try_for_a_slot_without_an_owner_says_so_and_leaves_nothing_to_undo) {
-    cluster_.set_owner(hash_slot("b"), kNoMember);
-    tell_all();
-    const Result<Lock> lock = await(locks().acquire("b"));
-    ASSERT_FALSE(lock);
-    EXPECT_THAT(lock.error().to_string(),
-                ::testing::HasSubstr("no server of the cluster has this slot"));
-    EXPECT_TRUE(await(stage_.services[0]->close()));
-    stage_.services[0]->abandon();
+TEST_F(SimulatedCluster, a_release_follows_its_slots_new_owner_within_one_question_for_the_map) {
+    for (Time phase = 0; phase < 500 * kMilli; phase += 100 * kMilli) {
+        std::optional<Lock> lock = acquire("b");
+        cluster_.set_owner(hash_slot("b"), kNoMember);
+        tell_all();
+        lock.reset();
+        pass(3 * kSecond + phase);
+        cluster_.set_owner(hash_slot("b"), 0);
+        tell_all();
+        pass(320 * kMilli);
+        ASSERT_FALSE(is_locked("b")) << phase;
+    }
 }
 
 TEST_F(SimulatedCluster, nothing_waits_forever_for_a_slot_without_an_owner) {
