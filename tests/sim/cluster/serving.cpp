@@ -52,11 +52,16 @@ void Serving::failed(const SimProcess& process, const ClusterCall& call, const E
         ++totals_.excuses["bare majority"];
         return;
     }
+    const auto is_any = [](const Trouble&) { return true; };
+    if (call.kind == ClusterCall::Kind::downgrade && plan_.voters() > 1 &&
+        troubles_.count_since(since, is_any) > 0) {
+        ++totals_.excuses["a downgrade needs all shards"];
+        return;
+    }
     const bool has_other_slots =
         (call.kind == ClusterCall::Kind::job || call.kind == ClusterCall::Kind::adoption) &&
         std::ranges::any_of(call.names, [](const std::string& name) { return name[0] != '{'; });
-    if (has_other_slots &&
-        troubles_.count_since(since, [](const Trouble&) { return true; }) > of_other_node) {
+    if (has_other_slots && troubles_.count_since(since, is_any) > of_other_node) {
         ++totals_.excuses["no hash tag"];
         return;
     }
