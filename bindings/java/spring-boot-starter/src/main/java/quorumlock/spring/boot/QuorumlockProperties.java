@@ -101,8 +101,8 @@ public class QuorumlockProperties {
     // begin generated options
 
     /**
-     * How long a restarted server is quarantined. It limits only the default TTL. Give all clients the same value.
-     * Default: 60 s.
+     * How long a restarted server is quarantined, and how long a holder trusts one reply. A TTL may be longer. Give
+     * all clients the same value. Default: 60 s.
      */
     private Duration maxTtl;
 
