@@ -139,7 +139,9 @@ bool KeyStates::on_refused(std::uint32_t attempt, const Refusal& why, Instant no
                            std::uint64_t random) noexcept {
     Key& key = at(why.key);
     if (key.state == State::asked && key.attempt != attempt) return false;
-    if (key.state != State::asked || (key.first >= 0 && why.granted.has(key.first))) key.first = -1;
+    // A veto comes after all nodes were asked, but the first may still be raising its counter.
+    const bool passed_first = !why.vetoes.empty() || (key.first >= 0 && why.granted.has(key.first));
+    if (key.state != State::asked || passed_first) key.first = -1;
     const bool at_first = key.first >= 0;
     key.busy =
         at_first ? key.busy | NodeSet::only(key.first) : NodeSet::first(nodes_).minus(why.granted);

@@ -114,5 +114,18 @@ TEST(Doubts, a_vetoed_waiter_sleeps_until_that_key_changes_or_for_100_ms) {
     EXPECT_EQ(keys[0].state, KeyStates::State::woken);
 }
 
+TEST(Doubts, a_vetoed_waiter_sleeps_although_its_first_node_was_still_raising_its_counter) {
+    KeyStates keys;
+    keys.begin(3, 1);
+    const NodeSet first = NodeSet::only(0), second = NodeSet::only(1), third = NodeSet::only(2);
+    keys.on_asked(0, 1, /*first=*/0);
+    keys.on_refused(1, {.refused = true, .granted = second, .taken = third, .vetoes = third},
+                    kStart, 0);
+    keys.on_notified(0, first | second, kStart, 0);  // By its own undo.
+    EXPECT_EQ(keys[0].state, KeyStates::State::taken);
+    keys.on_notified(0, third, kStart, 0);
+    EXPECT_EQ(keys[0].state, KeyStates::State::woken);
+}
+
 }  // namespace
 }  // namespace quorumlock::protocol
