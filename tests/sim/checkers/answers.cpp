@@ -98,6 +98,8 @@ void Answers::try_failed(const SimProcess& process, const Error& error, int reso
     if (error.code() != Errc::contended || !named) return;
     if (error.held_here()) return;
     const int doubted = doubted_grants(process, error, began);
+    // Rule G10: one key outweighs a majority that needs a doubted grant.
+    const bool is_veto = doubted > 0 && count(error, NodeVote::granted) >= ledger_.plan().quorum();
     for (const Attempt& attempt : ledger_.attempts()) {
         if (attempt.resource != resource) continue;
         int may_have = doubted;
@@ -106,7 +108,9 @@ void Answers::try_failed(const SimProcess& process, const Error& error, int reso
             const Vote& vote = attempt.votes[node];
             const bool mute = line.vote >= NodeVote::failed && line.kind != CauseClass::not_needed;
             const bool had_key = vote.there || vote.gone_at >= began;
-            if (mute || (line.vote == NodeVote::refused && had_key)) ++may_have;
+            const bool refused = line.vote == NodeVote::refused && had_key;
+            if (refused && is_veto) return;
+            if (mute || refused) ++may_have;
         }
         if (may_have >= ledger_.plan().quorum()) return;
     }
