@@ -93,17 +93,21 @@ std::vector<std::string> SimCluster::promote(int shard, Time synced) {
     const int former = primary(shard), successor = replica(shard);
     std::vector<Change>& stream = streams_.at(shard);
     std::set<std::string> lost;
-    for (; !stream.empty() && stream.back().at > synced; stream.pop_back())
-        lost.insert(stream.back().name);
+    // A primary deletes the keys of a slot that has left it, and the slot's new owner has them.
+    const auto has_left = [&](const Change& change) {
+        const int slot_owner = owner(hash_slot(change.name));
+        return slot_owner != former && slot_owner != kNoMember;
+    };
+    for (; !stream.empty() && stream.back().at > synced; stream.pop_back()) {
+        if (!has_left(stream.back())) lost.insert(stream.back().name);
+    }
 
     SimServer& its = server(successor);
     learn(successor);
     is_copying_ = true;
     its.sync();
     for (const Change& change : stream) {
-        // A primary deletes the keys of a slot that has left it.
-        const int slot_owner = owner(hash_slot(change.name));
-        if (slot_owner != former && slot_owner != kNoMember) continue;
+        if (has_left(change)) continue;
         if (change.key) {
             its.redis().put_key(*change.key, its.wall());
         } else {
