@@ -240,6 +240,9 @@ Attempt* Commands::key_set(SimServer& server, Link* link, std::string_view, std:
     const Time end = server.clock().when(expires * kMicro);
     if (!vote.there) {  // The key was set for the first time, or put back by a REPAIR.
         if (link != nullptr) votes_.key_comes(*attempt, server.index(), *link, acquiring_);
+        // Rule H4: the script of rule F9 is part of the ACQUIRE, so that deletion broke nothing.
+        if (acquiring_ && vote.state == Vote::State::excused && attempt->belief != nullptr)
+            attempt->belief->latest_end = INT64_MAX;
         vote.set_at = world_.now();
         vote.set_link = link != nullptr ? link->number() : 0;
         vote.set_for = end - world_.now();
