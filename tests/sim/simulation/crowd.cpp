@@ -180,6 +180,14 @@ class Crowd {
         });
     }
 
+    /// It is a writer, or an earlier writer of its own process holds it up (rule U7).
+    bool depends_on_writer(const Worker& worker) const {
+        return std::ranges::any_of(workers_, [&](const Worker& each) {
+            return each.service == worker.service && each.permits > 0 && !each.tries &&
+                   each.called <= worker.called;
+        });
+    }
+
     /// The permits that the line keeps for its process.
     int permits_in_line(const Worker& worker) const {
         const Worker* first = &worker;
@@ -251,7 +259,7 @@ class Crowd {
         if (other.called + margin > winner.called) return "clocks";
         if (other.called < outage_until_) return "outage";
         // Rule U7: a writer cannot tell the key of new readers from the one that cut it off.
-        const Time back_at = has_readers_ && other.permits > 0 ? clocks_settle_at_ : 0;
+        const Time back_at = has_readers_ && depends_on_writer(other) ? clocks_settle_at_ : 0;
         if (other.called < cut_off_at_ && now() < std::max(cut_off_at_, back_at) + kIdle)
             return "cut off";
         if (winner.permits == 0 && stands_as_reader(other)) return "behind a reader";
