@@ -58,6 +58,12 @@ void Serving::failed(const SimProcess& process, const ClusterCall& call, const E
         ++totals_.excuses["a downgrade needs all shards"];
         return;
     }
+    // With a refusal and a failed node, the cluster's vote could not have won the lock.
+    if (of_other_node > 0 && troubles_.count_since(since, is_any) > of_other_node &&
+        std::ranges::count(error.nodes(), NodeVote::refused, &NodeReport::vote) > 0) {
+        ++totals_.excuses["an open vote is blamed"];
+        return;
+    }
     const bool has_other_slots =
         (call.kind == ClusterCall::Kind::job || call.kind == ClusterCall::Kind::adoption) &&
         std::ranges::any_of(call.names, [](const std::string& name) { return name[0] != '{'; });
