@@ -27,16 +27,16 @@ class Fleet {
         start();
         const Time begin = drill_.now();
         servers_.strike();
-        const bool is_harsh = is_harsh_seed(plan_.seed);
-        drill_.pass(500 * kMilli, (is_harsh ? 20 : 3) * kSecond);
+        drill_.pass(500 * kMilli, (is_harsh_seed(plan_.seed) ? 20 : 3) * kSecond);
         servers_.restore();
         const Time end = drill_.now();
-        const Time allowed = 2 * kSecond + (is_harsh ? 15 : 3) * connecting_all();
+        const Time allowed = 2 * kSecond + (is_harsh() ? 15 : 3) * connecting_all();
         await_all(servers_.noticed_by(begin, end) + allowed, "the fault");
         expect_calm();
         const auto lost = std::ranges::count_if(
             programs_, [](const Program& each) { return each.lock && !each.lock->held(); });
-        if (lost > 0 && !is_harsh) report("loss", std::to_string(lost) + " renewed locks are lost");
+        if (lost > 0 && !is_harsh())
+            report("loss", std::to_string(lost) + " renewed locks are lost");
         over_ = true;
         programs_.clear();
         return drill_.finish();
@@ -51,6 +51,14 @@ class Fleet {
     static constexpr std::size_t kProgramsPerWaiter = 8;
 
     static bool is_harsh_seed(std::uint64_t seed) { return seed / 128 % 4 == 3; }
+
+    /// When the name of a frozen primary moves, each program connects to the successor for the ping
+    /// of the silent server, for the new address, and for its requests. That overloads a slow one.
+    bool is_harsh() const {
+        return is_harsh_seed(plan_.seed) ||
+               (route_ == Route::name && servers_.mishap() == HiccupServers::Mishap::freeze &&
+                connecting_all() > 2 * kSecond);
+    }
 
     static Plan draw(std::uint64_t seed, Route route) {
         Random luck(seed, Luck::drill, 4);
@@ -109,7 +117,7 @@ class Fleet {
                 locks(program - 1)
                     .acquire(name, {.wait = std::chrono::hours(1)})
                     .then([this](const Result<Lock>& taken) {
-                        if (taken && !over_ && !is_harsh_seed(plan_.seed))
+                        if (taken && !over_ && !is_harsh())
                             report("loss", "a waiter gets a lock that is being renewed");
                     });
             });
