@@ -13,6 +13,17 @@ constexpr Time kRecovery = 3 * kSecond, kRecoveryAmongNodes = 8 * kSecond;
 constexpr Time kCalmBefore = 8 * kSecond;
 
 bool is_of_other_node(const Trouble& trouble) { return trouble.of == Trouble::Of::other_node; }
+bool is_of_shard(const Trouble& trouble) { return trouble.of == Trouble::Of::shard; }
+
+/// A refusal and a failed node decide a round before the cluster has replied. If any of its shards
+/// is down, the error counts the cluster as failed too.
+bool blames_two_beside_a_refusal(const Error& error) {
+    const auto count = [&](NodeVote vote) {
+        return std::ranges::count(error.nodes(), vote, &NodeReport::vote);
+    };
+    return error.code() == Errc::no_quorum && count(NodeVote::refused) == 1 &&
+           count(NodeVote::failed) == 2;
+}
 
 }  // namespace
 
@@ -58,10 +69,9 @@ void Serving::failed(const SimProcess& process, const ClusterCall& call, const E
         ++totals_.excuses["a downgrade needs all shards"];
         return;
     }
-    // With a refusal and a failed node, the cluster's vote could not have won the lock.
-    if (of_other_node > 0 && troubles_.count_since(since, is_any) > of_other_node &&
-        std::ranges::count(error.nodes(), NodeVote::refused, &NodeReport::vote) > 0) {
-        ++totals_.excuses["an open vote is blamed"];
+    if (of_other_node > 0 && troubles_.count_since(since, is_of_shard) > 0 &&
+        blames_two_beside_a_refusal(error)) {
+        ++totals_.excuses["a refusal blames another shard"];
         return;
     }
     const bool has_other_slots =

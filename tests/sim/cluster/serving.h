@@ -6,7 +6,8 @@
 //   does that of a single server (rule A10).
 //
 // Without a hash tag, a job's records and a hand-over's claim are in other slots than the lock.
-// That stated limit excuses a failure while any shard is in trouble.
+// That stated limit excuses a failure while any shard is in trouble. docs/internals/testing.md has
+// the other excuses.
 #pragma once
 
 #include <cstdint>

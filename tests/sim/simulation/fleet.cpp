@@ -116,8 +116,8 @@ class Fleet {
             drill_.stage.at(drill_.now(), [=, this] {
                 locks(program - 1)
                     .acquire(name, {.wait = std::chrono::hours(1)})
-                    .then([this](const Result<Lock>& taken) {
-                        if (taken && !over_ && !is_harsh())
+                    .then([=, this](const Result<Lock>& taken) {
+                        if (taken && !over_ && (!is_harsh() || programs_[program].lock->held()))
                             report("loss", "a waiter gets a lock that is being renewed");
                     });
             });
