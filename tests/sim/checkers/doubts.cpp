@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/bounds.h"
+#include "lib/protocol/quarantine.h"
 #include "lib/protocol/timing.h"
 #include "tests/sim/world/sim_process.h"
 
@@ -14,7 +15,9 @@ bool Doubts::must_doubt(const Attempt& attempt, int node) {
     const Plan& plan = ledger_.plan();
     const Time promoted = ledger_.last_promotion(node);
     const Time set_at = attempt.votes.at(node).set_at;
-    const Time span = plan.quarantine_span() + kCutOffPrimaryGrants.count();
+    const Nanos max_ttl = plan.processes.at(attempt.process).options.max_ttl;
+    const Time span =
+        (protocol::quarantine_span(max_ttl, plan.drift_ppm) + kCutOffPrimaryGrants).count();
     return ledger_.server(node).redis().shows_promotion() && !plan.nodes.at(node).no_info &&
            promoted < set_at && set_at - promoted < span - span / 4 &&
            !ledger_.tainted_since(node, promoted);
