@@ -36,6 +36,7 @@ class CallsInOutage {
         try_with_deadlines();
         drill_.pass(kMilli, 2'800 * kMilli);
         servers_.restore();
+        restored_at_ = drill_.now();
         drill_.pass(8 * kSecond, 8 * kSecond);
         if (open_calls_ > 0) report("deadlines", "a call has not ended");
         locks_.clear();
@@ -48,6 +49,7 @@ class CallsInOutage {
     using Route = HiccupServers::Route;
     static constexpr int kScript = 0, kServer = 1;
     static constexpr Time kAtOnce = 150 * kMilli, kOneRequest = 550 * kMilli;
+    static constexpr Time kFirstReply = 40 * kMilli;
     static constexpr Time kGrace = 5 * kSecond + kOneRequest;
 
     static Plan draw(std::uint64_t seed, Route route) {
@@ -169,7 +171,10 @@ class CallsInOutage {
         const bool keeps_connection = servers_.mishap() == Mishap::stall && route_ < Route::list;
         const bool must_notice = !looks_like_stall() || keeps_connection;
         expect("the release of a broken lock", kGrace, locks_["broken"].release(),
-               [=](const Result<void>& result) { return says_gone(result) || !must_notice; });
+               [=, this, began = drill_.now()](const Result<void>& result) {
+                   // The end of the outage can end the connection before the first reply.
+                   return says_gone(result) || !must_notice || restored_at_ < began + kFirstReply;
+               });
         expect("a release", kGrace, locks_["intact"].release(),
                [this, says_gone](const Result<void>& result) {
                    return result || (!reconnects_in_time() && !says_gone(result));
@@ -197,6 +202,7 @@ class CallsInOutage {
     std::map<std::string, Lock> locks_;
     std::set<std::string> read_locks_;
     std::stop_source stop_;
+    Time restored_at_ = kNever;
     int open_calls_ = 0;
     bool over_ = false;
 };
