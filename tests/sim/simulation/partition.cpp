@@ -75,6 +75,8 @@ class Partition {
     static constexpr Time kBlip = 600 * kMilli;
     /// The longest pause between two attempts to connect, and a little more.
     static constexpr Time kAfterBlip = 6 * kSecond;
+    /// What a waiter adds to the TTL of its line when it takes its own pause for a round trip.
+    static constexpr Time kLongerLine = 2 * kSecond;
 
     static Plan draw_plan(std::uint64_t seed) {
         Random random(seed, Luck::drill, 10);
@@ -220,6 +222,8 @@ class Partition {
 
     /// Now and then a process loses its majority.
     void cut_links() {
+        if (now() < resumed_at_ + kLongerLine)
+            excused_until_ = std::max(excused_until_, now() + kLongerLine);
         for (Worker& worker : workers_) {
             for (int links = luck_.number(0, servers_ / 2); links > 0; --links) {
                 const int server = luck_.number(0, servers_ - 1);
@@ -254,6 +258,7 @@ class Partition {
         const Time from = now() + luck_.scaled(20 * kMicro, 4 * kMilli);
         const Time until = from + luck_.scaled(100 * kMilli, 5 * kSecond);
         excused_until_ = std::max(excused_until_, until);
+        resumed_at_ = std::max(resumed_at_, until);
         stage_.at(from, [this, &worker, until] {
             drill_.announce(process_of(worker).name() + " pauses");
             process_of(worker).pause(until);
@@ -336,7 +341,7 @@ class Partition {
     /// By server and key: the process that has set it last.
     std::map<std::pair<int, std::string>, int> setters_;
     int run_keys_ = 0;
-    Time used_at_ = 0, excused_until_ = 0;
+    Time used_at_ = 0, excused_until_ = 0, resumed_at_ = -kLongerLine;
     bool blip_is_due_ = false, pause_is_due_ = false, over_ = false;
 };
 
