@@ -73,6 +73,7 @@ class Crowd {
     static constexpr Time kNoticesRollCall = 200 * kMilli + kMuchEarlier;
     /// The 50 ms for which a minority may have a key, less the time between two looks.
     static constexpr Time kCutsOff = 45 * kMilli;
+    static constexpr Time kEntersAgain = 5 * kSecond;
     static constexpr Time kPolled = 400 * kMilli;
     /// Split votes wait 500 ms for a frozen server, once in each process that has not noticed it.
     static constexpr Time kTimeLimits = 3 * 500 * kMilli;
@@ -152,6 +153,7 @@ class Crowd {
         worker.locks = std::move(locks);
         if (worker.called != kNever) check_order(worker);
         worker.called = kNever;
+        if (moves_behind_two_sizes(worker)) unrung_until_ = now() + kEntersAgain;
         used_at_ = now();
         if (!worker.tries) served_at_ = now();
         if (worker.permits == 0) worker.read_at = now();
@@ -186,6 +188,19 @@ class Crowd {
             return each.service == worker.service && each.permits > 0 && !each.tries &&
                    each.called <= worker.called;
         });
+    }
+
+    /// Its process has the most slots, and now waits behind both smaller numbers of slots. That
+    /// move does not ring the waiters with the middle number.
+    bool moves_behind_two_sizes(const Worker& winner) const {
+        const auto waits_with = [&](int slots, const SimService* service) {
+            return std::ranges::any_of(workers_, [&](const Worker& each) {
+                return waits(each) && each.slots == slots &&
+                       (service == nullptr || each.service == service);
+            });
+        };
+        return waits_with(slots_ + 2, winner.service) && waits_with(slots_ + 1, nullptr) &&
+               waits_with(slots_, nullptr);
     }
 
     /// The permits that the line keeps for its process.
@@ -230,7 +245,7 @@ class Crowd {
 
     /// Returns true if the waiter is next, and what it waits for is free.
     bool is_due(const Worker& worker) const {
-        if (!waits(worker)) return false;
+        if (!waits(worker) || (worker.slots == slots_ + 1 && now() < unrung_until_)) return false;
         const auto holds = [](const Worker& each) { return !each.locks.empty(); };
         if (slots_ == 0) return std::ranges::none_of(workers_, holds);
         // Either may be first, so there must be enough for each of them.
@@ -463,6 +478,7 @@ class Crowd {
     Time used_at_ = 0;
     Time served_at_ = 0;  ///< The last grant to a waiter.
     Time unnoticed_until_ = 0;
+    Time unrung_until_ = 0;
     Time stalled_until_ = 0;
     Time outage_until_ = 0;
     Time clocks_differ_ = 0, clocks_settle_at_ = 0;
