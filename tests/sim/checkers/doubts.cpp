@@ -10,7 +10,7 @@
 namespace quorumlock::sim {
 
 /// Returns true if the node granted the attempt so soon after a promotion that no date can excuse
-/// it. A clock that is within its bounds is less than a quarter too fast.
+/// it. The margin is for a clock that is as fast as its bounds allow, and for rounding.
 bool Doubts::must_doubt(const Attempt& attempt, int node) {
     const Plan& plan = ledger_.plan();
     const Time promoted = ledger_.last_promotion(node);
@@ -18,8 +18,9 @@ bool Doubts::must_doubt(const Attempt& attempt, int node) {
     const Nanos max_ttl = plan.processes.at(attempt.process).options.max_ttl;
     const Time span =
         (protocol::quarantine_span(max_ttl, plan.drift_ppm) + kCutOffPrimaryGrants).count();
+    const Time margin = span / 1'000'000 * most_ppm(plan.drift_ppm) + 2 * kSecond;
     return ledger_.server(node).redis().shows_promotion() && !plan.nodes.at(node).no_info &&
-           promoted < set_at && set_at - promoted < span - span / 4 &&
+           promoted < set_at && set_at - promoted < span - margin &&
            !ledger_.tainted_since(node, promoted);
 }
 

@@ -172,8 +172,10 @@ class CallsInOutage {
         const bool must_notice = !looks_like_stall() || keeps_connection;
         expect("the release of a broken lock", kGrace, locks_["broken"].release(),
                [=, this, began = drill_.now()](const Result<void>& result) {
-                   // The end of the outage can end the connection before the first reply.
-                   return says_gone(result) || !must_notice || restored_at_ < began + kFirstReply;
+                   // A failover can end the connection before the first reply (rule R12).
+                   const bool is_cut =
+                       servers_.mishap() >= Mishap::demotion && restored_at_ < began + kFirstReply;
+                   return says_gone(result) || !must_notice || (result && is_cut);
                });
         expect("a release", kGrace, locks_["intact"].release(),
                [this, says_gone](const Result<void>& result) {

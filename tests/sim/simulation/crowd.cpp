@@ -193,14 +193,16 @@ class Crowd {
     /// Its process has the most slots, and now waits behind both smaller numbers of slots. That
     /// move does not ring the waiters with the middle number.
     bool moves_behind_two_sizes(const Worker& winner) const {
-        const auto waits_with = [&](int slots, const SimService* service) {
+        if (polls_ || winner.tries || winner.slots != slots_ + 2) return false;
+        const auto is_behind = [&](const Worker& next, int slots) {
             return std::ranges::any_of(workers_, [&](const Worker& each) {
-                return waits(each) && each.slots == slots &&
-                       (service == nullptr || each.service == service);
+                return each.slots == slots && may_be_ahead(each, next);
             });
         };
-        return waits_with(slots_ + 2, winner.service) && waits_with(slots_ + 1, nullptr) &&
-               waits_with(slots_, nullptr);
+        return std::ranges::any_of(workers_, [&](const Worker& next) {
+            return next.service == winner.service && waits(next) && is_behind(next, slots_) &&
+                   is_behind(next, slots_ + 1);
+        });
     }
 
     /// The permits that the line keeps for its process.

@@ -55,13 +55,14 @@ class Fleet {
     /// When the name of a frozen primary moves, each program connects to the successor for the ping
     /// of the silent server, for the new address, and for its requests. That overloads a slow one.
     /// So do the probes and the questions for the map after a cluster's packets were dropped.
+    /// There, connecting_all() counts two connections for each program.
     bool is_harsh() const {
         using Mishap = HiccupServers::Mishap;
         const Mishap mishap = servers_.mishap();
         const Time all = connecting_all();
         return is_harsh_seed(plan_.seed) ||
                (route_ == Route::name && mishap == Mishap::freeze && all > 2 * kSecond) ||
-               (route_ == Route::cluster && mishap == Mishap::silence && all > 4 * kSecond);
+               (route_ == Route::cluster && mishap == Mishap::silence && all > 5 * kSecond);
     }
 
     static Plan draw(std::uint64_t seed, Route route) {

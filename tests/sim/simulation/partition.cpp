@@ -75,7 +75,8 @@ class Partition {
     static constexpr Time kBlip = 600 * kMilli;
     /// The longest pause between two attempts to connect, and a little more.
     static constexpr Time kAfterBlip = 6 * kSecond;
-    /// What a waiter adds to the TTL of its line when it takes its own pause for a round trip.
+    /// The most that a waiter adds to the TTL of its line when it takes its own pause for a round
+    /// trip.
     static constexpr Time kLongerLine = 2 * kSecond;
 
     static Plan draw_plan(std::uint64_t seed) {
