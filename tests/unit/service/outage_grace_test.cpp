@@ -334,6 +334,17 @@ TEST_F(OutageGrace, a_release_in_a_stall_notices_a_break) {
     EXPECT_EQ(time_to_fail(std::move(call), Errc::not_held), 0s);
 }
 
+TEST_F(OutageGrace, a_try_for_too_many_slots_does_not_get_the_timeout_of_a_wait) {
+    open();
+    const auto held = world->after(0s, locks().acquire_slots("s", 3, 2));
+    ASSERT_TRUE(held);
+    node().mode = Mode::hang;
+    auto waiting = locks().acquire_slots("s", 3, 1, {.wait = 200ms});
+    time_to_fail(locks().acquire_slots("s", 3, 2), Errc::contended);
+    time_to_fail(std::move(waiting), Errc::timed_out);
+    node().wake();
+}
+
 TEST_F(OutageGrace, a_renewal_does_not_wait_out_the_ttl) {
     open({.node_timeout = 1min});
     const auto lock = world->after(0s, locks().acquire("r", {.ttl = 10s, .renew = true}));

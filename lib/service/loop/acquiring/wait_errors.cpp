@@ -46,7 +46,10 @@ Error others_first_error() {
 
 /// Rule A9: the caller gets the error of the last round that asked all nodes.
 Error wait_error(const WaitQueue& queue, const OperationState& operation) {
-    const Error* const last = queue.last_error ? &*queue.last_error : nullptr;
+    const Error* last = queue.last_error ? &*queue.last_error : nullptr;
+    // A try that gives up without an attempt lacks slots. The wait that ended was another call's.
+    const bool lacks_slots = !operation.waiter.waits && !operation.waiter.has_asked;
+    if (lacks_slots && last != nullptr && last->code() == Errc::timed_out) last = nullptr;
     if (last != nullptr && (queue.slots == 0 || last->code() != Errc::contended))
         return with_doubtful_slot(*last, operation, queue.survey.doubtful());
     const protocol::KeyStates& keys = queue.plan.keys();
