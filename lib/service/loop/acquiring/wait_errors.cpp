@@ -47,14 +47,14 @@ Error others_first_error() {
 /// Rule A9: the caller gets the error of the last round that asked all nodes.
 Error wait_error(const WaitQueue& queue, const OperationState& operation) {
     const Error* last = queue.last_error ? &*queue.last_error : nullptr;
-    // A try that gives up without an attempt lacks slots. The wait that ended was another call's.
-    const bool lacks_slots = !operation.waiter.waits && !operation.waiter.has_asked;
+    const protocol::KeyStates& keys = queue.plan.keys();
+    const bool has_too_many = queue.slots > 0 && keys.mine() + operation.permits > keys.size();
+    // This service's own slots decide such a try. The wait that ended was another call's.
+    const bool lacks_slots = has_too_many && !operation.waiter.waits;
     if (lacks_slots && last != nullptr && last->code() == Errc::timed_out) last = nullptr;
     if (last != nullptr && (queue.slots == 0 || last->code() != Errc::contended))
         return with_doubtful_slot(*last, operation, queue.survey.doubtful());
-    const protocol::KeyStates& keys = queue.plan.keys();
-    const bool met_others =
-        queue.place.entered() || (queue.slots > 0 && keys.mine() + operation.permits > keys.size());
+    const bool met_others = queue.place.entered() || has_too_many;
     if (queue.slots > 0 && (last != nullptr || met_others || !queue.plan.blind())) {
         const bool here = keys.mine() > 0 || (last != nullptr && last->held_here());
         const Error error = slots_error(operation, last, queue.slots > 1 && keys.has_free(), here);
