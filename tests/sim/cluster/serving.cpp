@@ -25,6 +25,14 @@ bool blames_two_beside_a_refusal(const Error& error) {
            count(NodeVote::failed) == 2;
 }
 
+/// Rule G1: a program that was idle learns of a failover and its failback from its next call.
+bool finds_failback(const Error& error) {
+    return error.code() == Errc::no_quorum &&
+           std::ranges::any_of(error.nodes(), [](const NodeReport& node) {
+               return node.cause.starts_with("was a replica meanwhile");
+           });
+}
+
 }  // namespace
 
 bool Serving::must_outlast(const ClusterCall& call) const {
@@ -56,6 +64,14 @@ void Serving::failed(const SimProcess& process, const ClusterCall& call, const E
     };
     if (troubles_.count_since(since, concerns_call) > 0) return;
 
+    const auto is_elsewhere = [&](const Trouble& each) {
+        return !is_of_other_node(each) && !concerns_call(each);
+    };
+    if (finds_failback(error) && troubles_.count_since(call.service_opened, concerns_call) > 1 &&
+        troubles_.count_since(call.began - kCalmBefore, is_elsewhere) > 0) {
+        ++totals_.excuses["a retry needs all shards"];
+        return;
+    }
     const bool is_new =
         call.kind == ClusterCall::Kind::acquire || call.kind == ClusterCall::Kind::job;
     const int of_other_node = troubles_.count_since(since, is_of_other_node);
