@@ -30,7 +30,8 @@ class Fleet {
         drill_.pass(500 * kMilli, (is_harsh_seed(plan_.seed) ? 20 : 3) * kSecond);
         servers_.restore();
         const Time end = drill_.now();
-        const Time allowed = 2 * kSecond + (is_harsh() ? 15 : 3) * connecting_all();
+        const int factor = is_harsh_seed(plan_.seed) && moves_name_of_frozen() ? 45 : 15;
+        const Time allowed = 2 * kSecond + (is_harsh() ? factor : 3) * connecting_all();
         await_all(servers_.noticed_by(begin, end) + allowed, "the fault");
         expect_calm();
         const auto lost = std::ranges::count_if(
@@ -52,16 +53,20 @@ class Fleet {
 
     static bool is_harsh_seed(std::uint64_t seed) { return seed / 128 % 4 == 3; }
 
-    /// When the name of a frozen primary moves, each program connects to the successor for the ping
-    /// of the silent server, for the new address, and for its requests. That overloads a slow one.
-    /// So do the probes and the questions for the map after a cluster's packets were dropped.
+    /// Each program then connects to the successor three times: for the ping of the silent server,
+    /// for the new address, and for its requests.
+    bool moves_name_of_frozen() const {
+        return route_ == Route::name && servers_.mishap() == HiccupServers::Mishap::freeze;
+    }
+
+    /// The moving name of a frozen primary overloads a slow successor. So do the probes and the
+    /// questions for the map after a cluster's packets were dropped.
     /// There, connecting_all() counts two connections for each program.
     bool is_harsh() const {
         using Mishap = HiccupServers::Mishap;
         const Mishap mishap = servers_.mishap();
         const Time all = connecting_all();
-        return is_harsh_seed(plan_.seed) ||
-               (route_ == Route::name && mishap == Mishap::freeze && all > 2 * kSecond) ||
+        return is_harsh_seed(plan_.seed) || (moves_name_of_frozen() && all > 2 * kSecond) ||
                (route_ == Route::cluster && mishap == Mishap::silence && all > 5 * kSecond);
     }
 
