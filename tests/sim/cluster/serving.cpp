@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/serving.h"
 
 #include <algorithm>
+#include <string_view>
 
 namespace quorumlock::sim {
 
@@ -25,11 +26,10 @@ bool blames_two_beside_a_refusal(const Error& error) {
            count(NodeVote::failed) == 2;
 }
 
-/// Rule G1: a program that was idle learns of a failover and its failback from its next call.
-bool finds_failback(const Error& error) {
+bool lacks_quorum_by(const Error& error, std::string_view cause) {
     return error.code() == Errc::no_quorum &&
-           std::ranges::any_of(error.nodes(), [](const NodeReport& node) {
-               return node.cause.starts_with("was a replica meanwhile");
+           std::ranges::any_of(error.nodes(), [&](const NodeReport& node) {
+               return node.cause.starts_with(cause);
            });
 }
 
@@ -67,7 +67,13 @@ void Serving::failed(const SimProcess& process, const ClusterCall& call, const E
     const auto is_elsewhere = [&](const Trouble& each) {
         return !is_of_other_node(each) && !concerns_call(each);
     };
-    if (finds_failback(error) && troubles_.count_since(call.service_opened, concerns_call) > 1 &&
+    // Rule G1: a program that was idle learns of a failover and its failback from its next call.
+    const bool finds_failback = lacks_quorum_by(error, "was a replica meanwhile") &&
+                                troubles_.count_since(call.service_opened, concerns_call) > 1;
+    // Rule N9: the script is not sent after a later command with the holder's token.
+    const bool lacks_script =
+        call.kind == ClusterCall::Kind::of_holder && lacks_quorum_by(error, "NOSCRIPT");
+    if ((finds_failback || lacks_script) &&
         troubles_.count_since(call.began - kCalmBefore, is_elsewhere) > 0) {
         ++totals_.excuses["a retry needs all shards"];
         return;
