@@ -59,16 +59,17 @@ class Fleet {
         return route_ == Route::name && servers_.mishap() == HiccupServers::Mishap::freeze;
     }
 
-    /// The moving name of a frozen primary overloads a slow successor. So do the probes and the
-    /// questions for the map after a cluster's packets were dropped.
-    /// There, connecting_all() counts two connections for each program.
-    bool is_harsh() const {
+    /// The moving name of a frozen primary overloads a slow successor. So do the probes, and the
+    /// questions for the map or the primary, after a server was silent.
+    bool overloads() const {
         using Mishap = HiccupServers::Mishap;
         const Mishap mishap = servers_.mishap();
-        const Time all = connecting_all();
-        return is_harsh_seed(plan_.seed) || (moves_name_of_frozen() && all > 2 * kSecond) ||
-               (route_ == Route::cluster && mishap == Mishap::silence && all > 5 * kSecond);
+        if (moves_name_of_frozen()) return connecting_all() > 2 * kSecond;
+        return looks_for_primary() && (mishap == Mishap::silence || mishap == Mishap::stall) &&
+               connecting_all() > 4 * kSecond;
     }
+    bool is_harsh() const { return is_harsh_seed(plan_.seed) || overloads(); }
+    bool looks_for_primary() const { return route_ == Route::list || route_ == Route::cluster; }
 
     static Plan draw(std::uint64_t seed, Route route) {
         Random luck(seed, Luck::drill, 4);
@@ -87,7 +88,7 @@ class Fleet {
     /// How long one server needs to connect the fleet. Some routes take a second connection to find
     /// the primary, and so does a waiter for its notifications.
     Time connecting_all() const {
-        const std::size_t each = route_ == Route::list || route_ == Route::cluster ? 2 : 1;
+        const std::size_t each = looks_for_primary() ? 2 : 1;
         const std::size_t count = each * programs_.size() + programs_.size() / kProgramsPerWaiter;
         return static_cast<Time>(count) * plan_.nodes[0].server.capacity.handshake;
     }
@@ -163,7 +164,9 @@ class Fleet {
     }
 
     void expect_calm() {
-        drill_.pass(kSecond + 2 * connecting_all(), kSecond + 2 * connecting_all());
+        // An overload can begin after each program has got a lock.
+        const Time settling = kSecond + (overloads() ? 8 : 2) * connecting_all();
+        drill_.pass(settling, settling);
         is_calm_ = true;
         const auto& all = drill_.stage.network.links();
         const auto before = std::ssize(all);
