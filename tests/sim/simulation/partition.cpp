@@ -28,6 +28,7 @@ class Partition {
     Partition(std::uint64_t seed, bool telling) : plan_(draw_plan(seed)), drill_(plan_, telling) {
         stage_.on_set = [this](int server, int process, std::string_view key) {
             setters_[{server, std::string(key)}] = process;
+            set_at_ = now();
         };
     }
 
@@ -310,6 +311,22 @@ class Partition {
         return due;
     }
 
+    /// A stated limit: two waiters need all the servers that they reach. These are not the same
+    /// ones, so they may ask different ones first (rule W4), and split those that they share.
+    bool split_votes() const {
+        const auto needs_all = [&](const Worker& each) {
+            return each.waits && servers_ - each.cut.size() == protocol::quorum(servers_);
+        };
+        for (const Worker& one : workers_) {
+            for (const Worker& other : workers_) {
+                if (needs_all(one) && needs_all(other) && one.cut != other.cut &&
+                    servers_ - (one.cut | other.cut).size() > 1)
+                    return now() - set_at_ < 10 * kMilli;
+            }
+        }
+        return false;
+    }
+
     /// A waiter stays behind on a server that it has lost, like a dead one. Each process finds out
     /// for itself that a server is silent, and that it cannot win.
     Time most_idle() const {
@@ -321,7 +338,7 @@ class Partition {
         for (const Time end = now() + time; now() < end && !drill_.verdict.broken();) {
             stage_.at(now() + 50 * kMilli, [] {});
             stage_.run_until(now() + 50 * kMilli, &drill_.verdict);
-            if (now() < excused_until_ || !is_due()) used_at_ = now();
+            if (now() < excused_until_ || !is_due() || split_votes()) used_at_ = now();
             if (now() - used_at_ > most_idle()) {
                 drill_.verdict.report("progress",
                                       std::string(kKinds[static_cast<std::size_t>(kind_)]) +
@@ -342,7 +359,7 @@ class Partition {
     /// By server and key: the process that has set it last.
     std::map<std::pair<int, std::string>, int> setters_;
     int run_keys_ = 0;
-    Time used_at_ = 0, excused_until_ = 0, resumed_at_ = -kLongerLine;
+    Time set_at_ = 0, used_at_ = 0, excused_until_ = 0, resumed_at_ = -kLongerLine;
     bool blip_is_due_ = false, pause_is_due_ = false, over_ = false;
 };
 
