@@ -65,14 +65,14 @@ void Serving::failed(const SimProcess& process, const ClusterCall& call, const E
     if (troubles_.count_since(since, concerns_call) > 0) return;
 
     const auto is_elsewhere = [&](const Trouble& each) {
-        return !is_of_other_node(each) && !concerns_call(each);
+        return is_of_shard(each) && !concerns_call(each);
     };
     // Rule G1: a program that was idle learns of a failover and its failback from its next call.
     const bool finds_failback = lacks_quorum_by(error, "was a replica meanwhile") &&
                                 troubles_.count_since(call.service_opened, concerns_call) > 1;
     // Rule N9: the script is not sent after a later command with the holder's token.
-    const bool lacks_script =
-        call.kind == ClusterCall::Kind::of_holder && lacks_quorum_by(error, "NOSCRIPT");
+    const bool lacks_script = std::string_view(call.what) == "an extension" &&
+                              plan_.voters() == 1 && lacks_quorum_by(error, "NOSCRIPT");
     if ((finds_failback || lacks_script) &&
         troubles_.count_since(call.began - kCalmBefore, is_elsewhere) > 0) {
         ++totals_.excuses["a retry needs all shards"];

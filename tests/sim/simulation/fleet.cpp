@@ -30,7 +30,7 @@ class Fleet {
         drill_.pass(500 * kMilli, (is_harsh_seed(plan_.seed) ? 20 : 3) * kSecond);
         servers_.restore();
         const Time end = drill_.now();
-        const int factor = is_harsh_seed(plan_.seed) && moves_name_of_frozen() ? 45 : 15;
+        const int factor = moves_name_of_frozen() && connecting_all() > 5 * kSecond ? 45 : 15;
         const Time allowed = 2 * kSecond + (is_harsh() ? factor : 3) * connecting_all();
         await_all(servers_.noticed_by(begin, end) + allowed, "the fault");
         expect_calm();
@@ -165,7 +165,8 @@ class Fleet {
 
     void expect_calm() {
         // An overload can begin after each program has got a lock.
-        const Time settling = kSecond + (overloads() ? 8 : 2) * connecting_all();
+        const Time settling =
+            kSecond + (overloads() && looks_for_primary() ? 8 : 2) * connecting_all();
         drill_.pass(settling, settling);
         is_calm_ = true;
         const auto& all = drill_.stage.network.links();

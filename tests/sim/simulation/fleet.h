@@ -11,8 +11,9 @@
 // One fleet in four is harsh: its fault lasts for up to 20 s, and its servers are slower. That may
 // outlast a lock, so it must only recover, within 15 times the time to connect, and become calm.
 // The same holds if the name of a frozen primary moves to a server that needs more than 2 s to
-// connect the fleet, or if the packets to such a member of a cluster are dropped. That is a row of
-// docs/limits.md.
+// connect the fleet, or if such a server stalls or loses its packets in a cluster or a list of
+// endpoints. If the name moves to a server that needs more than 5 s, the fleet gets 45 times the
+// time to connect. That is a row of docs/limits.md.
 #pragma once
 
 #include <cstdint>

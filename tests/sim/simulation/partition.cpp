@@ -28,7 +28,7 @@ class Partition {
     Partition(std::uint64_t seed, bool telling) : plan_(draw_plan(seed)), drill_(plan_, telling) {
         stage_.on_set = [this](int server, int process, std::string_view key) {
             setters_[{server, std::string(key)}] = process;
-            set_at_ = now();
+            ++recent_sets_;
         };
     }
 
@@ -321,7 +321,7 @@ class Partition {
             for (const Worker& other : workers_) {
                 if (needs_all(one) && needs_all(other) && one.cut != other.cut &&
                     servers_ - (one.cut | other.cut).size() > 1)
-                    return now() - set_at_ < 10 * kMilli;
+                    return recent_sets_ >= 5;
             }
         }
         return false;
@@ -336,6 +336,7 @@ class Partition {
 
     void pass(Time time) {
         for (const Time end = now() + time; now() < end && !drill_.verdict.broken();) {
+            recent_sets_ = 0;
             stage_.at(now() + 50 * kMilli, [] {});
             stage_.run_until(now() + 50 * kMilli, &drill_.verdict);
             if (now() < excused_until_ || !is_due() || split_votes()) used_at_ = now();
@@ -359,7 +360,8 @@ class Partition {
     /// By server and key: the process that has set it last.
     std::map<std::pair<int, std::string>, int> setters_;
     int run_keys_ = 0;
-    Time set_at_ = 0, used_at_ = 0, excused_until_ = 0, resumed_at_ = -kLongerLine;
+    int recent_sets_ = 0;  ///< Since the check before, which was 50 ms ago.
+    Time used_at_ = 0, excused_until_ = 0, resumed_at_ = -kLongerLine;
     bool blip_is_due_ = false, pause_is_due_ = false, over_ = false;
 };
 
