@@ -69,8 +69,8 @@ void ClusterJudge::on_key_set(SimServer& server, Link* link, std::string_view ke
     if (in_acquire_) check_quarantine(member, *link);
 }
 
-void ClusterJudge::on_key_gone(SimServer& server, Link* /*link*/, std::string_view key,
-                               std::string_view /*value*/, Gone why) {
+void ClusterJudge::on_key_gone(SimServer& server, Link* link, std::string_view key,
+                               std::string_view value, Gone why) {
     if (cluster_.is_copying() || why == Gone::overwritten) return;
     const std::string_view lock = lock_of(key);
     const int member = SimCluster::member_of(server);
@@ -82,6 +82,8 @@ void ClusterJudge::on_key_gone(SimServer& server, Link* /*link*/, std::string_vi
     if (member == kNoMember || why != Gone::deleted) return;
     cluster_.replicate(member, key, nullptr);
     writers_.erase(std::string(lock));
+    if (!lock.empty() && link != nullptr)
+        deletions_.emplace(value, Deletion{stage_.world.now(), link});
 }
 
 void ClusterJudge::check_quarantine(int member, Link& link) {
@@ -151,6 +153,14 @@ bool ClusterJudge::has_lost_write(Time since, std::string_view name) const {
     return std::ranges::any_of(lost_writes_, [&](const auto& each) {
         return each.second >= since && (name.empty() || each.first == slot);
     });
+}
+
+bool ClusterJudge::deleted_on_ended_connection(const SimProcess& process, std::string_view token,
+                                               Time since) const {
+    const auto found = deletions_.lower_bound(token);  // A value begins with its token.
+    if (found == deletions_.end() || !found->first.starts_with(token)) return false;
+    const auto [at, link] = found->second;
+    return at >= since && &link->process() == &process && !link->has_client();
 }
 
 void ClusterJudge::lost(const SimProcess& process, std::string_view name, Time asked) {

@@ -45,6 +45,10 @@ class ClusterJudge final : private ServerEvents {
     /// Returns true if a failover since this time has lost a write to the lock's slot. Without a
     /// name, any slot counts.
     bool has_lost_write(Time since, std::string_view name = {}) const;
+    /// Returns true if the process has deleted the token's key since this time, on a connection
+    /// that has ended.
+    bool deleted_on_ended_connection(const SimProcess& process, std::string_view token,
+                                     Time since) const;
     /// A program has found that it no longer has the lock that it asked for at `asked`.
     void lost(const SimProcess& process, std::string_view name, Time asked);
     /// `all_is_well`: the faults and the work have ended.
@@ -95,6 +99,10 @@ class ClusterJudge final : private ServerEvents {
         Time at = kNever;
         std::set<Service> reached_former{};
     };
+    struct Deletion {
+        Time at;
+        Link* link;
+    };
 
     std::map<std::string, Sharing, std::less<>> holders_;
     std::array<std::set<Service>, SimCluster::kMembers> reached_;  ///< Those that got a vote there.
@@ -102,6 +110,7 @@ class ClusterJudge final : private ServerEvents {
     std::map<std::uint32_t, Time> first_commands_;  ///< By connection.
     std::map<int, Time> lost_writes_;               ///< By slot: the last failover that lost one.
     std::map<std::string, std::set<Service>, std::less<>> writers_;  ///< By lock, while it exists.
+    std::map<std::string, Deletion, std::less<>> deletions_;         ///< By the lock's value.
     std::set<Service> gave_up_;  ///< They have closed without the cluster's confirmation.
     std::set<std::string, std::less<>> abandoned_;
     std::map<std::string, WallMicros> expiries_;  ///< Of the cluster's keys.

@@ -271,7 +271,9 @@ Task<> ClusterProgram::give_up(Holding& holding) {
     const auto concerns_lock = [&](const Trouble& trouble) {
         return judge_.troubles.concerns(trouble, hash_slot(plan_.key(name)));
     };
-    if (way == 4 && judge_.troubles.count_since(began, concerns_lock) > 0)
+    // A failback ends the connection only when a call finds it (rule G1).
+    if (way == 4 && (judge_.troubles.count_since(began, concerns_lock) > 0 ||
+                     judge_.deleted_on_ended_connection(process_, token, began)))
         co_return judge_.excuse("a release by token is repeated");
     judge_.lost(process_, name, holding.asked);
 }
