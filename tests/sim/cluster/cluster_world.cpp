@@ -30,6 +30,10 @@ class ClusterWorld {
         // A release by token has the TTL max_ttl. Its last repetition comes after that time (rule
         // N6), and may be refused for as long again.
         pass(135 * kSecond);
+        // Refused releases postpone the ping that shows a failback. In the quarantine that follows,
+        // a strict program asks for the map.
+        if (plan_.guard == RestartGuard::strict && faults_.leave_a_slot_unowned())
+            pass(95 * kSecond);
         judge_.demand_quiet(true);
         pass(20 * kSecond);
         judge_.demand_quiet(false);
