@@ -190,8 +190,15 @@ Task<> ClusterProgram::adopt() {
         const auto lacks_write = [&](const auto& name) {
             return judge_.has_lost_write(handed.asked, name);
         };
-        if (is_lost && std::ranges::none_of(handed.names, lacks_write))
-            judge_.lost(process_, handed.names.front(), handed.asked);
+        if (!is_lost || std::ranges::any_of(handed.names, lacks_write)) co_return;
+        // A node that went away during an earlier adoption may still await its revert (rule P2).
+        const auto is_other_node = [](const Trouble& each) {
+            return each.of == Trouble::Of::other_node;
+        };
+        if (handed.failures > 0 &&
+            judge_.troubles.count_since(now() - 8 * kSecond, is_other_node) > 0)
+            co_return judge_.excuse("a revert is late");
+        judge_.lost(process_, handed.names.front(), handed.asked);
         co_return;
     }
     Holding holding{*std::move(result), handed.reads, handed.asked};
