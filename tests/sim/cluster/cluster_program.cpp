@@ -28,6 +28,14 @@ bool shows_loss(const Error& error) {
     return error.code() == Errc::lost || error.code() == Errc::not_held;
 }
 
+/// The cluster is the first node.
+bool other_node_has_another_token(const Error& error) {
+    const auto& nodes = error.nodes();
+    return nodes.size() > 1 && std::any_of(nodes.begin() + 1, nodes.end(), [](const auto& node) {
+               return node.cause == "held by another token";
+           });
+}
+
 }  // namespace
 
 /// Every other lock, and all jobs but one, have a hash tag.
@@ -195,7 +203,7 @@ Task<> ClusterProgram::adopt() {
         const auto is_other_node = [](const Trouble& each) {
             return each.of == Trouble::Of::other_node;
         };
-        if (handed.failures > 0 &&
+        if (handed.failures > 0 && other_node_has_another_token(result.error()) &&
             judge_.troubles.count_since(now() - 8 * kSecond, is_other_node) > 0)
             co_return judge_.excuse("a revert is late");
         judge_.lost(process_, handed.names.front(), handed.asked);
