@@ -201,14 +201,18 @@ bool RedisSender::fall_back_to_info(requests::ScriptedInfo request, const resp::
         // Otherwise the INFO would vouch for another process, if the proxy has switched back since.
         info_key_ = pipeline_.front().resource.view();
         if (ran) send_info_script({.key = info_key_, .repeated = true});
-        if (!connector_.server().replication_id.empty()) {
-            asked_at_ = env_.event_now();
-            send_housekeeping(requests::History{connector_.uri().locates_primary()});
-        }
-        identify();
+        check_open_votes();
     }
     pipeline_.pop();
     return true;
+}
+
+void RedisSender::check_open_votes() {
+    if (!connector_.server().replication_id.empty()) {
+        asked_at_ = env_.event_now();
+        send_housekeeping(requests::History{connector_.uri().locates_primary()});
+    }
+    identify();
 }
 
 // ---- housekeeping commands ----

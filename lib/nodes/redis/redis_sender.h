@@ -57,6 +57,8 @@ class RedisSender {
     void identify_once() {
         if (!pipeline_.has_identify()) identify();
     }
+    /// Sends the plain INFO of rule G1 and that of rule G9. They cover all votes before them.
+    void check_open_votes();
     void log_in(std::string_view command) { send_housekeeping(requests::LogIn{command}); }
     void ask_for_slots(requests::Slots::Events& to) { send_housekeeping(requests::Slots{&to}); }
     void update_record(std::span<const RecordEntry> entries);
