@@ -8,6 +8,7 @@
 //  - RedisSender: chooses and writes the requests, which are the types in requests/
 //  - RedisPipeline: commands that have no reply yet
 //  - HeldVotes: replies that wait for the proof of who sent them
+//  - NodeQuarantine: the time in which the server may not vote
 //  - UndoSchedule: undos that cannot be sent yet
 //  - ServerClock: the server's wall clock
 //  - RedisWakeups: the second connection, on which the server reports changes
@@ -27,6 +28,7 @@
 #include "lib/nodes/redis/connecting/redis_connector.h"
 #include "lib/nodes/redis/connecting/silence_watch.h"
 #include "lib/nodes/redis/held_votes.h"
+#include "lib/nodes/redis/node_quarantine.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/nodes/redis/redis_pipeline.h"
@@ -152,10 +154,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     const std::string& label() const noexcept override { return connector_.uri().label; }
 
   private:
-    /// After a pause of the process, other events may come before the alarm that is due.
-    bool quarantined() const noexcept {
-        return quarantined_ && env_.event_now() < quarantine_alarm_.when();
-    }
+    bool quarantined() const noexcept { return quarantine_.active(); }
 
     // The connection.
     std::optional<Cause> on_connecting() override { return events_->on_connecting(index_); }
@@ -266,6 +265,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     RedisPipeline pipeline_;
     HeldVotes held_;
     UnsentQuestions unsent_;
+    NodeQuarantine quarantine_;
     UndoSchedule undos_;
     UndoSchedule* cluster_undos_ = nullptr;
     RedisWakeups wakeups_;
@@ -273,11 +273,9 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
 
     bool settled_ = false;
     bool notify_ = false;
-    bool replacing_ = false;    ///< Within replace_connection().
-    bool wakes_all_ = false;    ///< run_later() wakes all waiters.
-    bool watched_ = false;      ///< Somebody waits for locks.
-    bool quarantined_ = false;  ///< Until quarantine_alarm_ fires.
-    bool renews_ = false;       ///< See Admission.
+    bool replacing_ = false;  ///< Within replace_connection().
+    bool wakes_all_ = false;  ///< run_later() wakes all waiters.
+    bool watched_ = false;    ///< Somebody waits for locks.
     bool suspects_map_ = false;
     bool has_routes_ = false;  ///< A proxy has passed INFO and a lock to different servers.
     std::string text_;         ///< Answer::text of a mark points to it.
