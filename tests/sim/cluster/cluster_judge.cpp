@@ -133,11 +133,8 @@ Sharing& ClusterJudge::holders_of(std::string_view name) {
 /// Among several nodes, the other servers must be unable to refuse the second holder (rule G10).
 bool ClusterJudge::excuses_overlap(const Share& one, const Share& other) {
     if (plan_.guard == RestartGuard::strict) return false;
-    const auto is_other_node = [](const Trouble& each) {
-        return each.of == Trouble::Of::other_node;
-    };
     if (plan_.voters() > 1 &&
-        troubles.count_since(std::max(one.begin, other.begin) - 5 * kSecond, is_other_node) == 0)
+        troubles.count_since(std::max(one.begin, other.begin) - 5 * kSecond, is_of_other_node) == 0)
         return false;
     excuse("a failover loses a lock");
     return true;

@@ -200,11 +200,8 @@ Task<> ClusterProgram::adopt() {
         };
         if (!is_lost || std::ranges::any_of(handed.names, lacks_write)) co_return;
         // A node that went away during an earlier adoption may still await its revert (rule P2).
-        const auto is_other_node = [](const Trouble& each) {
-            return each.of == Trouble::Of::other_node;
-        };
         if (handed.failures > 0 && other_node_has_another_token(result.error()) &&
-            judge_.troubles.count_since(now() - 8 * kSecond, is_other_node) > 0)
+            judge_.troubles.count_since(now() - 8 * kSecond, is_of_other_node) > 0)
             co_return judge_.excuse("a revert is late");
         judge_.lost(process_, handed.names.front(), handed.asked);
         co_return;

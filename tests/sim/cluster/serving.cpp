@@ -13,7 +13,6 @@ constexpr Time kRecovery = 3 * kSecond, kRecoveryAmongNodes = 8 * kSecond;
 /// The grace of rule A10 counts from the beginning of an outage, which an earlier trouble may be.
 constexpr Time kCalmBefore = 8 * kSecond;
 
-bool is_of_other_node(const Trouble& trouble) { return trouble.of == Trouble::Of::other_node; }
 bool is_of_shard(const Trouble& trouble) { return trouble.of == Trouble::Of::shard; }
 
 /// A refusal and a failed node decide a round before the cluster has replied. If any of its shards

@@ -21,6 +21,10 @@ struct Trouble {
     Time until = kNever;
 };
 
+inline bool is_of_other_node(const Trouble& trouble) {
+    return trouble.of == Trouble::Of::other_node;
+}
+
 class Troubles {
   public:
     explicit Troubles(World& world) : world_(world) {}
