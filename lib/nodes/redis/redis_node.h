@@ -286,7 +286,8 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     // This connection.
     int open_logins_ = 0;
     Instant ready_since_{};
-    bool demoted_ = false;  ///< The server has reported that it is a replica.
+    bool demoted_ = false;         ///< The server has reported that it is a replica.
+    bool history_failed_ = false;  ///< The last INFO of rule G1 has failed, so votes need another.
 
     // Between two connections.
     bool reopening_ = false;       ///< See takes_commands().

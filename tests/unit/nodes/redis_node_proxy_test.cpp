@@ -181,6 +181,65 @@ TEST_F(RedisNodeProxy, an_error_in_place_of_the_replication_id_proves_nothing) {
     expect_no_vote();
 }
 
+// Rule G1. The run_id does not show a promotion.
+TEST_F(RedisNodeProxy, a_vote_after_a_failed_history_waits_for_another_one) {
+    const std::string busy = "-BUSY script\r\n", same = info("run_id:run-1\r\n");
+    const std::string promoted =
+        info("role:master\r\nmaster_replid:two\r\nmaster_replid2:other\r\n");
+    redis.replication = primary("one");
+    for (const auto& [history, vote] : {std::pair{info(primary("one")), NodeVote::granted},
+                                        {promoted, NodeVote::unknown},
+                                        {busy, NodeVote::unknown}}) {
+        redis.answers = true;
+        open_by_hand();
+        env.advance(ms(2));
+        grant(busy);
+        redis.reply(same);
+        EXPECT_THAT(take_heard(), IsEmpty());
+        EXPECT_THAT(redis.handshakes,
+                    ElementsAre(EndsWith("INFO replication"), EndsWith("INFO server"),
+                                EndsWith("INFO replication"), EndsWith("INFO server")));
+        redis.reply(history + same);
+        EXPECT_THAT(take_heard(), ElementsAre(::testing::Field(&Heard::vote, vote)));
+    }
+}
+
+// Rule G1. No INFO precedes a request within a millisecond of the last one.
+TEST_F(RedisNodeProxy, a_confirmed_run_id_does_not_make_up_for_a_failed_history) {
+    const std::string busy = "-BUSY script\r\n", same = info("run_id:run-1\r\n");
+    redis.replication = primary("one");
+    open_by_hand();
+    env.advance(ms(2));
+    acquire('b', 2);
+    env.run();
+    redis.reply(busy + busy);
+    acquire('c', 3);
+    env.run();
+    redis.reply(busy + same);
+    (void)take_heard();
+    grant();
+    redis.reply(same);
+    EXPECT_THAT(take_heard(), IsEmpty());
+    redis.reply(info(primary("one")) + same);
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::granted}));
+}
+
+TEST_F(RedisNodeProxy, a_vote_does_not_wait_for_a_history_that_is_forbidden) {
+    const std::string busy = "-BUSY script\r\n";
+    redis.replication = primary("one");
+    open_by_hand();
+    for (const char token : {'b', 'c'}) {
+        env.advance(ms(2));
+        acquire(token, 2);
+        env.run();
+    }
+    redis.reply("-NOPERM no info\r\n" + busy + busy + busy);
+    (void)take_heard();
+    grant();
+    redis.reply(info("run_id:run-1\r\n"));
+    EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::granted}));
+}
+
 TEST_F(RedisNodeProxy, a_vote_without_its_proof_is_unknown) {
     refuse_client();
     for (const bool closes : {false, true}) {
