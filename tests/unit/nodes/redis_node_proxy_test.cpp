@@ -224,6 +224,23 @@ TEST_F(RedisNodeProxy, a_confirmed_run_id_does_not_make_up_for_a_failed_history)
     EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::granted}));
 }
 
+TEST_F(RedisNodeProxy, all_votes_after_a_failed_history_share_the_next_one) {
+    const std::string same = info("run_id:run-1\r\n");
+    redis.replication = primary("one");
+    refuse_client();
+    open_by_hand();
+    env.advance(ms(2));
+    for (const char token : {'a', 'b', 'c'}) acquire(token, 1);
+    env.run();
+    redis.handshakes.clear();
+    redis.reply("-BUSY script\r\n+OK\r\n" + same + "+OK\r\n" + same + "+OK\r\n" + same);
+    EXPECT_THAT(redis.handshakes,
+                ElementsAre(EndsWith("INFO replication"), EndsWith("INFO server")));
+    redis.reply(info(primary("one")) + same);
+    const Heard granted{1, NodeVote::granted};
+    EXPECT_THAT(take_outcomes(), ElementsAre(granted, granted, granted));
+}
+
 TEST_F(RedisNodeProxy, a_vote_does_not_wait_for_a_history_that_is_forbidden) {
     const std::string busy = "-BUSY script\r\n";
     redis.replication = primary("one");
