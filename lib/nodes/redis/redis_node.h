@@ -228,6 +228,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void finish(const Answer& answer);
     void finish_unheard();
     void hold(const Answer& answer);
+    void on_failed_proof(std::string_view error);
 
     void repeat_undo(const Outstanding& entry);
     void send_undos();

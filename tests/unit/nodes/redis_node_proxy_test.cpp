@@ -241,6 +241,25 @@ TEST_F(RedisNodeProxy, all_votes_after_a_failed_history_share_the_next_one) {
     EXPECT_THAT(take_outcomes(), ElementsAre(granted, granted, granted));
 }
 
+TEST_F(RedisNodeProxy, a_server_that_is_busy_again_keeps_its_connection_and_the_doubt) {
+    const std::string busy = "-BUSY script\r\n", same = info("run_id:run-1\r\n");
+    redis.replication = primary("one");
+    for (const std::string& proofs : {busy, same + busy + busy}) {
+        redis.answers = true;
+        open_by_hand();
+        env.advance(ms(2));
+        grant(busy);
+        redis.reply(proofs);
+        EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::unknown, 0, CauseClass::busy}));
+        ASSERT_TRUE(node->ready());
+        grant();
+        redis.reply(same);
+        EXPECT_THAT(take_heard(), IsEmpty());
+        redis.reply(info(primary("one")) + same);
+        EXPECT_THAT(take_outcomes(), ElementsAre(Heard{1, NodeVote::granted}));
+    }
+}
+
 TEST_F(RedisNodeProxy, a_vote_does_not_wait_for_a_history_that_is_forbidden) {
     const std::string busy = "-BUSY script\r\n";
     redis.replication = primary("one");
