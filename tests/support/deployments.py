@@ -377,7 +377,16 @@ class Cluster(Deployment):
     def set_slot(self, place: Place, slot: int, state: str, other: Place) -> str:
         """Valkey refuses this while a replica of that server is restarting or lags."""
         words = ("CLUSTER", "SETSLOT", str(slot), state, self.cli(other, "CLUSTER", "MYID"))
-        return until(lambda: not (reply := self.cli(place, *words)).startswith("NOREPLICAS") and reply)
+
+        def attempt() -> str:
+            reply = self.cli(place, *words)
+            if not reply.startswith("NOREPLICAS"):
+                return reply
+            # The replica replays the refused command. If the move ended without it, the slot would stay open there.
+            until(self.is_whole)
+            return ""
+
+        return until(attempt)
 
     def open_slot(self, slot: int, old: Place, new: Place) -> None:
         assert self.set_slot(new, slot, "IMPORTING", old) == "OK"
@@ -391,8 +400,13 @@ class Cluster(Deployment):
             assert moved in ("OK", "NOKEY"), moved
         return bool(keys)
 
+    def epoch(self, place: Place, kind: str) -> int:
+        return int(self.cli(place, "CLUSTER", "INFO").split(f"cluster_{kind}_epoch:")[1].split()[0])
+
     def close_slot(self, slot: int, old: Place, new: Place) -> None:
         """The receiver comes first, so that the slot always has an owner."""
+        # A receiver that has not heard of the sender's last epoch keeps a smaller one. It then loses the slot again, and deletes its keys.
+        until(lambda: self.epoch(new, "current") >= self.epoch(old, "my"))
         assert self.set_slot(new, slot, "NODE", new) == "OK"
         for place in dict.fromkeys([old, *self.primaries()]):
             self.set_slot(place, slot, "NODE", new)  # A primary that has lost its last slot refuses, as a replica.
