@@ -20,6 +20,7 @@
 namespace quorumlock {
 
 class Lock;
+class LockService;
 template <class T>
 class Execution;
 template <class T>
@@ -200,7 +201,7 @@ class [[nodiscard]] Result {
     /// Returns the value, or throws a LockException with the error.
     T& value_or_throw() & {
         if (look()) detail::throw_error(*error_);
-        return *value_;
+        return checked();
     }
     const T& value_or_throw() const& { return const_cast<Result*>(this)->value_or_throw(); }
     T value_or_throw() && { return std::move(value_or_throw()); }
@@ -208,32 +209,32 @@ class [[nodiscard]] Result {
     /// Returns f(value), which is a Result. An error is passed on, and f is not called.
     template <class F>
     auto and_then(F&& f) & {
-        return detail::chain(look(), [&] { return std::invoke(std::forward<F>(f), *value_); });
+        return detail::chain(look(), [&] { return std::invoke(std::forward<F>(f), checked()); });
     }
     template <class F>
     auto and_then(F&& f) const& {
-        return detail::chain(look(), [&] { return std::invoke(std::forward<F>(f), *value_); });
+        return detail::chain(look(), [&] { return std::invoke(std::forward<F>(f), value()); });
     }
     template <class F>
     auto and_then(F&& f) && {
         return detail::chain(look(),
-                             [&] { return std::invoke(std::forward<F>(f), std::move(*value_)); });
+                             [&] { return std::invoke(std::forward<F>(f), std::move(checked())); });
     }
     /// Returns f(value) in a Result. An error is passed on, and f is not called.
     template <class F>
     auto transform(F&& f) & {
         return detail::chain(look(),
-                             [&] { return detail::transformed(std::forward<F>(f), *value_); });
+                             [&] { return detail::transformed(std::forward<F>(f), checked()); });
     }
     template <class F>
     auto transform(F&& f) const& {
         return detail::chain(look(),
-                             [&] { return detail::transformed(std::forward<F>(f), *value_); });
+                             [&] { return detail::transformed(std::forward<F>(f), value()); });
     }
     template <class F>
     auto transform(F&& f) && {
         return detail::chain(
-            look(), [&] { return detail::transformed(std::forward<F>(f), std::move(*value_)); });
+            look(), [&] { return detail::transformed(std::forward<F>(f), std::move(checked())); });
     }
 
     const Error& error() const& {
@@ -280,6 +281,9 @@ class [[nodiscard]] Result {
     }
     T& checked() {
         if (!has_value()) detail::stop_without_value(*error_);
+        // A destroyed optional fails the assertions of the standard library, which gcc turns on in
+        // debug builds. Every implementation keeps the value at the beginning.
+        if constexpr (std::is_same_v<T, LockService>) return *reinterpret_cast<T*>(&value_);
         return *value_;
     }
     // While the program exits, a thread may still reach a static LockService through its Result. A

@@ -139,7 +139,7 @@ int run(const std::string& how, const std::vector<std::string>& uris) {
             for (;;) (void)used->try_acquire("r").get();
         }).detach();
         std::thread([] {
-            for (;;) (void)used->acquire_slot("s", 2).get();
+            for (;;) (void)used.value_or_throw().acquire_slot("s", 2).get();
         }).detach();
         (void)used->try_acquire("other").get();
         return 0;
