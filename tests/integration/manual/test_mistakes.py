@@ -185,10 +185,11 @@ class TestCpp:
 
     def test_the_compiler_warns_of_a_coroutine_that_then_never_starts(self):
         calls = ['locks.acquire("a").then([](Result<Lock>) -> Task<> { co_return; });', THEN.replace("TYPE", "Task<int>")]
-        for compiler, ended in self.compile(calls, "-fsyntax-only"):
-            assert ended.returncode == 0, (compiler, ended.stderr)
-            assert len(re.findall("warning: .*never starts", ended.stderr)) == len(calls), (compiler, ended.stderr)
-            assert "case0:1" in ended.stderr and "case1:1" in ended.stderr
+        for call in calls:  # gcc shows only the first such warning of a file.
+            for compiler, ended in self.compile([call], "-fsyntax-only"):
+                assert ended.returncode == 0, (compiler, ended.stderr)
+                assert len(re.findall("warning: .*never starts", ended.stderr)) == 1, (compiler, ended.stderr)
+                assert "case0:1" in ended.stderr
 
     def test_without_warnings_no_member_of_a_result_is_compiled(self):
         calls = [call.replace("TYPE", each) for call in (BLOCK, *EXECUTES, JOB) for each in ("Traced<int>", "Future")]
