@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS include/quorumlock/version.h version REGEX "VERSION_STRING")
 string(REGEX MATCH "[0-9]+[.][0-9]+[.][0-9]+" version "${version}")
 project(quorumlock VERSION ${version} LANGUAGES CXX
@@ -63,6 +63,8 @@ if(MSVC)
     message(FATAL_ERROR "On Windows, quorumlock needs MinGW. Other compilers can use the C interface of quorumlock.dll, "
                         "which is in the archive for Windows that tools/package --all makes.")
 endif()
+
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are no modules, and the scan would prevent unity builds.
 
 include(GNUInstallDirs)
 include(cmake/standard_library.cmake)

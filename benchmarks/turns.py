@@ -23,14 +23,14 @@ def commands(directories: list[pathlib.Path]) -> tuple[list[list[str]], bool]:
     has_flag = ["--reuse-names" in subprocess.check_output([*start, "--help"], text=True) for start in starts]
     if all(has_flag):
         return starts, False
-    return [start + (["--reuse-names"] if has else []) for start, has in zip(starts, has_flag)], True
+    return [start + (["--reuse-names"] if has else []) for start, has in zip(starts, has_flag, strict=False)], True
 
 
 def cell(builds: list[Runs], key: str, unit: float) -> str:
     """The median of each build. For two builds, also the median of the ratios within each round."""
     medians = [statistics.median(each[key] for each in runs) / unit for runs in builds]
     text = " → ".join(f"{value:,.0f}" if value >= 10 else f"{round(value, 2):g}" for value in medians)
-    ratios = [new[key] / old[key] for old, new in zip(builds[0], builds[-1]) if old[key]]
+    ratios = [new[key] / old[key] for old, new in zip(builds[0], builds[-1], strict=False) if old[key]]
     return f"{text} (×{statistics.median(ratios):.2f})" if len(builds) > 1 and ratios else text
 
 
@@ -68,7 +68,7 @@ class InTurns:
                     if self.floor:
                         ours, floor = found
                         ours.update(p50_ratio=ours["p50_us"] / floor["p50_us"], rate_ratio=ours["throughput"] / floor["throughput"])
-                    for runs, result in zip(results[title], found):
+                    for runs, result in zip(results[title], found, strict=False):
                         runs.append({key: result[key] for key in keys})
         corner = "reused names" if reuse else ""
         print(self.table(corner, results, slice(None)))

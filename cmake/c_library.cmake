@@ -17,7 +17,7 @@ foreach(old IN LISTS old_sonames)
     string(REPLACE . _ target quorumlock_c_${old})
     add_library(${target} SHARED ${CMAKE_CURRENT_BINARY_DIR}/old_soname.cpp)
     target_link_libraries(${target} PRIVATE -Wl,--no-as-needed quorumlock_c_shared -Wl,--as-needed)
-    set_target_properties(${target} PROPERTIES OUTPUT_NAME quorumlock SUFFIX .so.${old} CXX_STANDARD 20 CXX_EXTENSIONS OFF
+    set_target_properties(${target} PROPERTIES OUTPUT_NAME quorumlock SUFFIX .so.${old} CXX_STANDARD 23 CXX_EXTENSIONS OFF
                           BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH $ORIGIN)
     add_dependencies(quorumlock_old_sonames ${target})
 endforeach()

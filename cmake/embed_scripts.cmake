@@ -4,7 +4,7 @@
 # "--#include NAME" stands for parts/NAME.lua, which each script gets only once.
 # "--#inline NAME" stands for it every time. Comments and indentation are left out. A comment after
 # code needs two spaces before it.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 
 function(read_script file out)
     file(READ "${file}" text)

@@ -26,7 +26,7 @@ set(quorumlock_wants_tests ${QUORUMLOCK_TESTS})
 if(QUORUMLOCK_TESTS)
     find_package(GTest QUIET)
     quorumlock_first_target(gmock GTest::gmock)
-    # Otherwise CMake 3.22 tries names such as python3.10 first, and gives up at pyenv's shim of a version that is not selected.
+    # Otherwise CMake tries names such as python3.10 first, and gives up at pyenv's shim of a version that is not selected.
     set(Python3_FIND_UNVERSIONED_NAMES FIRST)
     find_package(Python3 3.8 QUIET COMPONENTS Interpreter)
     find_package(CLI11 QUIET)

@@ -35,7 +35,7 @@ function(quorumlock_target_options target)
     target_include_directories(${target} SYSTEM PRIVATE
         $<TARGET_PROPERTY:${QUORUMLOCK_LIBUV_TARGET},INTERFACE_INCLUDE_DIRECTORIES>)
     target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
-    target_compile_features(${target} PRIVATE cxx_std_20)
+    target_compile_features(${target} PRIVATE cxx_std_23)
     set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF)
     target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wshadow)
     # clang wants braces around a field that shares a union with its deprecated name.
@@ -126,7 +126,7 @@ function(quorumlock_library_options target)
     if(NOT PROJECT_IS_TOP_LEVEL)
         target_include_directories(${target} BEFORE PRIVATE ${PROJECT_BINARY_DIR}/generated ${PROJECT_SOURCE_DIR})
     endif()
-    target_compile_features(${target} PUBLIC cxx_std_20)
+    target_compile_features(${target} PUBLIC cxx_std_20)  # Released programs compile the headers as C++20.
     target_compile_options(${target} PUBLIC ${quorumlock_stop_token_option})
     target_include_directories(${target} PUBLIC
         $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>

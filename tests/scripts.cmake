@@ -1,5 +1,5 @@
 # The entries for script tests and long checks. CTest reads this file at each start, with `root` and `build` set.
-cmake_policy(VERSION 3.22)
+cmake_policy(VERSION 4.4)
 
 # These take minutes, so they start first.
 set(long "^upgrade[.]|^checks[.]|test_(bindings|consumer|dotnet|failovers|histories|java|procedures|site)")
@@ -79,8 +79,7 @@ if(DEFINED ENV{JOBS})
     set(jobs $ENV{JOBS})
 endif()
 check(lint ci tools/lint)
-check(current_gcc "full;weekly" .ci/current_gcc)
-set_tests_properties(checks.lint checks.current_gcc PROPERTIES COST 300)
+set_tests_properties(checks.lint PROPERTIES COST 300)
 check(lint_old_files full tools/lint --old)
 check(newest full tools/newest)
 check(mutants full tools/mutants --jobs ${jobs})

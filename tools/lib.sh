@@ -79,12 +79,12 @@ version_of() {
 # refuse_old_versions PACKAGE...
 refuse_old_versions() {
     local entry package name oldest old=
-    for entry in "cmake CMake 3.22" "g++ gcc 11" "libuv1-dev libuv 1.42"; do
+    for entry in "cmake CMake 4.4" "g++ gcc 16" "libuv1-dev libuv 1.42"; do
         read -r package name oldest <<<"$entry"
         [[ " $* " == *" $package "* && $(version_of "$package") =~ [0-9]+([.][0-9]+)* ]] || continue
         printf '%s\n' "$oldest" "${BASH_REMATCH[0]}" | sort -cV 2>/dev/null || old+="${old:+ and }$name $oldest (not ${BASH_REMATCH[0]})"
     done
-    [ -z "$old" ] || die "this needs at least $old: use Debian 12, Ubuntu 22.04 or newer, or the container of .devcontainer"
+    [ -z "$old" ] || die "this needs at least $old: see docs/start/install.md, or use the container of .devcontainer"
 }
 
 # refuse_missing PACKAGE...: for systems with other package names. CMake reports the libraries that are not listed here.

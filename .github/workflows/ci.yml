@@ -41,6 +41,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo env "PATH=$PATH" .devcontainer/toolchain
       - run: tools/quickstart
       - run: tools/test
 
@@ -69,8 +71,8 @@ jobs:
       - run: |
           docker run --rm --init --volume "$PWD:/src" --workdir /src quorumlock-dev sh -ec '
             apt-get update
-            apt-get install -y --no-install-recommends cmake ninja-build make perl pkg-config dpkg-dev xz-utils python3-pip \
-              nlohmann-json3-dev libcli11-dev g++-mingw-w64-x86-64-posix lld-19 llvm-19 nodejs npm libnode-dev devscripts
+            apt-get install -y --no-install-recommends ninja-build make perl pkg-config dpkg-dev xz-utils python3-pip \
+              nlohmann-json3-dev libcli11-dev g++-mingw-w64-x86-64-posix lld-19 llvm-19 devscripts
             bindings/dotnet/sdk.py --install
             tools/cross/build build/libraries x86_64-windows aarch64-macos
             x86_64-w64-mingw32-gcc-posix tests/install/cross/remote.c -o build/libraries/remote.exe'
@@ -96,10 +98,10 @@ jobs:
           dotnet-version: 10.0.x
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.12"
+          python-version: "3.15"
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - run: brew install redis
       - name: C
         run: |
@@ -141,10 +143,10 @@ jobs:
           dotnet-version: 10.0.x
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.12"
+          python-version: "3.15"
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - uses: Vampire/setup-wsl@v7
         with:
           distribution: Ubuntu-24.04

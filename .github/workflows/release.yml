@@ -65,8 +65,6 @@ jobs:
       - name: Build the packages and the site
         run: |
           docker run --rm --init --env PROJECT_URL --env MAVEN_GROUP --volume "$PWD:/src" --workdir /src quorumlock-dev sh -ec '
-            apt-get update
-            apt-get install -y --no-install-recommends default-jdk-headless maven python3-venv
             tools/package --all
             tools/site build/package/bin/quorumlock'
       - uses: docker/setup-buildx-action@v4
@@ -141,7 +139,7 @@ jobs:
     steps:
       - uses: actions/setup-node@v6
         with:
-          node-version: 24 # Trusted publishing needs npm 11.5.1.
+          node-version: 26
       - run: gh release download "$GITHUB_REF_NAME" --dir dist --pattern '*-npm.tar.gz'
         env:
           GH_TOKEN: ${{ github.token }}
@@ -194,7 +192,7 @@ jobs:
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
       - run: gh release download "$GITHUB_REF_NAME" --dir dist --pattern '*-maven.tar.gz'
         env:
           GH_TOKEN: ${{ github.token }}

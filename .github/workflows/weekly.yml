@@ -55,12 +55,8 @@ jobs:
             minutes: 120
           - name: slow # .ci/run installs and builds what they need.
             command: .ci/run && tools/daprd/build && ctest --preset weekly -j 3
-            # It also builds the earlier releases, and all code with a current gcc.
+            # It also builds the earlier releases.
             minutes: 350
-          - name: oldest
-            command: .ci/oldest
-            # It runs the README's two commands, and three more builds of the library.
-            minutes: 120
           - name: debian-11
             command: .ci/debian_11
             # Its build and tests need 12 CPU minutes.

@@ -51,7 +51,7 @@ class History:
     def longest_idle(self, start: float) -> float:
         """Of an exclusive lock."""
         following = [*(call.granted for call in self.grants[1:]), self.end]
-        return max([0, *(then - max(call.left, start) for call, then in zip(self.grants, following))])
+        return max([0, *(then - max(call.left, start) for call, then in zip(self.grants, following, strict=False))])
 
     def passing(self, start: float) -> int:
         """The number of grants that pass an earlier caller."""

@@ -47,5 +47,5 @@ def busiest(servers: list[Server], seconds: float, with_requests: bool) -> dict[
         time.sleep(seconds)
     if servers:
         own = 2 if with_requests else 1
-        found["commands"] = max(commands(server) - count - own for server, count in zip(servers, before))
+        found["commands"] = max(commands(server) - count - own for server, count in zip(servers, before, strict=False))
     return found

@@ -29,7 +29,7 @@ def idle(fleet: Fleet, _: pathlib.Path, hold_ms: int, slots: int = 0) -> float:
     fleet.start(fleet.add(PROCESSES, hold_ms=hold_ms, slots=slots))
     fleet.wait_for("left", 5 * PROCESSES)
     grants = History(fleet.events(), time.monotonic()).grants[PROCESSES:]
-    return statistics.median(later.granted - earlier.left for earlier, later in zip(grants, grants[1:]))
+    return statistics.median(later.granted - earlier.left for earlier, later in zip(grants, grants[1:], strict=False))
 
 
 CASES: dict[str, Callable[[Fleet, pathlib.Path], float]] = {

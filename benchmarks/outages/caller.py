@@ -45,5 +45,5 @@ def call_forever(clients: list[Any]) -> None:
 
 
 if __name__ == "__main__":
-    threading.Thread(target=call_forever, args=(list(map(connect, sys.argv[1::2], sys.argv[2::2])),), daemon=True).start()
+    threading.Thread(target=call_forever, args=(list(map(connect, sys.argv[1::2], sys.argv[2::2], strict=False)),), daemon=True).start()
     sys.stdin.read()

@@ -84,7 +84,7 @@ class Caller:
             call = found[int(client)].setdefault(number, Call(int(nanoseconds) / 1e9))
             if event != "called":
                 call.ended, call.error = int(nanoseconds) / 1e9, "" if event == "done" else event
-        return [list(calls.values()) for title, calls in zip(self.routes, found) if route in title]
+        return [list(calls.values()) for title, calls in zip(self.routes, found, strict=False) if route in title]
 
     def is_warm(self) -> bool:
         return all(sum(not call.error for call in calls[-15:]) >= 14 for calls in self.clients())
@@ -136,7 +136,7 @@ def workload(name: str, options: argparse.Namespace) -> bool:
     results: dict[str, dict[str, list[Outcome]]] = {title: {} for title in titles}
     with contextlib.ExitStack() as cleanup:
         with ThreadPoolExecutor(len(titles)) as pool:
-            routes = dict(zip(titles, pool.map(lambda title: ROUTES[title](Launcher(cleanup)), titles)))
+            routes = dict(zip(titles, pool.map(lambda title: ROUTES[title](Launcher(cleanup)), titles), strict=False))
         for group in libraries(options):
             for title, library, row in measure(group, routes, options.seconds or CALM):
                 results[title][library] = row
@@ -147,6 +147,6 @@ def workload(name: str, options: argparse.Namespace) -> bool:
     tables.save(options.save, f"{name}.md", table)
     tables.save(options.save, f"{name}.json", json.dumps(results, default=dataclasses.asdict))
     misses = [f"MISS {title}, {head}: {found.errors[0]}\n" for title in titles
-              for head, (_, seconds), found in zip(heads, EVENTS, results[title]["quorumlock"]) if seconds <= INVISIBLE and found.errors]
+              for head, (_, seconds), found in zip(heads, EVENTS, results[title]["quorumlock"], strict=False) if seconds <= INVISIBLE and found.errors]
     sys.stdout.writelines(misses)
     return not misses

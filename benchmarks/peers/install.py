@@ -58,7 +58,7 @@ LANGUAGES = {
         cargo build -q --release
         cargo tree --depth 1 > versions""", ["target/release/driver"]),
     "java": (["Driver.java", "RedissonDriver.java", "pom.xml"], """
-        mvn -q org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=lib
+        mvn -q org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=lib
         javac -cp 'lib/*' Driver.java RedissonDriver.java
         ls lib > versions""", ["java", "-cp", "lib/*:.", "RedissonDriver"]),
     "jar": (["Driver.java", "QuorumlockDriver.java"], """

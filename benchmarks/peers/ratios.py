@@ -27,7 +27,7 @@ def ratio(results: Results, language: str, word: str, workload: str, metric: str
              if its == workload and (name == word or (word in name and is_other_library(name)))]
     best = min(peers, default=[],
                key=lambda turns: statistics.median(-turn["rate"] if metric == "rate" else turn["p50"] for turn in turns))
-    pairs = zip(results.get((workload, f"{OURS} ({language})"), []), best)
+    pairs = zip(results.get((workload, f"{OURS} ({language})"), []), best, strict=False)
     found = [ours[metric] / theirs[metric] for ours, theirs in pairs if theirs.get(metric)]
     return f"{statistics.median(found):.2f}" if found else ""
 

@@ -26,7 +26,7 @@ HEAD = ["", "quorumlock, p50, µs", "our minimal client, p50, µs", "ratio", "ra
 def cells(results: Results, workload: str, name: str) -> list[str]:
     both = results[workload, name], results[workload, PLAIN]
     p50 = [report.number(statistics.median(turn["p50"] for turn in turns)) for turns in both]
-    ratios = [ours["p50"] / theirs["p50"] for ours, theirs in zip(*both)]
+    ratios = [ours["p50"] / theirs["p50"] for ours, theirs in zip(*both, strict=False)]
     return [*p50, f"{statistics.median(ratios):.2f}", f"{min(ratios):.2f} to {max(ratios):.2f}"]
 
 

@@ -42,6 +42,6 @@ target_compile_options(quorumlock_jni PRIVATE
 if(NOT APPLE)
     target_link_options(quorumlock_jni PRIVATE LINKER:--no-undefined)
 endif()
-set_target_properties(quorumlock_jni PROPERTIES C_STANDARD 99 LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/jni/${platform}
+set_target_properties(quorumlock_jni PROPERTIES C_STANDARD 23 LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/jni/${platform}
                       RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/jni/${platform})
 file(COPY ${licenses} DESTINATION ${CMAKE_CURRENT_BINARY_DIR}/jni/${platform})

@@ -23,11 +23,11 @@ const has = (program) => spawnSync(program, ['--version']).status === 0
 const cmake = (...options) => spawnSync('cmake', options, { stdio: ['ignore', 2, 2] }).status === 0
 
 // This file avoids new syntax and imports of new functions, so that Node.js 12 gets as far as this message.
-if (parseInt(process.versions.node) < 18) fail(`quorumlock needs Node.js 18 or newer, not ${process.versions.node}`)
+if (parseInt(process.versions.node) < 26) fail(`quorumlock needs Node.js 26 or newer, not ${process.versions.node}`)
 if (process.platform === 'win32') {
   fail('quorumlock cannot be built on Windows. Install the package for win32-x64, which `tools/package --all` makes on Linux')
 }
-if (!has('cmake')) fail('quorumlock cannot be built without CMake 3.22 or newer. Install the package cmake')
+if (!has('cmake')) fail('quorumlock cannot be built without CMake 4.4 or newer. Install it, for example with pip')
 const generator = process.env.CMAKE_GENERATOR || (has('ninja') ? 'Ninja' : has('make') && 'Unix Makefiles')
 if (!generator) fail('quorumlock cannot be built without make or ninja. Install the package make')
 

@@ -1,7 +1,7 @@
 # The project that pip (with SKBUILD set) and npm configure. It builds only what their packages contain.
 # With QUORUMLOCK_BINARIES, a build directory of bindings/, the wheel takes its files from there.
 # For another system, QUORUMLOCK_LIBRARY and QUORUMLOCK_COMMAND are their names.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(quorumlock_package LANGUAGES NONE)
 
 set(QUORUMLOCK_LIBRARY libquorumlock.so CACHE STRING "")

@@ -21,7 +21,7 @@ CODE_OR_LINK = re.compile(r"```.*?```|`[^`]*`|(?P<image>!?)\[(?P<text>(?:`[^`]*`
 FROM_A_CLONE = r"\n```sh\n\w+ install git\+file:.*\n```\n\n(?:.+\n)+"
 # For each README: the place of its instructions, the command, and what follows it.
 BY_NAME = {
-    "python": (FROM_A_CLONE, "pip install quorumlock", "You need Python 3.9 or later. On Linux, this also installs the `quorumlock` command.\n"),
+    "python": (FROM_A_CLONE, "pip install quorumlock", "You need Python 3.15 or later. On Linux, this also installs the `quorumlock` command.\n"),
     "node": (FROM_A_CLONE, "npm install quorumlock", ""),
     "dotnet": (r"(?=\n```csharp)", "dotnet add package QuorumLock", ""),
 }

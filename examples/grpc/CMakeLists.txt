@@ -1,5 +1,5 @@
 # Builds the server against an installed quorumlock: cmake -B build && cmake --build build
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(grpc_server CXX)
 
 find_package(quorumlock REQUIRED)

@@ -29,7 +29,8 @@ std::string encoded_host(const std::string& host) {
 
 /// The servers that the URI names: its seeds, or its only host.
 std::vector<HostAndPort> places_of(const NodeUri& uri) {
-    return uri.seeds.empty() ? std::vector<HostAndPort>{{uri.host, uri.port}} : uri.seeds;
+    if (!uri.seeds.empty()) return uri.seeds;
+    return {HostAndPort{uri.host, uri.port}};
 }
 
 class Written {

@@ -58,7 +58,7 @@ def test_programs_link_a_library_in_absolute_directories(directory, servers):
     shutil.rmtree(build)
     assert not (directory / "PREFIX").exists()
 
-    for module, compiler in zip(MODULES, [("c++", "-std=c++20", IN_CPP), ("cc", IN_C)]):
+    for module, compiler in zip(MODULES, [("c++", "-std=c++20", IN_CPP), ("cc", IN_C)], strict=False):
         output_of(*compiler, *flags(libdir, module), f"-Wl,-rpath,{libdir}", "-o", directory / module)
         check_lock(directory / module, servers)
     out = cmake_project(directory, f"""

@@ -1,9 +1,8 @@
 """gcc 12 destroys the members of a lambda or an aggregate twice if it is written inside a co_await expression.
 
-So does gcc 11, which .ci/oldest names in TEST_GCC.
+It is the compiler of Debian 12, so programs that use the Debian packages meet that.
 """
 
-import os
 import re
 import shutil
 from pathlib import Path
@@ -13,7 +12,7 @@ from linking import attempt, install_the_build
 from project import lacks
 
 pytestmark = [pytest.mark.ci, pytest.mark.weekly]
-GCC_12 = os.environ.get("TEST_GCC") or shutil.which("g++-12")
+GCC_12 = shutil.which("g++-12")
 PROGRAM = """#include <utility>
 #include <asio.hpp>
 #include <quorumlock/asio.h>
@@ -66,9 +65,11 @@ def messages_of_a_build(directory, *flags):
         lacks("Asio")
     installed = install_the_build(directory / "prefix")
     (directory / "app.cpp").write_text(PROGRAM)
+    # The library needs the libstdc++ of the compiler that has built it.
+    runtime = attempt("c++", "-print-file-name=libstdc++.so").stdout.strip()
     # CMake includes the headers of an installed library as system headers.
     built = attempt(GCC_12 or "c++", "-std=c++20", "-Wall", "-Werror", *flags, "-DQUORUMLOCK_COMPAT_0_1", directory / "app.cpp",
-                    "-isystem", installed.prefix / "include", *installed.flags("quorumlock", "--libs"), "-o", directory / "app")
+                    "-isystem", installed.prefix / "include", *installed.flags("quorumlock", "--libs"), runtime, "-o", directory / "app")
     assert built.returncode == 0, built.stdout
     assert attempt("setarch", "-R", directory / "app").stdout == "5 1 1 0"
     return built.stdout
@@ -76,8 +77,6 @@ def messages_of_a_build(directory, *flags):
 
 def test_a_temporary_gets_a_warning_and_correct_calls_work_with_werror(tmp_path):
     messages = messages_of_a_build(tmp_path, "-fsanitize=address")
-    if GCC_12 and attempt(GCC_12, "-dumpversion").stdout.startswith("11"):
-        pytest.skip("this test needs gcc 12 for the warning: without optimisation, gcc 11 drops it in a system header")
     warned = sorted(re.findall(r"inlined from .void (\w+).*\n.*warning: .*gcc 12", messages))
     assert warned == (["right", "wrong", "wrong"] if GCC_12 else []), messages
 

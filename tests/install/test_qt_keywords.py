@@ -34,7 +34,7 @@ def our_code(preprocessed):
     """The words of each of our headers, with their definitions of macros."""
     parts = re.split(r'^# \d+ "(.*)".*\n', preprocessed, flags=re.MULTILINE)
     code = {}
-    for file, text in zip(parts[1::2], parts[2::2]):
+    for file, text in zip(parts[1::2], parts[2::2], strict=False):
         if file.startswith(str(INCLUDE)):
             # The compilers differ in what they print when a macro is hidden and restored.
             code.setdefault(file, []).extend(re.sub(r"(?m)^#(undef|define) slots\b.*", "", text).split())

@@ -12,7 +12,7 @@ from project import ROOT, output_of
 
 README_COMMANDS = ("tools/quickstart", "tools/test")
 UBUNTU_20 = 'case $2 in cmake) v=3.16.3-1ubuntu1;; g++) v=4:9.3.0-1ubuntu2;; libuv1-dev) v=1.34.2-1ubuntu1;; esac; echo "  Candidate: $v"'
-UBUNTU_22 = 'case $2 in cmake) v=3.22.1-1ubuntu1;; g++) v=4:11.2.0-1ubuntu1;; libuv1-dev) v=1.43.0-1;; esac; echo "  Candidate: $v"'
+CURRENT = 'case $2 in cmake) v=4.4.0-1;; g++) v=4:16.1.0-1;; libuv1-dev) v=1.43.0-1;; esac; echo "  Candidate: $v"'
 
 
 @pytest.fixture
@@ -51,11 +51,11 @@ def commit(directory):
 @pytest.mark.parametrize("script", README_COMMANDS)
 @pytest.mark.parametrize(("scripts", "words"), [
     ({"uname": "echo Darwin"}, "needs Linux, not Darwin: .*container"),
-    ({"cmake": "echo cmake version 3.21.4"}, r"CMake 3.22 \(not 3.21.4\): .*Ubuntu 22.04"),
-    ({"dpkg-query": "false", "apt-cache": UBUNTU_20}, r"not 3.16.3.*gcc 11 \(not 9.3.0\).*libuv 1.42 \(not 1.34.2\)"),
+    ({"cmake": "echo cmake version 4.3.4"}, r"CMake 4.4 \(not 4.3.4\): .*install.md"),
+    ({"dpkg-query": "false", "apt-cache": UBUNTU_20}, r"not 3.16.3.*gcc 16 \(not 9.3.0\).*libuv 1.42 \(not 1.34.2\)"),
     ({"dpkg-query": "false", "id": "echo 0", "apt-get": ': >"$TMPDIR/$1"', "apt-cache": f'[ -e "$TMPDIR/update" ] || exit; {UBUNTU_20}'},
      "not 3.16.3"),
-    ({"cmake": "echo cmake version 4.0.1", "c++": "echo 12", "pkg-config": "echo 1.100.0", "python3": "", "openssl": ""},
+    ({"cmake": "echo cmake version 4.10.1", "c++": "echo 17", "pkg-config": "echo 1.100.0", "python3": "", "openssl": ""},
      "lacks ninja, redis-server: .*install.md"),
 ], ids=["macos", "old-cmake", "ubuntu-20.04", "before-apt-has-lists", "fedora"])
 def test_an_unsupported_system_gets_one_sentence(copy, tmp_path, script, scripts, words):
@@ -63,14 +63,14 @@ def test_an_unsupported_system_gets_one_sentence(copy, tmp_path, script, scripts
 
 
 @pytest.mark.parametrize("script", README_COMMANDS)
-def test_ubuntu_22_04_only_needs_its_packages(copy, tmp_path, script):
-    environment = system(tmp_path, {"dpkg-query": "false", "id": "echo 1000", "apt-cache": UBUNTU_22})
+def test_a_current_system_only_needs_its_packages(copy, tmp_path, script):
+    environment = system(tmp_path, {"dpkg-query": "false", "id": "echo 1000", "apt-cache": CURRENT})
     assert "sudo apt-get install g++ cmake" in refusal(copy / script, environment)
 
 
 @pytest.mark.parametrize("kind", ["redis6", "valkey"])
 def test_the_tests_find_redis_by_amazons_names(copy, tmp_path, kind):
-    environment = system(tmp_path, {"cmake": "echo cmake version 3.22.2", "c++": "echo 11", "pkg-config": "echo 1.42.0", "ninja": "",
+    environment = system(tmp_path, {"cmake": "echo cmake version 4.4.0", "c++": "echo 16", "pkg-config": "echo 1.42.0", "ninja": "",
                                     "python3": "", "openssl": "", f"{kind}-server": "echo server", f"{kind}-cli": "echo client"})
     script = 'source tools/lib.sh; need_packages "${TEST_PACKAGES[@]}"; redis-server; redis-cli'
     assert output_of("bash", "-euc", script, cwd=copy, env=environment).endswith("server\nclient\n")

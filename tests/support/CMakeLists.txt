@@ -28,7 +28,7 @@ helper_program(stalled_stderr ${QUORUMLOCK_LIBUV_TARGET})
 # Libraries for LD_PRELOAD. They are never instrumented, because they go into other programs.
 foreach(name IN ITEMS clock_shift late_server moving_name)
     add_library(${name} SHARED programs/${name}.cpp)
-    target_compile_features(${name} PRIVATE cxx_std_20)
+    target_compile_features(${name} PRIVATE cxx_std_23)
     target_compile_options(${name} PRIVATE -Wall -Wextra)
     target_link_libraries(${name} PRIVATE ${CMAKE_DL_LIBS})
     set_target_properties(${name} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

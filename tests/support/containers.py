@@ -2,6 +2,7 @@
 
 import itertools
 import os
+import re
 import signal
 import subprocess
 from pathlib import Path
@@ -67,7 +68,11 @@ class Container:
         self.log = network.directory / f"{name}-{number}.log"
         files = {"etc/hosts": network.hosts, "usr/local/bin/quorumlock": COMMAND,
                  "dev/null": "/dev/null", "dev/urandom": "/dev/urandom"}
-        for path in ("etc", "usr/local/bin", "dev", "proc", *volumes):
+        # An image's command is built by Debian's compiler, but this one needs the runtime of ours.
+        for library, path in re.findall(r"(lib(?:stdc\+\+|gcc_s)\S+) => (\S+)", output_of("ldd", COMMAND)):
+            files[f"usr/local/lib/{library}"] = path
+        environment = {"LD_LIBRARY_PATH": "/usr/local/lib", **environment}
+        for path in ("etc", "usr/local/bin", "usr/local/lib", "dev", "proc", *volumes):
             (root / path.lstrip("/")).mkdir(parents=True, exist_ok=True)
         for path in files:
             (root / path).touch()

@@ -20,7 +20,7 @@ def jars(*artifacts: str) -> str:
                                            f"<version>1</version><dependencies>{listed}</dependencies></project>")
         # Its own downloads, because Maven does not lock its cache against other tests.
         output_of("mvn", "--batch-mode", "--quiet", f"-DoutputDirectory={directory}", f"-Dmaven.repo.local={directory}/cache",
-                  "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies", cwd=directory)
+                  "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies", cwd=directory)
 
     return f"{cached('jars', artifacts, download)}/*"
 

@@ -13,6 +13,6 @@ def has_node() -> bool:
 def built(language: str, directory: Path) -> Path:
     """Packs the binaries of the build, and returns the package's file in `directory`."""
     if language == "node" and not (has_node() and (BUILD / "bindings/libquorumlock.node").exists()):
-        lacks("Node.js 18 or newer, with npm and its headers")
+        lacks("Node.js 26 or newer, with npm and its headers")
     printed = output_of(ROOT / "bindings" / language / "build", BUILD / "bindings/libquorumlock.so", "", directory)
     return Path(printed.splitlines()[-1])

@@ -49,7 +49,7 @@ def command(version):
         if version in PACKAGES:
             output_of("bash", "-c", f"source tools/lib.sh && need_packages {PACKAGES[version]}", cwd=ROOT)
         # Without optimisation, clang compiles faster than gcc.
-        compiler = ["-DCMAKE_CXX_COMPILER=clang++"] if shutil.which("clang++") else []
+        compiler = ["-DCMAKE_CXX_COMPILER=clang++-22"] if shutil.which("clang++-22") else []
         with tempfile.TemporaryDirectory(dir=directory) as work:
             output_of("cmake", "-S", sources(version), "-B", work, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
                       "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w", *compiler,

@@ -30,7 +30,7 @@ def test_ccache_notices_each_change_of_a_precompiled_header(tmp_path, monkeypatc
     for name, value in {"CCACHE_DIR": tmp_path / "cache", "CCACHE_BASEDIR": tmp_path}.items():
         monkeypatch.setenv(name, str(value))
     (tmp_path / "CMakeLists.txt").write_text(f"""
-        cmake_minimum_required(VERSION 3.22)
+        cmake_minimum_required(VERSION 4.4)
         project(trial CXX)
         include("{ROOT}/cmake/target_options.cmake")
         # Otherwise ccache ignores files that are as new as these.
@@ -70,7 +70,7 @@ def test_each_entry_runs_at_one_level_and_the_slow_ones_run_weekly(tmp_path):
         return re.findall(r"Test +#\d+: (\S+)", output_of("ctest", "--preset", preset, "-N", cwd=tmp_path))
 
     assert sorted(entries("everyday") + entries("ci") + entries("full")) == sorted(entries("release"))
-    slow = {"checks.current_gcc", "sim.lua54", "dapr.case", "install.test_gcc_12.ci",
+    slow = {"sim.lua54", "dapr.case", "install.test_gcc_12.ci",
             *(name for name in entries("full") if name.startswith("upgrade."))}
     assert slow <= set(entries("weekly")) < set(entries("full"))
 

@@ -101,7 +101,7 @@ class TestInterface(OnServers):
 
     def test_exit_codes_and_json_keys_are_the_same(self):
         keys = set()
-        for (line, code, old), (_, _, new) in zip(list(self.session(self.old)), list(self.session(NEW))):
+        for (line, code, old), (_, _, new) in zip(list(self.session(self.old)), list(self.session(NEW)), strict=False):
             if code is not None:
                 assert (old.returncode, new.returncode) == (code, code), (old, new)
             # "notices" is there only while there is news, and the versions differ in what is news.

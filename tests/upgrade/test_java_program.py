@@ -20,7 +20,7 @@ FRAMEWORKS = ("net.javacrumbs.shedlock:shedlock-core:6.6.1", "org.springframewor
               "org.springframework.integration:spring-integration-core:6.5.10", "org.springframework.boot:spring-boot-health:4.2.0")
 # From version 0.8.0 on, the registry is compiled against this.
 INTEGRATION_7 = ("net.javacrumbs.shedlock:shedlock-core:6.6.1", "org.springframework.integration:spring-integration-core:7.2.0")
-JAPICMP = "com.github.siom79.japicmp:japicmp:0.23.1"
+JAPICMP = "com.github.siom79.japicmp:japicmp:0.27.0"
 
 # For each program: its version, what it prints, the locks that its exit frees, and those that it leaves.
 PROGRAMS = {

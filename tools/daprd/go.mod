@@ -1,6 +1,6 @@
 module quorumlock/daprd
 
-go 1.24.6
+go 1.27
 
 require (
 	github.com/dapr/components-contrib v1.16.0

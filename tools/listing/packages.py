@@ -30,7 +30,7 @@ def python_function(node: ast.FunctionDef | ast.AsyncFunctionDef, name: str) -> 
     for call in calls(name, names, required):
         yield call, text_of(node.returns)
     defaults = [*[None] * required, *arguments.defaults, *arguments.kw_defaults]
-    for argument, default in zip(positional + arguments.kwonlyargs, defaults):
+    for argument, default in zip(positional + arguments.kwonlyargs, defaults, strict=False):
         if default is not None:
             yield f"{name}(..., {argument.arg}=)", f"{text_of(argument.annotation)} = {text_of(default)}"
         elif argument in arguments.kwonlyargs:

@@ -67,8 +67,7 @@ def test_losing_the_lock_cancels_the_body(run, locks, servers, name):
                 await forever()
         assert isinstance(error.value.__cause__, asyncio.CancelledError)
         await asyncio.sleep(0)  # The task was cancelled only once.
-        if sys.version_info >= (3, 11):
-            assert asyncio.current_task().cancelling() == 0
+        assert asyncio.current_task().cancelling() == 0
 
     run(main())
 
@@ -106,7 +105,6 @@ def test_a_cancel_from_outside_passes_through(run, locks, servers, name):
     run(main())
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="Task.uncancel() is new in Python 3.11")
 @pytest.mark.short_ttl
 def test_a_cancel_from_outside_wins_over_a_loss(run, locks, servers, name):
     async def main():

@@ -15,7 +15,7 @@ CONDA = {"x86_64": "linux-64", "aarch64": "linux-aarch64"}
 
 def pytest_directory():
     """Pure Python, so the interpreters of all targets can use it."""
-    wanted = "pytest==8.3.4"
+    wanted = "pytest==9.2.0"
     return cached("pytest", wanted, lambda to: run(sys.executable, "-m", "pip", "install", "--target", to, wanted))
 
 
@@ -42,7 +42,7 @@ def loader(target):
 def interpreter(target, name):
     """`python3` or `node`, for glibc. Neither Debian nor conda-forge has them for musl."""
     if not emulator(target.processor):
-        return [*loader(target), conda("python=3.12", "nodejs=20") / "bin" / name]
+        return [*loader(target), conda("python=3.15", "nodejs=26") / "bin" / name]
     root = debian.root(DEBIAN[target.processor], "python3", "nodejs")
     return [*emulator(target.processor), "-L", root, root / "usr/bin" / name]
 

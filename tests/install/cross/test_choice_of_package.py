@@ -37,9 +37,9 @@ def wheel(platform, to, python="3.12"):
 
 
 @pytest.mark.parametrize(("platform", "python", "files"), [
-    ("win_amd64", "3.9", {"libquorumlock.dll", "quorumlock.exe"}),
-    ("macosx_13_0_arm64", "3.9", {"libquorumlock.dylib", "quorumlock"}),
-    ("macosx_26_0_arm64", "3.14", {"libquorumlock.dylib", "quorumlock"}),
+    ("win_amd64", "3.15", {"libquorumlock.dll", "quorumlock.exe"}),
+    ("macosx_13_0_arm64", "3.15", {"libquorumlock.dylib", "quorumlock"}),
+    ("macosx_26_0_arm64", "3.15", {"libquorumlock.dylib", "quorumlock"}),
 ])
 def test_pip_accepts_the_wheel(tmp_path, platform, python, files):
     names = {name.rpartition("/")[2] for name in wheel(platform, tmp_path, python).namelist()}

@@ -1,7 +1,8 @@
 """The wheel and the npm package under Wine, in conda-forge's Python and Node.js for Windows. The servers run on Linux.
 
 Both are installed in a directory with spaces and letters that are not ASCII.
-$WINDOWS_PYTHON and $WINDOWS_NODE choose other versions. Python 3.14 cannot make a virtual environment under Wine 8.
+$WINDOWS_PYTHON and $WINDOWS_NODE choose other versions. Python 3.14 cannot make a virtual environment under Wine 8,
+so these are older than the versions that the packages require.
 """
 
 import os
@@ -72,10 +73,10 @@ def python(wine, tmp_path_factory):  # noqa: F811
     wine = [word.replace("WINEDLLOVERRIDES=", "WINEDLLOVERRIDES=wbemprox,") for word in wine]
     home = tmp_path_factory.mktemp("python") / "Jürgen's 项目"
     run(sys.executable, "-m", "pip", "download", "--only-binary=:all:", "--platform", "win_amd64", "--python-version", PYTHON,
-        "--dest", home / "wheels", "pytest==8.3.4", "colorama", "anyio", "exceptiongroup", "tomli", "gevent", "cffi")
+        "--dest", home / "wheels", "pytest==9.2.0", "colorama", "anyio", "exceptiongroup", "tomli", "gevent", "cffi")
     Interpreter([*wine, from_conda(f"python={PYTHON}") / "python.exe"], home, "python").run("-m", "venv", "venv")
     its = Interpreter([*wine, home / "venv/Scripts/python.exe"], home, "python")
-    its.run("-m", "pip", "install", "--no-compile", "--no-index", "--find-links", on_drive(PACKAGES), "--find-links", "wheels",
+    its.run("-m", "pip", "install", "--no-compile", "--no-index", "--ignore-requires-python", "--find-links", on_drive(PACKAGES), "--find-links", "wheels",
             "quorumlock", "pytest", "anyio", "gevent")
     return its
 

@@ -25,6 +25,7 @@ import pytest
 from cache import cached, run
 from containers import PATH, Network
 from debian_files import unpacked
+from other_servers import from_conda
 from project import ROOT, output_of, until
 from release_steps import ADDRESS, VERSION, check_out, run_step
 
@@ -74,6 +75,10 @@ def network(directory):
 def home(directory):
     """The home directory of the user who installs, with the first programs of the guides."""
     return shutil.copytree(ROOT / "examples/guides", directory / "home", ignore=shutil.ignore_patterns("[Gg]uides.*", "Patterns.cs"))
+
+
+def home_of(program):
+    return Path(shutil.which(program)).resolve().parents[1]
 
 
 def succeeded(ended):
@@ -135,7 +140,7 @@ def test_pip(workspace, network, home):
         run(sys.executable, "-m", "venv", "--without-pip", to)
         run(sys.executable, "-m", "pip", "--python", to / "bin/python", "install", "--no-compile", *wanted)
 
-    wanted = ("twine==6.*", "readme-renderer[md]", "pypiserver==2.*")
+    wanted = ("twine==7.*", "readme-renderer[md]", "pypiserver==2.*")
     tools = cached("pypi", (sys.version, wanted), install) / "bin"
     [wheel] = workspace.glob("dist/*manylinux_2_28_x86_64.whl")
     metadata = zipfile.ZipFile(wheel).read(f"quorumlock-{VERSION}.dist-info/METADATA").decode()
@@ -147,16 +152,16 @@ def test_pip(workspace, network, home):
     succeeded(network.run(tools / "twine", "check", "--strict", *workspace.glob("dist/*.whl")))
     succeeded(network.run(tools / "twine", "upload", "--repository-url", f"http://127.0.0.1:{PYPI}", "-u", "owner", "-p", "test",
                           *workspace.glob("dist/*.whl")))
-    check_locks(network, as_user(network, unpacked(*BASE, "python3-venv"), home, """
-        python3 -m venv venv
+    check_locks(network, as_user(network, unpacked(*BASE), home, """
+        /python/bin/python3 -m venv venv
         venv/bin/pip install quorumlock
         venv/bin/python hello.py
         venv/bin/quorumlock run orders:42 --wait 1m -- sh -c 'echo fencing token $QUORUMLOCK_FENCE'
-        """, PIP_INDEX_URL=f"http://127.0.0.1:{PYPI}/simple"), count=2)
+        """, {"python": from_conda("python", "3.15").parents[1]}, PIP_INDEX_URL=f"http://127.0.0.1:{PYPI}/simple"), count=2)
 
 
 def test_npm(workspace, network, home):
-    wanted = "verdaccio@6.1.6"
+    wanted = "verdaccio@6.10.4"
     tools = cached("verdaccio", wanted, lambda to: run("npm", "install", "--ignore-scripts", "--no-audit", "--prefix", to, wanted))
     (network.directory / "registry.yaml").write_text(json.dumps({
         "storage": "storage", "listen": f"127.0.0.1:{NPM}", "max_body_size": "100mb", "uplinks": {}, "web": {"enable": False},
@@ -165,7 +170,8 @@ def test_npm(workspace, network, home):
     (home / ".npmrc").write_text(f"registry=http://127.0.0.1:{NPM}/\naudit=false\nupdate-notifier=false\n")
     (network.directory / ".npmrc").write_text((home / ".npmrc").read_text() + f"//127.0.0.1:{NPM}/:_authToken=test\n")
     publish(network, workspace, "Publish to npm")
-    check_locks(network, as_user(network, unpacked(*BASE, "npm"), home, "npm install quorumlock; node hello.mjs"))
+    check_locks(network, as_user(network, unpacked(*BASE), home, "PATH=/node/bin:$PATH; node /node/bin/npm install quorumlock; node hello.mjs",
+                                 {"node": from_conda("nodejs", "26").parents[1]}))
     check_readme((home / "node_modules/quorumlock/README.md").read_text())
     for name in ("quorumlock", "@quorumlock/linux-x64-glibc"):
         package = json.loads((home / "node_modules" / name / "package.json").read_text())
@@ -242,11 +248,11 @@ def test_maven(workspace, network, home):
         <groupId>test</groupId><artifactId>test</artifactId><version>1</version><dependencies><dependency>
         <groupId>{GROUP}</groupId><artifactId>quorumlock-shedlock</artifactId><version>{VERSION}</version>
         </dependency></dependencies></project>""")
-    check_locks(network, as_user(network, unpacked(*BASE, "maven", "default-jdk-headless"), home, """
-        PATH=$JAVA_HOME/bin:/usr/share/maven/bin:$PATH
-        mvn --batch-mode --quiet --settings settings.xml org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+    check_locks(network, as_user(network, unpacked(*BASE, "zlib1g"), home, """
+        PATH=$JAVA_HOME/bin:/maven/bin:$PATH
+        mvn --batch-mode --quiet --settings settings.xml org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
         java -cp 'target/dependency/*' Hello.java
-        """, JAVA_HOME="/usr/lib/jvm/default-java", JAVA_TOOL_OPTIONS=" ".join(maven.JAVA[1:])))
+        """, {"jdk": home_of("java"), "maven": home_of("mvn")}, JAVA_HOME="/jdk", JAVA_TOOL_OPTIONS=" ".join(maven.JAVA[1:])))
 
 
 def test_the_contents_of_the_image_lock_over_tls(workspace, network, home):

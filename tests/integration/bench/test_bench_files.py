@@ -9,8 +9,10 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
 
 import pytest
+from cache import cached
 from project import COMMAND, lacks, output_of
 
 
@@ -22,11 +24,12 @@ def run(tmp_path):
 
 
 def read_log(log):
-    try:
-        from hdrh.histogram import HdrHistogram
-        from hdrh.log import HistogramLogReader
-    except ModuleNotFoundError:
-        lacks("hdrhistogram, which has no wheel for this Python or processor")
+    # Not in requirements.txt: it has no wheel for Python 3.15, and its build needs Python's headers.
+    wanted = "hdrhistogram==0.10.8"
+    sys.path.append(str(cached("hdrhistogram", (wanted, sys.version),
+                               lambda to: output_of(sys.executable, "-m", "pip", "install", "--target", to, wanted))))
+    from hdrh.histogram import HdrHistogram
+    from hdrh.log import HistogramLogReader
 
     def new():
         return HdrHistogram(1, 2**40 - 1, 2)

@@ -243,7 +243,7 @@ def test_the_check_before_a_failover_finds_a_primary_that_cannot_replicate(serve
 
     def settings(of):
         reply = of.command(*check)
-        return dict(zip(reply[::2], reply[1::2]))
+        return dict(zip(reply[::2], reply[1::2], strict=False))
 
     for each in server, replica:
         each.command("ACL", "SETUSER", "copier", "on", ">secret", "+@all")

@@ -458,7 +458,7 @@ def too_many_clients(world, tls):
     (world.start_tls if tls else world.start)("--maxclients", "1")
     world.limit = "1s"
     idle = [world.enter_context(socket.socket(socket.AF_UNIX)) for _ in world.servers]
-    for connection, server in zip(idle, world.servers):
+    for connection, server in zip(idle, world.servers, strict=False):
         time.sleep(0.2)  # The server must notice that the previous client has left.
         connection.connect(server.socket)
     yield Diagnosis("max number of clients|closed during the TLS handshake", "maxclients")

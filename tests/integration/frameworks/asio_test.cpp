@@ -17,7 +17,7 @@ namespace {
 namespace net = QUORUMLOCK_ASIO;
 using namespace std::chrono_literals;
 
-// Before any co_spawn() of a Result, this must not be ambiguous. .ci/current_gcc checks it too.
+// Before any co_spawn() of a Result, this must not be ambiguous.
 struct Overloaded {
     static bool take(const Result<void>& result);
     static int take(const Result<int>& result);

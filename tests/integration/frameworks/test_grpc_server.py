@@ -18,7 +18,7 @@ from project import BUILD, COMMAND, ROOT, lacks, output_of, until
 from redis_servers import HOST, Servers, free_port
 
 pytestmark = [pytest.mark.ci, pytest.mark.weekly]
-GRPCIO = "grpcio==1.85.1"
+GRPCIO = "grpcio==1.86.1"
 POOL_THREADS = 4
 # The triggers are the judge's witness. A holder's work begins with its INSERT, even a rejected one, and ends with its write.
 SCHEMA = """

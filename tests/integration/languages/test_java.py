@@ -17,7 +17,6 @@ import pytest
 from cache import CACHE
 from deployments import Cluster, running
 from maven import JAVA, compiled, jars
-from other_servers import from_conda
 from project import BUILD, ROOT, lacks, output_of, until
 from redis_servers import HOST, Server, Servers, free_port
 
@@ -33,15 +32,8 @@ def _tools():
         lacks("a JDK, Maven and the target quorumlock_jni")
 
 
-def jdk_with_virtual_threads():
-    for release in Path("/usr/lib/jvm").glob("*/release"):
-        if int(re.search(r'JAVA_VERSION="(\d+)', release.read_text())[1]) >= 21:
-            return release.parent
-    return from_conda("openjdk", "21").parents[1]
-
-
 def test_package(tmp_path):
-    print(output_of(ROOT / "bindings/java/test", f"-Dnatives={NATIVES}", f"-Doutput={tmp_path}", f"-DnewJdk={jdk_with_virtual_threads()}"))
+    print(output_of(ROOT / "bindings/java/test", f"-Dnatives={NATIVES}", f"-Doutput={tmp_path}"))
 
 
 @pytest.mark.full

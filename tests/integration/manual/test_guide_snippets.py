@@ -82,7 +82,7 @@ def as_function(code, name):
 def program(tmp_path_factory):
     path = tmp_path_factory.mktemp("snippets") / "program"
     names = [f"snippet{i}" for i in range(len(SNIPPETS))]
-    text = PRELUDE + "".join(map(as_function, SNIPPETS.values(), names))
+    text = PRELUDE + "".join(map(as_function, SNIPPETS.values(), names, strict=False))
     text += f"const std::array snippets{{{', '.join(names)}}};" + MAIN
     output_of("g++", "-std=c++20", f"-I{ROOT}/include", "-xc++", "-", "-o", path, f"-L{BUILD}", f"-Wl,-rpath,{BUILD}",
               "-Wl,-S", "-lquorumlock", "-pthread", *output_of("pkg-config", "--libs", "libuv", "hiredis", "openssl").split(),

@@ -133,7 +133,7 @@ def python(place):
 
 @pytest.fixture(scope="module")
 def fastapi(python):
-    wanted = ("fastapi==0.170.4", "uvicorn==0.58.0")
+    wanted = ("fastapi==0.171.0", "uvicorn==0.59.1")
     packages = cached("fastapi", (wanted, sys.version), lambda to: output_of(
         sys.executable, "-m", "pip", "install", "--quiet", "--target", to, *wanted))
     return ["env", f"PYTHONPATH={packages}", *python]
@@ -156,7 +156,7 @@ def node(place):
 
 @pytest.fixture(scope="module")
 def nest(node, place):
-    wanted = ("@nestjs/core@11", "@nestjs/common@11", "reflect-metadata@0.2", "rxjs@7")
+    wanted = ("@nestjs/core@12", "@nestjs/common@12", "reflect-metadata@0.2", "rxjs@7")
     packages = cached("nest", wanted, lambda to: output_of("npm", "install", "--no-audit", "--no-fund", "--prefix", to, *wanted))
     (place / "node_modules/@nestjs").symlink_to(packages / "node_modules/@nestjs")
     return node

@@ -145,6 +145,7 @@ TEST_F(ClusterMembers, a_waiting_question_that_an_earlier_answer_gives_up_stays_
     for (std::uint32_t tag = 3; tag <= 5; ++tag) inspect(tag);
     env.advance(s(1));
     std::vector<std::uint32_t> tags;
+    tags.reserve(heard.size());
     for (const Heard& each : heard) tags.push_back(each.tag);
     EXPECT_THAT(tags, ::testing::ElementsAre(1, 3, 4, 5));
 }

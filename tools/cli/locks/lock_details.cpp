@@ -92,6 +92,7 @@ std::vector<std::string> holder_row(const LockHolder& holder) {
 
 std::string holders_table(const LockDetails& details) {
     std::vector<std::vector<std::string>> rows;
+    rows.reserve(details.readers.size() + details.slots.size());
     for (const LockHolder& reader : details.readers) rows.push_back(holder_row(reader));
     for (const auto& [slot, holder] : details.slots) {
         rows.push_back(holder_row(holder));

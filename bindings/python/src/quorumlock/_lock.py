@@ -336,8 +336,7 @@ class CancelOnLoss:
         self._task, self._name = task, lock.name
         self._cancelled = False
         self._ended = False
-        if sys.version_info >= (3, 11):
-            self._earlier_cancels = task.cancelling()
+        self._earlier_cancels = task.cancelling()
         self._loop = lock._connection.running_loop()
         self._lost: _c.Ticket = _c.lost(lock._lock)
         self._loop.done(self._lost).add_done_callback(self._on_done)
@@ -354,8 +353,7 @@ class CancelOnLoss:
         self._loop.forget(self._lost)
         if not self._cancelled:
             return None
-        # Before Python 3.11, a cancel from outside at the same time cannot be noticed.
-        if sys.version_info >= (3, 11) and self._task.uncancel() > self._earlier_cancels:
+        if self._task.uncancel() > self._earlier_cancels:
             return None
         lost = LockLost(f"the lock {self._name!r} was lost: another client may hold it now")
         return lost if isinstance(error, CancelledError) else None

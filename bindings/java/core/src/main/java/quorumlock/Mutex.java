@@ -238,6 +238,6 @@ public class Mutex implements Lock {
     }
 
     private static long owner() {
-        return Thread.currentThread().getId();
+        return Thread.currentThread().threadId();
     }
 }

@@ -13,6 +13,7 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 
 /** Loads the native library from the jar. */
+@SuppressWarnings("restricted")
 final class NativeLibrary {
     private static final String FILE = System.mapLibraryName("quorumlock_jni");
     private static boolean loaded;

@@ -100,10 +100,7 @@ class JvmTest extends WithServers {
 
     @Test
     void tenThousandVirtualThreadsWaitOnOneCarrier() throws Exception {
-        String other = System.getProperty("newJdk");
-        need(other != null || Runtime.version().feature() >= 21, "a JDK from version 21 on: pass -DnewJdk=DIRECTORY");
-        Path jdk = other == null ? THIS_JDK : Path.of(other);
-        assertThat(run(jdk, "virtual", "--enable-native-access=ALL-UNNAMED", "-Djdk.virtualThreadScheduler.parallelism=1",
+        assertThat(run(THIS_JDK, "virtual", "--enable-native-access=ALL-UNNAMED", "-Djdk.virtualThreadScheduler.parallelism=1",
                 "-Djdk.virtualThreadScheduler.maxPoolSize=1")).endsWith("300 turns\nexit code 0");
     }
 }
