@@ -406,7 +406,8 @@ class Cluster(Deployment):
     def close_slot(self, slot: int, old: Place, new: Place) -> None:
         """The receiver comes first, so that the slot always has an owner."""
         # A receiver that has not heard of the sender's last epoch keeps a smaller one. It then loses the slot again, and deletes its keys.
-        until(lambda: self.epoch(new, "current") >= self.epoch(old, "my"))
+        # Of two equal epochs, the cluster may raise the sender's, with the same result.
+        until(lambda: self.epoch(new, "current") >= self.epoch(old, "my") != self.epoch(new, "my"))
         assert self.set_slot(new, slot, "NODE", new) == "OK"
         for place in dict.fromkeys([old, *self.primaries()]):
             self.set_slot(place, slot, "NODE", new)  # A primary that has lost its last slot refuses, as a replica.
