@@ -282,8 +282,9 @@ class [[nodiscard]] Result {
     T& checked() {
         if (!has_value()) detail::stop_without_value(*error_);
         // A destroyed optional fails the assertions of the standard library, which gcc turns on in
-        // debug builds. Every implementation keeps the value at the beginning.
-        if constexpr (std::is_same_v<T, LockService>) return *reinterpret_cast<T*>(&value_);
+        // debug builds. Every implementation of std::optional stores the value at offset 0.
+        if constexpr (std::is_same_v<T, LockService>)
+            return *static_cast<T*>(static_cast<void*>(&value_));
         return *value_;
     }
     // While the program exits, a thread may still reach a static LockService through its Result. A
