@@ -28,7 +28,7 @@ if(QUORUMLOCK_TESTS)
     quorumlock_first_target(gmock GTest::gmock)
     # Otherwise CMake tries names such as python3.10 first, and gives up at pyenv's shim of a version that is not selected.
     set(Python3_FIND_UNVERSIONED_NAMES FIRST)
-    find_package(Python3 3.8 QUIET COMPONENTS Interpreter)
+    find_package(Python3 3.15 QUIET COMPONENTS Interpreter)
     find_package(CLI11 QUIET)
     if(PKG_CONFIG_FOUND)
         pkg_check_modules(QUORUMLOCK_SQLITE QUIET IMPORTED_TARGET sqlite3>=3.25)  # window functions
@@ -36,7 +36,7 @@ if(QUORUMLOCK_TESTS)
         pkg_search_module(QUORUMLOCK_LUA QUIET IMPORTED_TARGET lua5.1 lua-5.1)
         pkg_search_module(QUORUMLOCK_LUA54 QUIET IMPORTED_TARGET lua5.4 lua-5.4 lua>=5.4)
     endif()
-    quorumlock_decide(TESTS gmock "GoogleTest with GoogleMock" Python3_FOUND "Python 3" CLI11_FOUND CLI11
+    quorumlock_decide(TESTS gmock "GoogleTest with GoogleMock" Python3_FOUND "Python 3.15" CLI11_FOUND CLI11
                       QUORUMLOCK_SQLITE_FOUND SQLite QUORUMLOCK_LUA_FOUND "Lua 5.1" QUORUMLOCK_LUA54_FOUND "Lua 5.4")
 endif()
 if(QUORUMLOCK_BENCHMARKS)

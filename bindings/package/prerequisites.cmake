@@ -66,6 +66,7 @@ if(QUORUMLOCK_TOOLS)
 endif()
 if(NOT SKBUILD)
     include(${CMAKE_CURRENT_LIST_DIR}/node_headers.cmake)
-    quorumlock_need(QUORUMLOCK_NODE_HEADERS "the headers of Node.js" libnode-dev nodejs-devel nodejs-dev node)
+    quorumlock_need(QUORUMLOCK_NODE_HEADERS "the headers of Node.js 26 or newer (its official builds have them)"
+                    libnode-dev nodejs-devel nodejs-dev node)
 endif()
 quorumlock_stop_if_missing()

@@ -24,7 +24,8 @@ OPENSSL_OPTIONS = [
         "argon2 aria bf blake2 camellia cast cmac dh dsa ec2m gost idea md4 mdc2 ocb rc2 rc4 rmd160 seed siphash siv "
         "slh-dsa sm2 sm3 sm4 whirlpool").split()),
 ]
-LIBUV_OPTIONS = ["-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-O2 -s", "-DBUILD_TESTING=OFF"]
+# Debian's libuv asks for the policies of CMake 3.4, which CMake 4 lacks.
+LIBUV_OPTIONS = ["-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-O2 -s", "-DBUILD_TESTING=OFF", "-DCMAKE_POLICY_VERSION_MINIMUM=3.5"]
 LIBUV_WINDOWS_LIBRARIES = ["psapi", "user32", "advapi32", "iphlpapi", "userenv", "ws2_32", "dbghelp", "ole32", "shell32"]
 HIREDIS_FILES = ["alloc.c", "read.c", "sds.c"]  # We use only its parser.
 

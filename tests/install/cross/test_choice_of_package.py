@@ -29,7 +29,7 @@ LOCK = "require('quorumlock').connect('memory:').using('r', (lock) => console.lo
 
 # ---- pip ----
 
-def wheel(platform, to, python="3.12"):
+def wheel(platform, to, python="3.15"):
     run(sys.executable, "-m", "pip", "download", "--no-index", "--find-links", PACKAGES, "--only-binary=:all:",
         "--platform", platform, "--python-version", python, "--dest", to, "quorumlock")
     [found] = to.glob("*.whl")
