@@ -397,8 +397,8 @@ def jar():
 def java(wine, jar, tmp_path_factory):
     to = tmp_path_factory.mktemp("java")
     # This Java cannot read the jar's classes, so it takes only the DLL from there.
-    run("javac", "--release", "24", "-d", to, SOURCES / "Locks.java", *ROOT.glob("bindings/java/core/src/main/java/**/*.java"))
-    return [*wine, windows_runtime(("openjdk=24",), "java.exe"), "--enable-native-access=ALL-UNNAMED", "-cp", f"{to};{jar}", "Locks"]
+    run("javac", "--release", "21", "-d", to, SOURCES / "Locks.java", *ROOT.glob("bindings/java/core/src/main/java/**/*.java"))
+    return [*wine, windows_runtime(("openjdk=21",), "java.exe"), "--enable-native-access=ALL-UNNAMED", "-cp", f"{to};{jar}", "Locks"]
 
 
 @pytest.mark.parametrize("ending", [[], ["exit"]], ids=["returns", "calls_exit"])

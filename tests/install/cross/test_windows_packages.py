@@ -73,7 +73,7 @@ def python(wine, tmp_path_factory):  # noqa: F811
     wine = [word.replace("WINEDLLOVERRIDES=", "WINEDLLOVERRIDES=wbemprox,") for word in wine]
     home = tmp_path_factory.mktemp("python") / "Jürgen's 项目"
     run(sys.executable, "-m", "pip", "download", "--only-binary=:all:", "--platform", "win_amd64", "--python-version", PYTHON,
-        "--dest", home / "wheels", "pytest==9.2.0", "colorama", "anyio", "exceptiongroup", "tomli", "gevent", "cffi")
+        "--dest", home / "wheels", "pytest==9.2.0", "colorama", "anyio", "typing_extensions", "gevent", "cffi")
     Interpreter([*wine, from_conda(f"python={PYTHON}") / "python.exe"], home, "python").run("-m", "venv", "venv")
     its = Interpreter([*wine, home / "venv/Scripts/python.exe"], home, "python")
     its.run("-m", "pip", "install", "--no-compile", "--no-index", "--ignore-requires-python", "--find-links", on_drive(PACKAGES), "--find-links", "wheels",
