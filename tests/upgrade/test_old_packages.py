@@ -72,7 +72,8 @@ def test_python(version, directory):
     interpreter = directory / "bin/python"
     output_of(sys.executable, "-m", "pip", "--python", interpreter, "install", "--quiet", "--no-compile",
               "-c", ROOT / "tests/constraints.txt", "pytest", "anyio", "uvloop", "gevent", "pyuwsgi", built("python", directory))
-    output_of(interpreter, "-m", "pytest", "-q", "-p", "no:cacheprovider",
+    # As in today's pyproject.toml: some tests fork beside threads on purpose, and Python warns about that.
+    output_of(interpreter, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-W", "ignore:This process:DeprecationWarning",
               *(f"--deselect=tests/{name}" for name in CORRECTED["python"] if version not in releases.since("0.7.0")),
               cwd=old_bindings(version, directory) / "python")
 
