@@ -307,12 +307,21 @@ def test_a_mutex_that_comes_after_its_timeout_is_released(locks, name, way, limi
     asyncio.run(main())
 
 
-def test_a_mutex_that_a_task_has_received_from_a_thread_stays_held(locks, name):
+@pytest.mark.parametrize("thread_is_first", [False, True])
+def test_a_mutex_that_a_task_has_received_from_a_thread_stays_held(locks, name, thread_is_first):
+    class Pool(ThreadPoolExecutor):
+        def submit(self, *arguments):
+            future = super().submit(*arguments)
+            if thread_is_first:
+                future.result()
+            return future
+
     async def start_up():
         mutex = locks.lock(name)
         assert await asyncio.to_thread(mutex.acquire)
 
     async def main():
+        asyncio.get_running_loop().set_default_executor(Pool())
         await asyncio.create_task(start_up())
         await asyncio.sleep(2)
         assert locks.lock(name).locked()

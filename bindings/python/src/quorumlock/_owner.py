@@ -35,6 +35,7 @@ class Receiver:
         self.has_left = False
         self._task, self._loop = weakref.ref(task), task.get_loop()
         self._awaited: object = None
+        self._granted = self._was_waiting = False
         self._in_loop(self._note)
 
     @staticmethod
@@ -44,6 +45,7 @@ class Receiver:
         return Receiver(task) if task is not None and on_other_thread else None
 
     def on_granted(self) -> None:
+        self._granted = True
         self._in_loop(self._compare)
 
     def _in_loop(self, function: Callable[[], None]) -> None:
@@ -60,11 +62,13 @@ class Receiver:
         return awaited
 
     def _note(self) -> None:
+        # If the thread is quicker, the task gets the result without yielding, and may have ended by now.
+        self._was_waiting = not self._granted
         self._awaited = self._now_awaited()
 
     def _compare(self) -> None:
         awaited, self._awaited = self._awaited, None
-        self.has_left = awaited is None or awaited is not self._now_awaited()
+        self.has_left = self._was_waiting and (awaited is None or awaited is not self._now_awaited())
 
 
 class _Stamp:
