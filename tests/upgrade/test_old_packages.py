@@ -47,6 +47,8 @@ ONE_SERVER_LAGS = {
 }
 # As in today's greenlets.py: libev may reopen its epoll descriptor, which that test's limit forbids.
 NO_EPOLL = {'\nif kind == "eventlet":': '\nif kind == "no-descriptors": green.config.libev_backend = "select"\nif kind == "eventlet":'}
+# As in the tests of all later releases: CPython may print a KeyError if a signal interrupts the start of the log's thread.
+LOG_THREAD_RUNS = {'connect("memory:")\n    for i in range(200):': 'connect("memory:")\n    locks.acquire(name).get().release()\n    for i in range(200):'}
 # A process warns only once, and in the tests of 0.2.0 the garbage of an earlier test may use up that warning.
 ALONE = "a forgotten lock is neither released nor renewed, and there is a warning"
 
@@ -58,7 +60,9 @@ def old_bindings(version, directory):
         place.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / "tests/support/redis_servers.py", place)  # It takes its ports in turn with the other tests.
     old = directory / "old/bindings"
-    changes = CLOSED_IN_A_BLOCK | ONE_SERVER_LAGS | NO_EPOLL | ({} if version in releases.since("0.7.0") else CORRECTED_STEPS | LONGER_TTLS)
+    changes = CLOSED_IN_A_BLOCK | ONE_SERVER_LAGS | NO_EPOLL | LOG_THREAD_RUNS
+    if version not in releases.since("0.7.0"):
+        changes |= CORRECTED_STEPS | LONGER_TTLS
     for path in (old / "scenarios.json", old / "node/tests.mjs", *old.glob("python/tests/test_*.py"), *old.glob("python/tests/apps/greenlets.py")):
         text = path.read_text()
         for before, after in changes.items():
