@@ -64,9 +64,12 @@ if(QUORUMLOCK_TOOLS)
     find_package(CLI11 QUIET)
     quorumlock_need(CLI11_FOUND CLI11 libcli11-dev cli11-devel cli11-dev cli11)
 endif()
+quorumlock_stop_if_missing()
 if(NOT SKBUILD)
     include(${CMAKE_CURRENT_LIST_DIR}/node_headers.cmake)
-    quorumlock_need(QUORUMLOCK_NODE_HEADERS "the headers of Node.js 26 or newer (its official builds have them)"
-                    libnode-dev nodejs-devel nodejs-dev node)
+    # No command is suggested, because a distribution's package may have the headers of an older Node.js.
+    if(NOT QUORUMLOCK_NODE_HEADERS)
+        message(FATAL_ERROR " quorumlock cannot be built without the headers of Node.js 26 or newer. Install an official build of "
+                            "Node.js, which has them, or set the environment variable NODE_HEADERS to the directory of node_api.h.")
+    endif()
 endif()
-quorumlock_stop_if_missing()

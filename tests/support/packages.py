@@ -7,7 +7,7 @@ from project import BUILD, ROOT, lacks, output_of
 
 
 def has_node() -> bool:
-    return all(map(shutil.which, ("node", "npm"))) and int(output_of("node", "--version")[1:].partition(".")[0]) >= 18
+    return all(map(shutil.which, ("node", "npm"))) and int(output_of("node", "--version")[1:].partition(".")[0]) >= 26
 
 
 def built(language: str, directory: Path) -> Path:
