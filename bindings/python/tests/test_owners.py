@@ -307,6 +307,28 @@ def test_a_mutex_that_comes_after_its_timeout_is_released(locks, name, way, limi
     asyncio.run(main())
 
 
+def test_a_mutex_that_a_cancelled_task_gets_while_its_loop_is_busy_is_released(locks, name):
+    cancelled = threading.Event()
+
+    async def request():
+        mutex = locks.lock(name)
+        await asyncio.to_thread(lambda: cancelled.wait() and mutex.acquire())
+
+    async def main():
+        asyncio.get_running_loop().set_default_executor(pool := ThreadPoolExecutor(1))
+        task = asyncio.create_task(request())
+        await asyncio.sleep(0.1)
+        task.cancel()
+        cancelled.set()
+        pool.submit(int).result()  # Blocks the loop until the thread has the lock.
+        await asyncio.wait([task])
+        del task
+        async with locks.acquire(name, wait=20):
+            pass
+
+    asyncio.run(main())
+
+
 @pytest.mark.parametrize("thread_is_first", [False, True])
 def test_a_mutex_that_a_task_has_received_from_a_thread_stays_held(locks, name, thread_is_first):
     class Pool(ThreadPoolExecutor):

@@ -35,7 +35,7 @@ class Receiver:
         self.has_left = False
         self._task, self._loop = weakref.ref(task), task.get_loop()
         self._awaited: object = None
-        self._granted = self._was_waiting = False
+        self._ran_at_grant = self._was_waiting = False
         self._in_loop(self._note)
 
     @staticmethod
@@ -45,7 +45,8 @@ class Receiver:
         return Receiver(task) if task is not None and on_other_thread else None
 
     def on_granted(self) -> None:
-        self._granted = True
+        running = asyncio.current_task(self._loop)
+        self._ran_at_grant = running is not None and running is self._task()
         self._in_loop(self._compare)
 
     def _in_loop(self, function: Callable[[], None]) -> None:
@@ -62,8 +63,8 @@ class Receiver:
         return awaited
 
     def _note(self) -> None:
-        # If the thread is quicker, the task gets the result without yielding, and may have ended by now.
-        self._was_waiting = not self._granted
+        # A task that was still running at the grant can take the result without yielding, and end before this call.
+        self._was_waiting = not self._ran_at_grant
         self._awaited = self._now_awaited()
 
     def _compare(self) -> None:
