@@ -49,6 +49,8 @@ ONE_SERVER_LAGS = {
 NO_EPOLL = {'\nif kind == "eventlet":': '\nif kind == "no-descriptors": green.config.libev_backend = "select"\nif kind == "eventlet":'}
 # As in the tests of all later releases: CPython may print a KeyError if a signal interrupts the start of the log's thread.
 LOG_THREAD_RUNS = {'connect("memory:")\n    for i in range(200):': 'connect("memory:")\n    locks.acquire(name).get().release()\n    for i in range(200):'}
+# As in the tests from 0.12.0 on: Python 3.15 applies `-W error` to its warning about a fork beside threads.
+FORK_IN_A_PROGRAM = {'"error",\n        "-c",': '"error", "-W", "ignore:This process:DeprecationWarning", "-c",'}
 # A process warns only once, and in the tests of 0.2.0 the garbage of an earlier test may use up that warning.
 ALONE = "a forgotten lock is neither released nor renewed, and there is a warning"
 
@@ -60,7 +62,7 @@ def old_bindings(version, directory):
         place.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / "tests/support/redis_servers.py", place)  # It takes its ports in turn with the other tests.
     old = directory / "old/bindings"
-    changes = CLOSED_IN_A_BLOCK | ONE_SERVER_LAGS | NO_EPOLL | LOG_THREAD_RUNS
+    changes = CLOSED_IN_A_BLOCK | ONE_SERVER_LAGS | NO_EPOLL | LOG_THREAD_RUNS | FORK_IN_A_PROGRAM
     if version not in releases.since("0.7.0"):
         changes |= CORRECTED_STEPS | LONGER_TTLS
     for path in (old / "scenarios.json", old / "node/tests.mjs", *old.glob("python/tests/test_*.py"), *old.glob("python/tests/apps/greenlets.py")):
