@@ -243,10 +243,10 @@ def paste(page, arguments, environment, nodes):
             (folder / title).write_text(text, encoding="utf-8")
     lines = "".join(text for language, _, text in blocks if language == "sh").splitlines(keepends=True)
     for line in lines:
-        if "cmake --install" in line:
+        if " --install " in line:
             install_line(arguments, line, folder)
     # What these do, this test has done.
-    lines = [line for line in lines if not line.startswith(("tools/", "cmake -B")) and "cmake --install" not in line]
+    lines = [line for line in lines if not line.startswith(("tools/", "cmake -B")) and " --install " not in line]
     lines = [line for line in lines if "/path/to/clone" not in line]  # These take minutes: see test_ways.py.
     lines = [re.sub(r"bench --seconds \d+", "bench --seconds 1", line) for line in lines]
     ended = subprocess.run(["bash", "-ec", 'eval "$(quorumlock cluster up --export)"\nset -x\n' + "".join(lines)],
