@@ -4,7 +4,7 @@ import pytest
 from conftest import run_python
 
 START = """
-import gc, logging, sys, threading, quorumlock
+import gc, sys, threading, quorumlock
 gc.disable()
 rival = quorumlock.connect(sys.argv[1], restart_guard="off")
 name = sys.argv[2]

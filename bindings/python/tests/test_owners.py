@@ -308,16 +308,17 @@ def test_a_mutex_that_comes_after_its_timeout_is_released(locks, name, way, limi
 
 
 def test_a_mutex_that_a_cancelled_task_gets_while_its_loop_is_busy_is_released(locks, name):
-    cancelled = threading.Event()
+    started, cancelled = threading.Event(), threading.Event()
 
     async def request():
         mutex = locks.lock(name)
-        await asyncio.to_thread(lambda: cancelled.wait() and mutex.acquire())
+        await asyncio.to_thread(lambda: (started.set(), cancelled.wait(), mutex.acquire()))
 
     async def main():
         asyncio.get_running_loop().set_default_executor(pool := ThreadPoolExecutor(1))
         task = asyncio.create_task(request())
-        await asyncio.sleep(0.1)
+        await asyncio.sleep(0)
+        assert started.wait(30)  # Otherwise the cancellation would keep the thread from acquiring.
         task.cancel()
         cancelled.set()
         pool.submit(int).result()  # Blocks the loop until the thread has the lock.
