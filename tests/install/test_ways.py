@@ -167,6 +167,17 @@ def test_missing_system_packages() -> None:
         assert ended.returncode != 0 and "Run: apt-get install libuv1-dev libhiredis-dev\n" in ended.stdout, ended.stdout
 
 
+def test_headers_of_an_older_node() -> None:
+    sources = clone()
+    (headers := pathlib.Path("headers").resolve()).mkdir()
+    (headers / "node_api.h").touch()
+    (headers / "node_version.h").write_text("#define NODE_MAJOR_VERSION 24\n")
+    pathlib.Path("package.json").write_text("{}")
+    ended = subprocess.run([*NPM, sources], env={**os.environ, "NODE_HEADERS": str(headers)},
+                           text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+    assert ended.returncode != 0 and "without the headers of Node.js 26 or newer" in ended.stdout, ended.stdout
+
+
 def test_deb_command() -> None:
     usr = unpack("quorumlock_*.deb")
     check_command(usr / "bin/quorumlock")
