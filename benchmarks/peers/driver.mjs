@@ -27,7 +27,7 @@ const libraries = {
     }
   },
   async 'redis-semaphore'() {
-    const { Mutex, RedlockMutex } = (await import('redis-semaphore')).default
+    const { Mutex, RedlockMutex } = await import('redis-semaphore')
     const servers = await clients()
     return async (name, body) => {
       const mutex = servers.length === 1 ? new Mutex(servers[0], name) : new RedlockMutex(servers, name)
