@@ -25,7 +25,7 @@ def jars(*artifacts: str) -> str:
     return f"{cached('jars', artifacts, download)}/*"
 
 
-def compiled(sources: Iterable[Path], class_path: str, directory: Path) -> Path:
+def compiled(sources: Iterable[Path], class_path: str, directory: Path, *options: str) -> Path:
     output_of("javac", *(f"-J{option}" for option in JAVA[1:]), "-proc:none", "-encoding", "UTF-8", "-parameters", "-cp", class_path,
-              "-d", directory, *sources)
+              "-d", directory, *options, *sources)
     return directory

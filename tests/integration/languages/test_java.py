@@ -162,7 +162,8 @@ def program(name, repository, directory, boot, shedlock):
     path = ":".join([*ours, jars(f"org.springframework.boot:spring-boot-starter-integration:{boot}",
                                  f"org.springframework.boot:spring-boot-starter-data-redis:{boot}",
                                  *([f"net.javacrumbs.shedlock:shedlock-spring:{shedlock}"] if shedlock else []))])
-    classes = compiled([Path(__file__).parent / f"java/{name}.java"], path, directory / "classes")
+    # Spring Boot 3.0 cannot parse the class files of Java 25, so its users compile for 17.
+    classes = compiled([Path(__file__).parent / f"java/{name}.java"], path, directory / "classes", "--release", "17")
     return [*JAVA, "-cp", f"{classes}:{path}", f"{name.lower()}.{name}"]
 
 
