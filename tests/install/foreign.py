@@ -42,7 +42,7 @@ def static_openssl_1() -> Path:
 def static_hiredis_1() -> Path:
     """A prefix with libhiredis.a. Debian 12 and conda-forge have none of 1.x, but its makers' Python package has the sources."""
     def build(to: Path) -> None:
-        run(sys.base_prefix + "/bin/python3", "-m", "pip", "download", "--no-deps", "--no-binary", "hiredis", "hiredis==3.2.1", cwd=to)
+        run(sys.base_prefix + "/bin/python3", "-m", "pip", "download", "--no-deps", "--no-binary", "hiredis", "hiredis==3.5.0", cwd=to)
         run("tar", "-xf", next(to.glob("*.tar.gz")), "--strip-components=1", cwd=to)
         (to / "lib").mkdir()
         (to / "include").symlink_to("vendor")
@@ -50,7 +50,7 @@ def static_hiredis_1() -> Path:
         run("cc", "-fPIC", "-c", *(f"vendor/hiredis/{name}.c" for name in names), cwd=to)
         run("ar", "rcs", "lib/libhiredis.a", *(f"{name}.o" for name in names), cwd=to)
 
-    return cached("static-hiredis", "3.2.1", build)
+    return cached("static-hiredis", "3.5.0", build)
 
 
 def clang_with_libcxx(version: int) -> Path:
