@@ -41,7 +41,8 @@
     <!-- The registry is compiled against Spring Integration 7, and also runs with version 6. -->
     <integration7.version>7.2.0</integration7.version>
     <micrometer.version>1.15.12</micrometer.version>
-    <maven.compiler.release>25</maven.compiler.release>
+    <!-- Users' tools parse our class files. Spring Boot 3.4.0, Jetty 12.0.16 and Shade 3.6.0 refuse those of Java 25, even on that JVM. -->
+    <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>1980-02-01T00:00:00Z</project.build.outputTimestamp>
   </properties>
@@ -102,6 +103,7 @@
             <goals><goal>enforce</goal></goals>
             <configuration>
               <rules>
+                <requireJavaVersion><version>25</version></requireJavaVersion>
                 <requireMavenVersion><version>3.10</version></requireMavenVersion>
               </rules>
             </configuration>

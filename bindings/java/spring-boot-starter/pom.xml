@@ -11,8 +11,6 @@
   <description>Configures quorumlock in a Spring Boot application</description>
   <properties>
     <module>quorumlock.spring.boot</module>
-    <!-- Spring parses these class files itself, and its older versions refuse those of Java 25, even on that JVM. -->
-    <maven.compiler.release>17</maven.compiler.release>
   </properties>
 
   <dependencies>

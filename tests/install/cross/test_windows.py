@@ -396,9 +396,8 @@ def jar():
 @pytest.fixture(scope="session")
 def java(wine, jar, tmp_path_factory):
     to = tmp_path_factory.mktemp("java")
-    # Java 21 and 24 fail under Wine 8. Java 17 cannot read the jar's classes, so it takes only the DLL from there.
-    run("javac", "--release", "17", "-d", to, SOURCES / "Locks.java", *ROOT.glob("bindings/java/core/src/main/java/**/*.java"))
-    return [*wine, windows_runtime(("openjdk=17",), "java.exe"), "-cp", f"{to};{jar}", "Locks"]
+    run("javac", "--release", "17", "-cp", jar, "-d", to, SOURCES / "Locks.java")
+    return [*wine, windows_runtime(("openjdk=17",), "java.exe"), "-cp", f"{jar};{to}", "Locks"]
 
 
 @pytest.mark.parametrize("ending", [[], ["exit"]], ids=["returns", "calls_exit"])

@@ -7,13 +7,24 @@ import org.springframework.beans.BeansException;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.ComponentScan;
 import org.springframework.data.redis.core.StringRedisTemplate;
+import org.springframework.stereotype.Component;
+import quorumlock.Job;
 import quorumlock.LockHandle;
 import quorumlock.LockService;
 
 /** Starts once for each argument, which is a list of properties, and prints whether Spring Data sees the key of a lock. */
 @EnableAutoConfiguration
+@ComponentScan
 public class Migrating {
+    /** Makes Spring parse a class file of the core jar. */
+    @Component
+    static class Report implements Job<RuntimeException> {
+        @Override
+        public void run(LockHandle lock) {}
+    }
+
     public static void main(String[] settings) throws Exception {
         for (String each : settings) {
             try {

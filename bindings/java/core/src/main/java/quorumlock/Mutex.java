@@ -237,7 +237,6 @@ public class Mutex implements Lock {
         return new IllegalMonitorStateException("this thread has not locked " + name);
     }
 
-    @SuppressWarnings("deprecation") // The tests under Wine compile this for Java 17, which lacks threadId().
     private static long owner() {
         return Thread.currentThread().getId();
     }
