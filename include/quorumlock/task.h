@@ -126,16 +126,39 @@ inline Task<void> TaskPromise<void>::get_return_object() {
     return Task<void>(std::coroutine_handle<TaskPromise>::from_promise(*this));
 }
 
-/// A coroutine that starts at once and that nobody awaits.
-struct Unawaited {
+// Programs that were compiled with earlier headers contain another class of this name.
+inline namespace deferred {
+
+/// A coroutine that nobody awaits. It starts when this object is destroyed, so call it in a
+/// statement of its own.
+///
+/// It must not start inside the call. As a call returns, gcc 15.2 and newer update a counter in the
+/// frame without an atomic operation. If the coroutine ended on another thread at that moment, its
+/// frame would leak or be freed twice.
+class Unawaited {
+  public:
     struct promise_type {
-        Unawaited get_return_object() noexcept { return {}; }
-        std::suspend_never initial_suspend() noexcept { return {}; }
+        Unawaited get_return_object() noexcept {
+            return Unawaited(std::coroutine_handle<promise_type>::from_promise(*this));
+        }
+        std::suspend_always initial_suspend() noexcept { return {}; }
         std::suspend_never final_suspend() noexcept { return {}; }
         void return_void() noexcept {}
         void unhandled_exception() noexcept { std::terminate(); }
     };
+
+    Unawaited(Unawaited&& other) noexcept : handle_(std::exchange(other.handle_, nullptr)) {}
+    ~Unawaited() {
+        if (handle_) handle_.resume();
+    }
+
+  private:
+    explicit Unawaited(std::coroutine_handle<> handle) noexcept : handle_(handle) {}
+
+    std::coroutine_handle<> handle_;
 };
+
+}  // namespace deferred
 
 /// Calls start(). If that awaits a service in virtual time, lets this time pass until done().
 /// Otherwise calls wait().

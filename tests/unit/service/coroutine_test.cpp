@@ -116,6 +116,20 @@ static_assert(!std::is_same_v<StartedWith<std::function<void()>>, Operation<Exec
 
 // ---- destroyed while waiting ----
 
+// With gcc 16, a call that returns races with the end of its coroutine on another thread.
+TEST(UnawaitedCoroutine, starts_only_after_its_call_has_returned) {
+    int runs = 0;
+    const auto count = [&]() -> detail::Unawaited {
+        ++runs;
+        co_return;
+    };
+    {
+        const detail::Unawaited called = count();
+        EXPECT_EQ(runs, 0);
+    }
+    EXPECT_EQ(runs, 1);
+}
+
 /// A coroutine that its owner destroys, at any time.
 class Owned {
   public:
