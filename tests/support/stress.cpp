@@ -94,7 +94,7 @@ void Stress::call_back(Id id) {
     });
 }
 
-Detached Stress::await(Id id) {
+detail::Unawaited Stress::await(Id id) {
     auto lock = co_await service_->acquire(resource_of(id), waiting());
     if (got(lock)) {
         expect_end(co_await lock->extend(40s));

@@ -12,8 +12,7 @@
 #include <vector>
 
 #include <quorumlock/lock_service.h>
-
-#include "tests/support/detached.h"
+#include <quorumlock/task.h>
 
 namespace quorumlock::testing {
 
@@ -36,7 +35,7 @@ class Stress {
     void start(Id id);
     void block(Id id);
     void call_back(Id id);
-    Detached await(Id id);
+    detail::Unawaited await(Id id);
     void in_future(Id id);
     void cancel(Id id);
     void drop(Id id);

@@ -10,7 +10,6 @@
 
 #include <quorumlock/task.h>
 
-#include "tests/support/detached.h"
 #include "tests/support/service_fixture.h"
 
 namespace quorumlock::testing {
@@ -80,7 +79,7 @@ TEST(MockNamedLocks, execute_releases_after_an_exception) {
 TEST(MockNamedLocks, coroutine_runs_to_its_end_at_once) {
     NiceMock<MockNamedLocks> locks;
     std::optional<int> reported;
-    auto use = [&]() -> Detached {
+    auto use = [&]() -> detail::Unawaited {
         auto execution = co_await locks.execute_async("r", [&]() -> Task<int> {
             auto extended = co_await locks.extend("r", 1s);
             co_return extended.value() ? 7 : 0;

@@ -10,7 +10,6 @@
 
 #include <quorumlock/task.h>
 
-#include "tests/support/detached.h"
 #include "tests/support/service_fixture.h"
 #include "tests/support/service_world.h"
 
@@ -237,7 +236,7 @@ TEST_F(ExecuteInTime, exception_of_a_coroutine_comes_out_of_co_await) {
         throw std::runtime_error("f's own");
     };
     std::string reported;
-    auto await = [&]() -> Detached {
+    auto await = [&]() -> detail::Unawaited {
         try {
             (void)co_await locks_->execute_async("r", f, 10s);
             reported = "nothing";

@@ -1,10 +1,19 @@
-// The least a coroutine needs: the statement that calls it starts it, and nobody waits for it.
+// The least a coroutine needs: it starts at once, and nobody waits for it.
 #pragma once
 
-#include <quorumlock/task.h>
+#include <coroutine>
+#include <exception>
 
 namespace quorumlock::testing {
 
-using Detached = detail::Unawaited;
+struct Detached {
+    struct promise_type {
+        Detached get_return_object() { return {}; }
+        std::suspend_never initial_suspend() noexcept { return {}; }
+        std::suspend_never final_suspend() noexcept { return {}; }
+        void return_void() {}
+        void unhandled_exception() { std::terminate(); }
+    };
+};
 
 }  // namespace quorumlock::testing

@@ -10,14 +10,15 @@
 #include <utility>
 #include <vector>
 
-#include <quorumlock/testing/conformance/detached.h>
+#include <quorumlock/task.h>
+#include <quorumlock/testing/conformance/detached.h>  // for the files that include this one
 #include <quorumlock/testing/conformance/provider.h>
 
 namespace quorumlock::testing {
 
 namespace conformance {
 
-inline Detached cycle(LockService& service, std::promise<std::string>& reported) {
+inline detail::Unawaited cycle(LockService& service, std::promise<std::string>& reported) {
     auto lock = co_await service.acquire("r", {.ttl = 30s});
     if (!lock) {
         reported.set_value(text_of(lock));

@@ -1,4 +1,0 @@
-// A coroutine whose result nobody awaits.
-#pragma once
-
-#include <quorumlock/testing/conformance/detached.h>
