@@ -254,5 +254,7 @@ def test_ctrl_c_ends_a_wait_in_node_and_releases(node, servers, handler, outcome
           console.log('waiting')
           await locks.acquire('held', {{ wait: Infinity, signal: stop.signal }}).catch((error) => console.log(error.name))
         }})""", servers.nodes)
-    assert printed.endswith(f"{outcome}\n"), printed
+    # If close() completes before the block ends, it warns. Node.js adds a hint to its first warning.
+    lines = [line for line in printed.splitlines() if "keeps these locks" not in line and "--trace-warnings" not in line]
+    assert lines[-1] == outcome, printed
     assert holders(servers, "held") == 0
