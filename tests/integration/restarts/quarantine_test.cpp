@@ -54,7 +54,9 @@ TEST_F(QuarantineTest, a_server_restarted_empty_does_not_vote_for_another) {
     for (LockService* service : {&other, &careless}) ASSERT_TRUE(is_ok(service->nodes().get()));
     auto lock = holder.acquire("r", {.ttl = 30s}).get();
     ASSERT_TRUE(is_ok(lock));
-    ASSERT_TRUE(eventually([&] { return server(2).command({"DEL", "r"}) == "1"; }));
+    // Even this holder sends its key again to a server that has not confirmed it (rule H3).
+    ASSERT_TRUE(eventually([&] { return lock->votes() == 3; }));
+    ASSERT_EQ(server(2).command({"DEL", "r"}), "1");
     server(0).freeze();
     server(1).restart();
     ASSERT_TRUE(eventually([&] { return info_of(other, server(1).label()).quarantined > 0s; }));
