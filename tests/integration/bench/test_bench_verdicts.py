@@ -46,7 +46,8 @@ def test_a_frozen_majority_is_an_outage(three):
 
 
 @pytest.mark.parametrize(("count", "frozen", "kind"), [(3, slice(2, 3), "server_stalled"), (1, slice(1), "all_stalled")])
-def test_a_stall_is_named(count, frozen, kind):
+def test_a_stall_is_named(count, frozen, kind, monkeypatch):
+    monkeypatch.delenv("TEST_LATE_SERVER", raising=False)  # A late server gets the verdict server_slow.
     with Servers(count) as servers:
         run = bench_during(servers, ["--rate", "100", "--node-timeout", "10s"], lambda _: freeze(servers[frozen], 0.3))
     # A busy machine may prolong the stall until the server counts as unresponsive.

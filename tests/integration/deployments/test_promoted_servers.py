@@ -35,7 +35,8 @@ def test_a_new_program_with_the_basic_acl_believes_the_server_that_still_has_the
         nodes = [each.uri.replace("//", "//locks:PASSWORD@") for each in servers]
         witness.command("SET", "orders:1", STRANGER, "PX", 600_000)
         await_age(*servers)
-        assert run(nodes, "orders:1").returncode == 0, "without a failover, one key blocks nobody"
+        # These calls need the third server, and a try waits only 100 ms for its connection (rule A3).
+        assert run(nodes, "orders:1", "--wait", "3s").returncode == 0, "without a failover, one key blocks nobody"
         assert not any(servers.command("EXISTS", "quorumlock:restarts:promoted"))
 
         promoted.command("REPLICAOF", "127.0.0.1", 1)
@@ -48,7 +49,7 @@ def test_a_new_program_with_the_basic_acl_believes_the_server_that_still_has_the
 
         history, _, since = promoted.command("GET", "quorumlock:restarts:promoted").partition(" ")
         promoted.command("SET", "quorumlock:restarts:promoted", f"{history} {int(since) - 600_000}")
-        assert run(nodes, "orders:1").returncode == 0, "an old failover"
+        assert run(nodes, "orders:1", "--wait", "3s").returncode == 0, "an old failover"
 
 
 @pytest.mark.parametrize("event", ["failover", "resharding"])
