@@ -43,7 +43,9 @@ TEST_F(CliHold, a_frozen_node_costs_no_lock) {
 
 TEST_F(CliHold, a_lost_lock_is_not_a_clean_run) {
     Process bench(cli_argv(args("7")), cli_options());
-    ASSERT_TRUE(eventually([&] { return count(4, "bench:*") == 300; }));
+    for (int i = 0; i < kNodes; ++i) {
+        ASSERT_TRUE(eventually([&] { return count(i, "bench:*") == 300; }));
+    }
     const std::string one =
         server(4).command({"EVAL", "return redis.call('KEYS', 'bench:*:hold:*:7')[1]", "0"});
     for (int i = 0; i < kNodes; ++i) EXPECT_EQ(server(i).command({"DEL", one}), "1");

@@ -95,6 +95,7 @@ TEST_F(CliList, a_limit_is_reported_when_it_cuts) {
 
 TEST_F(CliList, a_lock_that_has_outlived_its_counter_is_found_among_all_keys) {
     acquire("old");
+    complete_votes("old");
     everywhere({"DEL", "quorumlock:fence:{old}"});
     everywhere({"SET", "other", "data"});
     EXPECT_THAT(names(), ElementsAre("old"));

@@ -57,7 +57,7 @@ class FaultTest : public FiveRedis, public ::testing::WithParamInterface<Harm> {
 // Hazards 9, 10 and 11.
 TEST_P(FaultTest, on_one_node_of_five_no_call_fails) {
     LockService service = service_on(uris_, brisk());
-    ASSERT_TRUE(is_ok(service.nodes().get()));
+    ASSERT_TRUE(all_become_ready(service));
     begin(1);
     for (int i = 0; i < 30; ++i) {
         auto lock = service.try_acquire("r", {.ttl = kLongTtl}).get();
@@ -65,7 +65,8 @@ TEST_P(FaultTest, on_one_node_of_five_no_call_fails) {
         ASSERT_TRUE(is_ok(lock->extend(40s).get())) << "cycle " << i;
         ASSERT_TRUE(is_ok(lock->release().get())) << "cycle " << i;
     }
-    EXPECT_GT(proxy(1).struck(), 0U) << "the fault has not struck: this test shows nothing";
+    EXPECT_TRUE(eventually([&] { return proxy(1).struck() > 0; }))
+        << "the fault has not struck: this test shows nothing";
     end(1);
     EXPECT_TRUE(eventually([&] { return info_of(service, proxy(1).label()).ready; }, 45s));
     EXPECT_TRUE(clean("r"));
@@ -87,7 +88,7 @@ TEST_P(FaultTest, on_one_node_from_the_start_no_call_fails) {
 // Hazard 20: each node's cause is one readable line.
 TEST_P(FaultTest, on_three_nodes_of_five_there_is_no_quorum_in_time) {
     LockService service = service_on(uris_, brisk());
-    ASSERT_TRUE(is_ok(service.nodes().get()));
+    ASSERT_TRUE(all_become_ready(service));
     for (int i : {0, 2, 3}) begin(i);
     const Stopwatch watch;
     auto lock = service.try_acquire("r", {.ttl = kLongTtl}).get();

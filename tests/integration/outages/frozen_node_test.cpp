@@ -32,6 +32,7 @@ TEST_F(FrozenNodeTest, two_frozen_nodes_slow_no_cycle) {
     options.node_timeout = 25s;  // So a single wait for a frozen node shows, on any machine.
     LockService service = service_on(uris(), options);
     LockService with_defaults = service_on(uris());
+    ASSERT_TRUE(all_become_ready(service) && all_become_ready(with_defaults));
     run_cycles(service, 20);
     run_cycles(with_defaults, 20);
     server(0).freeze();
@@ -105,6 +106,7 @@ TEST_F(FrozenNodeTest, every_verb_ends_when_a_majority_is_frozen) {
     LockService service = service_on(uris(), options);
     auto lock = service.acquire("r", {.ttl = 30s}).get();
     ASSERT_TRUE(is_ok(lock));
+    ASSERT_TRUE(eventually([&] { return lock->votes() == kNodes; }));
     for (int i : {0, 1, 2}) server(i).freeze();
     const std::string token(lock->token());
     const Stopwatch watch;

@@ -87,7 +87,7 @@ TEST_F(QuarantineTest, the_first_start_of_all_works_at_once_unless_strict) {
         EXPECT_GT(info_of(strict, one->label()).quarantined, 0s);
     }
     EXPECT_TRUE(is_ok(strict.acquire("s", {.ttl = 1s, .wait = 20s}).get())) << "when it is over";
-    EXPECT_EQ(info_of(strict, server(0).label()).quarantined, 0s);
+    EXPECT_TRUE(eventually([&] { return info_of(strict, server(0).label()).quarantined == 0s; }));
 }
 
 TEST_F(QuarantineTest, the_first_start_is_reported_once) {

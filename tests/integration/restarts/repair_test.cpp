@@ -88,17 +88,20 @@ TEST_P(RepairLostVotes, come_back_and_two_servers_restarted_empty_do_not_cost_th
     ASSERT_TRUE(eventually([&] { return holding("r") == 5; }));
     ASSERT_NO_FATAL_FAILURE(lose_two(*lock));
     const auto extend = [&] { return is_ok(lock->extend(kTtl).get()); };
+    // An extension returns after three votes, and the next one counts them anew.
+    const auto all_extend = [&] {
+        return extend() && eventually([&] { return lock->votes() == 5; }, 500ms);
+    };
     if (GetParam() == Lost::deleted) {
         ASSERT_TRUE(eventually(extend));
         EXPECT_TRUE(eventually([&] { return holding("r") == 5; })) << "by the next extension";
     }
     // A server that was resumed is not asked until a probe has reached it.
-    ASSERT_TRUE(eventually([&] { return extend() && lock->votes() == 5; }));
+    ASSERT_TRUE(eventually(all_extend));
     for (int i : {0, 1}) {
         server(i).restart();
         ASSERT_TRUE(eventually([&] { return extend() && lock->votes() == 4; }));
-        ASSERT_TRUE(eventually([&] { return extend() && lock->votes() == 5; }, 20s))
-            << "repaired when it may vote";
+        ASSERT_TRUE(eventually(all_extend, 20s)) << "repaired when it may vote";
         ASSERT_TRUE(lock->held()) << "after server " << i;
     }
     EXPECT_EQ(holding("r"), 5);

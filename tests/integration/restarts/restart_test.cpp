@@ -129,9 +129,9 @@ TEST_F(Restarts, a_large_max_ttl_alone_costs_other_clients_nothing) {
     ASSERT_TRUE(is_ok(lock));
     server(0).restart();
     LockService later = open();
-    const Nanos quarantine = info_of(later, server(0).label()).quarantined;
-    EXPECT_GT(quarantine, 0s);
-    EXPECT_LT(quarantine, 62s);
+    const auto quarantine = [&] { return info_of(later, server(0).label()).quarantined; };
+    ASSERT_TRUE(eventually([&] { return quarantine() > 0s; }));
+    EXPECT_LT(quarantine(), 62s);
 }
 
 // ---- holders put their keys back ----

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <memory>
@@ -95,6 +96,14 @@ inline NodeInfo info_of(LockService& service, const std::string& label) {
     }
     ADD_FAILURE() << label << " is not listed: " << text_of(nodes);
     return {};
+}
+
+/// Waits until every node is ready. nodes() returns soon after a majority is.
+inline bool all_become_ready(LockService& service) {
+    return eventually([&] {
+        const auto nodes = service.nodes().get();
+        return nodes && std::ranges::all_of(*nodes, &NodeInfo::ready);
+    });
 }
 
 /// The report of an error for a node. Fails the test if there is none.
