@@ -175,6 +175,7 @@ TEST_F(CliLock, inspect_is_a_table_for_people) {
     EXPECT_THAT(with_nodes({"inspect", "a"}).out, StartsWith("nobody holds a\n"));
     const std::string token = acquired("a");
     complete_votes("a");
+    complete_votes("quorumlock:fence:{a}");
     server(4).kill9();
     const std::string out = with_nodes({"inspect", "a"}).out;
     EXPECT_THAT(

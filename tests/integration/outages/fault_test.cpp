@@ -64,9 +64,10 @@ TEST_P(FaultTest, on_one_node_of_five_no_call_fails) {
         ASSERT_TRUE(is_ok(lock)) << "cycle " << i;
         ASSERT_TRUE(is_ok(lock->extend(40s).get())) << "cycle " << i;
         ASSERT_TRUE(is_ok(lock->release().get())) << "cycle " << i;
+        // Some faults strike only when the server replies, and no call waits for that.
+        ASSERT_TRUE(eventually([&] { return proxy(1).struck() > 0; }))
+            << "the fault has not struck: this test shows nothing";
     }
-    EXPECT_TRUE(eventually([&] { return proxy(1).struck() > 0; }))
-        << "the fault has not struck: this test shows nothing";
     end(1);
     EXPECT_TRUE(eventually([&] { return info_of(service, proxy(1).label()).ready; }, 45s));
     EXPECT_TRUE(clean("r"));

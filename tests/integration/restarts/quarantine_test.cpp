@@ -1,4 +1,6 @@
 // Servers that restart without their data, and servers that are named twice. Rules G1 and G2.
+#include <algorithm>
+
 #include <quorumlock/observer.h>
 
 #include "tests/integration/support/five_redis.h"
@@ -87,7 +89,11 @@ TEST_F(QuarantineTest, the_first_start_of_all_works_at_once_unless_strict) {
         EXPECT_GT(info_of(strict, one->label()).quarantined, 0s);
     }
     EXPECT_TRUE(is_ok(strict.acquire("s", {.ttl = 1s, .wait = 20s}).get())) << "when it is over";
-    EXPECT_TRUE(eventually([&] { return info_of(strict, server(0).label()).quarantined == 0s; }));
+    const auto votes = [&](const auto& one) {
+        return info_of(strict, one->label()).quarantined == 0s;
+    };
+    EXPECT_GE(std::ranges::count_if(servers_, votes), 2);
+    EXPECT_TRUE(eventually([&] { return std::ranges::all_of(servers_, votes); }));
 }
 
 TEST_F(QuarantineTest, the_first_start_is_reported_once) {
