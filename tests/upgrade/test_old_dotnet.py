@@ -71,6 +71,7 @@ def test_the_sdk_finds_a_method_that_is_gone(directory: Path) -> None:
         validate(directory, VERSIONS[-1], directory / "work")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("version", releases.each_of(*VERSIONS))
 def test_dotnet(version: str, directory: Path) -> None:
     old = shutil.copytree(releases.sources(version), directory / "old")

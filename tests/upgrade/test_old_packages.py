@@ -8,7 +8,7 @@ import releases
 from packages import built
 from project import ROOT, output_of
 
-pytestmark = [pytest.mark.ci, pytest.mark.full_weekly,
+pytestmark = [pytest.mark.full, pytest.mark.full_weekly,
               pytest.mark.parametrize("version", releases.each_of("0.2.0", "0.5.2", *releases.since("0.6.0")))]
 
 # Tests before 0.7.0 that expect a result that was wrong: the name, and what is right.

@@ -45,7 +45,7 @@ def test_main_paths(run_tests):
     run_tests("HandleTests")
 
 
-@pytest.mark.ci
+@pytest.mark.full
 def test_package(run_tests):
     run_tests()
 
