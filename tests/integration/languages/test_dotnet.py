@@ -37,6 +37,7 @@ def run_tests(sdk):
         print(output)
         if skipped := re.findall(r"(?m)^SKIPPED (\S+) needs (.*)", output):
             lacks(", ".join(f"{need} for {case}" for case, need in skipped) + "; its other cases passed")
+        return output
 
     return run
 
@@ -51,10 +52,10 @@ def test_package(run_tests):
 
 
 @pytest.mark.ci
-def test_package_on_the_newest_long_term_release(sdk):
+def test_package_on_the_newest_long_term_release(sdk, run_tests):
     if not shutil.which("micromamba"):
         lacks("micromamba")
-    assert f"on .NET {sdk.NEWEST[0].split('=')[1]}" in output_of(HERE / "test", "--newest")
+    assert f"on .NET {sdk.NEWEST[0].split('=')[1]}" in run_tests("--newest")
 
 
 @pytest.mark.full
