@@ -12,7 +12,7 @@
   <artifactId>reports</artifactId>
   <version>1</version>
   <properties>
-    <quorumlock.version>0.14.1</quorumlock.version>
+    <quorumlock.version>0.15.0</quorumlock.version>
     <shedlock.version>7.10.1</shedlock.version>
   </properties>
 
