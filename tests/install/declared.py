@@ -68,8 +68,7 @@ def in_the_headers() -> Declared:
     # Programs see only those headers of detail/ that the others include. The suites are tests, and take long to read.
     headers = [name for name in names if not re.search(r"detail/|/c\.h|conformance(\.h|/(?!provider))", name)]
     found = Declared()
-    for node in declarations(INCLUDE, headers, "quorumlock", "-xc++", "-std=c++20", "-DQUORUMLOCK_STANDALONE_ASIO",
-                             "-DQUORUMLOCK_COMPAT_0_1"):
+    for node in declarations(INCLUDE, headers, "quorumlock", "-xc++", "-std=c++20", "-DQUORUMLOCK_STANDALONE_ASIO"):
         if node["kind"] == "NamespaceDecl" and node["name"] == "quorumlock":
             add(node, "", found)
     for node in next(declarations(INCLUDE, ["quorumlock/c.h"], "", "-xc", "-std=c11"))["inner"]:

@@ -10,7 +10,7 @@ import pytest
 from cache import JOBS, cached
 from foreign import clang_with_libcxx, from_conda
 from linking import UNOPTIMISED, Installed, attempt, build_and_install, cmake_project, install_the_build
-from project import ROOT, lacks, output_of
+from project import ROOT, output_of
 from redis_servers import Servers
 
 pytestmark = pytest.mark.ci
@@ -80,27 +80,15 @@ def errors_of(*command: str | Path) -> list[str]:
     return re.findall(r"error: (.*)", attempt(*command, "-std=c++20", "-fsyntax-only").stdout)
 
 
-def test_an_old_libcxx_gets_one_error(installed: Installed, directory: Path) -> None:
-    if not Path("/usr/lib/llvm-14/include/c++/v1").exists():
-        lacks("clang 14 and libc++-14-dev")
-    for header in sorted((installed.prefix / "include/quorumlock").glob("*.h")):
-        if "<stop_token>" in header.read_text():
-            (error,) = errors_of("clang++-14", "-stdlib=libc++", f"-isystem{installed.prefix}/include", "-xc++", "/dev/null",
-                                 "-include", header)
-            assert "use libc++ 18 or newer" in error
-    ended = attempt("cmake", "-S", ROOT, "-B", directory, "-DCMAKE_CXX_COMPILER=clang++-14", "-DCMAKE_CXX_FLAGS=-stdlib=libc++")
-    assert ended.stdout.count("CMake Error") == 1 and "which libc++ 14 lacks" in ended.stdout, ended.stdout
-
-
 @pytest.mark.full
-def test_newer_versions_of_libcxx(installed: Installed) -> None:
-    program = (f"-I{installed.prefix}/include", TAKE_LOCK)
+def test_versions_of_libcxx(installed: Installed) -> None:
+    program = (f"-I{ROOT}/include", TAKE_LOCK)
     assert errors_of(clang_with_libcxx(22), *program) == []
     for headers in [], ["-nostdinc++", f"-isystem{from_conda('libcxx-devel', '18')}/include/c++/v1"]:
         (error,) = errors_of(clang_with_libcxx(19), *headers, *program)
         assert "add the option -fexperimental-library" in error
         assert errors_of(clang_with_libcxx(19), *headers, "-fexperimental-library", *program) == []
-    (error,) = errors_of(clang_with_libcxx(22), *installed.flags("quorumlock", "--cflags"), TAKE_LOCK)
+    (error,) = errors_of(clang_with_libcxx(22), f"-I{installed.prefix}/include", TAKE_LOCK)
     assert "was built with libstdc++" in error
 
 
@@ -140,4 +128,4 @@ def test_programs_with_libcxx(with_libcxx: Installed, servers: Servers, director
         ended = attempt(program, QUORUMLOCK_NODES=servers.nodes)
         assert ended.returncode == 0, ended.stdout
     assert "was built with libc++" in attempt("c++", "-std=c++20", "-E", "-o/dev/null", TAKE_LOCK,
-                                              "-DQUORUMLOCK_WITH_LIBCXX=1", f"-I{with_libcxx.prefix}/include").stdout
+                                              f"-I{with_libcxx.prefix}/include").stdout

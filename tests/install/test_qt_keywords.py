@@ -13,7 +13,7 @@ QT = "#define Q_SLOTS\n#define Q_SIGNALS public\n#define Q_FOREACH(a, b) for (a 
     f"#define {word} {meaning}\n" for word, meaning in KEYWORDS.items())
 INCLUDE = ROOT / "include"
 HEADERS = sorted(path.relative_to(INCLUDE) for path in INCLUDE.rglob("*.h") if "detail" not in path.relative_to(INCLUDE).parts)
-COMPILERS = {"gcc": ["-xc"], "clang": ["-xc"], "g++": ["-xc++", "-std=c++20"], "clang++": ["-xc++", "-std=c++20"]}
+COMPILERS = {"gcc": ["-xc"], "clang-22": ["-xc"], "g++": ["-xc++", "-std=c++20"], "clang++-22": ["-xc++", "-std=c++20"]}
 
 
 def run(compiler, text, *options):
@@ -55,7 +55,8 @@ def test_the_compiler_sees_the_same_code_and_the_macros_are_restored(compiler):
     assert macros and not [line for line in macros if re.search(rf"\b({'|'.join(KEYWORDS)})\b", line)]
 
 
-@pytest.mark.parametrize("compiler", ["gcc", "clang", pytest.param("g++", marks=pytest.mark.full), pytest.param("clang++", marks=pytest.mark.full)])
+@pytest.mark.parametrize("compiler", ["gcc", "clang-22", pytest.param("g++", marks=pytest.mark.full),
+                                      pytest.param("clang++-22", marks=pytest.mark.full)])
 def test_all_headers_compile_after_qt(compiler):
     """This adds the headers of other libraries that ours include, such as Asio's."""
     run(compiler, QT + includes(compiler), "-fsyntax-only", "-Wall", "-Wextra", "-Werror")

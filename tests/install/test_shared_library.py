@@ -35,8 +35,8 @@ def library(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def headers():
-    if not shutil.which("clang++"):
-        lacks("clang++")
+    if not shutil.which("clang++-22"):
+        lacks("clang++-22")
     return declared.in_the_headers()
 
 
