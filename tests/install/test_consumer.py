@@ -21,7 +21,7 @@ INSTALLED = [
     r"bin/quorumlock",
     r"include/quorumlock/((detail|telemetry|testing(/conformance)?)/)?[a-z0-9_]+\.h",
     r"LIB/libquorumlock(-c)?\.(a|so[.\d]*)",
-    r"LIB/cmake/quorumlock/quorumlock(Config|ConfigVersion|CxxUsers|Targets|Targets-[a-z]+)\.cmake",
+    r"LIB/cmake/quorumlock/quorumlock(Config|ConfigVersion|Targets|Targets-[a-z]+)\.cmake",
     r"LIB/pkgconfig/quorumlock\.pc",
     r"LIB/pkgconfig/quorumlock-c\.pc",
     r"share/doc/quorumlock/LICENSE",

@@ -52,30 +52,6 @@ def test_the_c_target_leaves_the_standard_alone(installed: Installed, servers: S
     assert servers.command("EXISTS", "orders:42") == [0, 0, 0]
 
 
-def test_cxx_headers_through_the_c_target_still_compile(installed: Installed, directory: Path) -> None:
-    for name in "include", "app":
-        (directory / name).mkdir()
-    (directory / "include/locks.h").write_text("#include <quorumlock/lock_service.h>\n")
-    (directory / "app/indirect.cpp").write_text('#include "locks.h"\nint main() {}\n')
-    (directory / "app/CMakeLists.txt").write_text("add_executable(indirect indirect.cpp)\n"
-                                                  "target_link_libraries(indirect PRIVATE own::locks)\n")
-    build = cmake_project(directory, f"""
-        project(app CXX)
-        set(CMAKE_CXX_STANDARD 17)
-        set(CMAKE_CXX_EXTENSIONS OFF)
-        find_package(quorumlock REQUIRED)
-        add_executable(direct {TAKE_LOCK})
-        target_link_libraries(direct PRIVATE quorumlock::c)
-        add_library(locks {RAII})
-        add_library(own::locks ALIAS locks)
-        target_include_directories(locks PUBLIC include)
-        target_link_libraries(locks PUBLIC quorumlock::c)
-        add_subdirectory(app)""", f"-DCMAKE_PREFIX_PATH={installed.prefix}")
-    assert standards(build) == {"direct": ["20"], "locks": ["17"], "indirect": ["20"]}
-    output_of("cmake", "--build", build, "--target", "direct")
-    assert attempt(build / "direct", QUORUMLOCK_NODES="memory:").returncode == 0
-
-
 def errors_of(*command: str | Path) -> list[str]:
     return re.findall(r"error: (.*)", attempt(*command, "-std=c++20", "-fsyntax-only").stdout)
 

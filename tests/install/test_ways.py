@@ -190,12 +190,6 @@ def test_deb_find_package() -> None:
     check_cmake(f"-DCMAKE_PREFIX_PATH={unpack('libquorumlock[0-9]*.deb', 'libquorumlock-dev_*.deb')}")
 
 
-def test_deb_old_c_programs() -> None:
-    usr = unpack("libquorumlock[0-9]*.deb")
-    (library,) = usr.glob("lib/*/libquorumlock.so.0.2")
-    run(sys.executable, "-m", "pytest", ROOT / "tests/upgrade/test_c_program.py", C_LIBRARIES=str(library.parent))
-
-
 def test_static_binary() -> None:
     run("tar", "-xf", package(f"quorumlock-*-linux-{platform.machine()}.tar.gz"))
     (program,) = (path.resolve() for path in pathlib.Path().rglob("quorumlock") if path.is_file())

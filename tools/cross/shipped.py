@@ -94,8 +94,6 @@ def export_faults(binary: Binary) -> Iterator[str]:
         needed, others = {"napi_register_module_v1"}, r"node_api_module_get_api_version_v1"
     elif "_jni." in name:
         needed, others = {"JNI_OnLoad"}, r"Java_\w+"
-    elif name.startswith("libquorumlock-c.so.0."):  # An old soname, which only loads the current one.
-        needed, others = set(), r"_init|_fini"
     else:
         needed, others = set(C_FUNCTIONS), r"_Z\w*10quorumlock\w+" if name.startswith("libquorumlock.so.") else ""
     if missing := sorted(needed - exports):

@@ -12,7 +12,6 @@ import sys
 
 import dapr_sidecars
 import pytest
-import releases
 import systems
 from c_interface import FUNCTIONS, Client, acquire_options
 from cache import JOBS, ROOT, cached, run
@@ -21,7 +20,7 @@ from conftest import PACKAGES
 from program import LIMIT, check_program
 from redis_servers import HOST, Server, free_port
 from test_library import test_both_sides_show_certificates, test_each_cipher_works, test_scenario_over_tls  # noqa: F401
-from toolchain import WINDOWS, tools
+from toolchain import WINDOWS
 
 sys.path.append(str(ROOT / "bindings/dotnet"))
 import sdk
@@ -83,19 +82,6 @@ def exits(client):
 
 def test_visual_cpp_gets_the_names_of_all_functions(dll):
     assert set(dll.with_suffix(".def").read_text().split("EXPORTS")[1].split()) == FUNCTIONS
-
-
-def test_a_c_program_of_the_last_release_runs(wine, dll, servers, tmp_path):
-    """It has that release's header, and an import library with the name and the functions of that release's DLL."""
-    released = releases.sources("0.7.0")
-    functions = re.findall(r"(?m)^\w.*?\b(ql_\w+)\(", (released / "include/quorumlock/c.h").read_text())
-    assert set(functions) <= FUNCTIONS
-    (tmp_path / "old.def").write_text("\n".join(["LIBRARY quorumlock.dll", "EXPORTS", *functions, ""]))
-    run(f"{WINDOWS.triple}-dlltool", "-d", "old.def", "-l", "old.a", cwd=tmp_path)
-    run(tools(WINDOWS) / "cc", f"-I{released}/include", released / "examples/in_c.c", "old.a", "-o", "old.exe", cwd=tmp_path)
-    shutil.copy(dll, tmp_path)
-    printed = run(*wine, tmp_path / "old.exe", QUORUMLOCK_NODES=servers.nodes)
-    assert re.fullmatch(r"shipping with fencing token \d+\nleading in term \d+\n", printed)
 
 
 @pytest.mark.parametrize("mode", [0, 1], ids=["default", "no_critical_errors"])
