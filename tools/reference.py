@@ -180,17 +180,14 @@ def with_introduction(lines, language, level):
     return prose(first, language) + interface(lines[end:], language, level, cxx_end)
 
 
-def without_compatibility(text):
-    """Leaves out deprecated names, overloads that only warn, and the macros around them."""
+def without_macros(text):
+    """Leaves out overloads that only warn, and the macros around them."""
     for pattern, replacement in (
-            (r"^#ifdef (QUORUMLOCK_COMPAT_0_1|__cpp_lib_format)\n.*?^#endif\n", ""),
+            (r"^#ifdef __cpp_lib_format\n.*?^#endif\n", ""),
             (r"^#define [^\n]*\\\n(?:[^\n]*\\\n)*[^\n]*\n", ""),
             (r"^    // The same for temporaries.*?(?=^  private:)", ""),
             (r"^ *QUORUMLOCK_(MUST_USE|MISTAKE)\(.*?\)\n", ""),
-            (r"^QUORUMLOCK_OLD_NAMES_\w+\n|QUORUMLOCK_WARN_IF_UNUSED |^inline namespace \w+ \{\n", ""),
-            (r"^ *union \{\n    ([^\n]*\n).*?\};\n", r"\1"),
-            (r"^( *)(?:struct )?\[\[deprecated[^\n]*\{\n.*?^\1\};?\n", ""),
-            (r"^[^\n]*\[\[deprecated[^\n]*\n", "")):
+            (r"QUORUMLOCK_WARN_IF_UNUSED |^inline namespace \w+ \{\n", "")):
         text = re.sub(pattern, replacement, text, flags=re.MULTILINE | re.DOTALL)
     return text
 
@@ -209,7 +206,7 @@ def without_internals(text: str) -> str:
 
 def cxx(path):
     """A header, with headings of level 3. The class that has the header's name comes first."""
-    text = without_compatibility(without_internals(path.read_text(encoding="utf-8")))
+    text = without_macros(without_internals(path.read_text(encoding="utf-8")))
     # Users must derive from a class with a protected pure function, so they need that section.
     text = re.sub(r"  protected:\n(?=((?!private:|\n\};).)*\) = 0;)", "", text, flags=re.DOTALL)
     first, *types = re.split(r"^(?=### )", with_introduction(text.split("\n"), "cpp", 3), flags=re.MULTILINE)

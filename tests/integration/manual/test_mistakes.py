@@ -174,10 +174,6 @@ class TestCpp:
     def test_the_compiler_warns(self):
         self.expect("warning", WARNINGS)
 
-    def test_the_options_of_the_first_release_get_that_warning_too(self):
-        code = '(void)locks.with_lock("a", {.stop = std::stop_token()}, make_with<Future>);'
-        self.expect("warning", [(code, "before the coroutine")], "-DQUORUMLOCK_COMPAT_0_1")
-
     def test_the_compiler_warns_of_a_future_from_a_coroutine_of_asio(self):
         code = 'using Work = asio::awaitable<std::future<int>>; (void)make<AsioLocks>().with_lock("a", {}, &make_with<Work>);'
         self.expect("warning", [(code, "before the coroutine")], "-DQUORUMLOCK_STANDALONE_ASIO", "-DASIO_HAS_CO_AWAIT",

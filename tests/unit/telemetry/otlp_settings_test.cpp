@@ -54,9 +54,6 @@ TEST_F(OtlpSettingsTest, without_anything_it_is_this_machine) {
 TEST_F(OtlpSettingsTest, the_common_endpoint_gets_the_path_and_that_of_a_signal_does_not) {
     env.variables["OTEL_EXPORTER_OTLP_ENDPOINT"] = "http://collector:4318/base/";
     EXPECT_EQ(where(), "collector 4318 collector:4318 /base/v1/traces");
-    options.endpoint = "http://collector:4318/base/v1/traces";
-    EXPECT_EQ(where(), "collector 4318 collector:4318 /base/v1/traces");
-    options.endpoint.clear();
     env.variables["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = "http://[::1]:5";
     EXPECT_EQ(where(), "::1 5 [::1]:5 /");
     EXPECT_EQ(where_metrics(), "collector 4318 collector:4318 /base/v1/metrics");
