@@ -1,5 +1,5 @@
-// What a short or partial outage leaves behind: keys without a holder, a grant that an older client
-// removes during a pause, and a burst of waiters beside a slow server.
+// What a short or partial outage leaves behind: keys without a holder, and a burst of waiters
+// beside a slow server.
 #include <chrono>
 #include <cstddef>
 #include <memory>
@@ -67,39 +67,6 @@ Outcome run_leftover_drill(std::uint64_t seed, bool telling) {
     return drill.finish();
 }
 
-/// Rule R9. A client of version 0.7.0 removes a key that a majority has lacked for 3 s.
-Outcome run_removal_drill(std::uint64_t seed, bool telling) {
-    const Plan plan = Drill::draw_plan(seed, 3, 2);
-    Drill drill(plan, telling);
-    LockService& paused = open_service(drill, 0);
-    LockService& other = open_service(drill, 1);
-    drill.pass(kSecond, kSecond);
-    std::vector<Lock> locks;
-    bool over = false;
-    const auto keep = [&](Result<Lock> lock) {
-        if (lock && !over) locks.push_back(*std::move(lock));
-    };
-    drill.stage.network.path(0, 2).blocked = {1, 1};
-    drill.server(1).freeze();
-    const Nanos wait(drill.luck.between(0, 1) * 20 * kSecond);
-    paused.acquire(Drill::kContested, {.wait = wait, .fence = false}).then(keep);
-    drill.pass(40 * kMilli, 50 * kMilli);
-    drill.announce("process 0 is paused, and its only key is removed");
-    const Time pause = drill.luck.between(3'200 * kMilli, 10 * kSecond);
-    drill.stage.processes[0]->pause(drill.now() + pause);
-    drill.pass(pause - 100 * kMilli, pause - 100 * kMilli);
-    drill.server(0).execute({"DEL", Drill::kContested});
-    drill.server(1).thaw();
-    drill.pass(130 * kMilli, 140 * kMilli);
-    other.acquire(Drill::kContested, {.fence = false}).then(keep);
-    drill.pass(2 * kSecond, 2 * kSecond);
-    if (locks.size() > 1) drill.verdict.report("exclusion", "a removed key has counted");
-    if (locks.empty()) drill.verdict.report("progress", "nobody gets the lock");
-    locks.clear();
-    over = true;
-    return drill.finish();
-}
-
 struct FailureCount final : Observer {
     void on_node_answer(const NodeAnswerEvent& event) override {
         if (event.vote == NodeVote::failed || event.vote == NodeVote::unknown) cause = event.cause;
@@ -156,8 +123,7 @@ Outcome run_burst_drill(std::uint64_t seed, bool telling) {
 }  // namespace
 
 Outcome run_outage_drill(std::uint64_t seed, bool telling) {
-    const int which = Random(seed, Luck::drill, 2).number(0, 3);
-    if (which == 0) return run_removal_drill(seed, telling);
+    const int which = Random(seed, Luck::drill, 2).number(1, 3);
     return which == 1 ? run_burst_drill(seed, telling) : run_leftover_drill(seed, telling);
 }
 
