@@ -191,12 +191,10 @@ TEST_F(OnceTest, a_takeover_does_not_skip_the_next_period) {
     EXPECT_TRUE(begin({}, 1min).get()->must_run());
 }
 
-TEST_F(OnceTest, a_slow_run_is_visible_to_old_standbys_but_not_in_the_next_period) {
+TEST_F(OnceTest, last_run_does_not_report_a_run_that_was_too_slow_to_count) {
     ASSERT_TRUE(locks.once("job", 1h, [&] { time.advance(55min); }));
-    EXPECT_TRUE(locks.last_run("job").get().value()) << "0.2.0 reads this record";
-    EXPECT_TRUE(begin({}, 1h).get()->must_run());
-    time.advance(1min);
     EXPECT_FALSE(locks.last_run("job").get().value());
+    EXPECT_TRUE(begin({}, 1h).get()->must_run());
 }
 
 TEST_F(OnceTest, a_run_of_an_old_client_counts_and_joins_the_history) {
