@@ -1,5 +1,5 @@
-// Why a lock is held. A holder's note encodes the kind as leading zeros of its timestamp, because
-// older clients ignore those: "01766120000 host7, pid 4711" is a leader's note.
+// Why a lock is held. A holder's note encodes the kind as leading zeros of its timestamp, which
+// leave its value unchanged: "01766120000 host7, pid 4711" is a leader's note.
 #pragma once
 
 #include <algorithm>

@@ -38,10 +38,10 @@ class JobRun {
     std::stop_source finishing_;
     StoredRun run_;
     Instant until_;                        ///< When the records of the run's start expire.
-    std::vector<MarkWrite> plain_copies_;  ///< The record of 0.2.0, as earlier runs have left it.
+    std::vector<MarkWrite> plain_copies_;  ///< The plain record, as earlier runs have left it.
 };
 
-/// Adds a run to the history that has only a record in the format of 0.2.0. Call it while the lock
+/// Adds a run to the history that has only a plain record. Call it while the lock
 /// is held.
 void adopt_plain_run(const Invocation& call, const RecordSet& records, StoredRun run);
 

@@ -123,7 +123,7 @@ std::optional<JobTurn> skip(const Invocation& call, const RecordSet& records, bo
     if (call.options.again) return std::nullopt;
     std::optional<StoredRun> earlier = covering_run(call, records);
     if (!earlier) {
-        // Clients of 0.2.0 write only this record (rule O6).
+        // record_run() writes only this record (rule O6).
         earlier = records.plain_run(call.job);
         if (!earlier || !earlier->covers(call.at)) return std::nullopt;
         if (has_lock && !records.check()) adopt_plain_run(call, records, *earlier);

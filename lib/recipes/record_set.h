@@ -18,7 +18,7 @@ class RecordSet {
         std::string name{};
         nodes::Mark mark{};  ///< Its expiry is the median of the nodes' copies.
         NodeSet nodes{};
-        std::optional<StoredRun> run{};  ///< Empty for a record in the format of 0.2.0.
+        std::optional<StoredRun> run{};  ///< Empty for a plain record.
     };
 
     RecordSet(ServiceRef service, MarkReplies replies);
@@ -38,7 +38,7 @@ class RecordSet {
     /// Returns true if a later run counts instead of this version's run (rule O3).
     bool is_replaced(const Version& version) const;
     /// Returns the run in the record under the job's own name, unless the history has or had it.
-    /// 0.2.0 and LockService::record_run() write only this record.
+    /// LockService::record_run() writes only this record.
     std::optional<StoredRun> plain_run(std::string_view job) const;
     /// Returns the copies of a record that were read, and those that restore() adds.
     std::vector<MarkWrite> copies_of(std::string_view name) const;
@@ -54,7 +54,7 @@ class RecordSet {
     std::vector<MarkWrite> missing_copies() const;
     bool is_disputed(const Version& version) const;
 
-    // `plain` is a version in the format of 0.2.0, which has no number.
+    // `plain` is a version of the plain record, which has no number.
     const Version* full_record_of(const Version& plain) const;
     bool has_left_history(const Version& plain) const;
     bool is_outdated(const Version& plain) const;

@@ -1,7 +1,7 @@
 // How the runs of a job are stored. Each record is a nodes::Mark, a text with an expiry, under a
 // name of its own:
 //
-//   JOB                      the run that counts now, in the format that 0.2.0 reads and writes
+//   JOB                      the run that counts now, as last_run() reads it: the plain record
 //   JOB#quorumlock:last      the run that started last
 //   JOB#quorumlock:success   the last successful run
 //   JOB#quorumlock:failure   the last failed run

@@ -391,7 +391,7 @@ TEST_F(OnceTest, the_history_shows_only_the_last_run_of_a_key_as_counting) {
 TEST_F(OnceTest, an_extra_run_replaces_that_of_an_old_client_whose_clock_is_ahead) {
     ASSERT_TRUE(locks.record_run("job", {"old", 90 * 365 * 24h, 20h}).get());
     ASSERT_TRUE(runs_next_minute({.again = true}));
-    EXPECT_TRUE(locks.last_run("job").get().value()) << "0.2.0 reads this record";
+    EXPECT_TRUE(locks.last_run("job").get().value());
     EXPECT_TRUE(runs_next_minute());
 }
 
@@ -425,7 +425,7 @@ TEST_F(OnceTest, a_server_that_was_suspended_skips_no_run) {
         for (int i = 0; i < missed; ++i) ASSERT_TRUE(runs_next_minute());
         nodes[0].marks = suspended;
         set_clock_back(0, 1h);
-        if (missed > 1) {  // On Redis, a read replaces all its records, except that of 0.2.0.
+        if (missed > 1) {  // On Redis, a read replaces all its records, except the plain one.
             std::erase_if(nodes[0].marks, [](const auto& each) { return each.first != "job"; });
         }
         EXPECT_TRUE(runs_next_minute()) << missed;

@@ -110,8 +110,8 @@ class ServerJudge {
             std::string("seems to be behind a proxy, which may forget the database or share it "
                         "between its clients: ") +
                 (*facts_.scripts_select
-                     ? "our commands select it themselves, but other programs, and quorumlock "
-                       "before 0.8.0, may get the wrong one"
+                     ? "our commands select it themselves, but other programs "
+                       "may get the wrong one"
                      : "SELECT is refused in a script, so a lock may have two holders") +
                 (refused ? ", and strict refuses this server" : ""),
             "stop all clients, and then move them to database 0, with --prefix; jobs forget their "

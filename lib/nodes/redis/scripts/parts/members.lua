@@ -6,7 +6,7 @@ local function permits_of(member)
     return tonumber(string.match(member, '^%d+')) or 1
 end
 
--- Only a semaphore's members have a number of slots in their names, and only after version 0.6.0.
+-- Only a semaphore's members have a number of slots in their names.
 local function slots_of(member)
     return tonumber(string.match(member, '^%d+/(%d+)')) or math.huge
 end
