@@ -126,9 +126,6 @@ inline Task<void> TaskPromise<void>::get_return_object() {
     return Task<void>(std::coroutine_handle<TaskPromise>::from_promise(*this));
 }
 
-// Programs that were compiled with earlier headers contain another class of this name.
-inline namespace deferred {
-
 /// A coroutine that nobody awaits. It starts when this object is destroyed, so call it in a
 /// statement of its own.
 ///
@@ -157,8 +154,6 @@ class Unawaited {
 
     std::coroutine_handle<> handle_;
 };
-
-}  // namespace deferred
 
 /// Calls start(). If that awaits a service in virtual time, lets this time pass until done().
 /// Otherwise calls wait().

@@ -15,7 +15,6 @@
 
 #include <quorumlock/named_locks.h>
 #include <quorumlock/task.h>
-#include <quorumlock/testing/conformance/detached.h>
 
 #include "tests/support/service_fixture.h"
 #include "tests/support/service_world.h"
@@ -127,17 +126,6 @@ TEST(UnawaitedCoroutine, starts_only_after_its_call_has_returned) {
         const detail::Unawaited called = count();
         EXPECT_EQ(runs, 0);
     }
-    EXPECT_EQ(runs, 1);
-}
-
-// Users' tests can keep the result of the call, because the header is installed.
-TEST(DetachedCoroutine, starts_inside_its_call) {
-    int runs = 0;
-    const auto count = [&]() -> Detached {
-        ++runs;
-        co_return;
-    };
-    [[maybe_unused]] const Detached called = count();
     EXPECT_EQ(runs, 1);
 }
 

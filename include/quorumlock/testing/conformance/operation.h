@@ -11,7 +11,6 @@
 #include <vector>
 
 #include <quorumlock/task.h>
-#include <quorumlock/testing/conformance/detached.h>  // for the files that include this one
 #include <quorumlock/testing/conformance/provider.h>
 
 namespace quorumlock::testing {
