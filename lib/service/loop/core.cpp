@@ -106,7 +106,14 @@ void Core::on_node_changed(int index) {
     });
 }
 
-void Core::on_wake(int index, std::string_view resource) { acquirer_.on_change(index, resource); }
+void Core::on_wake(int index, std::string_view resource) {
+    if (resource.empty()) return on_keys_moved(index, [](std::string_view) { return true; });
+    acquirer_.on_change(index, resource);
+}
+
+void Core::on_keys_moved(int index, const nodes::KeyFilter& moved) {
+    acquirer_.on_unsubscribed(index, moved);
+}
 
 void Core::on_wake_refused(int index, const Cause& why) {
     context_.notice(context_.labels()[static_cast<std::size_t>(index)] +

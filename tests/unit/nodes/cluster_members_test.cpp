@@ -72,6 +72,10 @@ class ClusterWaiter : public ClusterMembers {
         woken.clear();
     }
     void on_wake(int, std::string_view resource) override { woken.emplace_back(resource); }
+    void on_keys_moved(int, const KeyFilter& moved) override {
+        woken.push_back(std::string("moved:") + (moved("r") ? " r" : "") +
+                        (moved("other") ? " other" : ""));
+    }
     void reply(const std::string& bytes) {
         env.run();
         connection->feed(bytes);
@@ -172,10 +176,7 @@ TEST_F(ClusterMembers, a_cluster_has_no_identity) {
 
 TEST_F(ClusterWaiter, subscribes_again_when_its_slot_has_moved) {
     move_slot("r");
-    ASSERT_EQ(woken.size(), 1U);
-    ASSERT_TRUE(ends_subscriptions(woken[0]));
-    EXPECT_TRUE(ends_subscription_to(woken[0], "r"));
-    EXPECT_FALSE(ends_subscription_to(woken[0], "other"));
+    EXPECT_THAT(woken, ::testing::ElementsAre("moved: r"));
 }
 
 TEST_F(ClusterWaiter, sends_nothing_when_another_slot_has_moved) {

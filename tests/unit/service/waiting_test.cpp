@@ -6,7 +6,6 @@
 #include <set>
 #include <stop_token>
 
-#include "lib/nodes/redis/cluster/moved_slots.h"
 #include "tests/support/waiters.h"
 
 namespace quorumlock::testing {
@@ -249,9 +248,7 @@ TEST(service_waiting, a_moved_slot_wakes_only_its_own_queues) {
     auto other = waiters.world.locks->acquire("s", {.ttl = 10s, .wait = 1min});
     waiters.world.env.run();
     node.keys.clear();
-    std::string moved(nodes::kClusterSlots, nodes::kSlotStays);
-    moved[static_cast<std::size_t>(nodes::cluster_slot("r"))] = nodes::kSlotMoved;
-    node.notify(moved);
+    node.notify_moved([](std::string_view key) { return key == "r"; });
     waiters.world.env.run();
     EXPECT_EQ(waiters.done(), "0");
     EXPECT_FALSE(other.done());

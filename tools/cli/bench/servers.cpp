@@ -166,6 +166,9 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
     void on_wake(int index, std::string_view resource) override {
         events_->on_wake(index, resource);
     }
+    void on_keys_moved(int index, const nodes::KeyFilter& moved) override {
+        events_->on_keys_moved(index, moved);
+    }
     void on_wake_refused(int index, const Cause& why) override {
         events_->on_wake_refused(index, why);
     }

@@ -9,7 +9,7 @@
 #include <span>
 #include <vector>
 
-#include "lib/nodes/redis/cluster/moved_slots.h"
+#include "lib/nodes/redis/cluster/slot_ranges.h"
 
 namespace quorumlock::nodes {
 

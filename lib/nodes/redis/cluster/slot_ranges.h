@@ -3,14 +3,19 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lib/nodes/node_uri.h"
-#include "lib/nodes/redis/cluster/moved_slots.h"
 #include "lib/resp/reader.h"
 
 namespace quorumlock::nodes {
 
+inline constexpr std::size_t kClusterSlots = 16384;
+
+/// Returns the slot of a key. If there is a text between the first '{' and the next '}', only that
+/// text counts.
+int cluster_slot(std::string_view key) noexcept;
 /// Returns a hash tag, in braces, that belongs to this slot.
 std::string tag_of_slot(std::size_t slot);
 

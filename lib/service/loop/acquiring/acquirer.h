@@ -43,6 +43,7 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     /// See WaitQueues.
     void on_wait_ends(OperationState& operation) { queues_.on_wait_ends(operation); }
     void on_change(int node, std::string_view resource);
+    void on_unsubscribed(int node, const nodes::KeyFilter& keys);
     void on_free(Lease& lease, NodeSet refused, bool released) {
         queues_.on_free(lease, refused, released);
     }

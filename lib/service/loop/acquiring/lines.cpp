@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "lib/base/text.h"
-#include "lib/nodes/redis/cluster/moved_slots.h"
 #include "lib/protocol/quorum.h"
 #include "lib/resp/writer.h"
 #include "lib/service/loop/rounds/round.h"
@@ -44,13 +43,13 @@ void Lines::name_member(std::string& name, std::size_t number, int permits, int 
     name.append("-").append(id.view()).append("-").append(std::to_string(number));
 }
 
-void Lines::on_change(int node, std::string_view key) {
-    if (nodes::ends_subscriptions(key)) {
-        for (Member* const member : members_) {
-            if (nodes::ends_subscription_to(key, member->key())) member->on_unsubscribed(node);
-        }
-        return;
+void Lines::on_unsubscribed(int node, const nodes::KeyFilter& keys) {
+    for (Member* const member : members_) {
+        if (keys(member->key())) member->on_unsubscribed(node);
     }
+}
+
+void Lines::on_change(int node, std::string_view key) {
     const auto number = parse_number<std::size_t>(key.substr(key.rfind('-') + 1));
     if (number && *number < members_.size()) members_[*number]->on_bell(node, key);
 }

@@ -36,8 +36,10 @@ class Lines final : private nodes::AnswerEvents {
     std::size_t add(Member& member);
     /// Generates a fresh member name, so that a late notification for an earlier place is ignored.
     void name_member(std::string& name, std::size_t number, int permits, int slots);
-    /// See NodeEvents::on_wake().
+    /// The key has changed on the node.
     void on_change(int node, std::string_view key);
+    /// These keys may have changed on the node, which reports no further change of them.
+    void on_unsubscribed(int node, const nodes::KeyFilter& keys);
     /// Opens the connections for notifications. That is put off until a caller has to wait
     /// (rule W1).
     void prepare_wake();

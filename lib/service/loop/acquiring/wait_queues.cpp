@@ -5,7 +5,6 @@
 
 #include "lib/base/check.h"
 #include "lib/base/text.h"
-#include "lib/nodes/redis/cluster/moved_slots.h"
 #include "lib/service/handles/operation_state.h"
 #include "lib/service/loop/acquiring/node_order.h"
 #include "lib/service/loop/acquiring/wait_errors.h"
@@ -344,19 +343,21 @@ void WaitQueues::on_surveyed(WaitQueue& queue, const protocol::SurveyResult& sig
 
 void WaitQueues::on_change(int node, std::string_view key) {
     const Instant now = env_.event_now();
-    if (!nodes::ends_subscriptions(key)) {
-        return each_queue_of(key, [&](WaitQueue& queue, int index) {
-            queue.plan.on_notified(index, NodeSet::only(node), now, context_.random());
-            advance(queue);
-        });
-    }
+    each_queue_of(key, [&](WaitQueue& queue, int index) {
+        queue.plan.on_notified(index, NodeSet::only(node), now, context_.random());
+        advance(queue);
+    });
+}
+
+void WaitQueues::on_unsubscribed(const nodes::KeyFilter& keys) {
+    const Instant now = env_.event_now();
     // Rule W1: wakes their queues, in waves that fill at most half of a node's backlog.
     const std::size_t wave = std::max<std::size_t>(context_.settings().options.max_backlog / 2, 1);
     std::size_t number = 0;
     for (WaitQueue* next = queues_.first(); next != nullptr;) {
         WaitQueue& queue = *std::exchange(next, List<WaitQueue>::next(*next));
         if (queue.waiters.empty()) continue;
-        if (!nodes::ends_subscription_to(key, queue.resource.view())) continue;
+        if (!keys(queue.resource.view())) continue;
         queue.plan.on_unsubscribed(now + static_cast<Nanos::rep>(number++ / wave) * kBetweenWaves);
         advance(queue);
     }

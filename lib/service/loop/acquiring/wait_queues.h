@@ -67,8 +67,10 @@ class WaitQueues final : private WaitQueue::Events {
     /// Returns true if an acquire of this service waits for the lock.
     bool is_awaited(std::string_view resource) const;
 
-    /// The key has changed on the node. If it is empty, any key may have changed there.
+    /// The key has changed on the node.
     void on_change(int node, std::string_view key);
+    /// These keys may have changed on a node, which reports no further change of them.
+    void on_unsubscribed(const nodes::KeyFilter& keys);
     /// This service no longer holds the lock. `refused`: nodes that don't have its key.
     void on_free(Lease& lease, NodeSet refused, bool released);
     /// Call it after all acquires have ended.
