@@ -68,12 +68,11 @@ Task<std::string> execute_async(NamedLocksInterface& locks) {
     co_return total && total->ran() ? "total " + std::to_string(total->value()) : "did not run";
 }
 
-// What a function captures by value: start it first, then await it by its name (gcc 12).
+// The function owns what it captures by value.
 Task<std::string> greet_async(NamedLocksInterface& locks) {
     std::string name = "world";
-    auto run =
-        locks.execute_async("greeting", [name = std::move(name)] { return "hello " + name; });
-    auto greeting = co_await run;
+    auto greeting = co_await locks.execute_async(
+        "greeting", [name = std::move(name)] { return "hello " + name; });
     co_return greeting && greeting->ran() ? greeting->value() : "did not run";
 }
 

@@ -16,7 +16,6 @@
 
 #include <quorumlock/detail/asio_waits.h>
 #include <quorumlock/detail/asio_with_lock.h>
-#include <quorumlock/detail/gcc_12.h>
 #include <quorumlock/detail/run_under_lock.h>
 #include <quorumlock/lock_service.h>
 
@@ -55,26 +54,6 @@ class AsioLocks {
     /// A cancellation is passed on to running work. You still get the work's value or exception.
     ///
     /// Errors: those of acquire(), and the work did not start. Or `lost`, after the work has ended.
-    ///
-    /// Before gcc 13, give `work` a name. The compiler destroys the captures of a lambda twice if
-    /// it is written inside a co_await expression, so a temporary with a destructor gets a warning.
-#ifdef QUORUMLOCK_DESTROYS_TWICE
-    template <class F, class T = typename std::invoke_result_t<std::decay_t<F>&, Lock&>::value_type>
-    [[nodiscard, gnu::always_inline]] QUORUMLOCK_ASIO::awaitable<Result<T>> with_lock(
-        std::string_view resource, AcquireOptions options, F&& work) const {
-        if constexpr (!std::is_trivially_destructible_v<F>) detail::warn_of_a_temporary();
-        return detail::asio_with_lock<T>(*this, std::string(resource), options,
-                                         std::forward<F>(work));
-    }
-    template <class F, class T = typename std::invoke_result_t<std::decay_t<F>&, Lock&>::value_type>
-    QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
-    [[nodiscard]] QUORUMLOCK_ASIO::awaitable<Result<T>> with_lock(
-        std::string_view resource, AcquireOptions options,
-        F&& work) const requires detail::Unfinished<T> {
-        return detail::asio_with_lock<T>(*this, std::string(resource), options,
-                                         std::forward<F>(work));
-    }
-#else
     template <class F, class T = typename std::invoke_result_t<F&, Lock&>::value_type>
     [[nodiscard]] QUORUMLOCK_ASIO::awaitable<Result<T>> with_lock(std::string_view resource,
                                                                   AcquireOptions options,
@@ -88,7 +67,6 @@ class AsioLocks {
         F work) const requires detail::Unfinished<T> {
         return detail::asio_with_lock<T>(*this, std::string(resource), options, std::move(work));
     }
-#endif
 #endif
 
     /// LockService::acquire(). Completes with a Result<Lock>.
@@ -138,13 +116,6 @@ class AsioLocks {
             token, false,
             [its = std::move(operation)](const auto& reply) mutable { its.then(reply); });
     }
-#ifdef QUORUMLOCK_DESTROYS_TWICE
-    template <class T, class Token>
-    [[gnu::always_inline]] auto async_get(detail::NameFirst<T>&& operation, Token&& token) const {
-        if constexpr (!std::is_invocable_v<Token, Result<T>>) detail::warn_of_a_temporary();
-        return async_get(Operation<T>(std::move(operation)), std::forward<Token>(token));
-    }
-#endif
 
     /// Completes with the error `lost` when the lock is lost. It does not complete if you release
     /// the lock, so cancel it then. To stop your work after a loss, use with_lock().

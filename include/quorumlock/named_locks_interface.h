@@ -129,36 +129,31 @@ class NamedLocksInterface {
     /// service's callback thread (or in your libuv loop) and should not block there. If f throws,
     /// get(), co_await and the future throw the exception, and then() finds it in
     /// Execution::exception(). If you drop the Operation, f still runs.
-    ///
-    /// Before gcc 13, give the operation a name before you await it: `auto run =
-    /// locks.execute_async(...); co_await run;`. That compiler destroys the captures of f twice
-    /// otherwise. The direct form does not compile if that would do harm.
     template <class F>
     auto execute_async(std::string_view resource, F&& f, Nanos expiry = kDefaultExpiry,
                        std::stop_token stop = {})
-        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
+        -> Operation<Execution<detail::ValueUnderLock<F>>> {
         return execute_async(resource, std::forward<F>(f), NamedLockOptions{expiry},
                              std::move(stop));
     }
     /// The same with options.
     template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
     auto execute_async(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
-        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
+        -> Operation<Execution<detail::ValueUnderLock<F>>> {
         return detail_execute_async(resource, std::forward<F>(f), options, std::move(stop));
     }
     /// The compiler warns of the same work as for execute().
     template <class F>
     QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
     auto execute_async(std::string_view resource, F&& f, Nanos expiry = kDefaultExpiry,
-                       std::stop_token stop = {})
-        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F>
+                       std::stop_token stop = {}) -> Operation<Execution<detail::ValueUnderLock<F>>>
     requires detail::Unfinished<detail::ValueUnderLock<F>> {
         return detail_execute_async(resource, std::forward<F>(f), {expiry}, std::move(stop));
     }
     template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
     QUORUMLOCK_MISTAKE(QUORUMLOCK_UNFINISHED)
     auto execute_async(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
-        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F>
+        -> Operation<Execution<detail::ValueUnderLock<F>>>
     requires detail::Unfinished<detail::ValueUnderLock<F>> {
         return detail_execute_async(resource, std::forward<F>(f), options, std::move(stop));
     }
@@ -221,11 +216,10 @@ class NamedLocksInterface {
     template <class F>
     auto detail_execute_async(std::string_view resource, F&& f, const NamedLockOptions& options,
                               std::stop_token stop)
-        -> detail::Started<Execution<detail::ValueUnderLock<F>>, F> {
+        -> Operation<Execution<detail::ValueUnderLock<F>>> {
         auto asked =
             hold_for_run(resource, options, detail::TakesLock<std::decay_t<F>>, std::move(stop));
-        return detail::Started<Execution<detail::ValueUnderLock<F>>, F>(
-            detail::run_later(resource, std::move(asked), std::forward<F>(f)));
+        return detail::run_later(resource, std::move(asked), std::forward<F>(f));
     }
 };
 

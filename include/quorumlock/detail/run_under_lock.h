@@ -13,7 +13,6 @@
 #include <type_traits>
 #include <utility>
 
-#include <quorumlock/detail/gcc_12.h>
 #include <quorumlock/detail/open_operation.h>
 #include <quorumlock/detail/unfinished.h>
 #include <quorumlock/execution.h>
@@ -201,33 +200,5 @@ auto run_later(std::string_view resource, Operation<RunHoldPtr> asked, F&& f) {
                                       std::move(answer));
     return handle;
 }
-
-// ---- gcc 12 ----
-
-#ifdef QUORUMLOCK_DESTROYS_TWICE
-/// gcc 12 destroys the captures of a lambda twice when the lambda is written inside a co_await
-/// expression. An operation that was started with such a lambda needs a name to be awaited.
-template <class T>
-class NameFirst final : public Operation<T> {
-  public:
-    explicit NameFirst(Operation<T>&& operation) noexcept : Operation<T>(std::move(operation)) {}
-    auto operator co_await() & noexcept { return Operation<T>::operator co_await(); }
-    template <class U = T>
-    auto operator co_await() && noexcept {
-        static_assert(
-            !std::is_same_v<U, T>,
-            "gcc 12 would destroy what this lambda captured twice, as would gcc 11. Write: "
-            "auto run = locks.execute_async(...); auto result = co_await run;");
-        return Operation<T>::operator co_await();
-    }
-};
-template <class T, class F>
-using Started =
-    std::conditional_t<std::is_lvalue_reference_v<F> || std::is_trivially_destructible_v<F>,
-                       Operation<T>, NameFirst<T>>;
-#else
-template <class T, class F>
-using Started = Operation<T>;
-#endif
 
 }  // namespace quorumlock::detail

@@ -1,6 +1,4 @@
 // Every form of co_await in the documentation, and coroutines that are destroyed while they wait.
-// gcc 12 destroys some temporaries of a co_await expression twice, which the address sanitizer
-// detects.
 #include <gtest/gtest.h>
 
 #include <coroutine>

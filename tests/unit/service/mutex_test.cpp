@@ -181,10 +181,6 @@ TEST_F(MutexTest, a_timed_call_acquires_again_if_it_loses_the_lock_while_a_local
 }
 
 TEST_F(MutexTest, a_scoped_lock_with_one_name_twice_gets_an_error) {
-#if defined(_GLIBCXX_RELEASE) && _GLIBCXX_RELEASE < 12
-    GTEST_SKIP() << "this test needs gcc 12: the std::lock of gcc 11 always starts with its first "
-                    "mutex, which looks like a program's own retries";
-#endif
     Mutex a(locks, "r"), b(locks, "r"), other(locks, "other");
     RecursiveMutex c(locks, "r");
     EXPECT_EQ(code_of([&] { const std::scoped_lock guard(a, b); }), Errc::would_deadlock);
