@@ -21,30 +21,6 @@
 #include <boost/asio/experimental/awaitable_operators.hpp>
 #endif
 
-// co_spawn() needs Result<T>(), which other programs must not get: see UnsetResult.
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ >= 13
-#pragma GCC diagnostic push
-#if __GNUC__ >= 16
-#pragma GCC diagnostic ignored "-Wsfinae-incomplete"
-#endif
-namespace quorumlock::detail {
-/// It cannot be called before its return type is known, and only the definition below gives that.
-auto is_available(UnsetResult);
-template <class Void>
-struct MakesAvailable : std::false_type {
-    friend auto is_available(UnsetResult) {}
-};
-template <class T>
-concept SpawnsResultOf = !std::is_void_v<T> && MakesAvailable<std::void_t<T>>::value;
-}  // namespace quorumlock::detail
-#pragma GCC diagnostic pop
-
-/// This is never chosen. But the compiler checks it for each co_spawn() of a Result, and thereby
-/// defines is_available().
-template <class Token, quorumlock::detail::SpawnsResultOf T>
-class QUORUMLOCK_ASIO::async_result<Token, void(std::exception_ptr, quorumlock::Result<T>)>;
-#endif
-
 namespace quorumlock::detail {
 
 inline namespace QUORUMLOCK_ASIO_KIND {

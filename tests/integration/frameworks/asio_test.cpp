@@ -17,13 +17,6 @@ namespace {
 namespace net = QUORUMLOCK_ASIO;
 using namespace std::chrono_literals;
 
-// Before any co_spawn() of a Result, this must not be ambiguous.
-struct Overloaded {
-    static bool take(const Result<void>& result);
-    static int take(const Result<int>& result);
-};
-static_assert(std::is_same_v<decltype(Overloaded::take({})), bool>);
-
 class Asio : public ::testing::Test {
   protected:
     Lock take(std::string_view name) { return service.acquire(name, {.wait = 20s}).get().value(); }

@@ -31,19 +31,9 @@ TEST(Result, holds_an_error) {
 }
 
 TEST(Result, that_was_never_set_holds_an_error_unless_it_has_no_value_type) {
-#if defined(__clang__) || __GNUC__ < 13
     const Result<int> unset;
     EXPECT_EQ(unset.error().code(), Errc::invalid_argument);
-#endif
     EXPECT_TRUE(Result<void>());
-}
-
-TEST(Result, with_a_value_type_is_no_rival_for_an_argument_of_empty_braces) {
-    struct Overloaded {
-        static bool take(const Result<void>& /*result*/) { return true; }
-        static bool take(const Result<int>& /*result*/) { return false; }
-    };
-    EXPECT_TRUE(Overloaded::take({}));
 }
 
 TEST(Result, takes_empty_braces_for_an_empty_value) {
