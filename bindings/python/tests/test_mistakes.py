@@ -59,6 +59,14 @@ def test_a_discarded_get_warns_once(locks, name):
     assert [warning.filename for warning in caught] == [__file__]
 
 
+def test_a_discarded_result_raises_every_time_if_warnings_are_errors(locks, name):
+    for _ in range(2):
+        with pytest.raises(RuntimeWarning, match="released at once") as _kept:
+            locks.acquire(name).get()
+        with locks.acquire(name, wait=20), pytest.raises(RuntimeWarning, match="nothing checks the result"):
+            locks.try_acquire(name)
+
+
 def test_a_lock_in_a_variable_does_not_warn(locks, name, recwarn):
     def work():
         lock = locks.try_acquire(name)

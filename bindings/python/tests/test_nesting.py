@@ -179,25 +179,14 @@ def test_a_job_that_continues_without_its_caller_does_not_warn(locks, warnings_o
             finish.set()
 
 
-def test_a_wait_that_something_else_ends_works_if_warnings_are_errors(locks):
-    caught = []
-    with warnings.catch_warnings(), pytest.raises(quorumlock.LockLost):
-        warnings.simplefilter("error")
-        with locks.acquire("a") as outer:
-            warnings.showwarning = lambda *warning: caught.append(locks.break_lock("a", outer.token, "test"))
-            locks.acquire("a", wait=None).get().release()
-    assert len(caught) == 1
-
-
-@pytest.mark.parametrize("timeout", [float("inf"), threading.TIMEOUT_MAX])
-def test_a_mutex_with_a_huge_timeout_waits_for_another_thread_if_warnings_are_errors(locks, timeout):
-    mutex = locks.lock("a")
-    assert mutex.acquire()
-    with warnings.catch_warnings(), ThreadPoolExecutor(1) as pool:
-        warnings.simplefilter("error")
-        warnings.showwarning = lambda *warning: pool.submit(mutex.release).result()
-        assert mutex.acquire(timeout=timeout)
-    mutex.release()
+@pytest.mark.parametrize("wait", [
+    lambda locks: locks.acquire("a", wait=None).get(),
+    lambda locks: locks.lock("a").acquire(timeout=float("inf")),
+    lambda locks: locks.once("a", 60, dict, wait=None),
+])
+def test_a_wait_for_your_own_lock_raises_if_warnings_are_errors(locks, wait):
+    with locks.acquire("a"), pytest.raises(RuntimeWarning, match="you hold"):
+        wait(locks)
 
 
 def test_a_warning_that_is_an_error_leaves_no_waiter(locks):

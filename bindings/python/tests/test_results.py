@@ -191,11 +191,10 @@ def test_a_plain_function_must_not_return_a_generator_or_an_awaitable(locks, kin
     lambda locks: locks.locked("a")(STARTED["generator of a future"])(),
     lambda locks: asyncio.run(locks.locked("a")(as_async(Future))()),
 ])
-def test_a_call_that_has_done_its_work_returns_if_warnings_are_errors(locks, said, call):
-    warnings.simplefilter("error")
-    assert call(locks)
-    [warning] = said
-    assert warning.category is RuntimeWarning and "failed" not in outcomes(locks)
+def test_unfinished_work_raises_if_warnings_are_errors_but_the_run_counts(locks, call):
+    with pytest.raises(RuntimeWarning):
+        call(locks)
+    assert "failed" not in outcomes(locks)
 
 
 def test_the_pending_future_of_a_plain_function_raises_if_warnings_are_errors(locks):

@@ -193,7 +193,7 @@ class Job:
         """Returns the ticket that waits for the job's lock."""
         endless = self._options.wait >= _nesting.ENDLESS_MS
         if endless and _nesting.own_obstacle(self._connection, (self._name,), self._options):
-            warn_caller(own_lock_message(self._name), may_raise=False)
+            warn_caller(own_lock_message(self._name))
         return _c.once(*self._arguments)
 
     def _begin(self, turn: _c.Ticket) -> Lock:
@@ -220,7 +220,7 @@ class Job:
         """Warns after the run is recorded, so that `-W error` does not change the record."""
         run = _run_of(end, ran=True) if _counts(unfinished) else self._uncounted()
         if unfinished is not None and unfinished.started:
-            warn_caller(unfinished.outlasts_lock(self._function), may_raise=False)
+            warn_caller(unfinished.outlasts_lock(self._function))
         elif unfinished is not None:
             warn_caller(f"the run is recorded as failed, because {unfinished.never_ran(self._function)}")
         return run

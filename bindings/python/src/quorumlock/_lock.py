@@ -368,7 +368,7 @@ class Acquire(_c.Unique):
     lock = await locks.acquire("orders:42")
     """
 
-    __slots__ = ("_names", "_several", "_options", "_connect", "_lock", "_handover", "_table", "_nested_mutex")
+    __slots__ = ("_names", "_several", "_options", "_connect", "_lock", "_handover", "_table")
 
     def __init__(
         self,
@@ -379,7 +379,6 @@ class Acquire(_c.Unique):
     ) -> None:
         self._handover = handover
         self._table: _c.Table | None = None  # Of a Mutex.
-        self._nested_mutex = False  # The caller of that Mutex holds one of the same name, and gave no timeout.
         self._several = not isinstance(name, (str, bytes)) and isinstance(name, Iterable)
         self._names: tuple[str, ...] = tuple(name) if self._several else (cast(str, name),)
         self._options = options
@@ -422,7 +421,11 @@ class Acquire(_c.Unique):
         """Blocks until you hold the lock, and returns it."""
         lock = self._get()
         if caller := sys._getframe().f_back:
-            warn_if_discarded(caller, dropped_message, lock.name)
+            try:
+                warn_if_discarded(caller, dropped_message, lock.name)
+            except RuntimeWarning:  # Its traceback would keep the lock.
+                del lock
+                raise
         return lock
 
     def _get(self, if_slow: tuple[int, Callable[[], None]] | None = None) -> Lock:
@@ -444,11 +447,10 @@ class Acquire(_c.Unique):
         return self._take(ticket, connection)
 
     def _warn_if_own(self, connection: Connection, ticket: _c.Ticket) -> bool:
-        """Warns, and returns True, if the caller waits for itself. Working programs end such a wait with
-        a signal or an expiry, so `-W error` makes it an error only for a nested mutex without a timeout."""
+        """Warns, and returns True, if the caller waits for itself."""
         try:
             if (name := _nesting.own_obstacle(connection, self._names, self._options)) is not None:
-                warn_caller(own_lock_message(name), may_raise=self._nested_mutex)
+                warn_caller(own_lock_message(name))
         except BaseException:
             ticket.free()
             raise

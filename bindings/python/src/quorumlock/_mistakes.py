@@ -49,18 +49,12 @@ def own_lock_message(name: str) -> str:
     )
 
 
-def warn_caller(message: str, may_raise: bool = True) -> None:
-    """Warns at the line that has called into this package. Without `may_raise`, `-W error` only shows it."""
+def warn_caller(message: str) -> None:
+    """Warns at the line that has called into this package."""
     level, frame = 1, inspect.currentframe()
     while frame is not None and frame.f_globals.get("__package__") == __package__:
         level, frame = level + 1, frame.f_back
-    try:
-        warnings.warn(message, RuntimeWarning, stacklevel=level)
-    except RuntimeWarning as warning:
-        if may_raise:
-            raise
-        place = ("sys", 1) if frame is None else (frame.f_code.co_filename, frame.f_lineno)
-        warnings.showwarning(warning, RuntimeWarning, *place)
+    warnings.warn(message, RuntimeWarning, stacklevel=level)
 
 
 def warn_if_loop_blocked(connection: Connection, ticket: _c.Ticket, name: str) -> None:
@@ -89,13 +83,10 @@ def warn_if_discarded(caller: FrameType, message: Callable[[str], str], name: st
         at += 2
     if at >= len(code) or code[at] != _POP_TOP or (caller.f_code, at) in _reported:
         return
-    _reported.add((caller.f_code, at))
     place = caller.f_code.co_filename, caller.f_lineno
     module = caller.f_globals.get("__name__", "<string>")
-    try:
-        warnings.warn_explicit(message(name), RuntimeWarning, *place, module)
-    except RuntimeWarning:  # `-W error`, but waiting for a turn this way is valid.
-        warnings.showwarning(RuntimeWarning(message(name)), RuntimeWarning, *place)
+    warnings.warn_explicit(message(name), RuntimeWarning, *place, module)
+    _reported.add((caller.f_code, at))  # Not before: `-W error` raises every time.
 
 
 def check_runs_when_called(function: object) -> None:

@@ -8,7 +8,6 @@ import sys
 import threading
 import warnings
 import weakref
-from concurrent.futures import Future
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any, Callable, NoReturn, TypeVar, cast
 
@@ -169,7 +168,7 @@ class Mutex(_c.Unique):
     async def __aenter__(self) -> Lock:
         if (outer := self._outer()) is not None and self._reentrant:
             return self._enter_again(outer, None)
-        start, table = self._first(None, outer)
+        start, table = self._first(None)
         if_slow = self._deadlock_warning()
         timer = None if if_slow is None else asyncio.get_running_loop().call_later(*if_slow)
         try:
@@ -187,18 +186,18 @@ class Mutex(_c.Unique):
         if (verdict := holds_of(connection).end(hold)) is not None:
             await aend_block(connection, verdict, error, hold.watch)
 
-    def _first(self, wait: Time | None, outer: Hold | None = None) -> tuple[Acquire, _c.Table]:
+    def _first(self, wait: Time | None) -> tuple[Acquire, _c.Table]:
         table = _c.table_new(self._connect().service)
         if not table:
             raise MemoryError
         start = self._start(wait)
-        start._table, start._nested_mutex = table, outer is not None and wait is None
+        start._table = table
         return start, table
 
     def _take(self, wait: Time | None, block: weakref.ref[Any] | None) -> Lock:
         if (outer := self._outer()) is not None and self._reentrant:
             return self._enter_again(outer, block)
-        (start, table), hold = self._first(wait, outer), None
+        (start, table), hold = self._first(wait), None
         try:
             receiver = None if block is not None else Receiver.of(self._maker)
             lock = start._get(self._deadlock_warning() if wait is None else None).__enter__()
@@ -365,9 +364,7 @@ class Decorator:
 
         def checked(result: object, advice: str | None) -> object:
             if work := check_result(result, advice):
-                # The function has run, so `-W error` raises only for the pending future of a plain function.
-                may_raise = advice is not None and isinstance(result, Future) and not result.done()
-                warn_caller(work.outlasts_lock(function), may_raise)
+                warn_caller(work.outlasts_lock(function))
             return result
 
         @functools.wraps(function)
