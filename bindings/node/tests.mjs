@@ -83,7 +83,7 @@ async function run(program, ...flags) {
 // ---- what all languages must do ----
 
 const camel = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())
-const dispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')
+const dispose = Symbol.asyncDispose
 
 async function play({ options = {}, steps }) {
   const own = await new Servers().start()
@@ -283,7 +283,6 @@ test('using() renews and releases a lock that was downgraded', async () => {
 })
 
 test('a disposed lock is released once, and a lost one is an error', async () => {
-  if (!Symbol.asyncDispose) return
   const lock = await locks.acquire('dispose')
   await lock[Symbol.asyncDispose]()
   await lock[Symbol.asyncDispose]()
@@ -306,7 +305,8 @@ test('the signal of a lost lock has the reason', async () => {
 
 test('tryAcquire() returns null while another client holds the lock', async () => {
   await takenByAnother('try')
-  assert.equal(await locks.tryAcquire('try', { wait: 60_000 }), null)
+  assert.equal(await locks.tryAcquire('try'), null)
+  await assert.rejects(locks.tryAcquire('try', { wait: 60_000 }), { code: 'invalid_argument', message: /never waits/ })
 })
 
 test('once() waits for a run on another machine, even if `wait` is undefined', async () => {
@@ -974,7 +974,6 @@ async function checkFailingWork(name) {
   writeFileSync('failing.mjs', failing)
   const own = await new Servers().start()
   const { stdout } = await run(`
-    Symbol.asyncDispose ??= Symbol.for('Symbol.asyncDispose')
     process.env.QUORUMLOCK_NODES = '${own.uris}'
     globalThis.fail = () => { throw new Error('mine') }
     const error = await new Promise((resolve) => { process.on('unhandledRejection', resolve); import('./failing.mjs') })
@@ -994,10 +993,9 @@ test('the examples in README.md fit the types and run, also with work that throw
   await execute(process.execPath, ['node_modules/typescript/bin/tsc', '--strict', '--target', 'es2022',
     '--lib', 'es2022', '--types', 'node',
     '--module', 'node16', ...names.map((name) => `${name}.mts`)]).catch((e) => assert.fail(e.stdout))
-  const polyfill = 'data:text/javascript,Symbol.asyncDispose??=Symbol.for("Symbol.asyncDispose")'
   const outputs = []
   for (const name of names) {
-    const { stdout, stderr } = await execute(process.execPath, ['--import', polyfill, `${name}.mjs`])
+    const { stdout, stderr } = await execute(process.execPath, [`${name}.mjs`])
     assert.doesNotMatch(stderr, /QUORUMLOCK_(?!WARNING)/, name) // That one is about the new servers.
     outputs.push(stdout)
     await checkFailingWork(name)

@@ -137,7 +137,7 @@ def test_wrong_arguments(locks):
         {"ttl": 0},
         {"ttl": 90_000},
         {"wait": -1},
-        {"wait": 1e300},
+        {"ttl": 1e300},
         {"slots": 2**32},
         {"name": "a\0b"},
         {"name": "a\ud800"},

@@ -92,8 +92,22 @@ def test_a_block_that_never_asks_whether_it_leads_warns(locks, name):
 
 
 def test_true_is_no_time(locks, name):
-    with pytest.warns(RuntimeWarning, match="wait=True"), locks.acquire(name, wait=True):
-        pass
+    with locks.acquire(name, wait=1), pytest.raises(TypeError, match="wait must be a time"):
+        locks.acquire(name, wait=True)
+
+
+def test_a_zero_is_refused_where_it_is_no_time(locks, name):
+    for option in ("max_hold", "renew_every"):
+        with pytest.raises(quorumlock.InvalidArgument, match=f"{option} is 0"):
+            locks.acquire(name, **{option: 0}).get()
+    with pytest.raises(quorumlock.InvalidArgument, match="connect_timeout"):
+        quorumlock.connect("memory:", connect_timeout=timedelta())
+
+
+@pytest.mark.parametrize("wait", [1e300, 10**400], ids=["float", "int"])
+def test_a_huge_wait_has_no_limit(locks, name, wait):
+    with locks.acquire(name, wait=wait) as lock:
+        assert lock.held
 
 
 @pytest.mark.short_ttl

@@ -47,18 +47,11 @@ def ms(name: str, time: Time | None) -> int:
     if time is None:
         return 0
     if time is True:
-        warnings.warn(f"{name}=True means one second: pass a time", RuntimeWarning, stacklevel=4)
+        raise TypeError(f"{name} must be a time, such as 30 or math.inf, not True")
     if isinstance(time, timedelta):
         time = time.total_seconds()
     seconds = typed(name, time, float, Real)
-    if 2**64 < seconds < float("inf"):
-        raise InvalidArgument(f"{name} is too large; to wait forever, pass math.inf")
-    return int(_c.time(float(max(-1e12, seconds) * 1000)))
-
-
-def positive_ms(name: str, time: Time | None) -> int:
-    """For an option where Python accepts 0 as the shortest time."""
-    return 1 if time == 0 or time == timedelta() else ms(name, time)
+    return int(_c.time(float(min(max(-1e12, seconds), 1e12) * 1000)))
 
 
 def count(name: str, value: int) -> int:
