@@ -5,9 +5,7 @@ from __future__ import annotations
 import argparse
 import dataclasses
 import json
-import pathlib
 import statistics
-import subprocess
 import sys
 from typing import Any
 
@@ -15,15 +13,6 @@ import tables
 from measuring import MeasuredServers, measure
 
 Runs = list[dict[str, Any]]  # One result for each round.
-
-
-def commands(directories: list[pathlib.Path]) -> tuple[list[list[str]], bool]:
-    """For each build, the start of a command. And whether all must reuse names, because one is older than 0.4.0."""
-    starts = [[str(directory / "quorumlock"), "bench"] for directory in directories]
-    has_flag = ["--reuse-names" in subprocess.check_output([*start, "--help"], text=True) for start in starts]
-    if all(has_flag):
-        return starts, False
-    return [start + (["--reuse-names"] if has else []) for start, has in zip(starts, has_flag, strict=False)], True
 
 
 def cell(builds: list[Runs], key: str, unit: float) -> str:
@@ -49,12 +38,13 @@ class InTurns:
             print(f"{' '.join(command)}: {result['errors']} errors: {result['stderr']}", file=sys.stderr)
         return result
 
-    def table(self, corner: str, results: dict[str, list[Runs]], builds: slice) -> str:
-        return tables.markdown([corner, *self.columns], [
+    def table(self, results: dict[str, list[Runs]], builds: slice) -> str:
+        return tables.markdown(["", *self.columns], [
             [title, *(cell(runs[builds], *column) for column in self.columns.values())] for title, runs in results.items()])
 
     def __call__(self, name: str, options: argparse.Namespace) -> bool:
-        builds, reuse = commands([options.against, options.bin] if options.against and not self.floor else [options.bin])
+        directories = [options.against, options.bin] if options.against and not self.floor else [options.bin]
+        builds = [[str(directory / "quorumlock"), "bench"] for directory in directories]
         results: dict[str, list[Runs]] = {title: [[] for _ in builds] for title in self.cases}
         keys = ["errors", *(key for key, _ in self.columns.values())]
         with MeasuredServers(5) as servers:
@@ -70,8 +60,7 @@ class InTurns:
                         ours.update(p50_ratio=ours["p50_us"] / floor["p50_us"], rate_ratio=ours["throughput"] / floor["throughput"])
                     for runs, result in zip(results[title], found, strict=False):
                         runs.append({key: result[key] for key in keys})
-        corner = "reused names" if reuse else ""
-        print(self.table(corner, results, slice(None)))
-        tables.save(options.save, f"{name}.md", self.table(corner, results, slice(-1, None)))
+        print(self.table(results, slice(None)))
+        tables.save(options.save, f"{name}.md", self.table(results, slice(-1, None)))
         tables.save(options.save, f"{name}.json", json.dumps(results))
         return not any(each["errors"] or each.get("lost") for case in results.values() for runs in case for each in runs)

@@ -1,5 +1,4 @@
 // A process whose workers contend for one lock or semaphore. fleet.py describes the protocol.
-// It uses only the interface of 0.5.2, so that you can link it against that release.
 
 #include <quorumlock/lock_service.h>
 

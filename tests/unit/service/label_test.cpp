@@ -186,7 +186,7 @@ TEST(LockLabels, are_copied_in_c_only_if_they_fit) {
     EXPECT_EQ(ql_label_in("", nullptr, 0), nullptr);
 }
 
-// Released programs take an Inspection apart like this.
+// Programs take an Inspection apart like this.
 TEST(LockLabels, add_no_field_to_an_inspection) {
     const Inspection seen{{}, "token", "host7, pid 4711 (Ann)", 1s, 3, 2s, 0, std::nullopt};
     const auto& [nodes, holder, held_by, held_for, votes, remaining, waiting, slots] = seen;

@@ -91,13 +91,13 @@ final class SpringDataRedis {
         Location listed = nodes("masterreplica").map(all -> new Location(all, "", database)).orElse(one);
         if (!isAtLeast(4, 0) && !listed.overlaps(one) && (url.isPresent() || text("host").isPresent())) {
             throw new IllegalArgumentException("quorumlock.use-spring-data-redis: Spring Boot 3 ignores " + PREFIX
-                    + "masterreplica.nodes, where quorumlock 0.8 keeps its locks, and uses " + one
+                    + "masterreplica.nodes, and uses " + one
                     + "; set quorumlock.nodes to the servers that your running instances lock on");
         }
         return listed;
     }
 
-    /** The other instances may lock through Spring Data or through version 0.8. If those differ, a guess could give two holders. */
+    /** Other instances may lock in Spring Data's database or in the configured one. If those differ, a guess could give two holders. */
     private int database(Location location, Optional<URI> url) {
         Integer chosen = binder.bind("quorumlock.spring-data-database", Integer.class).orElse(null);
         if (chosen != null) {
@@ -113,7 +113,8 @@ final class SpringDataRedis {
             throw new IllegalArgumentException("quorumlock.use-spring-data-redis: " + PREFIX + (url.isPresent() ? "url" : "database")
                     + " means database " + databaseOf(url) + ", but Spring Data Redis takes database " + used + " from "
                     + (used == location.database() ? PREFIX + "database" : "your connection factory")
-                    + ". Set quorumlock.spring-data-database=" + used + ", or " + databaseOf(url) + " if you upgrade from quorumlock 0.8");
+                    + ". Set quorumlock.spring-data-database=" + used + ", or " + databaseOf(url)
+                    + " if your running instances lock there");
         }
         return used;
     }
