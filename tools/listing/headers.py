@@ -20,7 +20,7 @@ RECORDS = {"CXXRecordDecl", "RecordDecl", "ClassTemplateSpecializationDecl"}
 
 
 def declarations(include: Path, headers: list[str], prefix: str, *language: str) -> Iterator[Node]:
-    ended = subprocess.run(["clang++", *language, "-w", "-fsyntax-only", f"-I{include}", "-", "-Xclang", "-ast-dump=json",
+    ended = subprocess.run(["clang++-22", *language, "-w", "-fsyntax-only", f"-I{include}", "-", "-Xclang", "-ast-dump=json",
                             *(["-Xclang", f"-ast-dump-filter={prefix}"] if prefix else [])],
                            input="".join(f"#include <{each}>\n" for each in headers),
                            text=True, capture_output=True, check=False)

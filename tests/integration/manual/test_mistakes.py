@@ -156,7 +156,7 @@ class TestCpp:
         """Yields each compiler's messages for each snippet. Our headers are system headers, as after installing."""
         text = PRELUDE + "".join(f'#line 1 "case{i}"\nTask<> case{i}() {{ {code} co_return; }}\n'
                                  for i, code in enumerate(snippets))
-        for compiler in ("g++", "clang++"):
+        for compiler in ("g++", "clang++-22"):
             if not shutil.which(compiler) and not os.environ.get("CI"):
                 print(f"SKIPPED {compiler}: it is not installed")
                 continue
