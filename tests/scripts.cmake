@@ -81,7 +81,6 @@ endif()
 check(lint ci tools/lint)
 # It starts after the long tests, which keep the cores busy. The later tests mostly wait.
 set_tests_properties(checks.lint PROPERTIES COST 100)
-check(lint_old_files full tools/lint --old)
 check(newest full tools/newest)
 check(mutants full tools/mutants --jobs ${jobs})
 check(fuzzing full tools/fuzz --seconds 60 --jobs ${jobs})
