@@ -147,6 +147,26 @@ def test_doctor_finds_too_few_sentinels_unless_they_refuse_the_question(server, 
         assert findings(nodes.replace("//", "//:secret@"), "sentinel") == [finding]
 
 
+@pytest.mark.parametrize("has_aclfile", [False, True])
+def test_the_manuals_user_of_a_sentinel_survives_a_restart(has_aclfile, server, directory):
+    section = (ROOT / "docs/operations/replication.md").read_text().partition("\n## Sentinel\n")[2].partition("\n## ")[0]
+    commands = re.search(r"(?s)```\n(ACL SETUSER .*?)```", section)[1].splitlines()
+    settings = f"sentinel monitor main {HOST} {server.port} 1\n"
+    if has_aclfile:
+        (directory / "users").touch()
+        settings += f"aclfile {directory / 'users'}\n"
+        commands[1:] = [re.search(r"`aclfile`, run `(.*?)` instead", section)[1]]
+    (directory / "conf").write_text(settings)
+    with Server(directory / "conf", "--sentinel") as sentinel:
+        for command in commands:
+            sentinel.command(*shlex.split(command))
+        sentinel.kill()
+        sentinel.start()
+        assert "locks" in sentinel.command("ACL", "USERS")
+        assert grants(f"redis+sentinel://{HOST}:{sentinel.port}/main?sentinel_user=locks&sentinel_password=PASSWORD")
+        assert sentinel.command("ACL", "LOG") == []
+
+
 def test_doctor_finds_a_sentinel_that_cannot_log_in(server, directory):
     server.command("CONFIG", "SET", "requirepass", "secret")
     (directory / "conf").write_text(f"sentinel monitor main {HOST} {server.port} 1\nsentinel down-after-milliseconds main 500\n")
