@@ -47,7 +47,6 @@ nav:
       - setups/one-primary.md
       - setups/three-servers.md
   - Guides:
-      - guides/patterns.md
       - guides/cpp-server.md
       - guides/dotnet.md
       - guides/run-once.md
@@ -62,6 +61,7 @@ nav:
       - guides/hand-over.md
       - guides/labels.md
       - guides/mutex.md
+      - guides/patterns.md
       - guides/asio.md
       - guides/c.md
       - guides/testing.md
