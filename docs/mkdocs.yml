@@ -72,6 +72,7 @@ nav:
   - Reference:
       - reference/glossary.md
       - limits.md
+      - reference/tested.md
       - reference/errors.md
       - reference/failures.md
       - reference/stopping.md
