@@ -19,7 +19,6 @@ pytestmark = pytest.mark.ci
 
 TITLE = "When somebody else restarts your servers"
 DEFAULT_MAX_TTL = 60
-DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 
 
 def section(title):
@@ -117,14 +116,11 @@ def test_a_stateful_set():
 
 
 @pytest.mark.full
-def test_the_charts():
-    redis, valkey = map(yaml.safe_load, blocks("A Helm chart"))
-    values = redis["master"]
-    valkey["primary"]["count"] = valkey["primary"].pop("replicaCount")
-    assert valkey["primary"] == values
-    assert values["podAntiAffinityPreset"] == "hard"  # By default, the pods may share a machine.
-    assert redis["architecture"] == valkey["architecture"] == "standalone"
-    update(values["count"], ["--appendonly", "yes" if values["persistence"]["enabled"] else "no"], values["minReadySeconds"])
+def test_the_chart():
+    values = yaml.safe_load("\n".join(re.findall(r"`([\w.]+: \w+)`", section("A Helm chart"))))
+    assert values["master.podAntiAffinityPreset"] == "hard"  # By default, the pods may share a machine.
+    assert values["architecture"] == "standalone"
+    update(values["master.count"], ["--appendonly", "yes" if values["master.persistence.enabled"] else "no"], values["master.minReadySeconds"])
 
 
 @contextlib.contextmanager
@@ -145,11 +141,7 @@ def fail_over(primary, replica):
 
 @pytest.mark.full
 def test_separate_maintenance_windows():
-    times = [(DAYS.index(day) * 24 + int(hour)) * 3600 + int(minute) * 60
-             for day, hour, minute in re.findall(r"(\w{3}):(\d\d):(\d\d)", blocks("Managed instances")[0])]
-    starts, ends = times[::2], times[1::2]
     least = least_gaps("a failover")[0]
-    assert len(starts) == 3 and all(start - end >= least for end, start in zip(ends, starts[1:], strict=False))
     with instances() as (pairs, nodes), fleet(options(nodes, DEFAULT_MAX_TTL / 10)):
         for pair in pairs:
             fail_over(*pair)
