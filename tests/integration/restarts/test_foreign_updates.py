@@ -102,6 +102,8 @@ def update(count, arguments, min_ready_seconds):
     with separate_servers(count, *arguments) as (servers, nodes), fleet(options(nodes, DEFAULT_MAX_TTL / 10)):
         for server in servers:
             server.command("SET", "kept", "yes")
+            # While an fsync is under way, Redis replies before it has written the command to its file.
+            until(lambda server=server: "aof_buffer_length:0" in server.command("INFO"))
         roll(reversed(servers), min_ready_seconds / 10)
         assert [server.command("GET", "kept") for server in servers] == ["yes"] * count
 
