@@ -6,9 +6,9 @@ set(long "^upgrade[.]|^checks[.]|test_(bindings|consumer|dotnet|failovers|histor
 
 # entry(NAME LABELS COMMAND...). An entry with the label ci or full runs only if `ctest -C` asks for that level.
 function(entry name labels)
-    add_test(${name} ${ARGN})
-    set_tests_properties(${name} PROPERTIES LABELS "${labels}" WORKING_DIRECTORY ${root} ENVIRONMENT TEST_BUILD=${build}
-                         TIMEOUT 86400)
+    add_test(${name} bash -c [[time "$@"]] - ${ARGN})  # tools/results.py reads that time.
+    set_tests_properties(${name} PROPERTIES LABELS "${labels}" WORKING_DIRECTORY ${root} TIMEOUT 86400
+                         ENVIRONMENT "TEST_BUILD=${build};TIMEFORMAT=CPU time: %0U s + %0S s")
     if(name MATCHES "${long}")
         set_tests_properties(${name} PROPERTIES COST 200)
     endif()

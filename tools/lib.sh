@@ -51,7 +51,13 @@ SKIPPED=0
 FAILURES=()
 
 say() { printf '\n== %s\n' "$*"; }
-say_when() { say "$* (at $((SECONDS / 60)) min $((SECONDS % 60)) s)"; }
+minutes() { printf '%d min %d s' $(($1 / 60)) $(($1 % 60)); }
+say_when() { say "$* (at $(minutes $SECONDS))"; }
+
+# The CPU time of this script's children that have exited. Linux counts it in hundredths of a second.
+cpu_seconds() { awk '{ print int(($16 + $17) / 100) }' /proc/$$/stat; }
+# say_cpu SECONDS NAME: the first argument is cpu_seconds at the step's start.
+say_cpu() { echo "CPU time of $2: $(minutes $(($(cpu_seconds) - $1)))"; }
 
 # Debian package -> what shows that it is there, whoever installed it.
 is_installed() {
@@ -212,7 +218,8 @@ build() {
 
 # run_tests PRESET [CTEST ARGUMENT...]: adds to PASSED, FAILED and SKIPPED.
 run_tests() {
-    local results=$ROOT/build/$1.results.xml status=0 passed=0 failed=0 skipped=0 launcher=() names
+    local results=$ROOT/build/$1.results.xml status=0 passed=0 failed=0 skipped=0 launcher=() names cpu
+    cpu=$(cpu_seconds)
     cd "$ROOT" || return
     say_when "ctest --preset $*"
     rm -f "$results"
@@ -222,6 +229,8 @@ run_tests() {
         tee "$ROOT/build/$1.ctest.log" | show_progress || status=$?
     { read -r passed failed skipped || status=1; mapfile -t names; } < <(tools/results.py "$results")
     [ "${skipped:-0}" -eq 0 ] || tools/results.py "$results" --skipped
+    tools/results.py "$results" --cpu || true
+    say_cpu "$cpu" "ctest --preset $*"
     add_counts $status "$passed passed, $failed failed, $skipped skipped"
     [ $status -ne 0 ] || return 0
     [ ${#names[@]} -gt 0 ] || FAILURES+=("ctest --preset $*")
@@ -260,12 +269,13 @@ show_progress() {
 
 # step NAME COMMAND...: a step that is no test of ctest counts as one.
 step() {
-    local name=$1
+    local name=$1 status=0 cpu
     shift
     say_when "$name"
-    if "$@"; then
-        return 0
-    fi
+    cpu=$(cpu_seconds)
+    "$@" || status=$?
+    say_cpu "$cpu" "$name"
+    [ $status -ne 0 ] || return 0
     FAILED=$((FAILED + 1)) FAILURES+=("$name")
     echo "FAILED: $name"
     return 1
@@ -280,7 +290,7 @@ check() {
 finish() {
     local line="$PASSED passed, $FAILED failed"
     [ ${#FAILURES[@]} -eq 0 ] || printf '\nfailed: %s' "${FAILURES[@]}"
-    printf '\ntook %d min %d s\n' $((SECONDS / 60)) $((SECONDS % 60))
+    printf '\ntook %s, with %s of CPU time\n' "$(minutes $SECONDS)" "$(minutes "$(cpu_seconds)")"
     if [ $SKIPPED -gt 0 ]; then
         if [ $# -gt 0 ]; then line+=", $SKIPPED skipped"; else echo "$SKIPPED skipped"; fi
     fi

@@ -2,7 +2,7 @@
 """Counts the tests in a JUnit file of CTest. An entry that ran pytest or GoogleTest counts as that run's tests.
 
 The first line of the output is `PASSED FAILED SKIPPED`. The others name the entries that failed, and after `#` where they did.
-With --skipped after the file, it prints what the skipped tests need instead.
+With --skipped after the file, it prints what the skipped tests need instead, and with --cpu the scripts that took the most CPU time.
 """
 
 import re
@@ -16,6 +16,8 @@ PLACES = (
     # The suite of a package, whose output pytest quotes: Python or .NET, Node.js, and Java.
     r"^E +(?:FAILED |✖ (?!failing tests)|\[ERROR\]   (?=\w+Test))(.{1,300})",
 )
+#: tests/scripts.cmake adds this line to the output of each script.
+CPU_TIME = r"CPU time: (\d+) s \+ (\d+) s\s*\Z"
 
 
 def outcome_of(entry: ElementTree.Element) -> str:
@@ -27,7 +29,7 @@ def outcome_of(entry: ElementTree.Element) -> str:
 
 
 def counts_of(entry: ElementTree.Element) -> Counter[str]:
-    output = entry.findtext("system-out", "")
+    output = re.sub(CPU_TIME, "", entry.findtext("system-out", ""))
     last_line = output.strip().rpartition("\n")[2]
     if re.match(r"\d+ \w+(, \d+ \w+)* in [\d.]+s", last_line):
         counts = Counter({word: int(number) for number, word in re.findall(r"(\d+) (\w+)", last_line)})
@@ -51,12 +53,22 @@ def needs_of(entry: ElementTree.Element) -> list[str]:
     return re.findall(r"(?:^SKIPPED .*: |: Skipped\n)(this test needs .*)", entry.findtext("system-out", ""), re.MULTILINE)
 
 
+def cpu_seconds_of(entry: ElementTree.Element) -> int:
+    found = re.search(CPU_TIME, entry.findtext("system-out", ""))
+    return int(found[1]) + int(found[2]) if found else 0
+
+
 def main() -> None:
     entries = list(ElementTree.parse(sys.argv[1]).iter("testcase"))
     if sys.argv[2:] == ["--skipped"]:
         for entry in entries:
             for need in dict.fromkeys(needs_of(entry)):
                 print(f"skipped in {entry.get('name')}: {need}")
+        return
+    if sys.argv[2:] == ["--cpu"]:
+        for entry in sorted(entries, key=cpu_seconds_of, reverse=True):
+            if (seconds := cpu_seconds_of(entry)) >= 10:
+                print(f"CPU time of {entry.get('name')}: {seconds // 60} min {seconds % 60} s")
         return
     total = sum(map(counts_of, entries), Counter[str]())
     print(total["passed"], total["failed"], total["skipped"])

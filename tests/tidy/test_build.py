@@ -70,8 +70,7 @@ def test_each_entry_runs_at_one_level_and_the_slow_ones_run_weekly(tmp_path):
         return re.findall(r"Test +#\d+: (\S+)", output_of("ctest", "--preset", preset, "-N", cwd=tmp_path))
 
     assert sorted(entries("everyday") + entries("ci") + entries("full")) == sorted(entries("release"))
-    slow = {"sim.lua54", "dapr.case", "install.test_gcc_12.ci",
-            *(name for name in entries("full") if name.startswith("upgrade."))}
+    slow = {"sim.lua54", "dapr.case", *(name for name in entries("full") if name.startswith("upgrade."))}
     assert slow <= set(entries("weekly")) < set(entries("full"))
 
 
@@ -85,7 +84,7 @@ def test_a_script_declares_its_level_whatever_its_name(tmp_path, declared, prese
     (tmp_path / "build/release").mkdir(parents=True)
     (tmp_path / "build/release/CTestTestfile.cmake").write_text(f'set(root "{tmp_path}")\ninclude("{ROOT}/tests/scripts.cmake")\n')
     (tmp_path / "tests/upgrade").mkdir(parents=True)
-    for name in ("test_any", "test_gcc_12"):
+    for name in ("test_any", "test_other"):
         (tmp_path / f"tests/upgrade/{name}.py").write_text(f"\npytestmark = {declared}\n\n@pytest.mark." + "full\ndef test_slow(): pass\n")
         assert [preset for preset in ("everyday", "ci", "full", "weekly")
                 for _ in re.findall(f"upgrade[.]{name}", output_of("ctest", "--preset", preset, "-N", cwd=tmp_path))] == presets
@@ -106,13 +105,28 @@ def test_every_outcome_is_counted(tmp_path):
     assert printed.splitlines() == ["17 5 3", "fails", "not_built", "bad_script"]
 
 
+def test_a_script_keeps_its_counts_and_reports_its_cpu_time(tmp_path):
+    (tmp_path / "busy").write_text("5 passed in 1.00s\nCPU time: 60 s + 5 s\n")
+    (tmp_path / "CTestTestfile.cmake").write_text(f"""
+        set(root "{tmp_path}")
+        include("{ROOT}/tests/scripts.cmake")
+        entry(script.quick scripts echo "2 passed in 0.10s")
+        entry(script.fails scripts false)
+        add_test(script.busy cat busy)""")
+    subprocess.run(["ctest", "-R", "^script", "--output-junit", "results.xml"], cwd=tmp_path, check=False)
+    results = [ROOT / "tools/results.py", tmp_path / "results.xml"]
+    assert "CPU time: 0 s + 0 s" in results[1].read_text().partition("script.busy")[0]
+    assert output_of(*results).splitlines() == ["7 1 0", "script.fails"]
+    assert output_of(*results, "--cpu") == "CPU time of script.busy: 1 min 5 s\n"
+
+
 def test_a_skipped_test_says_what_it_needs(tmp_path):
-    (tmp_path / "case").write_text("../a_test.cpp:7: Skipped\nthis test needs gcc 12\n")
+    (tmp_path / "case").write_text("../a_test.cpp:7: Skipped\nthis test needs IPv6\n")
     (tmp_path / "script").write_text("SKIPPED [2] tests/support/project.py:25: this test needs an SDK: install it\n")
     (tmp_path / "CTestTestfile.cmake").write_text("add_test(case cat case)\nadd_test(script cat script)")
     output_of("ctest", "--output-junit", "results.xml", cwd=tmp_path)
     assert output_of(ROOT / "tools/results.py", tmp_path / "results.xml", "--skipped").splitlines() == [
-        "skipped in case: this test needs gcc 12", "skipped in script: this test needs an SDK: install it"]
+        "skipped in case: this test needs IPv6", "skipped in script: this test needs an SDK: install it"]
 
 
 def test_a_failed_entry_names_its_failed_cases(tmp_path):
