@@ -1,6 +1,8 @@
 #include "tests/sim/cluster/serving.h"
 
 #include <algorithm>
+#include <ranges>
+#include <sstream>
 #include <string_view>
 
 namespace quorumlock::sim {
@@ -12,6 +14,8 @@ namespace {
 constexpr Time kRecovery = 3 * kSecond, kRecoveryAmongNodes = 8 * kSecond;
 /// The grace of rule A10 counts from the beginning of an outage, which an earlier trouble may be.
 constexpr Time kCalmBefore = 8 * kSecond;
+/// A new program has `connect_timeout` for the map, and as long again for the primaries.
+constexpr Time kFirstConnect = 2 * kSecond;
 
 bool is_of_shard(const Trouble& trouble) { return trouble.of == Trouble::Of::shard; }
 
@@ -32,6 +36,28 @@ bool lacks_quorum_by(const Error& error, std::string_view cause) {
            });
 }
 
+/// The last try of a wait has only 10 ms (rule A9), and some servers are further away.
+bool ends_in_last_try(const Error& error) {
+    const auto had_no_time = [](const NodeReport& node) {
+        std::istringstream words(node.cause.substr(node.cause.find("within ") + 7));
+        double time = 0;
+        std::string unit;
+        return words >> time >> unit && (unit == "us" || (unit == "ms" && time <= 10));
+    };
+    auto silent = error.nodes() | std::views::filter([](const NodeReport& node) {
+                      return node.cause.starts_with("no answer within ");
+                  });
+    return !silent.empty() && std::ranges::all_of(silent, had_no_time);
+}
+
+/// Returns the stated limit that has made a call's `wait` too short, or null.
+const char* limit_of_wait(const ClusterCall& call, const Error& error, bool other_shard_failed) {
+    if (call.wait == Nanos{0} || error.code() != Errc::timed_out) return nullptr;
+    if (ends_in_last_try(error)) return "a last try is too short";
+    const bool is_starting = call.began + call.wait.count() < call.service_opened + kFirstConnect;
+    return is_starting && other_shard_failed ? "a start awaits all shards" : nullptr;
+}
+
 }  // namespace
 
 bool Serving::must_outlast(const ClusterCall& call) const {
@@ -48,8 +74,6 @@ bool Serving::must_outlast(const ClusterCall& call) const {
 }
 
 void Serving::failed(const SimProcess& process, const ClusterCall& call, const Error& error) {
-    // The last try of a wait has only 10 ms (rule A9), and some servers are further away.
-    if (call.wait > Nanos{0} && (error.code() == Errc::timed_out || plan_.voters() > 1)) return;
     const std::string text = std::string(call.what) + " of " + call.names.front() + " that " +
                              process.name() + " began at " + text_of(call.began) +
                              " fails: " + error.to_string();
@@ -66,6 +90,11 @@ void Serving::failed(const SimProcess& process, const ClusterCall& call, const E
     const auto is_elsewhere = [&](const Trouble& each) {
         return is_of_shard(each) && !concerns_call(each);
     };
+    if (const char* limit = limit_of_wait(
+            call, error, troubles_.count_since(call.service_opened, is_elsewhere) > 0)) {
+        ++totals_.excuses[limit];
+        return;
+    }
     // Rule G1: a program that was idle learns of a failover and its failback from its next call.
     const bool finds_failback = lacks_quorum_by(error, "was a replica meanwhile") &&
                                 troubles_.count_since(call.service_opened, concerns_call) > 1;

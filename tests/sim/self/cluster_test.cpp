@@ -300,5 +300,24 @@ TEST_F(SimulatedClusterOfThree, a_failover_quarantines_only_the_jobs_of_its_own_
     EXPECT_TRUE(await(untouched->end({.succeeded = true})));
 }
 
+// ---- the checker ----
+
+TEST_F(SimulatedClusterOfThree, a_wait_is_excused_only_if_its_last_try_was_too_short) {
+    const auto is_excused = [&](Errc code, const char* cause) {
+        Totals totals;
+        Verdict verdict(stage_.world);
+        const ClusterCall call{.names = {"b"}, .wait = std::chrono::seconds(1)};
+        Serving(plan_, judge_.troubles, totals, verdict)
+            .failed(*stage_.processes[0], call,
+                    {code, "", {{"cluster", NodeVote::unknown, cause}}});
+        EXPECT_EQ(totals.excuses["a last try is too short"], verdict.broken() ? 0 : 1);
+        return !verdict.broken();
+    };
+    EXPECT_TRUE(is_excused(Errc::timed_out, "no answer within 10 ms"));
+    EXPECT_FALSE(is_excused(Errc::timed_out, "no answer within 800 ms"));
+    EXPECT_FALSE(is_excused(Errc::timed_out, "connection refused"));
+    EXPECT_FALSE(is_excused(Errc::no_quorum, "no answer within 10 ms"));
+}
+
 }  // namespace
 }  // namespace quorumlock::sim
