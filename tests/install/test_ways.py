@@ -26,6 +26,7 @@ VERSION = re.findall(r'VERSION_STRING "(.*)"', (ROOT / "include/quorumlock/versi
 CMAKE_ARGS = shlex.split(os.environ.get("CMAKE_ARGS", "-DCMAKE_CXX_FLAGS_RELEASE=-O0"))
 ONLY_SHARED = {"CMAKE_ARGS": shlex.join([*CMAKE_ARGS, *(f"-DQUORUMLOCK_STATIC_{name}=OFF"
                                                         for name in ("UV", "HIREDIS", "SSL", "CRYPTO"))])}
+DEB_LIBRARIES = ("libquorumlock-c1_*.deb", "libquorumlock-dev_*.deb")
 PIP = (sys.executable, "-m", "pip", "--disable-pip-version-check", "--python", "venv/bin/python", "install")
 NPM = ("npm", "install", "--no-audit", "--no-fund")
 
@@ -115,6 +116,12 @@ def unpack(*patterns: str) -> pathlib.Path:
     return pathlib.Path("root/usr").resolve()
 
 
+def as_on_debian(usr: pathlib.Path) -> dict[str, str]:
+    """An environment that finds the unpacked packages, and Debian's runtime libraries before those of our compiler."""
+    libraries = f"lib/{run('dpkg-architecture', '--query', 'DEB_HOST_MULTIARCH').strip()}"
+    return {"LD_LIBRARY_PATH": f"{usr}/{libraries}:/usr/{libraries}", "PKG_CONFIG_PATH": f"{usr}/{libraries}/pkgconfig"}
+
+
 def test_wheel() -> None:
     check_pip("--no-index", "--only-binary=:all:", "--find-links", PACKAGES, "quorumlock")
 
@@ -181,13 +188,57 @@ def test_headers_of_an_older_node() -> None:
 def test_deb_command() -> None:
     usr = unpack("quorumlock_*.deb")
     check_command(usr / "bin/quorumlock")
+    assert VERSION in run(usr / "bin/quorumlock", "--version", **as_on_debian(usr))
     assert "libuv1" in run("dpkg-deb", "--field", package("quorumlock_*.deb"), "Depends")
-    assert (usr / "share/doc/quorumlock/LICENSE.CLI11").exists()
-    assert (usr / "share/doc/quorumlock/LICENSE.hiredis").exists()
+    for part in "CLI11", "hiredis", "gcc-runtime":
+        assert (usr / f"share/doc/quorumlock/LICENSE.{part}").exists()
 
 
 def test_deb_find_package() -> None:
-    check_cmake(f"-DCMAKE_PREFIX_PATH={unpack('libquorumlock[0-9]*.deb', 'libquorumlock-dev_*.deb')}")
+    check_cmake(f"-DCMAKE_PREFIX_PATH={unpack(*DEB_LIBRARIES)}")
+
+
+def test_deb_pkg_config() -> None:
+    flags = run("pkg-config", "--cflags", "--libs", "quorumlock", **as_on_debian(unpack(*DEB_LIBRARIES))).split()
+    run("c++", "-std=c++20", HERE / "cmake_project/take_lock.cpp", *flags, "-o", "take_lock")
+    check_lock("./take_lock")
+
+
+def test_deb_c_programs_need_only_debians_compiler_and_runtime() -> None:
+    usr = unpack(*DEB_LIBRARIES)
+    debian = as_on_debian(usr)
+    flags = run("pkg-config", "--cflags", "--libs", "quorumlock-c", **debian).split()
+    run("/usr/bin/cc", HERE / "programs/cancelled.c", *flags, "-o", "cancelled", **debian)
+    assert run("./cancelled", **debian) == "cancelled\n"
+    assert "libstdc++" not in run("ldd", "./cancelled", **debian)
+
+    pathlib.Path("CMakeLists.txt").write_text(f"""
+        cmake_minimum_required(VERSION 3.22)
+        project(user C)
+        find_package(quorumlock REQUIRED)
+        add_executable(in_c "{ROOT}/examples/in_c.c")
+        target_link_libraries(in_c PRIVATE quorumlock::c)""")
+    run("cmake", "-B", "build", f"-DCMAKE_PREFIX_PATH={usr}", CC="/usr/bin/cc")
+    run("cmake", "--build", "build")
+    assert "shipping with fencing token" in run("build/in_c", **debian)
+
+
+def test_deb_c_library_installs_beside_the_library_package_of_0_14() -> None:
+    """That package has both libraries. C++ programs that were linked with it still need theirs."""
+    (ours,) = unpack(DEB_LIBRARIES[0]).glob("lib/*/libquorumlock-c.so.1")
+    for_c = ours.relative_to(pathlib.Path("root").resolve())
+    for_cxx = for_c.with_name("libquorumlock.so.0.14")
+    architecture = run("dpkg", "--print-architecture").strip()
+    control = f"Package: libquorumlock0.14\nVersion: 0.14.1-1\nArchitecture: {architecture}\nMaintainer: test\nDescription: test\n"
+    for path, text in {for_c: "old", for_cxx: "old", "DEBIAN/control": control}.items():
+        pathlib.Path("old", path).parent.mkdir(parents=True, exist_ok=True)
+        pathlib.Path("old", path).write_text(text)
+    run("dpkg-deb", "--build", "old", "old.deb")
+    system = pathlib.Path("system").resolve()
+    (system / "var/lib/dpkg").mkdir(parents=True)
+    for file in "old.deb", package(DEB_LIBRARIES[0]):
+        run("dpkg", f"--root={system}", "--log=dpkg.log", "--force-not-root,bad-path,depends", "--install", file)
+    assert ((system / for_c).read_bytes(), (system / for_cxx).read_text()) == (ours.read_bytes(), "old")
 
 
 def test_static_binary() -> None:

@@ -3,7 +3,7 @@
 
 usage: tools/cross/shipped.py [--portable] DIRECTORY
 
-LLVM's tools read each binary's name, dependencies and exports.
+LLVM's tools read each binary's name, dependencies and exports. No binary may need libstdc++, or a newer libgcc than Debian 12 has.
 --portable  also demands the pinned sources, and no dependency but the operating system. Debian packages are exempt.
 """
 
@@ -27,10 +27,11 @@ FORMATS = {b"\x7fELF": "ELF", b"MZ\x90\x00": "PE", b"\xcf\xfa\xed\xfe": "Mach-O"
 PACKAGES = {".deb": "deb", ".whl": "zip", ".nupkg": "zip", ".jar": "zip", ".tgz": "gztar", ".gz": "gztar"}
 SYSTEM_LIBRARIES = {
     "ELF": r"lib(c|m|dl|pthread|rt)\.so(\.\d)?|ld-linux.*",
-    "PE": r"(?i)(advapi32|api-ms-win-core-synch-l1-2-0|bcrypt|crypt32|dbghelp|iphlpapi|kernel32|msvcrt|ole32|shell32|user32|userenv"
-          r"|ws2_32)\.dll",
+    "PE": r"(?i)(advapi32|api-ms-win-(core-synch-l1-2-0|crt-\w+-l1-1-0)|bcrypt|crypt32|dbghelp|iphlpapi|kernel32|ole32|shell32"
+          r"|user32|userenv|ws2_32)\.dll",
     "Mach-O": r"/usr/lib/libSystem\.B\.dylib",
 }
+DEBIAN_GCC = 12
 PINNED = {"OpenSSL": PINS["openssl"].version, "libuv": PINS["libuv1"].version, "hiredis": PINS["hiredis"].version}
 
 
@@ -95,7 +96,7 @@ def export_faults(binary: Binary) -> Iterator[str]:
     elif "_jni." in name:
         needed, others = {"JNI_OnLoad"}, r"Java_\w+"
     else:
-        needed, others = set(C_FUNCTIONS), r"_Z\w*10quorumlock\w+" if name.startswith("libquorumlock.so.") else ""
+        needed, others = set(C_FUNCTIONS), ""
     if missing := sorted(needed - exports):
         yield f"does not export {', '.join(missing[:5])}"
     if extra := sorted(symbol for symbol in exports - needed if not re.fullmatch(others, symbol)):
@@ -122,8 +123,9 @@ def faults(binary: Binary, place: str, portable: bool) -> Iterator[str]:
     if portable and bool(is_arm) != bool(re.search(r"aarch64|arm64", place)):
         yield "is for another processor"
     yield from (f"looks for libraries in {path}" for path in binary.search_paths if path != "$ORIGIN")
-    allowed = SYSTEM_LIBRARIES[binary.format] if portable else r"[^/]+|/usr/lib/.*"
+    allowed = SYSTEM_LIBRARIES[binary.format] if portable else r"(?!libstdc\+\+)[^/]+|/usr/lib/.*"
     yield from (f"needs {library}" for library in binary.needs if not re.fullmatch(allowed, library))
+    yield from (f"needs the libgcc of gcc {gcc}" for gcc in re.findall(r"\bGCC_(\d+)", binary.headers) if int(gcc) > DEBIAN_GCC)
     newest = max(re.findall(r"GLIBC_([\d.]+)", binary.headers), key=numbers, default=GLIBC)
     if portable and numbers(newest) > numbers(GLIBC):
         yield f"needs glibc {newest}"

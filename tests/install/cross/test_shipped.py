@@ -48,6 +48,15 @@ def test_the_checker_reads_each_format(tmp_path: Path, system: Target) -> None:
     assert "another processor" in faults(tmp_path, system, named_for="x86_64" if system == MACOS else "aarch64")
 
 
+@pytest.mark.parametrize(("code", "fault"), [
+    ("void* f() { return new int; }", "needs libstdc++.so.6"),
+    ("float f(__bf16* a, __bf16 b) { return *a /= b; }", "needs the libgcc of gcc 13")])
+def test_the_checker_finds_the_runtime_of_our_compiler(tmp_path: Path, code: str, fault: str) -> None:
+    (tmp_path / "library.cpp").write_text(code)
+    run("c++", "-shared", "-fPIC", "library.cpp", "-o", "library.so", cwd=tmp_path)
+    assert fault in shipped.faults(shipped.Binary(tmp_path / "library.so", "ELF"), "", portable=False)
+
+
 @pytest.mark.parametrize(("system", "option", "code", "fault"), [
     (MACOS, "-Wl,-install_name,/build/libquorumlock.so", "", "calls itself /build/libquorumlock.so"),
     (MACOS, "-Wl,-rpath,/build", "", "looks for libraries in /build"),
