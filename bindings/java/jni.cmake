@@ -35,7 +35,7 @@ quorumlock_loadable(quorumlock_jni ${prefix}quorumlock_jni${CMAKE_SHARED_LIBRARY
 target_include_directories(quorumlock_jni SYSTEM PRIVATE ${QUORUMLOCK_JNI_HEADERS} ${QUORUMLOCK_JNI_HEADERS}/${host})
 target_include_directories(quorumlock_jni PRIVATE ${PROJECT_SOURCE_DIR})
 if(WIN32 AND CMAKE_CROSSCOMPILING)
-    target_compile_definitions(quorumlock_jni PRIVATE JNIEXPORT=)  # exports.map says what is exported.
+    target_compile_definitions(quorumlock_jni PRIVATE "JNIEXPORT=__declspec(dllexport)")
 endif()
 target_compile_options(quorumlock_jni PRIVATE
     $<$<COMPILE_LANGUAGE:C>:-Wall -Wextra -Wno-unused-parameter $<$<BOOL:${QUORUMLOCK_WERROR}>:-Werror>>)

@@ -7,7 +7,7 @@ if(APPLE OR WIN32)
     if(QUORUMLOCK_STATIC_UV)  # tools/cross names it.
         set(contains_libuv ON)
     endif()
-    set(runtime_options $<$<BOOL:${WIN32}>:-static>)
+    set(runtime_options $<$<AND:$<BOOL:${WIN32}>,$<CXX_COMPILER_ID:GNU>>:-static>)
     return()
 endif()
 

@@ -23,11 +23,9 @@ def finding_dependencies(target: Target) -> tuple[list[str], dict[str, str]]:
         "QUORUMLOCK_STATIC_UV": libuv / "lib/libuv.a",
         "QUORUMLOCK_STATIC_HIREDIS": hiredis / "lib/libhiredis.a",
     }
-    # The default semaphore of MinGW's GCC 12 can miss its wake-up. A call would then hang if it is cancelled as it ends.
-    flags = "-D_GLIBCXX_USE_POSIX_SEMAPHORE=1" if target.system == "windows" else ""
     return [f"-D{name}={value}" for name, value in options.items()], {
         "PKG_CONFIG_LIBDIR": f"{libuv}/lib/pkgconfig:{hiredis}/lib/pkgconfig", "PKG_CONFIG_PATH": "",
-        "CFLAGS": "", "CXXFLAGS": flags, "LDFLAGS": ""}
+        "CFLAGS": "", "CXXFLAGS": "", "LDFLAGS": ""}
 
 
 def compiled(target: Target, *cmake_targets: str) -> Path:
@@ -37,14 +35,14 @@ def compiled(target: Target, *cmake_targets: str) -> Path:
         "CMAKE_BUILD_TYPE": "Release",
         # Also in CMake's probes: Zig builds its runtime once with symbols and once without. With musl, it links statically.
         "CMAKE_C_FLAGS": "-s",
-        "CMAKE_CXX_FLAGS": f"-s {only_ours['CXXFLAGS']}".strip(),
+        "CMAKE_CXX_FLAGS": "-s",
         "QUORUMLOCK_TOOLS": "ON" if target.libc == "musl" else "OFF",
         "QUORUMLOCK_BINDINGS": "ON",
         # A test installs the static library for Windows. No other build sees the warnings of these systems.
         "QUORUMLOCK_INSTALL": "ON" if target.system == "windows" else "OFF",
         **({} if target.system == "linux" else {"QUORUMLOCK_WERROR": "ON"}),
         **{f"QUORUMLOCK_{part}": "OFF" for part in ("TESTS", "BENCHMARKS", "EXAMPLES")},
-        **({} if target.system == "windows" else {"QUORUMLOCK_CCACHE": "OFF"}),  # Zig has a cache of its own.
+        "QUORUMLOCK_CCACHE": "OFF",  # Zig has a cache of its own.
         **({"QUORUMLOCK_MACOS_LINKER": macos_linker()} if target.system == "macos" else {}),
     }.items()]
     # CMake remembers what it has found, so other dependencies need another directory.

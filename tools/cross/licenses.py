@@ -27,8 +27,9 @@ def from_headers(name: str, package: str, spdx: str) -> Part:
 
 
 def windows_parts() -> list[Part]:
-    return [from_headers("mingw-w64", "mingw-w64-common", "ZPL-2.1 AND MIT AND BSD-3-Clause"),
-            from_headers("gcc-runtime", "gcc-mingw-w64-base", "GPL-3.0-or-later WITH GCC-exception-3.1")]
+    headers = (zig() / "lib/libc/include/any-windows-any/_mingw_mac.h").read_text()
+    version = found(r"define __MINGW64_VERSION_MAJOR (\d+)", headers)
+    return [("mingw-w64", version, "ZPL-2.1 AND MIT AND BSD-3-Clause", zig() / "lib/libc/mingw/COPYING")]
 
 
 def parts() -> list[Part]:
@@ -57,7 +58,7 @@ def write(to: Path, targets: list[Target]) -> None:
     lines = ["These binaries contain the following. musl, CLI11 and uPlot are only in the command."]
     windows = windows_parts() if any(target.system == "windows" for target in targets) else []
     if windows:
-        lines.append("For Windows, mingw-w64 and gcc-runtime take the place of libcxx, libcxxabi, libunwind and zig-runtime.")
+        lines.append("mingw-w64 is only in the binaries for Windows.")
     lines.append("")
     for name, version, spdx, text in parts() + windows:
         shutil.copyfile(text, to / f"LICENSE.{name}")

@@ -1,4 +1,4 @@
-"""The targets, and their compilers. Zig brings clang, libc++ and each target's C library. Windows uses Debian's MinGW."""
+"""The targets, and their compilers. Zig brings clang, libc++ and each target's C library."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from pathlib import Path
 
 from cache import CACHE, Failed, cached, run
 
-ZIG = "0.15.2"
+ZIG = "0.17.1"
 GLIBC = "2.28"
 LLVM = "19"  #: Of Debian's packages lld-N and llvm-N.
 OLDEST_MACOS = "13.0"
@@ -30,7 +30,7 @@ class Target:
     @property
     def triple(self) -> str:
         if self.system == "windows":
-            return f"{self.processor}-w64-mingw32"
+            return f"{self.processor}-windows.win10-gnu"
         if self.system == "macos":
             return f"{self.processor}-macos.{OLDEST_MACOS}"
         return f"{self.processor}-linux-{'musl' if self.libc == 'musl' else f'gnu.{GLIBC}'}"
@@ -87,15 +87,12 @@ def write_tools(to: Path, target: Target, commands: dict[str, str], preamble: st
 @functools.cache
 def tools(target: Target) -> Path:
     """A directory with cc, c++, ar, ranlib and toolchain.cmake for the target."""
-    if target.system == "windows":
-        programs = {"cc": "gcc-posix", "c++": "g++-posix", "ar": "ar", "ranlib": "ranlib", "windres": "windres"}
-        commands = {name: f"{target.triple}-{program}" for name, program in programs.items()}
-        return cached(f"tools-{target}", (run(commands["c++"], "--version"), commands),
-                      lambda to: write_tools(to, target, commands))
     flags = f"-target {target.triple} -mcpu=baseline -g0 -fPIC -ffunction-sections -fdata-sections"
     commands = {"cc": f"cc {flags}", "c++": f"c++ {flags}", "ar": "ar", "ranlib": "ranlib"}
     program, objects = (shlex.quote(str(path)) for path in (zig() / "zig", CACHE / "zig-objects"))
     scripts = {name: f"{program} {command}" for name, command in commands.items()}
+    if target.system == "windows":
+        scripts["windres"] = "false"  # CMake wants to know it. Nothing has resources, so nothing calls it.
     if target.system == "macos":
         scripts["install_name_tool"] = "false"  # CMake wants to know it. Nothing is installed, so nothing calls it.
     preamble = f"export ZIG_GLOBAL_CACHE_DIR={objects} ZIG_LOCAL_CACHE_DIR={objects}\n"
