@@ -1,6 +1,6 @@
 # Debian 12 with the compilers, Maven and micromamba. tools/test and .ci/run install the rest.
 FROM golang:1.27-bookworm
-COPY --from=mambaorg/micromamba:2.0.5 /bin/micromamba /usr/local/bin/micromamba
+COPY --from=mambaorg/micromamba:2.9.0 /bin/micromamba /usr/local/bin/micromamba
 COPY --from=maven:3.10 /usr/share/maven /opt/maven
 COPY toolchain /tmp/toolchain
 RUN /tmp/toolchain && ln -s /opt/maven/bin/mvn /usr/local/bin

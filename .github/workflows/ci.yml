@@ -18,14 +18,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        script: [run, sanitizers]
+        script: [run tests, run packages, run lint, sanitizers]
     runs-on: ubuntu-24.04
-    # .ci/run needs up to about 80 CPU minutes, and 13 GB of disk space. .ci/sanitizers needs less.
-    timeout-minutes: 150
+    # Each of these needs less than 60 CPU minutes, and up to 13 GB of disk space.
+    timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # The released versions come from the history.
+          fetch-depth: ${{ matrix.script == 'run lint' && '0' || '1' }} # The linters find the exempt files in the history.
           persist-credentials: false
       - run: sudo rm -rf /usr/local/lib/android # The job needs about all the disk space that a runner promises.
       - run: docker build --tag quorumlock-dev .devcontainer
@@ -38,10 +38,10 @@ jobs:
     # The two commands need 22 CPU minutes.
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: sudo env "PATH=$PATH" .devcontainer/toolchain
       - run: tools/quickstart
       - run: tools/test
@@ -51,7 +51,7 @@ jobs:
     # It installs a system, and runs the same commands as the job above.
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The script clones it.
           persist-credentials: false
@@ -64,7 +64,7 @@ jobs:
     # The cross builds need 15 CPU minutes.
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: docker build --tag quorumlock-dev .devcontainer
@@ -72,11 +72,11 @@ jobs:
           docker run --rm --init --volume "$PWD:/src" --workdir /src quorumlock-dev sh -ec '
             apt-get update
             apt-get install -y --no-install-recommends ninja-build make perl pkg-config dpkg-dev xz-utils python3-pip \
-              nlohmann-json3-dev libcli11-dev g++-mingw-w64-x86-64-posix lld-19 llvm-19 devscripts
+              nlohmann-json3-dev libcli11-dev lld-19 llvm-19 devscripts
             bindings/dotnet/sdk.py --install
             tools/cross/build build/libraries x86_64-windows aarch64-macos
-            x86_64-w64-mingw32-gcc-posix tests/install/cross/remote.c -o build/libraries/remote.exe'
-      - uses: actions/upload-artifact@v6
+            "$HOME"/.cache/quorumlock/tools-x86_64-windows-*/cc tests/install/cross/remote.c -o build/libraries/remote.exe'
+      - uses: actions/upload-artifact@v7
         with:
           name: libraries
           path: build/libraries
@@ -87,19 +87,19 @@ jobs:
     # It only tests ready packages.
     timeout-minutes: 40
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: libraries
-      - uses: actions/setup-dotnet@v5
+      - uses: actions/setup-dotnet@v6
         with:
           dotnet-version: 10.0.x
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.15"
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: brew install redis
@@ -132,19 +132,19 @@ jobs:
     # It only tests ready packages.
     timeout-minutes: 40
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: libraries
-      - uses: actions/setup-dotnet@v5
+      - uses: actions/setup-dotnet@v6
         with:
           dotnet-version: 10.0.x
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.15"
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - uses: Vampire/setup-wsl@v7

@@ -25,14 +25,14 @@ jobs:
   test:
     strategy:
       matrix:
-        script: [run, sanitizers]
+        script: [run tests, run packages, run lint, sanitizers]
     runs-on: ubuntu-24.04
-    # .ci/run needs up to about 80 CPU minutes, and 13 GB of disk space. .ci/sanitizers needs less.
-    timeout-minutes: 150
+    # Each of these needs less than 60 CPU minutes, and up to 13 GB of disk space.
+    timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # The released versions come from the history.
+          fetch-depth: ${{ matrix.script == 'run lint' && '0' || '1' }} # The linters find the exempt files in the history.
           persist-credentials: false
       - run: sudo rm -rf /usr/local/lib/android # The job needs about all the disk space that a runner promises.
       - run: docker build --tag quorumlock-dev .devcontainer
@@ -45,7 +45,7 @@ jobs:
     # All packages need 92 CPU minutes, and 5 GB of disk space.
     timeout-minutes: 240
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Check the version
@@ -85,7 +85,7 @@ jobs:
           cd dist
           sha256sum -- * >../SHA256SUMS
           mv ../SHA256SUMS .
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: dist
@@ -100,12 +100,12 @@ jobs:
       id-token: write
       attestations: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: dist
       - if: ${{ !github.event.repository.private }} # A private repository needs an enterprise plan for this.
-        uses: actions/attest-build-provenance@v3
+        uses: actions/attest-build-provenance@v4
         with:
           subject-path: dist/*
       - run: gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file dist/NOTES.md dist/*
@@ -137,7 +137,7 @@ jobs:
       contents: read
       id-token: write
     steps:
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: gh release download "$GITHUB_REF_NAME" --dir dist --pattern '*-npm.tar.gz'
@@ -161,7 +161,7 @@ jobs:
       contents: read
       id-token: write
     steps:
-      - uses: actions/setup-dotnet@v5
+      - uses: actions/setup-dotnet@v6
         with:
           dotnet-version: 10.0.x
       - run: gh release download "$GITHUB_REF_NAME" --dir dist --pattern '*.nupkg'
@@ -186,10 +186,10 @@ jobs:
     runs-on: ubuntu-24.04
     environment: release
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-java@v5
+      - uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: 25
@@ -218,7 +218,7 @@ jobs:
       contents: read
       packages: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: gh release download "$GITHUB_REF_NAME" --dir dist --pattern '*-linux-*.tar.gz'

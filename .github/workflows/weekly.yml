@@ -55,7 +55,7 @@ jobs:
             minutes: 120
           - name: slow # .ci/run installs and builds what they need.
             command: .ci/run && tools/daprd/build && ctest --preset weekly -j 3
-            # It also builds the earlier releases.
+            # It also builds the last release.
             minutes: 350
           - name: debian-11
             command: .ci/debian_11
@@ -67,9 +67,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.minutes }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # The released versions come from the history.
+          fetch-depth: 0 # The linters and the comparison with the last release need the history.
           persist-credentials: false
       - if: matrix.name == 'slow'
         run: sudo rm -rf /usr/local/lib/android # The job needs about all the disk space that a runner promises.
@@ -80,7 +80,7 @@ jobs:
         env:
           COMMAND: ${{ matrix.command }}
       - if: failure()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: findings-${{ matrix.name }}
           if-no-files-found: ignore
