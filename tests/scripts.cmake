@@ -2,7 +2,7 @@
 cmake_policy(VERSION 4.4)
 
 # These take minutes, so they start first.
-set(long "^upgrade[.]|^checks[.]|test_(bindings|consumer|dotnet|failovers|histories|java|procedures|site)")
+set(long "^upgrade[.]|^checks[.]|test_(bindings|consumer|dotnet|failovers|histories|java|ordinary|procedures|site)")
 
 # entry(NAME LABELS COMMAND...). An entry with the label ci or full runs only if `ctest -C` asks for that level.
 function(entry name labels)
@@ -34,7 +34,7 @@ function(pytest_entry name level file marks declared)
        (NOT level STREQUAL "full" AND declared MATCHES "mark[.]weekly"))
         list(APPEND labels weekly)
     endif()
-    if(file MATCHES "test_(bindings|old_packages)")  # Each of their tests is a whole suite.
+    if(file MATCHES "test_bindings")  # Each of its tests is a whole suite.
         set(parallel -n2)
     endif()
     entry(${name} "${labels}" ${root}/tools/pytest -q --color=no ${parallel} -m ${marks} tests/${file})
@@ -55,7 +55,7 @@ function(pytest_entries file)
         if("${declared} " MATCHES "mark[.]${level}[^_]")
             pytest_entry(${name}.${level} ${level} ${file} "${left}" "${declared}")
             return()
-        elseif(text MATCHES "mark[.]${level}[^_]|releases[.]each_of")
+        elseif(text MATCHES "mark[.]${level}[^_]")
             set(marks ${level} ${left})
             pytest_entry(${name}.${level} ${level} ${file} "${marks}" "${declared}")
             list(APPEND left "not ${level}")

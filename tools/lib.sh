@@ -167,13 +167,11 @@ need_packages() {
 # A source archive may have been unpacked inside another repository.
 is_clone() { [ -e "$ROOT/.git" ] && git -C "$ROOT" rev-parse --verify HEAD &>/dev/null; }
 
-# The linters and the upgrade tests read the commits of the releases.
+# tools/lint reads this commit, and tests/upgrade reads a later one.
 need_history() {
-    local commit
-    while read -r commit; do
-        git -C "$ROOT" cat-file -e "$commit^{commit}" 2>/dev/null ||
-            die "this needs the project's git history, but commit $commit is missing: use a full clone (git fetch --unshallow), or run tools/test"
-    done < <(grep -oE '"[0-9a-f]{7,40}"' "$ROOT/tests/support/releases.py" | tr -d '"')
+    local commit=eaf9f39
+    git -C "$ROOT" cat-file -e "$commit^{commit}" 2>/dev/null ||
+        die "this needs the project's git history, but commit $commit is missing: use a full clone (git fetch --unshallow), or run tools/test"
 }
 
 # archive_sources NAME DIRECTORY: writes NAME.tar.gz, with the last commit, or without one the files that git would not ignore.

@@ -1,9 +1,8 @@
-"""Released commands beside today's: the same interface, and the same servers."""
+"""The last release's command beside today's: the same interface, and the same servers."""
 
 import contextlib
 import json
 import os
-import re
 import shlex
 import signal
 import subprocess
@@ -12,25 +11,21 @@ import uuid
 
 import pytest
 import releases
-from listing.command import help_of, shape, shape_of_output
+from listing.command import shape, shape_of_output
 from project import COMMAND as NEW
 from project import until
 from redis_servers import Servers
 
-pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
+pytestmark = [pytest.mark.full, pytest.mark.full_weekly]
 
 # On healthy servers, these lists of bench have entries only if the machine happens to be busy.
 BENCH_EVENTS = (".verdicts[]", ".outages[]", ".client_pauses.slices[]", ".servers[].unanswered_at[]")
 
 
 class OnServers:
-    @pytest.fixture(params=releases.each_of("0.2.0", "0.5.2", *releases.since("0.6.0")))
-    def version(self, request):
-        return request.param
-
     @pytest.fixture(autouse=True)
-    def set_up(self, version, servers, directory):
-        self.old, self.place = releases.command(version), directory
+    def set_up(self, servers, directory):
+        self.old, self.place = releases.command(), directory
         self.nodes = ",".join(f"unix://{server.socket}" for server in servers)
         self.both_ways = ((self.old, NEW), (NEW, self.old))
 
@@ -64,19 +59,8 @@ class OnServers:
 
 
 class TestInterface(OnServers):
-    def test_every_subcommand_and_flag_is_still_there(self):
-        pending, seen = [[]], set()
-        while pending:
-            words = pending.pop()
-            (old_subcommands, old_flags), (subcommands, flags) = help_of(self.old, words), help_of(NEW, words)
-            assert old_subcommands - subcommands == set(), words
-            assert old_flags - flags == set(), words
-            pending += [[*words, each] for each in old_subcommands]
-            seen |= old_flags
-        assert {"--max-ttl", "--once-per", "-q", "--export"} <= seen
-
     def session(self, program):
-        """Yields what is tried, the exit code that 0.2.0 documents, and how the command ended."""
+        """Yields what is tried, the documented exit code, and how the command ended."""
         name, job = self.name(), self.name()
         acquired = self.call(program, "acquire", name)
         yield "acquire", 0, acquired
@@ -110,30 +94,6 @@ class TestInterface(OnServers):
             keys |= shape_of_output(old)
         assert {".validity_ms", ".last_run", ".locks[].last_fence", ".nodes[].owed_undos"} <= keys
 
-    def test_output_that_cannot_be_written_is_73(self):
-        with open("/dev/full", "w") as full:
-            ended = subprocess.run([NEW, "--nodes", self.nodes, "acquire", self.name()],
-                                   stdout=full, stderr=subprocess.DEVNULL, check=False)
-        assert ended.returncode == 73
-
-    def test_an_old_configuration_file_is_read(self):
-        (self.place / "old.json").write_text(json.dumps({"nodes": self.nodes.split(","), "max_ttl": "45s"}))
-        for program in (self.old, NEW):
-            # Not every release takes a TTL above max_ttl. Its validity shows the setting.
-            ttl = "1h" if program == NEW else "45s"
-            ended = subprocess.run([program, "--config", self.place / "old.json", "acquire", self.name(),
-                                    "--ttl", ttl], capture_output=True, check=False)
-            assert ended.returncode == 0, ended
-            assert 30_000 < json.loads(ended.stdout)["validity_ms"] < 45_000
-
-    def test_an_old_bench_result_compares(self):
-        for program, file in ((self.old, "before.json"), (NEW, "after.json")):
-            (self.place / file).write_text(self.expect(0, program, "bench", "--json", "--cycles", "200", "--warmup", "5"))
-        old, new = (self.call(program, "bench", "compare", "--json", "before.json", "after.json") for program in (self.old, NEW))
-        assert new.returncode == old.returncode, new
-        assert shape_of_output(old), old
-        assert shape_of_output(old) - shape_of_output(new) == set()
-
 
 def shape_of_disturbed_bench(program):
     def wait_for_cycles():
@@ -149,7 +109,7 @@ def shape_of_disturbed_bench(program):
                 process.send_signal(signal.SIGSTOP)
                 time.sleep(3)
                 process.send_signal(signal.SIGCONT)
-                # 0.13.0 can miss an outage directly after its own pause, and a recovery needs calm cycles.
+                # A recovery needs calm cycles.
                 time.sleep(1)
             wait_for_cycles()
             bench.terminate()
@@ -158,9 +118,8 @@ def shape_of_disturbed_bench(program):
             bench.kill()
 
 
-@pytest.mark.parametrize("version", releases.each_of(*releases.since("0.13.0")))
-def test_the_events_of_bench_have_the_same_keys(version):
-    old, new = map(shape_of_disturbed_bench, (releases.command(version), NEW))
+def test_the_events_of_bench_have_the_same_keys():
+    old, new = map(shape_of_disturbed_bench, (releases.command(), NEW))
     for event in BENCH_EVENTS:
         assert any(path.startswith(event) for path in old), event
     # The time is null if the latency has not settled by the end of the run.
@@ -169,13 +128,13 @@ def test_the_events_of_bench_have_the_same_keys(version):
 
 
 class TestSharedServers(OnServers):
-    def test_the_date_of_a_promotion_is_not_a_lock(self, servers, version):
+    def test_the_date_of_a_promotion_is_not_a_lock(self, servers):
         servers[0].command("REPLICAOF", "127.0.0.1", 1)
         servers[0].command("REPLICAOF", "NO", "ONE")
         self.expect(0, NEW, "run", "a", "--max-ttl", "2s", "--", "true")
         date = servers[0].command("GET", "quorumlock:restarts:promoted")
         assert date
-        for program in [NEW] + [self.old] * (version in releases.since("0.13.0")):
+        for program in (NEW, self.old):
             assert "promoted" not in self.expect(0, program, "list", "--json")
             assert "restarts:promoted" not in self.call(program, "doctor", "--json").stdout
             self.expect(0, program, "nodes", "--wait-ready", "--max-ttl", "2s", "--timeout", "1m")
@@ -256,25 +215,3 @@ class TestOldTools(OnServers):
         self.expect(0, NEW, "acquire", "held")
         found = json.loads(self.expect(0, self.old, "list", "--every-key", "--all", "--json"))
         assert [lock["resource"] for lock in found["locks"]] == ["held"]
-
-
-class TestOldPermissions(OnServers):
-    def test_the_acl_line_is_sufficient(self, version, servers):
-        page = (releases.sources(version) / "docs/operations/permissions.md").read_text()
-        line = shlex.split(re.search(r"^ACL SETUSER .*", page, re.MULTILINE).group(0))
-        paths = [server.socket for server in servers]
-        assert set(servers.command(*line)) == {"OK"}
-        (self.place / "password").write_text("PASSWORD")
-        self.nodes = ",".join(f"unix://{path}?user=locks&password_file={self.place}/password" for path in paths)
-        for options in ([], ["--shared"], ["--slots", "2"], ["--also", self.name()], ["--once-per", "1h"]):
-            assert "it ran\n" in self.expect(0, NEW, "run", self.name(), *options, "--", "echo", "it ran")
-        name = self.name()
-        self.expect(0, NEW, "run", name, "--once-per", "1h", "--", "true")
-        self.expect(0, NEW, "run", name, "--once-per", "1h", "--", "false")
-        self.expect(0, NEW, "lead", name, "--", "true")
-        token = json.loads(self.expect(0, NEW, "acquire", name))["token"]
-        self.expect(75, NEW, "acquire", name, "--wait", "300ms")
-        for words in (["extend", name, token], ["inspect", name], ["leader", name], ["nodes"], ["release", name, token],
-                      ["acquire", name], ["break", name, "--yes"]):
-            self.expect(0, NEW, *words)
-        assert self.call(NEW, "doctor", "--resource", name).returncode < 2

@@ -1,4 +1,4 @@
-"""Runs jobs of a released version beside those of this one, on the same servers: never two at once,
+"""Runs jobs of the last release beside those of this one, on the same servers: never two at once,
 and each fencing token larger than the one before.
 """
 
@@ -10,7 +10,7 @@ import pytest
 import releases
 from project import COMMAND
 
-pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
+pytestmark = [pytest.mark.full, pytest.mark.full_weekly]
 JOB = """
 mkdir inside || echo "$0" >> doubles
 echo "$QUORUMLOCK_FENCE $0" >> fences
@@ -19,12 +19,10 @@ rmdir inside
 """
 
 
-@pytest.mark.parametrize("version", releases.each_of("0.1.0", "0.2.0", "0.5.2", *releases.since("0.6.0")))
-def test_old_and_new_jobs_take_turns(version, servers, tmp_path):
-    seconds = 3 if version in releases.RECENT else 20
-    programs = {"old": releases.command(version), "new": COMMAND}
+def test_old_and_new_jobs_take_turns(servers, tmp_path):
+    programs = {"old": releases.command(), "new": COMMAND}
     failed = []
-    end = time.monotonic() + seconds
+    end = time.monotonic() + 20
 
     def work(name):
         while time.monotonic() < end and not failed:

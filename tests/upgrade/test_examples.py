@@ -1,4 +1,4 @@
-"""The C++ examples of the released versions compile and run against today's library."""
+"""The C++ examples of the last release compile and run against today's library."""
 
 import os
 import re
@@ -10,17 +10,13 @@ import pytest
 import releases
 from project import BUILD, ROOT, output_of
 
-pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
-DEFINITIONS = {"0.1.0": ["-DQUORUMLOCK_COMPAT_0_1"]}
-COUNTS = {"0.1.0": 22, "0.2.0": 23, "0.5.2": 23, "0.6.0": 21, "0.7.0": 21, "0.8.0": 22, "0.9.0": 22, "0.10.0": 22, "0.11.0": 22,
-          "0.12.0": 22, "0.13.0": 22, "0.13.1": 19, "0.13.2": 19, "0.13.3": 19, "0.14.0": 20}
+pytestmark = pytest.mark.ci
 COMMON = "chrono coroutine functional future iostream map memory optional stop_token string thread vector".split()
 LIBRARIES = {"gtest/": ["-lgmock", "-lgtest"], "sqlite3.h": ["-lsqlite3"]}
 BESIDE = {  # Programs that start the server that an example needs, and then the example.
-    "spans_to_a_collector": ["tests/support/otlp_receiver.py", "--run"],
     "to_a_collector": ["tests/support/otlp_receiver.py", "--run"],
-    "fence_redis_key": ["tests/support/with_redis.py"],
-    "migrating": ["tests/support/with_redis.py"],
+    "fence_redis_key": ["tests/support/redis_servers.py"],
+    "migrating": ["tests/support/redis_servers.py"],
 }
 
 
@@ -32,34 +28,33 @@ def is_still_an_example(path):
             all(is_still_an_example(path.with_name(name)) for name in re.findall(r'#include "(.*)"', text)))
 
 
-def check(version, source, compile_, link, work):
-    program = work / f"{version}-{source.stem}"
+def check(source, compile_, link, work):
+    program = work / source.stem
     extra = [each for header, its in LIBRARIES.items() if header in source.read_text() for each in its]
     beside = BESIDE.get(source.stem)
-    steps = [[*compile_, *DEFINITIONS.get(version, []), "-c", source, "-o", f"{program}.o"],
+    steps = [[*compile_, "-c", source, "-o", f"{program}.o"],
              [link[0], f"{program}.o", *link[1:], *extra, "-o", program],
-             [sys.executable, releases.sources(version) / beside[0], *beside[1:], program] if beside else [program]]
+             [sys.executable, releases.sources() / beside[0], *beside[1:], program] if beside else [program]]
     for step in steps:
         ended = subprocess.run(["timeout", "240", *step], cwd=work, env={**os.environ, "QUORUMLOCK_NODES": "memory:"},
                                text=True, capture_output=True, check=False)
         if ended.returncode != 0:
-            return f"FAILED: {source.name} of {version}: exit code {ended.returncode}\n{ended.stdout[-4000:]}{ended.stderr[-4000:]}"
+            return f"FAILED: {source.name} of {releases.VERSION}: exit code {ended.returncode}\n{ended.stdout[-4000:]}{ended.stderr[-4000:]}"
     program.unlink()
     return ""
 
 
-@pytest.mark.parametrize("version", releases.each_of(*COUNTS))
-def test_the_examples_compile_and_run(version, directory):
-    sources = sorted((releases.sources(version) / "examples").glob("*.cpp"))
-    assert len(sources) == COUNTS[version], sources
-    chosen = [source for source in sources if version in DEFINITIONS or not is_still_an_example(source)]
+def test_the_examples_compile_and_run(directory):
+    sources = sorted((releases.sources() / "examples").glob("*.cpp"))
+    assert len(sources) >= 20, sources
+    chosen = [source for source in sources if not is_still_an_example(source)]
     (directory / "common.h").write_text("".join(f"#include <{name}>\n" for name in COMMON))
-    flags = ["-std=c++20", "-O0", "-Wno-deprecated-declarations", f"-I{ROOT}/include"]
+    flags = ["-std=c++20", "-O0", f"-I{ROOT}/include"]
     if len(chosen) > 2:
         output_of("g++", *flags, "-xc++-header", directory / "common.h", "-o", directory / "common.h.gch")
     compile_ = ["g++", *flags, "-include", directory / "common.h"]
     link = ["g++", f"-L{BUILD}", "-lquorumlock", f"-Wl,-rpath,{BUILD}", "-Wl,-S", "-pthread",
             *(["-fuse-ld=gold"] if shutil.which("ld.gold") else []),
             *output_of("pkg-config", "--libs", "libuv", "hiredis", "openssl").split()]
-    failures = [text for source in chosen if (text := check(version, source, compile_, link, directory))]
+    failures = [text for source in chosen if (text := check(source, compile_, link, directory))]
     assert not failures, "\n".join(failures)

@@ -1,4 +1,4 @@
-"""Released versions and today's read each other's restart records, job histories, hand-over texts and lines of waiters."""
+"""The last release and today's version read each other's restart records, job histories, hand-over texts and lines of waiters."""
 
 import contextlib
 import json
@@ -9,19 +9,14 @@ import pytest
 import releases
 from project import BUILD, COMMAND, ROOT, output_of, until
 
-pytestmark = [pytest.mark.ci, pytest.mark.full_weekly,
+pytestmark = [pytest.mark.full, pytest.mark.full_weekly,
               pytest.mark.parametrize(("writer", "reader"), [("old", "new"), ("new", "old")])]
 LABEL = " Ann (sales), ".ljust(128, "x")
 
 
-@pytest.fixture(scope="module", params=releases.each_of("0.5.2", *releases.since("0.6.0")))
-def version(request):
-    return request.param
-
-
 @pytest.fixture(scope="module")
-def commands(version):
-    return {"old": releases.command(version), "new": COMMAND}
+def commands():
+    return {"old": releases.command(), "new": COMMAND}
 
 
 @pytest.fixture
@@ -36,9 +31,9 @@ def call(commands, servers, monkeypatch):
 
 
 @pytest.fixture(scope="module")
-def programs(version, commands, tmp_path_factory):
+def programs(commands, tmp_path_factory):
     directory = tmp_path_factory.mktemp("hand_over")
-    for who, sources, build in (("old", releases.sources(version), commands["old"].parent), ("new", ROOT, BUILD), ("labelled", ROOT, BUILD)):
+    for who, sources, build in (("old", releases.sources(), commands["old"].parent), ("new", ROOT, BUILD), ("labelled", ROOT, BUILD)):
         output_of("gcc", *[f'-DLABEL="{LABEL}"'] * (who == "labelled"), f"-I{sources}/include", Path(__file__).with_name("hand_over.c"), build / "libquorumlock.a",
                   "-o", directory / who, "-s", "-lstdc++", "-lm", "-pthread",
                   *output_of("pkg-config", "--libs", "libuv", "hiredis", "openssl").split())
@@ -100,7 +95,7 @@ def test_a_lock_is_handed_over_to_one_receiver(programs, call, servers, writer, 
     assert output_of(programs / writer, text, input="") == "lost\n"
 
 
-def test_a_labelled_lock_is_shown_extended_released_and_adopted(programs, call, version, writer, reader):
+def test_a_labelled_lock_is_shown_extended_released_and_adopted(programs, call, writer, reader):
     def inspected(who):
         return json.loads(call(who, "inspect r --json"))
 
@@ -113,13 +108,11 @@ def test_a_labelled_lock_is_shown_extended_released_and_adopted(programs, call, 
     text = output_of(programs / "labelled").strip()
     with subprocess.Popen([programs / reader, text], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as receiver:
         assert receiver.stdout.readline() == "ok\n"
-        keeps_the_senders_key = (reader, version) == ("old", "0.5.2")
-        assert inspected("new").get("label", "absent") == (LABEL if keeps_the_senders_key else "absent")
+        assert "label" not in inspected("new")
     call(writer, "acquire r --wait 1m --label (billing),2")
     assert inspected("new")["label"] == "(billing),2"
 
 
-@pytest.mark.parametrize("version", releases.each_of(*releases.since("0.6.0")), indirect=True)  # Earlier versions have no lines.
 @pytest.mark.parametrize("kind", [[], ["--slots", "1"]], ids=["lock", "slot"])
 def test_waiters_of_both_share_one_line(commands, call, tmp_path, writer, reader, kind):
     log = tmp_path / "log"

@@ -5,8 +5,8 @@ endpoint), and then kills, isolates, reshards and upgrades them, while processes
 under each restart guard. Half of these have never seen the server that is replaced. Beside them, jobs
 run in a loop and two long jobs go on. A database outside Redis shows whether two held at once.
 
-Then come planned failovers by the recipes of docs/operations/replication.md, also beside the
-command of 0.2.0. These must never give two holders. In a cluster, that needs the check for open slots.
+Then come planned failovers by the recipes of docs/operations/replication.md.
+These must never give two holders. In a cluster, that needs the check for open slots.
 
 The servers have default settings. A primary that is cut off has the two that this page asks for, and its
 Sentinels reconfigure two replicas at once."""
@@ -22,7 +22,6 @@ import threading
 import time
 
 import pytest
-import releases
 from deployments import Cluster, Endpoint, Replicas, Sentinels, documented_failover, running
 from project import BIN, COMMAND, ROOT, output_of, until
 from redis_proxy import Proxy
@@ -215,15 +214,15 @@ class Holders:
 class Planned:
     """Planned failovers, while programs that stay connected and programs that have just started want one lock."""
 
-    def __init__(self, kind, programs, count, old=None):
+    def __init__(self, kind, programs, count, pause):
         self.kind, self.programs, self.count, self.wrong = kind, programs, count, []
-        self.commands = {"new": programs / "quorumlock", **({"0.2.0": old} if old else {})}
-        self.name = f"{kind}, {count} planned failovers{', with 0.2.0' if old else ''}"
+        self.commands = {"new": programs / "quorumlock"}
+        self.recipe = {"pause": True} if pause else {}
+        self.name = f"{kind}, {count} planned failovers{', with a pause' if pause else ''}"
 
     def strike(self, deployment, folder):
         contenders = Contenders(self.programs, deployment, "auto", folder)
         holders = Holders(self.commands, deployment.uri, folder)
-        recipe = {"pause": True} if self.kind == "sentinel" and "0.2.0" in self.commands else {}
 
         def all_get_the_lock():
             since = now()
@@ -236,7 +235,7 @@ class Planned:
             for number in range(self.count):
                 until(deployment.is_whole)
                 all_get_the_lock()
-                deployment.planned_failover(number, **recipe)
+                deployment.planned_failover(number, **self.recipe)
                 time.sleep(3)
                 all_get_the_lock()
         finally:
@@ -268,12 +267,12 @@ def test_jobs_and_strict_locks_survive(kind, event, contenders):
 
 
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize(("kind", "count", "old"), [
-    *(pytest.param(kind, 1, None, marks=pytest.mark.ci) for kind in ("sentinel", "cluster")),
-    *(pytest.param(kind, 20, "0.2.0", marks=pytest.mark.full) for kind in ("sentinel", "cluster")),
-    pytest.param("sentinel", 20, None, marks=pytest.mark.full)])  # The recipe for 0.2.0 is another one.
-def test_planned_failovers_never_give_two_holders(kind, count, old):
-    trial = Planned(kind, BIN, count, old and releases.command(old))
+@pytest.mark.parametrize(("kind", "count", "pause"), [
+    *(pytest.param(kind, 1, False, marks=pytest.mark.ci) for kind in ("sentinel", "cluster")),
+    *(pytest.param(kind, 20, False, marks=pytest.mark.full) for kind in ("sentinel", "cluster")),
+    pytest.param("sentinel", 20, True, marks=pytest.mark.full)])
+def test_planned_failovers_never_give_two_holders(kind, count, pause):
+    trial = Planned(kind, BIN, count, pause)
     with running(KINDS[kind]) as deployment:
         trial.strike(deployment, deployment.folder)
         assert not trial.wrong

@@ -13,6 +13,7 @@ import releases
 from project import COMMAND, until
 from redis_servers import ReplyError, Servers
 
+pytestmark = pytest.mark.full_weekly
 BRIEF = ("--max-ttl", "6s")
 
 
@@ -77,12 +78,13 @@ def test_a_long_quarantine_is_explained_and_can_be_ended(servers):
 
 
 @pytest.mark.ci
-def test_a_long_lock_keeps_the_last_release_out_through_a_rolling_restart(servers):
-    old = releases.command(releases.RECENT[-1])
+@pytest.mark.parametrize("version", ["today", pytest.param("released", marks=pytest.mark.full)])
+def test_a_long_lock_keeps_a_rival_out_through_a_rolling_restart(servers, version):
+    rival = COMMAND if version == "today" else releases.command()
     with job(servers, "--ttl", "1h", *BRIEF) as holder:
         for server in servers:
             restart(server)
-            assert call(servers, "acquire", "r", "--wait", "10s", *BRIEF, command=old).returncode == 75
+            assert call(servers, "acquire", "r", "--wait", "10s", *BRIEF, command=rival).returncode == 75
             assert server.command("PTTL", "r") > 3_000_000
         assert holder.poll() is None
 

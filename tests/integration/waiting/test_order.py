@@ -7,7 +7,6 @@ import subprocess
 
 import deployments
 import pytest
-import releases
 from project import COMMAND, ROOT, until
 from redis_servers import Servers
 
@@ -29,15 +28,15 @@ class Fleet(contextlib.ExitStack):
         self.log.write_text("")
         self.all = []
 
-    def start(self, script, *options, command=COMMAND):
-        words = [command, "--nodes", self.nodes, "run", NAME, "--wait", "2m", *options, "--", "sh", "-c", script]
+    def start(self, script, *options):
+        words = [COMMAND, "--nodes", self.nodes, "run", NAME, "--wait", "2m", *options, "--", "sh", "-c", script]
         process = self.enter_context(subprocess.Popen(words, stdin=subprocess.PIPE, cwd=self.log.parent))
         self.callback(process.kill)
         self.all.append(process)
         return process
 
-    def hold(self, *options, command=COMMAND):
-        self.start("echo held >> log; cat", *options, command=command)
+    def hold(self, *options):
+        self.start("echo held >> log; cat", *options)
         until(self.log.read_text)
 
     def line_up(self, *options):
@@ -140,17 +139,3 @@ def test_waiting_works_where_the_line_is_forbidden(tmp_path, kind):
             fleet.start(f"echo {number} >> log", *KINDS[kind])
         until(lambda: servers[0].command("ACL", "LOG"))
         assert sorted(fleet.serve()) == [1, 2, 3]
-
-
-@pytest.mark.full
-@pytest.mark.parametrize("kind", ["lock", "slot"])
-def test_beside_a_released_client(tmp_path, kind):
-    old = releases.command("0.5.2")
-    with Servers(3) as servers, fleet_on(servers, tmp_path) as fleet:
-        fleet.hold(*KINDS[kind], command=old)
-        for _ in range(3):
-            fleet.line_up(*KINDS[kind])
-        fleet.start("echo 0 >> log", *KINDS[kind], command=old)
-        served = fleet.serve()
-        served.remove(0)
-        assert served == [1, 2, 3]

@@ -1,4 +1,4 @@
-// Makes one call of docs/reference/failures.md. It compiles with 0.8.0 and later.
+// Makes one call of docs/reference/failures.md.
 //
 //   one_call CALL NAME [starts]
 //

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Scripts for the command of 0.5.2. Usage: for_0_5.sh CASE, in an empty directory, with three servers in QUORUMLOCK_NODES.
+# Scripts for the command. Usage: cases.sh CASE, in an empty directory, with three servers in QUORUMLOCK_NODES.
 # shellcheck disable=SC2016,SC2317  # Inner shells expand the quoted variables. The last line calls the functions.
 set -eux
 trap 'jobs -p | xargs -r kill -KILL || true' EXIT
@@ -53,7 +53,7 @@ case_a_service_behind_a_script_reloads() {
         sleep 0.7
         exits_with 75 quorumlock run service -- true
         touch go
-        wait $! || [ $? = 129 ] # In 0.5.2, the script dies of the signal.
+        wait $! || [ $? = 129 ] # The script may die of the signal.
         test -e finished
     done
 }

@@ -1,4 +1,4 @@
-"""Programs for the Python package of 0.5.2. Usage: for_0_5.py CASE, with servers in QUORUMLOCK_NODES."""
+"""Programs for the Python package. Usage: cases.py CASE, with servers in QUORUMLOCK_NODES."""
 
 import asyncio
 import concurrent.futures

@@ -1,4 +1,4 @@
-// Programs for the C++ interface of 0.5.2. Usage: program CASE, with servers in QUORUMLOCK_NODES.
+// Programs for the C++ interface. Usage: program CASE, with servers in QUORUMLOCK_NODES.
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>

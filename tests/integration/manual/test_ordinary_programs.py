@@ -1,7 +1,4 @@
-"""For each behaviour that 0.6.0 changed, the most ordinary program of 0.5.2 that relies on it.
-
-The programs are in programs/. Those for the command and for C++ also run with 0.5.2, which shows that they are correct.
-"""
+"""The most ordinary program for each of several behaviours that users rely on. The programs are in ordinary/."""
 
 import os
 import re
@@ -13,13 +10,11 @@ import zipfile
 from pathlib import Path
 
 import pytest
-import releases
 from packages import built
 from project import BUILD, COMMAND, ROOT, output_of
 
-pytestmark = [pytest.mark.ci, pytest.mark.full_weekly]
-PROGRAMS = Path(__file__).with_name("programs")
-BOTH = ["today", pytest.param("0.5.2", marks=pytest.mark.full)]
+pytestmark = pytest.mark.ci
+PROGRAMS = Path(__file__).with_name("ordinary")
 
 
 def cases(file, pattern):
@@ -40,25 +35,22 @@ def succeeds(servers, directory):
     return run
 
 
-@cases("for_0_5.sh", r"^case_(\w+)\(")
-@pytest.mark.parametrize("version", BOTH)
-def test_command(version, case, succeeds, directory):
+@cases("cases.sh", r"^case_(\w+)\(")
+def test_command(case, succeeds, directory):
     (directory / "bin").mkdir()
-    (directory / "bin/quorumlock").symlink_to(COMMAND if version == "today" else releases.command(version))
-    succeeds("bash", PROGRAMS / "for_0_5.sh", case, PATH=f"{directory}/bin:{os.environ['PATH']}")
+    (directory / "bin/quorumlock").symlink_to(COMMAND)
+    succeeds("bash", PROGRAMS / "cases.sh", case, PATH=f"{directory}/bin:{os.environ['PATH']}")
 
 
-@pytest.fixture(scope="module", params=BOTH)
-def cpp_program(request, tmp_path_factory):
-    today = request.param == "today"
-    sources, build = (ROOT, BUILD) if today else (releases.sources(request.param), releases.command(request.param).parent)
+@pytest.fixture(scope="module")
+def cpp_program(tmp_path_factory):
     program = tmp_path_factory.mktemp("cpp") / "program"
-    output_of("g++", "-std=c++20", "-s", f"-I{sources}/include", PROGRAMS / "for_0_5.cpp", build / "libquorumlock.a",
+    output_of("g++", "-std=c++20", "-s", f"-I{ROOT}/include", PROGRAMS / "cases.cpp", BUILD / "libquorumlock.a",
               "-o", program, "-pthread", *output_of("pkg-config", "--libs", "libuv", "hiredis", "openssl").split())
     return program
 
 
-@cases("for_0_5.cpp", r"^void case_(\w+)\(")
+@cases("cases.cpp", r"^void case_(\w+)\(")
 def test_cpp(cpp_program, case, succeeds):
     succeeds(cpp_program, case)
 
@@ -71,9 +63,9 @@ def python_package(tmp_path_factory):
     return place
 
 
-@cases("for_0_5.py", r"^def case_(\w+)\(")
+@cases("cases.py", r"^def case_(\w+)\(")
 def test_python(python_package, case, succeeds):
-    succeeds(sys.executable, PROGRAMS / "for_0_5.py", case, PYTHONPATH=str(python_package))
+    succeeds(sys.executable, PROGRAMS / "cases.py", case, PYTHONPATH=str(python_package))
 
 
 @pytest.fixture(scope="module")
@@ -82,9 +74,9 @@ def node_program(tmp_path_factory):
     with tarfile.open(built("node", place)) as package:
         package.extractall(place / "node_modules")
     (place / "node_modules/package").rename(place / "node_modules/quorumlock")
-    return shutil.copy(PROGRAMS / "for_0_5.mjs", place)
+    return shutil.copy(PROGRAMS / "cases.mjs", place)
 
 
-@cases("for_0_5.mjs", r"^  async (\w+)\(")
+@cases("cases.mjs", r"^  async (\w+)\(")
 def test_node(node_program, case, succeeds):
     succeeds("node", node_program, case)

@@ -1,4 +1,4 @@
-// Programs for the Node.js package of 0.5.2. Usage: for_0_5.mjs CASE, with servers in QUORUMLOCK_NODES.
+// Programs for the Node.js package. Usage: cases.mjs CASE, with servers in QUORUMLOCK_NODES.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
