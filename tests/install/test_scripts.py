@@ -19,7 +19,7 @@ CURRENT = 'case $2 in cmake) v=4.4.0-1;; g++) v=4:16.1.0-1;; libuv1-dev) v=1.43.
 def copy(tmp_path):
     """The scripts, without anything that they could build."""
     root = tmp_path / "my copy"
-    for name in (*README_COMMANDS, "tools/lib.sh", ".ci/run", ".ci/full", ".ci/debian", ".gitignore", "tests/support/releases.py"):
+    for name in (*README_COMMANDS, "tools/lib.sh", ".ci/run", ".ci/full", ".ci/debian", ".gitignore"):
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, root / name)
     return root
