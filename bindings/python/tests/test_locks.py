@@ -197,7 +197,7 @@ def test_a_deleted_lock_is_released(locks, name):
     lock = locks.acquire(name).get()
     assert locks.try_acquire(name) is None
     del lock
-    locks.acquire(name, wait=10).get()
+    locks.acquire(name, wait=10).get().release()
 
 
 def test_a_lock_keeps_its_service(servers, name):
@@ -390,6 +390,7 @@ def interrupt():
 
 
 @pytest.mark.filterwarnings("ignore:acquire")  # The exception may come before its use.
+@pytest.mark.filterwarnings("ignore:the lock .* was released at once")
 def test_an_exception_from_a_signal_handler_leaves_no_lock(interrupt, name):
     """Also where the lock is deleted."""
     locks = quorumlock.connect("memory:")
@@ -400,14 +401,15 @@ def test_an_exception_from_a_signal_handler_leaves_no_lock(interrupt, name):
             interrupt(0.0005 + i * 1e-6)
             for _ in range(10000):
                 locks.acquire(name, wait=5).get()
-        locks.acquire(name, wait=5).get()
+        locks.acquire(name, wait=5).get().release()
 
 
+@pytest.mark.filterwarnings("ignore:you hold the lock")
 def test_an_interrupted_wait_ends_although_its_exception_is_kept(interrupt, locks, name):
     with locks.acquire(name), pytest.raises(InterruptedError) as kept:
         interrupt(0.1)
         locks.acquire(name, wait=None).get()
-    locks.acquire(name, wait=1).get()
+    locks.acquire(name, wait=1).get().release()
     assert kept.traceback
 
 

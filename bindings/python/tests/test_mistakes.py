@@ -168,7 +168,7 @@ def test_waiting_for_your_own_mutex_warns(locks, name):
 
 def test_a_wait_that_blocks_the_event_loop_warns(locks, name):
     async def main():
-        with locks.acquire(name, wait=30), locks.acquire(name, wait=None):
+        with locks.acquire(name, wait=30), locks.acquire(name, wait=60):
             pass
 
     with pytest.raises(RuntimeWarning, match="async with"):
