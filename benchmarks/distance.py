@@ -1,7 +1,5 @@
 """The workload `distance`: one client behind a delay, while another has used a fifth of its names."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

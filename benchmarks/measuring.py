@@ -1,7 +1,5 @@
 """Runs the programs that the benchmarks measure."""
 
-from __future__ import annotations
-
 import json
 import pathlib
 import subprocess

@@ -4,8 +4,6 @@ For each rate, `quorumlock bench` locks new names on three servers of its own, w
 README. Then the script waits until their keys have expired. All rates run at the same time.
 """
 
-from __future__ import annotations
-
 import argparse
 import concurrent.futures
 import contextlib

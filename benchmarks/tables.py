@@ -1,7 +1,5 @@
 """The tables that benchmarks save, and their places in the docs."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 import re

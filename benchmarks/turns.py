@@ -1,7 +1,5 @@
 """Workloads that run `quorumlock bench` of one or two builds in turns, on five servers."""
 
-from __future__ import annotations
-
 import argparse
 import dataclasses
 import json

@@ -1,7 +1,5 @@
 """Reads include/quorumlock/c.h, the one description of what a binding sees."""
 
-from __future__ import annotations
-
 import dataclasses
 import pathlib
 import re

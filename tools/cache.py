@@ -1,7 +1,5 @@
 """Runs commands, and keeps what they made in the user's cache."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import os

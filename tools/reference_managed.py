@@ -3,8 +3,6 @@
 The sources are read line by line. Indentation says to which type a member belongs.
 """
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Iterable, Iterator

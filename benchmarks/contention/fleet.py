@@ -5,8 +5,6 @@ after a line on stdin, and exits when stdin is closed. It prints each event with
 of the monotonic clock, and `ready`, `called`, `granted`, `left` or `error MESSAGE`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import functools

@@ -1,7 +1,5 @@
 """Computes the figures of a run from the events of its contenders. Times are in seconds."""
 
-from __future__ import annotations
-
 import collections
 import dataclasses
 import itertools

@@ -1,7 +1,5 @@
 """Counts what Redis servers are asked to do."""
 
-from __future__ import annotations
-
 import re
 import socket
 import time

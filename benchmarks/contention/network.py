@@ -1,7 +1,5 @@
 """The workload `trips`: what costs how many round trips, on five servers behind a delay."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """The workloads in which many processes want one lock or semaphore."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import dataclasses

@@ -1,7 +1,5 @@
 """A fleet of redis-py clients with default options. workload.py describes the protocol."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import os

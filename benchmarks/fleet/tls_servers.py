@@ -1,7 +1,5 @@
 """TLS servers on a core of their own: what strikes them, and what a fleet costs them."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

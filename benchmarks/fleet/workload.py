@@ -8,8 +8,6 @@ A run fails if quorumlock loses a lock in an outage of up to 8 s on servers that
 The limit is 2 s plus three times what the servers' core needs to connect each client once.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import dataclasses

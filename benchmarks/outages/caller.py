@@ -1,7 +1,5 @@
 """Tries free locks with redis-py's Lock. workload.py describes the protocol."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import re

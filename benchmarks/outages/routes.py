@@ -1,7 +1,5 @@
 """The ways to reach Redis, and the events that strike its primaries."""
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import time

@@ -5,8 +5,6 @@ releases it. A slow call delays no other, as in a web server. The caller prints 
 client's index, the call's number, nanoseconds of the monotonic clock, and `called`, `done` or `error MESSAGE`. It exits when stdin is closed.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import dataclasses

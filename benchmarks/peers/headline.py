@@ -1,7 +1,5 @@
 """The README's table: the time of a lock in each language, beside the fastest other library in that language."""
 
-from __future__ import annotations
-
 import statistics
 
 import tables

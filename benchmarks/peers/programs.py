@@ -1,7 +1,5 @@
 """Programs that measure themselves, and take turns with the drivers of `peers`."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from typing import Any

@@ -1,7 +1,5 @@
 """The table that compares each language of quorumlock with its best peer."""
 
-from __future__ import annotations
-
 import statistics
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The table of the ways to call C++ that cost quorumlock the most, beside our minimal client."""
 
-from __future__ import annotations
-
 import statistics
 
 import report

@@ -1,7 +1,5 @@
 """Counts the requests that a server receives, as MONITOR shows them. Commands inside scripts are not requests."""
 
-from __future__ import annotations
-
 import collections
 import re
 import socket

@@ -1,12 +1,10 @@
 """Draws the README's chart, on a background of its own so that it can be read on a dark page too."""
 
-from __future__ import annotations
-
 import html
-from typing import Any, Optional
+from typing import Any
 
 # The library, the place, the servers and the threads -> the run of Google Benchmark, or None if it failed.
-Figures = dict[tuple[str, str, int, int], Optional[dict[str, Any]]]
+Figures = dict[tuple[str, str, int, int], dict[str, Any] | None]
 
 OURS, RIVAL = "quorumlock", "redis-plus-plus"
 COLOURS = {OURS: "#1a7f37", RIVAL: "#8c959f"}

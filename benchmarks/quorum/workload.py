@@ -1,7 +1,5 @@
 """Builds quorumlock_quorum, starts its servers, and saves its figures."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """Writes what C# needs of c.h: the declarations, the enums and the options. bindings/generate calls it."""
 
-from __future__ import annotations
-
 import dataclasses
 import html
 import pathlib

@@ -1,7 +1,5 @@
 """Makes the two NuGet packages."""
 
-from __future__ import annotations
-
 import platform
 import shutil
 import tempfile

@@ -8,8 +8,6 @@ The packages target the version of the SDK that builds them, so releases are bui
 Until that is installed, any `dotnet` on the PATH will do.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -8,8 +8,6 @@ package's README says how to install it by name.
 Without it, each link becomes text that names the file.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

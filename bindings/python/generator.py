@@ -1,7 +1,5 @@
 """Writes what the Python package takes from c.h. bindings/generate runs it."""
 
-from __future__ import annotations
-
 import pathlib
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """The servers of examples/deploy on loopback, and clients that keep them busy."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

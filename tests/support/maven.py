@@ -1,7 +1,5 @@
 """Jars from Maven Central, and Java programs that start quickly."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

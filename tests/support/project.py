@@ -1,13 +1,11 @@
 """Where the built programs are, and what every script test needs."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 import pytest
 
@@ -15,7 +13,6 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("TEST_BUILD") or ROOT / "build/release").resolve()
 BIN = BUILD / "bin"
 COMMAND = BIN / "quorumlock"
-T = TypeVar("T")
 
 
 def lacks(what: str) -> NoReturn:
@@ -32,7 +29,7 @@ def output_of(*command: str | Path, **options: Any) -> str:
     return ended.stdout
 
 
-def until(what: Callable[[], T], seconds: float = 90) -> T:
+def until[T](what: Callable[[], T], seconds: float = 90) -> T:
     """Waits until what() is true, and returns its value."""
     end = time.monotonic() + seconds
     while not (found := what()):

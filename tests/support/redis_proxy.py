@@ -1,7 +1,5 @@
 """A stand-in for Envoy's Redis proxy. It keeps a client connected when the server goes away, and shares SELECT."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import socket

@@ -1,7 +1,5 @@
 """The command's subcommands and flags, and the keys of the JSON that it prints in a session on local servers."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """The C++ and C interfaces, as clang reads them."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The Python and TypeScript interfaces, from their sources. Types are details, because they may widen."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

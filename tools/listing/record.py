@@ -1,7 +1,5 @@
 """Keeps a list of an interface in a file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 

@@ -91,3 +91,13 @@ def test_each_language_has_what_cxx_has(name):
         for i, cell in enumerate(cells):
             assert cell != "\N{EN DASH}" or cxx.strip("`") in ONLY_CXX
             assert set(re.findall(r"`(\w+)", cell)) <= languages[i], (cxx, cell)
+
+
+def test_tools_can_read_each_signature():
+    """Python evaluates an annotation when help(), a mock or a framework asks for it."""
+    public = [getattr(quorumlock, name) for name in quorumlock.__all__]
+    members = [member for each in public if inspect.isclass(each) for member in vars(each).values()]
+    functions = list(filter(inspect.isfunction, public + members))
+    assert quorumlock.LockService.try_acquire in functions
+    for function in functions:
+        inspect.signature(function)

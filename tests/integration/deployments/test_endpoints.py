@@ -1,6 +1,4 @@
 """redis+auto:// on one server, a primary with its replicas, and a cluster. Rules G2 and N13."""
-from __future__ import annotations
-
 import contextlib
 import json
 import select

@@ -1,7 +1,5 @@
 """The command behind a real HAProxy, with its default retries. The simulation checks how long each recovery takes."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

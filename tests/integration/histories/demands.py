@@ -25,8 +25,6 @@ Each line of a file *.events is `BEGIN END KIND NAME TOKEN TEXT`, with nanosecon
     stuck        a client got no lock after the last operation
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple

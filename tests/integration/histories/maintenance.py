@@ -3,8 +3,6 @@
 A set-up has lanes. The operations of one lane follow each other, and those of different lanes overlap.
 """
 
-from __future__ import annotations
-
 import contextlib
 import random
 import re

@@ -4,8 +4,6 @@ It leaves the histories for the checker. Start it with `tools/pytest --python`. 
 A seed repeats the draws, but not the timing. Exit code 1: a demand is not met.
 """
 
-from __future__ import annotations
-
 import argparse
 import collections
 import concurrent.futures

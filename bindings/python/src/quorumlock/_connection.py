@@ -1,7 +1,5 @@
 """Waits for tickets of the C library: blocking, and in event loops."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import contextlib
@@ -39,26 +37,6 @@ def _close_each(close: Callable[[_c.Service], _c.Ticket]) -> None:
         if closed:
             _c.wait(closed, -1)
         connection.log.drain()
-
-
-def _release_all_in_child() -> None:
-    """A child of multiprocessing skips atexit. Up to Python 3.12 its other threads still work now;
-    it waits for them, and for the new one."""
-    others = [
-        thread
-        for thread in threading.enumerate()
-        if not thread.daemon and thread is not threading.current_thread()
-    ]
-
-    def release() -> None:
-        for thread in others:
-            thread.join()
-        _close_each(_c.close_now)
-
-    releasing = threading.Thread(target=release, daemon=False)
-    releasing.start()
-    if not others:
-        releasing.join()
 
 
 def _block(ticket: _c.Ticket, timeout: int) -> None:
@@ -100,7 +78,8 @@ class Connection:
 
     def _release_when_child_ends(self) -> None:
         if self._pid == os.getpid():  # A service that was inherited has no locks here.
-            Finalize(None, _release_all_in_child, exitpriority=-100)  # After its own children.
+            # The child skips our exit function. This runs after its threads and its own children.
+            Finalize(None, _close_each, (_c.close_now,), exitpriority=-100)
 
     def wait(self, ticket: _c.Ticket, timeout: int = -1) -> None:
         """Blocks until the operation is done, or for `timeout` ms."""

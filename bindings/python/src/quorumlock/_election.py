@@ -1,7 +1,5 @@
 """Leader election."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time

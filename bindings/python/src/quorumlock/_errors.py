@@ -1,7 +1,5 @@
 """The errors of quorumlock."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

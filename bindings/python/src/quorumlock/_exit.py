@@ -1,7 +1,5 @@
 """What happens to daemon threads while the process ends."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Waits that let other greenlets run, under gevent and eventlet."""
 
-from __future__ import annotations
-
 import sys
 import time
 from typing import Any

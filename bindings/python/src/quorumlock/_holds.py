@@ -1,7 +1,5 @@
 """Who holds each Mutex of this process, and what happens when that owner ends."""
 
-from __future__ import annotations
-
 import _thread
 import threading
 import time

@@ -1,7 +1,5 @@
 """Jobs that run once, and their history."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os

@@ -1,7 +1,5 @@
 """The locks, and the ways to acquire one."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import warnings
@@ -10,7 +8,7 @@ from collections.abc import Generator, Iterable
 from datetime import timedelta
 from numbers import Real
 from types import FrameType
-from typing import Any, Callable, NoReturn, SupportsIndex, TypeVar, Union, cast
+from typing import Any, Callable, NoReturn, SupportsIndex, cast
 
 from . import _c, _nesting
 from ._connection import Connection
@@ -27,14 +25,13 @@ from ._mistakes import (
 )
 
 #: Seconds, or a timedelta.
-Time = Union[float, timedelta]
-T = TypeVar("T")
+Time = float | timedelta
 
 
 # The C library checks the bounds. ctypes would cut off large numbers, and name no parameter.
 
 
-def typed(name: str, value: T, *types: type) -> T:
+def typed[T](name: str, value: T, *types: type) -> T:
     """The value, if it has one of these types. The error only names the first, and does not
     show the value, which may contain a password."""
     if not isinstance(value, types):

@@ -1,7 +1,5 @@
 """Passes the events of the C library to `logging`."""
 
-from __future__ import annotations
-
 import logging
 import sys
 import threading

@@ -1,19 +1,15 @@
 """Notices code that looks right and would run without its lock."""
 
-from __future__ import annotations
-
 import dis
 import inspect
 import linecache
 import re
 import warnings
 from types import CodeType, FrameType, MethodType
-from typing import TYPE_CHECKING, Any, Callable, TypeVar
+from typing import TYPE_CHECKING, Any, Callable
 
 from . import _c
 from ._connection import Connection
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 _POP_TOP = dis.opmap["POP_TOP"]
 # Decorators with which Flask, FastAPI and schedulers keep a function, and return it unchanged.
@@ -150,7 +146,7 @@ class _Question:
 
 if TYPE_CHECKING:
 
-    def question(method: F) -> F:
+    def question[F: Callable[..., Any]](method: F) -> F:
         return method
 
 else:

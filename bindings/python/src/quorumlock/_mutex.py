@@ -1,7 +1,5 @@
 """Locks in the shape of threading.Lock and threading.RLock, and the decorator."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import sys
@@ -9,7 +7,7 @@ import threading
 import warnings
 import weakref
 from inspect import iscoroutinefunction
-from typing import TYPE_CHECKING, Any, Callable, NoReturn, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Callable, NoReturn, cast
 
 from . import _c
 from ._connection import Connection
@@ -28,8 +26,6 @@ from ._mistakes import (
 )
 from ._owner import Receiver, current_task
 from ._results import check_result
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 _entering = threading.local()
 
@@ -349,14 +345,14 @@ class Decorator:
     def __bool__(self) -> NoReturn:
         raise TypeError("locked() is a decorator: to ask the servers, use lock(name).locked()")
 
-    def __call__(self, function: F | None = None, *more: object, **keywords: object) -> F:
+    def __call__[F: Callable[..., Any]](self, function: F | None = None, *more: object, **keywords: object) -> F:
         if more or keywords or (callable(self._name) and not callable(function)):
             raise TypeError('locked() needs the name of the lock: @locks.locked("orders")')
         check_runs_when_called(function)
         warn_if_registered(function)
         return self._wrap(cast(F, function))
 
-    def _wrap(self, function: F) -> F:
+    def _wrap[F: Callable[..., Any]](self, function: F) -> F:
         name = self._name
 
         def start(arguments: Any, keywords: Any) -> Acquire:

@@ -4,8 +4,6 @@ Only a block, a Mutex or a job ties a lock to its caller. A Lock outside a block
 the program may have passed it to another thread, which will release it.
 """
 
-from __future__ import annotations
-
 import contextvars
 import weakref
 from itertools import islice

@@ -1,7 +1,5 @@
 """Who has acquired a Mutex: a task, greenlet or thread, in one context of `contextvars`."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import threading

@@ -1,17 +1,15 @@
 """Calls the password provider of a service."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time
 from collections.abc import Awaitable
-from typing import Callable, Union
+from typing import Callable
 
 from . import _c, _system
 from ._log import Pump, is_uwsgi_master
 
-Provider = Callable[[str], Union[str, Awaitable[str]]]
+Provider = Callable[[str], str | Awaitable[str]]
 
 _FORK_DELAY_SECONDS = 5
 _POLL_SECONDS = 0.005

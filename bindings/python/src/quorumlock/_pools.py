@@ -1,7 +1,5 @@
 """The work that a job has passed to an executor. The run lasts until all of it is done."""
 
-from __future__ import annotations
-
 import gc
 import threading
 import traceback

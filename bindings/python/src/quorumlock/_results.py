@@ -1,7 +1,5 @@
 """Notices work that a user's function has returned instead of doing it."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import AsyncGenerator, Awaitable, Coroutine, Generator

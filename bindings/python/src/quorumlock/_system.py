@@ -1,7 +1,5 @@
 """What differs between Windows and the other systems."""
 
-from __future__ import annotations
-
 import contextvars
 import ctypes
 import os
