@@ -35,7 +35,8 @@ def compiled(target: Target, *cmake_targets: str) -> Path:
         "CMAKE_BUILD_TYPE": "Release",
         # Also in CMake's probes: Zig builds its runtime once with symbols and once without. With musl, it links statically.
         "CMAKE_C_FLAGS": "-s",
-        "CMAKE_CXX_FLAGS": "-s",
+        # Zig defines _WIN32_WINNT too, with another spelling of the same number.
+        "CMAKE_CXX_FLAGS": "-s -Wno-macro-redefined" if target.system == "windows" else "-s",
         "QUORUMLOCK_TOOLS": "ON" if target.libc == "musl" else "OFF",
         "QUORUMLOCK_BINDINGS": "ON",
         # A test installs the static library for Windows. No other build sees the warnings of these systems.
