@@ -25,7 +25,10 @@ def faults(to: Path, target: Target, *options: str | Path, code: str = "", lacks
     """What the checker finds in an archive with a small library that has the names of the C interface."""
     name = target.library("quorumlock")
     functions = [f'const char* {each}(void) {{ return "{contains}"; }}' for each in shipped.C_FUNCTIONS[lacks:]]
-    (to / "library.c").write_text("\n".join([*functions, code, ""]))
+    lines = [*functions, code]
+    if target == WINDOWS:  # If nothing is marked, the linker also exports the start-up code.
+        lines = ["#pragma clang attribute push(__attribute__((dllexport)), apply_to=function)", *lines, "#pragma clang attribute pop"]
+    (to / "library.c").write_text("\n".join([*lines, ""]))
     run(tools(target) / "cc", "-O2", "-c", "library.c", "-o", "library.o", cwd=to)
     own_name = {"linux": [f"-Wl,-soname,{name}"], "windows": [], "macos": [f"-Wl,-install_name,@rpath/{name}"]}[target.system]
     linker = [macos_linker(), "-Wl,-dead_strip"] if target == MACOS else [tools(target) / "cc", "-O2", "-s"]
