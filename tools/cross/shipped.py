@@ -23,7 +23,7 @@ from debian import PINS
 from toolchain import GLIBC, LLVM, OLDEST_MACOS
 
 C_FUNCTIONS = re.findall(r"(?m)^\w.*?\b(ql_\w+)\(", (ROOT / "include/quorumlock/c.h").read_text())
-FORMATS = {b"\x7fELF": "ELF", b"MZ\x90\x00": "PE", b"\xcf\xfa\xed\xfe": "Mach-O"}
+FORMATS = {b"\x7fELF": "ELF", b"MZ\x90\x00": "PE", b"MZx\x00": "PE", b"\xcf\xfa\xed\xfe": "Mach-O"}
 PACKAGES = {".deb": "deb", ".whl": "zip", ".nupkg": "zip", ".jar": "zip", ".tgz": "gztar", ".gz": "gztar"}
 SYSTEM_LIBRARIES = {
     "ELF": r"lib(c|m|dl|pthread|rt)\.so(\.\d)?|ld-linux.*",

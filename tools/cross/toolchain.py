@@ -107,6 +107,7 @@ def macos_linker() -> Path:
     driver = [zig() / "zig", "clang", "-target", f"arm64-apple-macos{OLDEST_MACOS}", "-Qunused-arguments", "-nostdlib",
               "-fuse-ld=lld", f"--ld-path={lld}", "-Wl,-x"]
     system = zig() / "lib/libc/darwin/libSystem.tbd"
+    unknown = r",\s+arm64e\.x1-\w+"
 
     def fill(to: Path) -> None:
         # Zig builds its runtime on demand, and names the archives when it links.
@@ -115,7 +116,9 @@ def macos_linker() -> Path:
         *cxx, builtins = re.findall(r"(?<= )/.+?\.a(?= |$)", re.findall(r"(?m)^zig ld .*probe\.o( .*)", said)[0])
         # The builtins come last, so that memcpy() and the like are the system's.
         runtime = [shutil.copy(file, to) for file in (*cxx, system, builtins)]
+        # This linker refuses the whole file for a processor that it does not know.
+        (to / system.name).write_text(re.sub(unknown, "", system.read_text()))
         (to / "link").write_text(f'#!/bin/sh\nexec {shlex.join(map(str, driver))} "$@" {shlex.join(map(str, runtime))}\n')
         (to / "link").chmod(0o755)
 
-    return cached("linker-macos", (tools(MACOS).name, driver, system), fill) / "link"
+    return cached("linker-macos", (tools(MACOS).name, driver, system, unknown), fill) / "link"
