@@ -19,10 +19,11 @@ def pytest_directory():
     return cached("pytest", wanted, lambda to: run(sys.executable, "-m", "pip", "install", "--target", to, wanted))
 
 
-def conda(*packages):
-    return cached("conda", packages, lambda to: run(
-        "micromamba", "create", "--yes", "--quiet", "--prefix", to / "prefix", "--override-channels",
-        "--channel", "conda-forge", *packages)) / "prefix"
+def conda(processor, *packages):
+    """micromamba cannot see the glibc of another processor, so it is told the oldest one that the packages promise."""
+    return cached("conda", (processor, packages), lambda to: run(
+        "micromamba", "create", "--yes", "--quiet", "--no-pyc", "--prefix", to / "prefix", "--platform", CONDA[processor],
+        "--override-channels", "--channel", "conda-forge", *packages, CONDA_OVERRIDE_GLIBC=GLIBC)) / "prefix"
 
 
 def emulator(processor):
@@ -34,16 +35,16 @@ def loader(target):
     if target.libc == "musl":
         root = debian.root(DEBIAN[target.processor], "musl")
         return [*emulator(target.processor), root / f"lib/{target.processor}-linux-musl/libc.so"]
-    sysroot = conda(f"sysroot_{CONDA[target.processor]}={GLIBC}") / f"{target.processor}-conda-linux-gnu/sysroot"
+    sysroot = conda(platform.machine(), f"sysroot_{CONDA[target.processor]}={GLIBC}") / f"{target.processor}-conda-linux-gnu/sysroot"
     return [*emulator(target.processor), sysroot / f"lib64/ld-{GLIBC}.so", "--inhibit-cache",
             "--library-path", sysroot / "lib64"]
 
 
 def interpreter(target, name):
     """`python3` or `node`, for glibc. Neither Debian nor conda-forge has them for musl."""
-    if not emulator(target.processor):
-        return [*loader(target), conda("python=3.15", "nodejs=26") / "bin" / name]
-    root = debian.root(DEBIAN[target.processor], "python3", "nodejs")
+    if name == "python3" or not emulator(target.processor):
+        return [*loader(target), conda(target.processor, {"python3": "python=3.15", "node": "nodejs=26"}[name]) / "bin" / name]
+    root = debian.root(DEBIAN[target.processor], "nodejs")  # It is older than the package requires.
     return [*emulator(target.processor), "-L", root, root / "usr/bin" / name]
 
 

@@ -1,8 +1,7 @@
 """The wheel and the npm package under Wine, in conda-forge's Python and Node.js for Windows. The servers run on Linux.
 
 Both are installed in a directory with spaces and letters that are not ASCII.
-$WINDOWS_PYTHON and $WINDOWS_NODE choose other versions. Python 3.14 cannot make a virtual environment under Wine 8,
-so these are older than the versions that the packages require.
+$WINDOWS_PYTHON and $WINDOWS_NODE choose other versions. The defaults are older than the versions that the packages require.
 """
 
 import os
@@ -21,7 +20,7 @@ from scenarios import SCENARIOS
 from test_windows import LIMIT, on_drive, wine  # noqa: F401
 
 pytestmark = pytest.mark.full
-PYTHON, NODE = os.environ.get("WINDOWS_PYTHON", "3.12"), os.environ.get("WINDOWS_NODE", "22")
+PYTHON, NODE = os.environ.get("WINDOWS_PYTHON", "3.14"), os.environ.get("WINDOWS_NODE", "22")
 
 
 def from_conda(package):
@@ -29,6 +28,8 @@ def from_conda(package):
         run("micromamba", "create", "--yes", "--quiet", "--prefix", to / "prefix", "--platform", "win-64",
             "--override-channels", "--channel", "conda-forge", package)
         shutil.rmtree(to / "prefix/lib", ignore_errors=True)  # It has pip as for Linux, and would hide Lib.
+        if package.startswith("python"):  # Wine 8 lacks this function. Without it, shutil copies files itself.
+            (to / "prefix/Lib/sitecustomize.py").write_text("import _winapi\ndel _winapi.CopyFile2\n")
 
     return cached("interpreter-windows", package, install) / "prefix"
 
@@ -194,7 +195,6 @@ def test_a_task_that_nothing_keeps_gets_its_lock(python):
 
 
 def test_asyncio_works_in_an_exit_function(python):
-    """Python 3.12 starts no thread then."""
     assert python.run(python.file("""
         import asyncio, atexit, quorumlock
         locks = quorumlock.connect("memory:")
