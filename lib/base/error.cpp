@@ -10,6 +10,7 @@
 #include <ostream>
 #include <utility>
 
+#include "lib/base/error_parts.h"
 #include "lib/base/text.h"
 
 namespace quorumlock {
@@ -44,6 +45,16 @@ const CodeText* find(int value) noexcept {
         if (static_cast<int>(entry.code) == value) return &entry;
     }
     return nullptr;
+}
+
+/// Allocates once, because each contended try writes a message.
+std::string joined(std::initializer_list<std::string_view> pieces) {
+    std::size_t size = 0;
+    for (const std::string_view piece : pieces) size += piece.size();
+    std::string all;
+    all.reserve(size);
+    for (const std::string_view piece : pieces) all += piece;
+    return all;
 }
 
 class Category final : public std::error_category {
@@ -82,10 +93,8 @@ const char* node_step_name(NodeStep step) noexcept {
 }
 
 struct Error::Detail {
+    detail::ErrorParts parts;
     std::string message;
-    std::vector<NodeReport> nodes;
-    std::optional<Nanos> holder_remaining;
-    bool held_here = false;
     /// For format_as(). The first call makes it, because most errors are never printed.
     mutable std::string text;
     mutable std::once_flag has_text;
@@ -95,19 +104,48 @@ Error::Error(Errc code, std::string message) : Error(code, std::move(message), {
 
 Error::Error(Errc code, std::string message, std::vector<NodeReport> nodes,
              std::optional<Nanos> holder_remaining, bool held_here)
-    : code_(code) {
+    : Error(detail::ErrorParts{code, std::move(message), std::move(nodes), holder_remaining,
+                               held_here}
+                .error()) {}
+
+Error::Error(std::shared_ptr<const Detail> detail, Errc code) noexcept
+    : code_(code), detail_(std::move(detail)) {}
+
+Error detail::ErrorParts::error() && {
     // Text from a server, a file or an argument must not forge lines or send control characters to
     // a terminal.
     for (NodeReport& report : nodes) {
         report.node = printable(std::move(report.node));
         report.cause = printable(std::move(report.cause));
     }
-    auto detail = std::make_shared<Detail>();
-    detail->message = printable(std::move(message));
-    detail->nodes = std::move(nodes);
-    detail->holder_remaining = holder_remaining;
-    detail->held_here = held_here;
-    detail_ = std::move(detail);
+    auto written = std::make_shared<Error::Detail>();
+    written->message = printable(
+        joined({name, name.empty() ? "" : ": ", text, leftover_advice, acl_advice, wait_advice}));
+    const Errc its_code = code;
+    written->parts = std::move(*this);
+    return {std::move(written), its_code};
+}
+
+std::string detail::ErrorParts::unnamed() const {
+    return joined({text, leftover_advice, acl_advice, wait_advice});
+}
+
+const detail::ErrorParts& detail::ErrorParts::of(const Error& error) noexcept {
+    if (error.detail_) return error.detail_->parts;
+    static const ErrorParts moved_from;
+    return moved_from;
+}
+
+Error detail::wrong_argument(const char* argument, std::string text) {
+    return ErrorParts{.code = Errc::invalid_argument, .text = std::move(text), .argument = argument}
+        .error();
+}
+
+Error detail::with_ending(const Error& error, std::string_view more) {
+    ErrorParts parts = ErrorParts::of(error);
+    parts.text = parts.unnamed().append(more);
+    parts.leftover_advice = parts.acl_advice = parts.wait_advice = {};
+    return std::move(parts).error();
 }
 
 const std::string& Error::message() const noexcept {
@@ -118,16 +156,14 @@ const std::string& Error::message() const noexcept {
 }
 
 const std::vector<NodeReport>& Error::nodes() const noexcept {
-    if (detail_) return detail_->nodes;
-    static const std::vector<NodeReport> moved_from;
-    return moved_from;
+    return detail::ErrorParts::of(*this).nodes;
 }
 
 std::optional<Nanos> Error::holder_remaining() const noexcept {
-    return detail_ ? detail_->holder_remaining : std::nullopt;
+    return detail::ErrorParts::of(*this).holder_remaining;
 }
 
-bool Error::held_here() const noexcept { return detail_ && detail_->held_here; }
+bool Error::held_here() const noexcept { return detail::ErrorParts::of(*this).held_here; }
 
 std::string Error::to_string() const {
     std::string text = message();

@@ -1,16 +1,19 @@
 #include "lib/base/label.h"
 
+#include <format>
+
 #include <quorumlock/options.h>
 
+#include "lib/base/error_parts.h"
 #include "lib/base/text.h"
 
 namespace quorumlock::detail {
 
-std::optional<Error> check_label(std::string_view source, std::string_view label) {
+std::optional<Error> check_label(const char* source, std::string_view label) {
     if (label.size() <= limits::kMaxLabelBytes && is_printable(label)) return std::nullopt;
-    return Error(
-        Errc::invalid_argument,
-        std::string(source) + " must be up to 128 bytes of UTF-8 text without control characters");
+    return wrong_argument(
+        source,
+        std::format("{} must be up to 128 bytes of UTF-8 text without control characters", source));
 }
 
 void append_labelled(std::string& text, std::string_view process, std::string_view label) {

@@ -10,7 +10,7 @@
 namespace quorumlock::detail {
 
 /// `source` names the option or variable in the message.
-std::optional<Error> check_label(std::string_view source, std::string_view label);
+std::optional<Error> check_label(const char* source, std::string_view label);
 
 /// Appends "host7, pid 4711 (LABEL)". An anonymous service passes no `process`, and gets "(LABEL)",
 /// or "anonymous, (LABEL)" if the label has a comma.

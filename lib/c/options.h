@@ -29,6 +29,8 @@ inline const char* text(const char* given) noexcept { return given == nullptr ? 
 Result<std::string_view> text(const char* what, const char* given, std::size_t length);
 /// Fills `error`, unless it is null. Returns the code.
 ql_code report(const Error& why, ql_error* error) noexcept;
+/// The argument of ql_open() that report() has blamed.
+const char* argument_in(const ql_error& error) noexcept;
 
 /// `given` may be null. The result has all fields of this version.
 Result<ql_service_options> checked_options(const ql_service_options* given);

@@ -13,8 +13,10 @@
 #include <string_view>
 #include <vector>
 
+#include <quorumlock/cause.h>
 #include <quorumlock/time.h>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/check.h"
 
 namespace quorumlock::env {
@@ -50,6 +52,7 @@ struct HttpAnswer {
     bool timed_out = false;
     /// False: certainly no byte of the request was sent.
     bool may_be_sent = false;
+    FailureCode failure = FailureCode::none;  ///< The code for `why`, if it has one.
 };
 
 class HttpEvents {
@@ -167,11 +170,11 @@ class StreamEvents {
     virtual void on_accepted() {}
     virtual void on_open() = 0;
     virtual void on_data(const char* bytes, std::size_t size) = 0;
-    /// The connection was lost or could not be made. No more calls follow. `why` is one line, e.g.
-    /// "connection refused", "closed by the server".
-    virtual void on_closed(std::string_view why) = 0;
+    /// The connection was lost or could not be made. No more calls follow. The text of `why` is
+    /// one line, e.g. "connection refused", "closed by the server".
+    virtual void on_closed(const Cause& why) = 0;
     /// Like on_closed(), but a retry will not help until the configuration changes. TLS only.
-    virtual void on_rejected(std::string_view why) { on_closed(why); }
+    virtual void on_rejected(const Cause& why) { on_closed(why); }
 
   protected:
     ~StreamEvents() = default;
@@ -202,7 +205,7 @@ class Stream {
 /// The result of a name look-up: numeric addresses in the resolver's order, or why there are none.
 class LookupEvents {
   public:
-    virtual void on_addresses(std::span<const std::string> addresses, std::string_view why) = 0;
+    virtual void on_addresses(std::span<const std::string> addresses, const Cause& why) = 0;
 
   protected:
     ~LookupEvents() = default;
@@ -219,6 +222,7 @@ struct FileContent {
     bool ok = false;
     std::string bytes;
     std::string why;
+    std::string reason{};  ///< For a file: `why` without the path.
 };
 
 class Env {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <charconv>
+#include <format>
 #include <utility>
 
-#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 
 namespace quorumlock::env {
@@ -254,13 +254,14 @@ class HttpClient::Connection final : private StreamEvents {
         if (call_ == nullptr) return http_.close(*this);  // data without a request
         if (response_.take({bytes, size})) finish();
     }
-    void on_closed(std::string_view why) override {
+    void on_closed(const Cause& why) override {
         if (call_ == nullptr) return http_.close(*this);
         if (open_) {
             response_.end();
             return finish();
         }
-        report({.why = std::string(why)}, false);
+        const Cause kept = why;
+        report({.why = kept.text, .failure = failure_of(kept)}, false);
     }
 
     void finish() {
@@ -303,11 +304,12 @@ void HttpClient::Call::end() noexcept {
 
 void HttpClient::Call::fire() {
     const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(limit);
-    const std::string why =
-        std::string(phrase::kNoAnswer) + " within " + std::to_string(ms.count()) + " ms";
+    const std::string why = std::format("no answer within {} ms", ms.count());
     const bool sent = connection != nullptr && connection->has_sent();
     end();
-    events.on_answer({.why = why, .timed_out = true, .may_be_sent = sent});  // May destroy this.
+    // This may destroy the call.
+    events.on_answer(
+        {.why = why, .timed_out = true, .may_be_sent = sent, .failure = FailureCode::no_answer});
 }
 
 HttpClient::HttpClient(Env& env) noexcept : env_(env) {}

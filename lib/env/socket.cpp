@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-#include "lib/base/phrases.h"
+#include "lib/base/cause_parts.h"
 #include "lib/env/os/sockets.h"
 
 namespace quorumlock::env {
@@ -50,18 +50,18 @@ std::string numeric_text(const sockaddr& address) {
 }
 
 Connecting start_connect(const Endpoint& to) {
-    Connecting result;
+    Connecting result{.why = {CauseClass::unreachable, ""}};
     const bool local = !to.path.empty();
     SocketAddress address;
     if (local) {
-        address.size = os::unix_address(to.path, address.storage, result.why);
+        address.size = os::unix_address(to.path, address.storage, result.why.text);
     } else if (address = numeric_address(to.address, to.port); !address) {
-        result.why = "not a numeric address: " + to.address;
+        result.why.text = "not a numeric address: " + to.address;
     }
     if (!address) return result;
     const int fd = os::open_socket(address.storage.ss_family);
     if (fd < 0) {
-        result.why = error_text(-fd);
+        result.why = socket_error(-fd);
         return result;
     }
     if (!local) set_tcp_options(fd);
@@ -70,10 +70,16 @@ Connecting start_connect(const Endpoint& to) {
     if (status >= 0) return {.fd = fd, .open = status == 0, .why = {}};
     os::close_socket(fd);
     // A unix socket has no connecting state. EAGAIN means that the listener's queue is full.
-    result.why = status == UV_EAGAIN            ? "the server's queue of connections is full"
-                 : status == UV_ENOENT          ? phrase::kNoSocket
-                 : local && status == UV_EACCES ? phrase::kSocketDenied
-                                                : error_text(-status);
+    if (status == UV_EAGAIN) {
+        result.why.text = "the server's queue of connections is full";
+    } else if (status == UV_ENOENT) {
+        result.why = connection_failure(FailureCode::no_socket, "no server runs there");
+    } else if (local && status == UV_EACCES) {
+        result.why =
+            connection_failure(FailureCode::socket_denied, "permission denied for the socket");
+    } else {
+        result.why = socket_error(-status);
+    }
     return result;
 }
 
@@ -90,16 +96,26 @@ bool connected_to_itself(int fd) noexcept {
            std::memcmp(&here, &there, here_size) == 0;
 }
 
-std::string error_text(int error_number) {
+Cause socket_error(int error_number) {
+    using enum FailureCode;
     const int code = -error_number;
-    if (code == UV_ECONNRESET || code == UV_EPIPE) return phrase::kReset;
-    if (code == UV_ECONNREFUSED) return phrase::kRefused;
-    if (code == UV_ECONNABORTED) return phrase::kAborted;
-    if (code == UV_EHOSTDOWN) return phrase::kHostDown;
-    if (code == UV_EHOSTUNREACH || code == UV_ENETUNREACH) return phrase::kNoRoute;
-    if (code == UV_ETIMEDOUT) return phrase::kTimedOut;
+    if (code == UV_ECONNRESET || code == UV_EPIPE)
+        return connection_failure(reset, "connection reset");
+    if (code == UV_ECONNREFUSED) return connection_failure(refused, "connection refused");
+    if (code == UV_ECONNABORTED)
+        return connection_failure(path_lost, "software caused connection abort");
+    if (code == UV_EHOSTDOWN) return connection_failure(no_route, "host is down");
+    if (code == UV_EHOSTUNREACH || code == UV_ENETUNREACH)
+        return connection_failure(no_route, "no route to host");
+    if (code == UV_ETIMEDOUT) return connection_failure(path_lost, "timed out");
     char text[128];
-    return uv_strerror_r(code, text, sizeof text);
+    return {CauseClass::unreachable, uv_strerror_r(code, text, sizeof text)};
 }
+
+Cause closed_by_server() {
+    return connection_failure(FailureCode::closed_by_server, "closed by the server");
+}
+
+std::string error_text(int error_number) { return socket_error(error_number).text; }
 
 }  // namespace quorumlock::env

@@ -9,6 +9,8 @@
 
 #include "lib/env/env.h"
 
+#include <quorumlock/cause.h>
+
 namespace quorumlock::env {
 
 /// A socket address for connect(). If size is 0, there is none.
@@ -28,7 +30,7 @@ std::string numeric_text(const sockaddr& address);
 struct Connecting {
     int fd = -1;        ///< -1: it failed, and `why` has the reason.
     bool open = false;  ///< Connected already.
-    std::string why;
+    Cause why;
 };
 Connecting start_connect(const Endpoint& to);
 
@@ -39,5 +41,9 @@ bool connected_to_itself(int fd) noexcept;
 /// The error in words: "connection refused". The number is a code of libuv without its sign, which
 /// on POSIX is an errno value.
 std::string error_text(int error_number);
+/// The same with its FailureCode.
+Cause socket_error(int error_number);
+/// The server has closed the connection in order.
+Cause closed_by_server();
 
 }  // namespace quorumlock::env

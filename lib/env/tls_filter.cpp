@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <format>
 #include <utility>
 
 #include <openssl/bio.h>
@@ -12,6 +13,7 @@
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/check.h"
 #include "lib/base/text.h"
 #include "lib/env/tls_files.h"
@@ -140,29 +142,28 @@ std::string advice_about(int error, const TlsOptions& options, SSL_CTX* context)
     return std::string(certificate_advice(error));
 }
 
-std::string in_parentheses(std::string_view advice) {
-    return advice.empty() ? "" : " (" + std::string(advice) + ")";
-}
-
 /// Describes an X509_V_ERR_* code: "certificate has expired (CN=node1)".
-std::string certificate_error(int error, const x509_st* certificate, const TlsOptions& options,
-                              SSL_CTX* context) {
-    const std::string said = X509_verify_cert_error_string(error);
-    if (certificate == nullptr) return "the server's certificate is not accepted: " + said;
+Cause certificate_error(int error, const x509_st* certificate, const TlsOptions& options,
+                        SSL_CTX* context) {
+    constexpr CauseClass kKind = CauseClass::rejected;
+    const std::string refusal = std::format("the server's certificate is not accepted: {}",
+                                            X509_verify_cert_error_string(error));
+    if (certificate == nullptr) return {kKind, refusal};
     if (error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH) {
         const std::string lead = "the server's certificate is not for " + options.name;
         const std::string names = names_of(certificate);
         if (names.empty()) {
-            return lead +
-                   ": it has no alternative names (SAN) (give the server a certificate with this "
-                   "host as a subjectAltName, or give the URI verify=ca to accept any name)";
+            return advised(kKind, lead + ": it has no alternative names (SAN)",
+                           "give the server a certificate with this host as a subjectAltName, or "
+                           "give the URI verify=ca to accept any name");
         }
-        return lead + ": it is for " + names +
-               " (give the URI sni= with one of its host names, or verify=ca to accept any name)";
+        return advised(
+            kKind, std::format("{}: it is for {}", lead, names),
+            "give the URI sni= with one of its host names, or verify=ca to accept any name");
     }
-    return "the server's certificate is not accepted: " + said + " (" +
-           describe_certificate(certificate).subject + ")" +
-           in_parentheses(advice_about(error, options, context));
+    return advised(kKind,
+                   std::format("{} ({})", refusal, describe_certificate(certificate).subject),
+                   advice_about(error, options, context));
 }
 
 /// Returns an error if the answer to a ClientHello cannot be TLS, otherwise an empty string.
@@ -335,9 +336,12 @@ bool TlsFilter::refused(const OpensslUse& use) {
 }
 
 void TlsFilter::fail(std::string why, bool rejected) {
+    fail({rejected ? CauseClass::rejected : CauseClass::unreachable, std::move(why)});
+}
+
+void TlsFilter::fail(Cause cause) {
     state_ = State::failed;
-    why_ = std::move(why);
-    rejected_ = rejected;
+    cause_ = std::move(cause);
 }
 
 TlsFilter::State TlsFilter::handshake() {
@@ -390,7 +394,7 @@ void TlsFilter::take_error(int result) {
     const unsigned long error = ERR_get_error();
     ERR_clear_error();
     if (flooded()) return fail("the server sends TLS messages without data", false);
-    if (!certificate_fault_.empty()) return fail(certificate_fault_, true);
+    if (certificate_fault_.kind != CauseClass::none) return fail(certificate_fault_);
     const char* const text = error == 0 ? nullptr : ERR_reason_error_string(error);
     const std::string said = text != nullptr ? text : "no reason given";
     const int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
@@ -402,8 +406,9 @@ void TlsFilter::take_error(int result) {
         // Servers refuse a certificate with many different alerts, but never with these two.
         if (!stale.empty() && alert != SSL_AD_PROTOCOL_VERSION && alert != SSL_AD_UNRECOGNIZED_NAME)
             advice = "our certificate is the one that was last read, because of " + stale;
-        return fail(std::string(alerted.meaning) + ": " + said + in_parentheses(advice),
-                    !passes_by_itself(alert));
+        return fail(
+            advised(passes_by_itself(alert) ? CauseClass::unreachable : CauseClass::rejected,
+                    std::format("{}: {}", alerted.meaning, said), advice));
     }
     if (reason == SSL_R_UNSUPPORTED_PROTOCOL || reason == SSL_R_WRONG_SSL_VERSION) {
         return fail("the server supports no TLS version that quorumlock does (1.2 or newer)", true);

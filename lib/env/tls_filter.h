@@ -11,6 +11,8 @@
 #include "lib/env/openssl_use.h"
 #include "lib/env/tls.h"
 
+#include <quorumlock/cause.h>
+
 struct bio_method_st;
 struct bio_st;
 struct ssl_st;
@@ -65,8 +67,11 @@ class TlsFilter {
     void end() noexcept;
 
     State state() const noexcept { return state_; }
-    const std::string& why() const noexcept { return why_; }
-    bool rejected() const noexcept { return rejected_; }  ///< A retry won't help.
+    const Cause& cause() const noexcept { return cause_; }
+    const std::string& why() const noexcept { return cause_.text; }
+    bool rejected() const noexcept {
+        return cause_.kind == CauseClass::rejected;
+    }  ///< A retry won't help.
 
   private:
     static const bio_method_st* method();
@@ -86,6 +91,7 @@ class TlsFilter {
     bool refused(const OpensslUse& use);
     bool flooded() const noexcept { return missing_data_ > kMostMessages * kDataForMessage; }
     void fail(std::string why, bool rejected);
+    void fail(Cause cause);
     void take_error(int result);
 
     static void free(ssl_st* ssl) noexcept;
@@ -97,9 +103,8 @@ class TlsFilter {
     std::chrono::seconds resumable_until_{0};  ///< For this connection's sessions.
     State state_ = State::handshaking;
     bool heard_ = false;
-    bool rejected_ = false;
-    std::string why_;
-    std::string certificate_fault_;
+    Cause cause_;
+    Cause certificate_fault_;
 };
 
 }  // namespace quorumlock::env

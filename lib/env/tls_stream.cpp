@@ -4,8 +4,9 @@
 #include <memory>
 #include <utility>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/check.h"
-#include "lib/base/phrases.h"
+#include "lib/env/socket.h"
 
 namespace quorumlock::env {
 
@@ -61,18 +62,18 @@ void TlsStream::on_data(const char* bytes, std::size_t size) {
     env_->handshakes.push(*this);
 }
 
-void TlsStream::on_closed(std::string_view why) {
+void TlsStream::on_closed(const Cause& why) {
     // Data that arrived before may say why.
     cut_off_ = true;
     why_ = why;
     switch (state_) {
         case State::connecting:
-            return close(why, false);
+            return close(why);
         case State::handshaking:
         case State::failed:
             return env_->handshakes.push(*this);
         case State::open:
-            return close("broken off without TLS's close_notify: " + why_, false);
+            return close(with_lead("broken off without TLS's close_notify: ", why_));
         case State::closed:
             break;
     }
@@ -82,14 +83,14 @@ void TlsStream::run() {
     if (state_ == State::handshaking) {
         step();
     } else if (state_ == State::failed) {
-        close(filter_->why(), filter_->rejected());
+        close(filter_->cause());
     }
 }
 
 bool TlsStream::prepare() {
     if (filter_) return true;
     if (std::string why = env_->tls_contexts.renew(*server_); !why.empty()) {
-        close(why, true);
+        close({CauseClass::rejected, std::move(why)});
         return false;
     }
     TlsFilter::Wire& wire = *this;
@@ -103,7 +104,7 @@ void TlsStream::step() {
     const TlsFilter::State now = filter_->handshake();
     if (now == TlsFilter::State::failed) {
         lower_.flush_now();  // sends the alert that says why
-        return close(filter_->why(), filter_->rejected());
+        return close(filter_->cause());
     }
     if (now == TlsFilter::State::open) {
         const std::string after(filter_->rest());
@@ -116,18 +117,20 @@ void TlsStream::step() {
             if (state_ == State::open && !after.empty()) decrypt(after);
         } catch (const std::bad_alloc&) {
             // The user has handled only some of the bytes, so nothing may follow them.
-            if (!alive.expired() && state_ == State::open) close("memory ran out", false);
+            if (!alive.expired() && state_ == State::open)
+                close({CauseClass::unreachable, "memory ran out"});
             throw;
         }
         return;
     }
     if (cut_off_ || now == TlsFilter::State::ended) {
-        return close(std::string(phrase::kClosedInTlsHandshake) + ": " +
-                         (why_.empty() ? "by the server" : why_),
-                     false);
+        if (why_.text.empty()) why_ = {CauseClass::unreachable, "by the server"};
+        return close(with_lead("closed during the TLS handshake: ", why_,
+                               FailureCode::closed_in_tls_handshake));
     }
     if (arrived_.size() >= kMostArrived) {
-        return close("the server sends too much data during the TLS handshake", false);
+        return close(
+            {CauseClass::unreachable, "the server sends too much data during the TLS handshake"});
     }
     arrived_.clear();
 }
@@ -184,19 +187,19 @@ void TlsStream::decrypt(std::string_view wire) {
     }
     if (state_ != State::open) return;
     if (filter_->state() == TlsFilter::State::failed) {
-        close(filter_->why(), filter_->rejected());
+        close(filter_->cause());
     } else if (filter_->state() == TlsFilter::State::ended) {
-        close(phrase::kClosedByServer, false);
+        close(closed_by_server());
     }
 }
 
-void TlsStream::close(std::string_view why, bool rejected) {
-    const std::string said(why);  // `why` may belong to the filter.
+/// `why` is a copy, because it may belong to the filter.
+void TlsStream::close(Cause why) {
     shut();
-    if (rejected) {
-        events_.on_rejected(said);  // May destroy this.
+    if (why.kind == CauseClass::rejected) {
+        events_.on_rejected(why);  // May destroy this.
     } else {
-        events_.on_closed(said);
+        events_.on_closed(why);
     }
 }
 

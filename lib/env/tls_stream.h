@@ -38,13 +38,13 @@ class TlsStream final : public LoopStream, private StreamEvents, private TlsFilt
 
     void on_open() override;
     void on_data(const char* bytes, std::size_t size) override;
-    void on_closed(std::string_view why) override;
+    void on_closed(const Cause& why) override;
     void put(const char* bytes, std::size_t size) override;
     void run() override;
     bool prepare();
     void step();
     void decrypt(std::string_view wire);
-    void close(std::string_view why, bool rejected);
+    void close(Cause why);
     void say_goodbye() noexcept;
 
     UvEnv* env_;  ///< Null after shut().
@@ -62,7 +62,7 @@ class TlsStream final : public LoopStream, private StreamEvents, private TlsFilt
     std::vector<Mark> marks_;
     std::uint64_t accepted_ = 0;
     std::uint64_t sent_ = 0;  ///< As of the last flush().
-    std::string why_;
+    Cause why_;
 };
 
 }  // namespace quorumlock::env

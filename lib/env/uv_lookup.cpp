@@ -3,10 +3,11 @@
 #include <uv.h>
 
 #include <algorithm>
+#include <format>
 #include <system_error>
 #include <utility>
 
-#include "lib/base/phrases.h"
+#include "lib/base/cause_parts.h"
 #include "lib/env/socket.h"
 #include "lib/env/system.h"
 
@@ -25,7 +26,8 @@ std::shared_ptr<NameQuestion> NameQuestion::ask(const std::string& host, UvEnv& 
         }
         question->addresses.push_back(host);
     } catch (const std::system_error& error) {
-        question->why = std::string("the name look-up needs a thread: ") + error.what();
+        question->why = {CauseClass::unreachable,
+                         std::format("the name look-up needs a thread: {}", error.what())};
     }
     question->answered = true;
     return question;
@@ -47,14 +49,15 @@ void NameQuestion::resolve() {
         }
         const bool unknown = status == 0 || status == EAI_NONAME || status == EAI_NODATA;
         if (addresses.empty()) {
-            why = unknown ? phrase::kNameNotFound
-                  : status == EAI_AGAIN
-                      ? std::string(phrase::kLookupFailed) + " for now"
-                      : std::string(phrase::kLookupFailed) + ": " + gai_strerror(status);
+            const std::string ending =
+                status == EAI_AGAIN ? " for now" : std::format(": {}", gai_strerror(status));
+            why = unknown ? connection_failure(FailureCode::name_not_found, "name not found")
+                          : connection_failure(FailureCode::lookup_failed,
+                                               "the name look-up failed" + ending);
         }
     } catch (const std::bad_alloc&) {
         addresses.clear();
-        why = "out of memory";  // short enough to need no allocation
+        why = {CauseClass::unreachable, "out of memory"};  // short enough to need no allocation
     }
     if (status == 0) freeaddrinfo(found);
     const std::lock_guard lock(mutex);

@@ -28,7 +28,7 @@ struct NameQuestion {
     Instant asked{};
     std::atomic<bool> answered = false;
     std::vector<std::string> addresses;  ///< After the answer: these, or why there are none.
-    std::string why;
+    Cause why;
     std::mutex mutex;  // guards `env`
     UvEnv* env = nullptr;
 };

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "lib/base/phrases.h"
 #include "lib/env/os/sockets.h"
 #include "lib/env/socket.h"
 
@@ -35,7 +34,7 @@ void UvStream::start(const Endpoint& to) {
     if (fd_ < 0) return fail_later(std::move(connecting.why));
     std::unique_ptr<Watch> made(new Watch{{}, env_, this});
     const int error = uv_poll_init_socket(env_->loop(), &made->poll, fd_);
-    if (error != 0) return fail_later(error_text(-error));
+    if (error != 0) return fail_later(socket_error(-error));
     watch_ = made.release();
     watch_->poll.data = watch_;
     env_->opened(reinterpret_cast<uv_handle_t*>(&watch_->poll));
@@ -64,7 +63,8 @@ void UvStream::on_poll(uv_poll_t* poll, int status, int events) {
             watch->stream->on_ready(status, events);
         } catch (const std::bad_alloc&) {
             // The user has handled only some of the bytes, so nothing may follow them.
-            if (watch->stream != nullptr) watch->stream->close_now("memory ran out");
+            if (watch->stream != nullptr)
+                watch->stream->close_now({CauseClass::unreachable, "memory ran out"});
             throw;
         }
     });
@@ -80,8 +80,8 @@ void UvStream::on_ready(int status, int events) {
 
 void UvStream::finish_connect() {
     const int error = os::take_socket_error(fd_);
-    if (error != 0) return close_now(error_text(-error));
-    if (connected_to_itself(fd_)) return close_now(error_text(-UV_ECONNREFUSED));
+    if (error != 0) return close_now(socket_error(-error));
+    if (connected_to_itself(fd_)) return close_now(socket_error(-UV_ECONNREFUSED));
     state_ = State::open;
     watch();
     events_.on_open();
@@ -121,7 +121,7 @@ void UvStream::flush() {
     const ssize_t left =
         os::send_bytes(fd_, buffer_.data() + buffer_sent_, buffered_ - buffer_sent_);
     if (left < 0 && left != UV_EAGAIN && left != UV_EINTR)
-        return fail_later(error_text(static_cast<int>(-left)));
+        return fail_later(socket_error(static_cast<int>(-left)));
     if (left > 0) {
         sent_ += static_cast<std::uint64_t>(left);
         buffer_sent_ += static_cast<std::size_t>(left);
@@ -158,8 +158,8 @@ long UvStream::receive() noexcept {
 void UvStream::read_ready() {
     const long got = receive();
     if (got == UV_EAGAIN || got == UV_EINTR) return;
-    if (got == 0) return close_now(phrase::kClosedByServer);
-    if (got < 0) return close_now(error_text(static_cast<int>(-got)));
+    if (got == 0) return close_now(closed_by_server());
+    if (got < 0) return close_now(socket_error(static_cast<int>(-got)));
     events_.on_data(env_->read_buffer(), static_cast<std::size_t>(got));
 }
 
@@ -171,8 +171,8 @@ bool UvStream::read_rest() {
         const long got = receive();
         if (got == UV_EINTR) continue;
         if (got <= 0) {
-            if (why_.empty() && got == 0) why_ = phrase::kClosedByServer;
-            if (why_.empty() && got != UV_EAGAIN) why_ = error_text(static_cast<int>(-got));
+            if (why_.text.empty() && got == 0) why_ = closed_by_server();
+            if (why_.text.empty() && got != UV_EAGAIN) why_ = socket_error(static_cast<int>(-got));
             return true;
         }
         events_.on_data(env_->read_buffer(), static_cast<std::size_t>(got));
@@ -182,22 +182,22 @@ bool UvStream::read_rest() {
 
 void UvStream::read_after_error() {
     if (!read_rest()) return;
-    if (why_.empty()) {
+    if (why_.text.empty()) {
         const int error = os::take_socket_error(fd_);
         if (error == 0) return watch();
-        why_ = error_text(-error);
+        why_ = socket_error(-error);
     }
     close_now(std::move(why_));
 }
 
-void UvStream::fail_later(std::string why) {
+void UvStream::fail_later(Cause why) {
     state_ = State::failed;
     why_ = std::move(why);
     if (watch_ != nullptr) uv_poll_stop(&watch_->poll);
     env_->post(*this);
 }
 
-void UvStream::close_now(std::string why) {
+void UvStream::close_now(Cause why) {
     let_go();
     state_ = State::closed;
     events_.on_closed(why);  // May destroy this.

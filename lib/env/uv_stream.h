@@ -57,8 +57,8 @@ class UvStream final : public LoopStream {
     void read_ready();
     void read_after_error();
     bool read_rest();
-    void fail_later(std::string why);
-    void close_now(std::string why);
+    void fail_later(Cause why);
+    void close_now(Cause why);
     void let_go() noexcept;
 
     UvEnv* env_;
@@ -73,7 +73,7 @@ class UvStream final : public LoopStream {
     std::size_t buffer_sent_ = 0;  ///< How much of that has been sent.
     std::uint64_t accepted_ = 0;
     std::uint64_t sent_ = 0;
-    std::string why_;
+    Cause why_;
 };
 
 }  // namespace quorumlock::env

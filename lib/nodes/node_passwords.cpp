@@ -1,12 +1,14 @@
 // Reads the passwords that a node URI names. node_uri.h declares these functions.
 #include <algorithm>
 #include <cstddef>
+#include <format>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/encoding.h"
 #include "lib/base/line_end.h"
 #include "lib/base/wipe.h"
@@ -27,16 +29,16 @@ bool take_secret(const NodeUri& uri, env::FileContent read, std::string& secret,
     wipe(read.bytes);
     if (!secret.empty()) return true;
     const std::string what = uri.is_dapr() ? "token" : "password";
-    const std::string repeated = "cannot read " + uri.password_file + ": ";
-    const std::string reason =
-        read.why.substr(read.why.starts_with(repeated) ? repeated.size() : 0);
+    const std::string& reason = read.reason.empty() ? read.why : read.reason;
     const std::string wrong = read.ok ? " is empty" : " cannot be read: " + reason;
     // The variable's name is not shown, because somebody may have written the password there.
-    why = {CauseClass::rejected,
-           !uri.password_file.empty()
-               ? what + "_file " + uri.password_file + wrong + " (the node URI names it)"
-               : "the variable that " + what + "_env names" + wrong +
-                     " (write its name in the node URI, not its value)"};
+    why = !uri.password_file.empty()
+              ? advised(CauseClass::rejected,
+                        std::format("{}_file {}{}", what, uri.password_file, wrong),
+                        "the node URI names it")
+              : advised(CauseClass::rejected,
+                        std::format("the variable that {}_env names{}", what, wrong),
+                        "write its name in the node URI, not its value");
     return false;
 }
 

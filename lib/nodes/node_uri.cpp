@@ -1,6 +1,7 @@
 #include "lib/nodes/node_uri.h"
 
 #include <algorithm>
+#include <format>
 #include <set>
 #include <utility>
 
@@ -45,7 +46,10 @@ constexpr const char* kKnownSchemes =
     "; write redis://host[:port][/db], rediss:// (TLS), unix:///path, redis+sentinel://, "
     "redis+cluster://, redis+auto://, dapr://host:port/store or memory:";
 
-Error invalid(const std::string& why) { return {Errc::invalid_argument, "node URI: " + why}; }
+/// `which`: its place in a list, such as " 2 of 3".
+Error invalid(const std::string& why, std::string_view which = "") {
+    return {Errc::invalid_argument, std::format("node URI{}: {}", which, why)};
+}
 
 bool is_scheme(std::string_view text) {
     return text.size() <= 32 && is_name(text, "+-.") && text[0] >= 'a';
@@ -121,7 +125,8 @@ bool swallows_more(std::string_view key, std::string_view value) {
 /// that certainly does not belong to a password: `shown_` grows as parts are understood.
 class UriParser {
   public:
-    explicit UriParser(bool has_provider = false) : has_provider_(has_provider) {}
+    explicit UriParser(bool has_provider = false, std::string which = "")
+        : has_provider_(has_provider), which_(std::move(which)) {}
 
     Result<NodeUri> parse(std::string_view text) {
         text = unwrapped(text);
@@ -169,7 +174,7 @@ class UriParser {
 
   private:
     void need(bool holds, const std::string& otherwise) {
-        if (!holds && !error_) error_ = invalid(shown_ + otherwise);
+        if (!holds && !error_) error_ = invalid(shown_ + otherwise, which_);
     }
     void need_at_most(std::size_t most, const std::string& what, std::string_view text,
                       const char* than = ", more than ") {
@@ -500,6 +505,7 @@ class UriParser {
     std::string shown_;          ///< What messages may show of the URI, followed by ": ".
     bool query_may_be_secret_ = false;
     const bool has_provider_;
+    const std::string which_;
     bool has_database_ = false, checks_name_ = true;
 };
 
@@ -509,15 +515,9 @@ Result<NodeUri> parse_node_uri(std::string_view text) { return UriParser().parse
 
 Result<NodeUri> parse_node_uri(const std::vector<std::string>& uris, std::size_t index,
                                bool has_provider) {
-    auto node = UriParser(has_provider).parse(uris[index]);
-    if (node || uris.size() == 1) return node;
-    constexpr std::string_view kStart = "node URI";
-    std::string message = node.error().message();
-    if (message.starts_with(kStart)) {
-        message.insert(kStart.size(),
-                       " " + std::to_string(index + 1) + " of " + std::to_string(uris.size()));
-    }
-    return Error(node.error().code(), std::move(message));
+    const std::string which =
+        uris.size() == 1 ? "" : std::format(" {} of {}", index + 1, uris.size());
+    return UriParser(has_provider, which).parse(uris[index]);
 }
 
 std::string NodeUri::address() const {

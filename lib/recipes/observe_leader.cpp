@@ -55,7 +55,8 @@ class LeaderWatch : public std::enable_shared_from_this<LeaderWatch> {
         for (const NodeInspection& node : seen->nodes) {
             silent += node.answered ? 0 : 1;
             if (node.kind == CauseClass::rejected)
-                refusing.push_back({node.node, NodeVote::failed, node.cause, node.kind});
+                refusing.push_back(
+                    {node.node, NodeVote::failed, node.cause, node.kind, node.parts});
         }
         // Report that nobody leads only if the silent nodes could not complete a majority
         // (rule Y2).

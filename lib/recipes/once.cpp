@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -15,6 +16,7 @@
 #include <quorumlock/task.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/error_parts.h"
 #include "lib/recipes/cancellation.h"
 #include "lib/recipes/job_run.h"
 #include "lib/service/errors.h"
@@ -64,20 +66,20 @@ class StandbyDeadline {
 std::optional<Error> check_invocation(const Invocation& call) {
     const OnceOptions& options = call.options;
     if (call.period < kShortestPeriod || call.period > kLongestPeriod) {
-        return Error(Errc::invalid_argument, "period must be within 1 s .. 366 days");
+        return wrong_argument("period", "period must be within 1 s .. 366 days");
     }
     if (options.shared) {
-        return Error(Errc::invalid_argument, "shared is on: then a job could run twice at a time");
+        return wrong_argument("shared", "shared is on: then a job could run twice at a time");
     }
     if (options.key.size() > limits::kMaxRunKeyBytes) {
-        return Error(Errc::invalid_argument, "the run key has " +
-                                                 std::to_string(options.key.size()) +
-                                                 " bytes; it may have at most 256");
+        return wrong_argument(
+            "run_key",
+            std::format("the run key has {} bytes; it may have at most 256", options.key.size()));
     }
     if (auto wrong = call.service.check_resource(call.job)) return wrong;
     if (options.parallel && options.key.empty()) {
-        return Error(Errc::invalid_argument,
-                     "parallel needs a run key: only runs with different keys may overlap");
+        return wrong_argument(
+            "parallel", "parallel needs a run key: only runs with different keys may overlap");
     }
     if (options.parallel &&
         key_lock_name(call.job, key_hash("")).size() > limits::kMaxResourceBytes) {

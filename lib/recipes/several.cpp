@@ -1,5 +1,6 @@
 // Acquires several names at once. Rule S2.
 #include <algorithm>
+#include <format>
 #include <functional>
 #include <memory>
 #include <numeric>
@@ -187,7 +188,7 @@ Operation<std::vector<Lock>> LockService::acquire_all(std::vector<std::string> n
     const auto twice = std::adjacent_find(sorted.begin(), sorted.end());
     if (twice != sorted.end()) {
         return Locks::ready(
-            Error(Errc::invalid_argument, "the name " + *twice + " was given twice"));
+            detail::wrong_argument("name", std::format("the name {} was given twice", *twice)));
     }
     const detail::ServiceRef service(*this);
     if (!service) return Locks::ready(detail::moved_from_error());

@@ -2,8 +2,10 @@
 // on the loop find the free ones.
 #include <algorithm>
 #include <cstdint>
+#include <format>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -20,26 +22,28 @@ namespace quorumlock {
 
 namespace {
 
-/// Returns what is wrong with the arguments, or an empty text.
-std::string check_slots(std::string_view name, int slots, int permits, bool shared) {
+std::optional<Error> check_slots(std::string_view name, int slots, int permits, bool shared) {
+    using detail::wrong_argument;
     if (slots < 1 || slots > detail::kMaxSlots)
-        return "slots is " + std::to_string(slots) + "; 1 .. 1000 are possible";
+        return wrong_argument("slots", std::format("slots is {}; 1 .. 1000 are possible", slots));
     if (permits < 1 || permits > slots) {
-        return "permits is " + std::to_string(permits) +
-               "; it must be from 1 to the number of slots, which is " + std::to_string(slots);
+        return wrong_argument(
+            "permits",
+            std::format("permits is {}; it must be from 1 to the number of slots, which is {}",
+                        permits, slots));
     }
-    if (shared) return "shared is on: a slot is for one client at a time";
+    if (shared) return wrong_argument("shared", "shared is on: a slot is for one client at a time");
     const std::size_t size = detail::slot_name(name, slots - 1).size();
-    if (size <= limits::kMaxResourceBytes) return {};
-    return "the name is " + std::to_string(size - limits::kMaxResourceBytes) +
-           " bytes too long for one with slots";
+    if (size <= limits::kMaxResourceBytes) return std::nullopt;
+    return wrong_argument("name", std::format("the name is {} bytes too long for one with slots",
+                                              size - limits::kMaxResourceBytes));
 }
 
 Operation<Lock> start_slots(const detail::ServiceRef& service, std::string_view name, int slots,
                             int permits, const AcquireOptions& options, const std::stop_token& stop,
                             std::shared_ptr<detail::KeySet> set) {
-    if (std::string why = check_slots(name, slots, permits, options.shared); !why.empty())
-        return Operation<Lock>::ready(Error(Errc::invalid_argument, std::move(why)));
+    if (auto wrong = check_slots(name, slots, permits, options.shared))
+        return Operation<Lock>::ready(*std::move(wrong));
     if (!service) return Operation<Lock>::ready(detail::moved_from_error());
     return service.acquire(name, options, stop,
                            {.advises_wait = options.wait == Nanos{0},

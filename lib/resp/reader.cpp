@@ -8,6 +8,7 @@
 #include <new>
 #include <utility>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
 
 namespace quorumlock::resp {
@@ -36,13 +37,14 @@ std::string not_a_reply(std::string_view bytes) {
         return "not a Redis reply but a web server's: \"" + words + "\"";
     }
     if (!words.empty()) return "not a Redis reply: it began with \"" + words + "\"";
-    const auto byte = static_cast<unsigned char>(bytes.front());
-    std::string why = "not a Redis reply: it began with 0x" + to_hex(byte, 2);
+    return "not a Redis reply: it began with 0x" +
+           to_hex(static_cast<unsigned char>(bytes.front()), 2);
+}
+
+std::string_view advice_about_start(char first) {
     // The first byte of a TLS alert (a TLS port's answer to plain text) or of a TLS handshake.
-    if (byte == 0x15 || byte == 0x16) {
-        why += " (that is TLS, but redis:// asks for plain text; use rediss://)";
-    }
-    return why;
+    const bool is_tls = first == 0x15 || first == 0x16;
+    return is_tls ? "that is TLS, but redis:// asks for plain text; use rediss://" : "";
 }
 
 std::string_view unparsed(const redisReader& parser) {
@@ -185,7 +187,7 @@ Reader::Reader() : parser_(new_parser(Callbacks::table()), redisReaderFree) {
 }
 
 void Reader::feed(const char* bytes, std::size_t size) {
-    if (!error_.empty()) return;
+    if (!cause_.text.empty()) return;
     pass_on(input_.size());
     input_ = {bytes, size};
 }
@@ -200,12 +202,13 @@ void Reader::pass_on(std::size_t size) {
 }
 
 Reader::Next Reader::next() {
-    if (!error_.empty()) return Next::broken;
+    if (!cause_.text.empty()) return Next::broken;
     if (fed_ == 0) pass_on(kSlice);
     if (fed_ == 0) return Next::need_more;
     if (const std::string_view bytes = unparsed(*parser_); bytes.size() == fed_) {
         // hiredis discards the bytes of a wrong reply, and they tell what is listening there.
-        if (!begins_reply(bytes.front())) return fail(not_a_reply(bytes));
+        if (!begins_reply(bytes.front()))
+            return fail(not_a_reply(bytes), advice_about_start(bytes.front()));
         begin_reply();
     }
     for (;; pass_on(kSlice)) {
@@ -267,8 +270,9 @@ void Reader::place_elements() {
     }
 }
 
-Reader::Next Reader::fail(std::string why) {
-    error_ = std::move(why);
+Reader::Next Reader::fail(std::string why, std::string_view advice) {
+    cause_ = advice.empty() ? Cause{CauseClass::broken, std::move(why)}
+                            : advised(CauseClass::broken, std::move(why), std::string(advice));
     input_ = {};
     parser_.reset();
     return Next::broken;

@@ -13,6 +13,8 @@
 #include <string_view>
 #include <vector>
 
+#include <quorumlock/cause.h>
+
 struct redisReader;
 
 namespace quorumlock::resp {
@@ -50,7 +52,8 @@ class Reader {
     /// feed(). After `broken`, there are no more replies, and error() is the reason, in one line.
     Next next();
     const Value& value() const noexcept { return value_; }
-    const std::string& error() const noexcept { return error_; }
+    const std::string& error() const noexcept { return cause_.text; }
+    const Cause& cause() const noexcept { return cause_; }
 
   private:
     struct Callbacks;
@@ -67,7 +70,7 @@ class Reader {
     void pass_on(std::size_t size);
     void begin_reply();
     void place_elements();
-    Next fail(std::string why);
+    Next fail(std::string why, std::string_view advice = {});
 
     std::unique_ptr<redisReader, void (*)(redisReader*)> parser_;
     std::string_view input_;  ///< The caller's bytes that hiredis has not got yet.
@@ -80,7 +83,7 @@ class Reader {
     std::array<std::size_t, kMaxDepth> missing_{};  ///< Elements of each array that is still open.
     std::size_t depth_ = 0;                         ///< How many arrays are open.
     const char* refusal_ = nullptr;                 ///< Why a callback has stopped hiredis.
-    std::string error_;
+    Cause cause_;
 };
 
 }  // namespace quorumlock::resp

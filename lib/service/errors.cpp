@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <format>
 
 #include <quorumlock/options.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/cause_parts.h"
 #include "lib/base/label.h"
-#include "lib/base/phrases.h"
 #include "lib/base/shell_word.h"
+#include "lib/env/lasting.h"
+#include "lib/env/no_answer.h"
 #include "lib/protocol/split.h"
 
 namespace quorumlock::detail {
@@ -44,12 +47,8 @@ std::string text_of(const Holder& holder) {
 
 namespace {
 
-std::string cause_of(const NodeReply& reply, const RoundReport& report) {
-    if (!reply.answered) {
-        return reply.cause.kind != CauseClass::none ? reply.cause.text
-                                                    : std::string(phrase::kNoAnswer) + " within " +
-                                                          short_duration(report.time_limit);
-    }
+std::string cause_of(const NodeReply& reply) {
+    if (!reply.answered) return reply.cause.text;
     switch (reply.vote) {
         case NodeVote::granted:
             if (reply.step == NodeStep::acquire) return "this vote was undone";
@@ -91,11 +90,21 @@ std::vector<NodeReport> lines(const RoundReport& report) {
     for (std::size_t i = 0; i < report.labels.size(); ++i) {
         const int node = static_cast<int>(i);
         const NodeReply& reply = report.replies[i];
-        // The round was decided before this node answered, so the node is not to blame.
-        const bool undecided = report.votes.open.has(node) && reply.cause.kind == CauseClass::none;
-        out.push_back({report.labels[i], vote_of(node, report.votes, reply),
-                       undecided ? std::string(kNotNeeded) : cause_of(reply, report),
-                       undecided ? CauseClass::not_needed : reply.cause.kind});
+        const NodeVote vote = vote_of(node, report.votes, reply);
+        const bool has_cause = reply.cause.kind != CauseClass::none;
+        if (!has_cause && report.votes.open.has(node)) {
+            // The round was decided before this node answered, so the node is not to blame.
+            out.push_back(
+                {report.labels[i], vote, std::string(kNotNeeded), CauseClass::not_needed});
+        } else if (!has_cause && !reply.answered) {
+            out.push_back({report.labels[i], vote,
+                           std::format("no answer within {}", short_duration(report.time_limit)),
+                           CauseClass::none, env::no_answer_parts()});
+        } else {
+            const bool has_failed = !reply.answered || reply.vote >= NodeVote::failed;
+            out.push_back({report.labels[i], vote, cause_of(reply), reply.cause.kind,
+                           has_failed ? reply.cause.parts : nullptr});
+        }
     }
     return out;
 }
@@ -152,7 +161,7 @@ bool rejected_by_too_many(const RoundReport& report) {
 bool failover_would_help(const RoundReport& report) {
     const int total = static_cast<int>(report.replies.size());
     const auto rejecting = std::ranges::count_if(report.replies, [](const NodeReply& reply) {
-        const bool is_replica = reply.cause.text.find("replicas never vote") != std::string::npos;
+        const bool is_replica = reply.cause.parts && reply.cause.parts->is_replica;
         return needs_a_person(reply.cause.kind) && !is_replica;
     });
     return total - static_cast<int>(rejecting) >= protocol::quorum(total);
@@ -231,12 +240,45 @@ bool foreign_keys_block(const std::vector<NodeReport>& nodes) {
     return total > 0 && total - std::ranges::count_if(nodes, is_foreign) < protocol::quorum(total);
 }
 
-Error with_message(const Error& error, std::string message) {
-    return {error.code(), std::move(message), error.nodes(), error.holder_remaining(),
-            error.held_here()};
+Error contended_error(const RoundReport& report) {
+    ErrorParts parts{.code = Errc::contended,
+                     .nodes = lines(report),
+                     .holder_remaining = holder_remaining(report)};
+    const bool writer_waits = std::ranges::any_of(report.replies, [](const NodeReply& reply) {
+        return reply.refused() && reply.note == kWriterWaits;
+    });
+    parts.held_here = report.held_here && !writer_waits;
+    if (foreign_keys_block(parts.nodes)) {
+        parts.text = std::format(
+            "the servers have a key of this name that is not a quorumlock lock: {}; choose another "
+            "name, or delete the key if nothing needs it",
+            std::ranges::find_if(parts.nodes, is_foreign)->cause);
+        return std::move(parts).error();
+    }
+    if (writer_waits) {
+        parts.text = "a writer waits for the lock, and has priority over new readers";
+        return std::move(parts).error();
+    }
+    if (report.held_here) {
+        parts.text =
+            "another thread or request of this program has the lock (or this caller has it: "
+            "locks are not re-entrant)";
+    } else {
+        const std::string holder = holder_text(report);
+        parts.holder_unknown = holder.empty();
+        parts.text =
+            holder.empty() ? "another client has the lock" : "the lock is held by " + holder;
+    }
+    parts.text += expiry_text(parts.holder_remaining);
+    if (report.vetoed) {
+        parts.text +=
+            "; only a minority of the servers has its key, but a server that was promoted may "
+            "have lost it";
+    } else if (!report.held_here && servers_disagree(report)) {
+        parts.leftover_advice = env::lasting([] { return leftover_advice("it", "NAME"); });
+    }
+    return std::move(parts).error();
 }
-
-std::string name_lead(std::string_view name) { return printable(std::string(name)) + ": "; }
 
 }  // namespace
 
@@ -277,37 +319,8 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
         able += vote_of(i, report.votes, report.replies[static_cast<std::size_t>(i)]) !=
                 NodeVote::failed;
     }
-    if (decision == protocol::AcquireDecision::contended && able >= protocol::quorum(total)) {
-        const auto left = holder_remaining(report);
-        const std::string holder = holder_text(report);
-        std::string text =
-            holder.empty() ? "another client has the lock" : "the lock is held by " + holder;
-        if (report.held_here) {
-            text =
-                "another thread or request of this program has the lock (or this caller has it: "
-                "locks are not re-entrant)";
-        }
-        text += expiry_text(left);
-        if (report.vetoed) {
-            text +=
-                "; only a minority of the servers has its key, but a server that was promoted may "
-                "have lost it";
-        } else if (!report.held_here && servers_disagree(report)) {
-            text += leftover_advice("it", "NAME");
-        }
-        const bool writer_waits = std::ranges::any_of(report.replies, [](const NodeReply& reply) {
-            return reply.refused() && reply.note == kWriterWaits;
-        });
-        if (writer_waits) text = "a writer waits for the lock, and has priority over new readers";
-        std::vector<NodeReport> nodes = lines(report);
-        if (foreign_keys_block(nodes)) {
-            text = "the servers have a key of this name that is not a quorumlock lock: " +
-                   std::ranges::find_if(nodes, is_foreign)->cause +
-                   "; choose another name, or delete the key if nothing needs it";
-        }
-        return {Errc::contended, std::move(text), std::move(nodes), left,
-                report.held_here && !writer_waits};
-    }
+    if (decision == protocol::AcquireDecision::contended && able >= protocol::quorum(total))
+        return contended_error(report);
     if (decision == protocol::AcquireDecision::expired) {
         const std::string why =
             report.min_validity > Nanos{0}
@@ -319,7 +332,7 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
     if (cut_by_caller) return {Errc::timed_out, cut_short_text(report), lines(report)};
     Error error = no_quorum("granted", report.votes.yes.size(), report);
     if (report.long_quarantine.empty()) return error;
-    return {error.code(), error.message() + report.long_quarantine, error.nodes()};
+    return with_ending(error, report.long_quarantine);
 }
 
 Error downgrade_error(bool lost, const RoundReport& report) {
@@ -328,7 +341,7 @@ Error downgrade_error(bool lost, const RoundReport& report) {
                 lines(report)};
     }
     const Error error = no_quorum("can downgrade it", 0, report);
-    return with_message(error, "still a writer's lock: " + error.message());
+    return {error.code(), std::format("still a writer's lock: {}", error.message()), error.nodes()};
 }
 
 Error split_error(const RoundReport& report, bool waited) {
@@ -373,24 +386,23 @@ Error release_error(protocol::ReleaseDecision decision, const RoundReport& repor
     if (ttl > Nanos{0}) {
         rest += ", at the latest " + short_duration(ttl) + " after they are back";
     }
-    return {error.code(), error.message() + rest, error.nodes()};
+    return with_ending(error, rest);
 }
 
 Error with_name(std::string_view name, const Error& error) {
     if (name.empty() || error.code() == Errc::closed) return error;
-    const std::string lead = name_lead(name);
-    return error.message().starts_with(lead) ? error : with_message(error, lead + error.message());
-}
-
-Error without_name(std::string_view name, const Error& error) {
-    const std::string lead = name_lead(name);
-    if (!error.message().starts_with(lead)) return error;
-    return with_message(error, error.message().substr(lead.size()));
+    if (ErrorParts::of(error).name == name) return error;
+    ErrorParts parts = ErrorParts::of(error);
+    if (!parts.name.empty()) parts.text = std::format("{}: {}", parts.name, parts.text);
+    parts.name = name;
+    return std::move(parts).error();
 }
 
 Error with_wait_advice(const Error& error) {
     if (error.code() != Errc::contended || met_foreign_key(error)) return error;
-    return with_message(error, error.message() + std::string(kWaitAdvice));
+    ErrorParts parts = ErrorParts::of(error);
+    parts.wait_advice = "; to wait for it, set the option wait";
+    return std::move(parts).error();
 }
 
 bool met_foreign_key(const Error& error) { return foreign_keys_block(error.nodes()); }

@@ -14,6 +14,7 @@
 #include <quorumlock/result.h>
 #include <quorumlock/time.h>
 
+#include "lib/base/error_parts.h"
 #include "lib/base/holder_kind.h"
 #include "lib/base/text.h"
 #include "lib/protocol/acquire.h"
@@ -100,19 +101,16 @@ Error release_error(protocol::ReleaseDecision decision, const RoundReport& repor
 /// times that they reported. nullopt: unknown.
 std::optional<Nanos> holder_remaining(const RoundReport& report);
 
-/// The same error, beginning with "NAME: " unless it already does, or the service is closed.
+/// The same error, beginning with "NAME: " unless it has that name, or the service is closed.
 Error with_name(std::string_view name, const Error& error);
-/// Undoes with_name(), for a recipe whose caller knows the lock by another name.
-Error without_name(std::string_view name, const Error& error);
 template <class T>
 Result<T> with_name(std::string_view name, Result<T> result) {
     if (result.has_value()) return result;
     return with_name(name, result.error());
 }
 
-/// For a caller that has not set `wait`. Adds kWaitAdvice if waiting would help.
+/// For a caller that has not set `wait`. Advises it if waiting would help.
 Error with_wait_advice(const Error& error);
-inline constexpr std::string_view kWaitAdvice = "; to wait for it, set the option wait";
 /// Returns true if keys that quorumlock has not written leave no majority.
 bool met_foreign_key(const Error& error);
 

@@ -10,6 +10,7 @@
 #include <quorumlock/error.h>
 #include <quorumlock/time.h>
 
+#include "lib/base/error_parts.h"
 #include "lib/base/line_end.h"
 
 namespace quorumlock::detail {
@@ -26,7 +27,7 @@ inline constexpr Nanos kProviderLimit = std::chrono::seconds(10);
 inline std::optional<Error> check_password(std::string_view password) {
     constexpr std::size_t kMaxBytes = 16384;  // Redis takes no more before a login.
     if (!without_line_end(password).empty() && password.size() <= kMaxBytes) return std::nullopt;
-    return Error(Errc::invalid_argument, "password must have 1 .. 16384 bytes");
+    return wrong_argument("password", "password must have 1 .. 16384 bytes");
 }
 
 }  // namespace quorumlock::detail

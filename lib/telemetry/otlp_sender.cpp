@@ -44,13 +44,13 @@ void OtlpSender::attempt() {
     lookup_ = env_.look_up(route_.to.host, *this);
 }
 
-void OtlpSender::on_addresses(std::span<const std::string> addresses, std::string_view why) {
+void OtlpSender::on_addresses(std::span<const std::string> addresses, const Cause& why) {
     const auto done = std::move(lookup_);
     env_.disarm(alarm_);
     addresses_.assign(addresses.begin(), addresses.end());
     address_ = 0;
     if (addresses_.empty()) {
-        again(std::string(why), Nanos{0});
+        again(why.text, Nanos{0});
     } else {
         ask();
     }

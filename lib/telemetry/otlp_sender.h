@@ -54,7 +54,7 @@ class OtlpSender final : private env::HttpEvents, private env::LookupEvents {
     void start_batch();
     void attempt();
     void ask();
-    void on_addresses(std::span<const std::string> addresses, std::string_view why) override;
+    void on_addresses(std::span<const std::string> addresses, const Cause& why) override;
     void on_answer(const env::HttpAnswer& answer) override;
     void again(std::string why, Nanos asked_pause);
     void settle(const Outcome& outcome);

@@ -124,7 +124,7 @@ void FakeConnection::close(std::string_view why) {
     env::StreamEvents* events = stream->events_;
     // on_closed must be the last event. The client may keep the stream to read sent().
     const auto self = std::exchange(stream->connection_, nullptr);
-    events->on_closed(why);
+    events->on_closed({CauseClass::unreachable, std::string(why)});
 }
 
 void FakeConnection::feed(std::string_view bytes) {
@@ -227,7 +227,7 @@ bool FakeEnv::answer_lookups() {
     } else {
         addresses = {host};
     }
-    lookup->events_->on_addresses(addresses, why);
+    lookup->events_->on_addresses(addresses, {CauseClass::unreachable, std::string(why)});
     return true;
 }
 

@@ -4,9 +4,11 @@
 #include <chrono>
 // The linker must not merge our inline functions with those of a program's nlohmann-json.
 #define nlohmann quorumlock_json
+#include <format>
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/redis_errors.h"
 
@@ -73,19 +75,22 @@ std::optional<std::string_view> redis_error_in(std::string_view message) {
 }
 
 Reply without_answer(const env::HttpAnswer& answer, const Context& context) {
-    const std::string text = std::string(answer.why) + " (" + context.where + ")";
-    if (!answer.may_be_sent) return {NodeVote::failed, {CauseClass::unreachable, text}, false};
-    const CauseClass kind = answer.timed_out ? CauseClass::unresponsive : CauseClass::broken;
-    return {NodeVote::unknown, {kind, text}, false};
+    const CauseClass kind = !answer.may_be_sent ? CauseClass::unreachable
+                            : answer.timed_out  ? CauseClass::unresponsive
+                                                : CauseClass::broken;
+    return {
+        answer.may_be_sent ? NodeVote::unknown : NodeVote::failed,
+        connection_failure(answer.failure, std::format("{} ({})", answer.why, context.where), kind),
+        false};
 }
 
 Reply not_understood(const env::HttpAnswer& answer, const Context& context) {
     Reply reply;
-    reply.cause = {CauseClass::broken, "unexpected answer " + std::to_string(answer.status) +
-                                           (answer.cut ? ", which is too long" : "") + ": " +
-                                           without_secrets(answer.body.substr(0, 100), context) +
-                                           " (is this a Dapr sidecar's HTTP port? " +
-                                           context.where + ")"};
+    reply.cause = advised(CauseClass::broken,
+                          std::format("unexpected answer {}{}: {}", answer.status,
+                                      answer.cut ? ", which is too long" : "",
+                                      without_secrets(answer.body.substr(0, 100), context)),
+                          "is this a Dapr sidecar's HTTP port? " + context.where);
     return reply;
 }
 
@@ -107,12 +112,13 @@ const char* advice_for_rejected(int status, const std::string& code) {
 /// For every HTTP status except 200.
 Reply error_of(const env::HttpAnswer& answer, const Context& context) {
     const Said said = said_by(answer);
-    std::string text = said.text(answer.status, context);
+    CauseParts parts{.kind = CauseClass::rejected, .what = said.text(answer.status, context)};
+    parts.reply = parts.what;
     const bool asked_in_vain = answer.status >= 400 && answer.status < 500;
     if (asked_in_vain || said.code == "ERR_LOCK_STORE_NOT_CONFIGURED") {
         // Rule D3: raised before the store is asked
-        const char* const advice = advice_for_rejected(answer.status, said.code);
-        return {NodeVote::failed, {CauseClass::rejected, text + " (" + advice + ")"}};
+        parts.advice = advice_for_rejected(answer.status, said.code);
+        return {NodeVote::failed, parts.cause()};
     }
     if (answer.status < 500) return not_understood(answer, context);
     // Rule D3: the sidecar's Redis client repeats commands, so an error may follow a lock that
@@ -122,16 +128,15 @@ Reply error_of(const env::HttpAnswer& answer, const Context& context) {
         const ErrorMeaning& meaning = classify(*words);
         reply.store_spoke = true;
         reply.pointless = meaning.what == ServerError::wrongtype;
-        const std::string_view advice =
-            meaning.kind == CauseClass::rejected ? kComponentAdvice : meaning.advice;
-        if (!advice.empty()) text += " (" + std::string(advice) + ")";
-        reply.cause = {meaning.kind, std::move(text)};
+        parts.kind = meaning.kind;
+        parts.advice = meaning.kind == CauseClass::rejected ? kComponentAdvice : meaning.advice;
+        parts.is_replica = meaning.is_replica();
     } else {
-        reply.cause = {CauseClass::unreachable,
-                       std::move(text) +
-                           " (its lock store does not answer: look at that Redis and "
-                           "at the component's redisHost)"};
+        parts.kind = CauseClass::unreachable;
+        parts.advice =
+            "its lock store does not answer: look at that Redis and at the component's redisHost";
     }
+    reply.cause = parts.cause();
     return reply;
 }
 
@@ -196,16 +201,15 @@ Reply read_unlock_answer(const env::HttpAnswer& answer, const Context& context) 
 
 Cause read_health(const env::HttpAnswer& answer, const Context& context) {
     if (answer.status == 0) {
-        return {
-            answer.may_be_sent && !answer.timed_out ? CauseClass::broken : CauseClass::unreachable,
-            std::string(answer.why) + " (" + context.where + ")"};
+        return connection_failure(
+            answer.failure, std::format("{} ({})", answer.why, context.where),
+            answer.may_be_sent && !answer.timed_out ? CauseClass::broken : CauseClass::unreachable);
     }
     if (answer.status == 200 || answer.status == 204) return {};
     const std::string text = said_by(answer).text(answer.status, context);
     if (answer.status < 500) {
-        return {CauseClass::rejected, "/v1.0/healthz/outbound answers " + text +
-                                          " (is this a Dapr sidecar's HTTP port? " + context.where +
-                                          ")"};
+        return advised(CauseClass::rejected, "/v1.0/healthz/outbound answers " + text,
+                       "is this a Dapr sidecar's HTTP port? " + context.where);
     }
     return {CauseClass::busy, "the sidecar is not ready: " + text};
 }

@@ -1,11 +1,12 @@
 #include "lib/nodes/dapr/dapr_node.h"
 
 #include <algorithm>
+#include <format>
 #include <utility>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/check.h"
 #include "lib/base/line_end.h"
-#include "lib/base/phrases.h"
 
 namespace quorumlock::nodes {
 
@@ -121,12 +122,13 @@ void DaprNode::start_attempt() {
     lookup_ = env_.look_up(uri_.host, *this);
 }
 
-void DaprNode::on_addresses(std::span<const std::string> addresses, std::string_view why) {
+void DaprNode::on_addresses(std::span<const std::string> addresses, const Cause& why) {
     const auto done = std::move(lookup_);
     env_.disarm(alarm_);
     addresses_.assign(addresses.begin(), addresses.end());
     if (addresses_.empty()) {
-        attempt_failed({CauseClass::unreachable, std::string(why) + " (" + where() + ")"});
+        attempt_failed(
+            connection_failure(failure_of(why), std::format("{} ({})", why.text, where())));
     } else {
         probe(false);
     }
@@ -434,8 +436,9 @@ void DaprNode::give_up(Ticket ticket, bool unresponsive) {
     // No answer is expected any more, so the undo need not wait for it.
     const auto done = take(acquires_, acquire);
     settle(*done, NodeVote::unknown);
-    const Cause why{CauseClass::unresponsive,
-                    std::string(phrase::kNoAnswer) + " within the time limit (" + where() + ")"};
+    const Cause why = connection_failure(
+        FailureCode::no_answer, std::format("no answer within the time limit ({})", where()),
+        CauseClass::unresponsive);
     store_fell_unresponsive(why);
     lose(why);
     send_undos();
@@ -444,7 +447,10 @@ void DaprNode::give_up(Ticket ticket, bool unresponsive) {
 
 Cause DaprNode::why_not_ready() const {
     if (phase_ != Phase::ready) return cause_;
-    return {store_cause_.kind, store_cause_.text + "; it is retried from time to time"};
+    CauseParts parts = CauseParts::of(store_cause_);
+    parts.advise("");  // The sentence goes on, so the advice cannot stand alone.
+    parts.append("; it is retried from time to time");
+    return parts.cause();
 }
 
 void DaprNode::answer_later(const Asker& asker, Cause cause, NodeVote vote) {

@@ -104,7 +104,7 @@ class DaprNode final : public Node, private env::LookupEvents, private env::Http
 
     // The sidecar's state.
     void start_attempt();
-    void on_addresses(std::span<const std::string> addresses, std::string_view why) override;
+    void on_addresses(std::span<const std::string> addresses, const Cause& why) override;
     void probe(bool metadata);
     void on_answer(const env::HttpAnswer& answer) override;
     void become_ready();

@@ -1,189 +1,148 @@
 #include "lib/nodes/redis/cause_advice.h"
 
-#include <algorithm>
-#include <array>
 #include <chrono>
-#include <cstdint>
-#include <utility>
+#include <format>
 
-#include "lib/base/phrases.h"
 #include "lib/base/text.h"
-#include "lib/nodes/redis/redis_errors.h"
 
 namespace quorumlock::nodes {
 
 namespace {
 
-enum class FailureKind : std::uint8_t { obvious, ambiguous, timeout };
-
-struct ConnectionFailure {
-    std::string_view words;
-    FailureKind kind;
-    std::string_view advice;  ///< Where causes look alike, the likeliest comes first.
-};
-
-constexpr std::string_view kTlsScheme = "rediss://";
-constexpr std::string_view kStartServer =
-    "start the server, or check its host and port, and that its bind setting has this address";
-constexpr std::string_view kCheckRoute =
-    "check that the server's machine runs, its address, and the routes and firewalls to it";
-constexpr std::string_view kNothingHeardYet =
-    "the server may be far away, down or frozen, the network may drop packets, or this process may "
-    "have been paused";
-constexpr std::string_view kServerIsSilent =
-    "the server may be frozen, overloaded, paused by CLIENT PAUSE or far away, or the network may "
-    "drop packets";
-
-/// The first match counts.
-constexpr ConnectionFailure kConnectionFailures[] = {
-    {phrase::kNoNameService, FailureKind::timeout,
-     "check this machine's DNS servers, or write the server's address"},
-    {phrase::kNoAnswerToConnect, FailureKind::timeout,
-     "the server may be down, frozen or far away, a firewall may drop packets, or this process may "
-     "have been paused"},
-    {phrase::kNoAnswerYet, FailureKind::timeout, kNothingHeardYet},
-    {phrase::kNoSentinelYet, FailureKind::timeout, kNothingHeardYet},
-    {phrase::kNoMemberYet, FailureKind::timeout, kNothingHeardYet},
-    {phrase::kNoPrimaryYet, FailureKind::timeout, kServerIsSilent},
-    {phrase::kLateHandshake, FailureKind::timeout, kServerIsSilent},
-    {phrase::kNoAnswer, FailureKind::timeout, kServerIsSilent},
-    {phrase::kOwnPause, FailureKind::timeout, "give it more CPU time"},
-    {phrase::kClosedInHandshake, FailureKind::ambiguous,
-     "if the port is forwarded or belongs to a proxy, check that the server behind it runs, and "
-     "its bind setting; if it is a TLS port, use rediss://; otherwise check that it leads to Redis "
-     "and not to another service"},
-    {phrase::kClosedInTlsHandshake, FailureKind::ambiguous,
-     "the server may have reached its maxclients, a proxy may have no server behind it, or the "
-     "port may belong to another service"},
-    // Without SCRIPT, the refusals of our handshake exceed the 1 KB that Redis allows before a
-    // login.
-    {phrase::kClosesAfterPing, FailureKind::ambiguous,
-     "if there is no proxy, the server may have refused our login: run quorumlock doctor"},
-    {phrase::kSocketDenied, FailureKind::ambiguous,
-     "this user needs to write to the socket and to enter its directory: check the user's groups, "
-     "and the server's unixsocketperm"},
-    {phrase::kRefused, FailureKind::obvious, kStartServer},
-    {phrase::kNoSocket, FailureKind::obvious, "start the server, or check its socket's path"},
-    {phrase::kNameNotFound, FailureKind::obvious, "check the host name, and its entry in DNS"},
-    {phrase::kLookupFailed, FailureKind::obvious,
-     "check the host name, and this machine's DNS servers"},
-    {phrase::kNoRoute, FailureKind::obvious, kCheckRoute},
-    {phrase::kHostDown, FailureKind::obvious, kCheckRoute},
-    {phrase::kNotUnderstood, FailureKind::obvious,
-     "check that the port belongs to Redis and not to another service"},
-    {phrase::kClosedByServer, FailureKind::obvious,
-     "a proxy may have no working server behind it, the server may have restarted or killed this "
-     "client, or a proxy may lack a command, as twemproxy does: see their logs"},
-    {phrase::kReset, FailureKind::obvious,
-     "the server may have restarted or reached its maxclients, a proxy may have no working server "
-     "behind it, or a proxy or firewall may have ended the connection: see their logs"},
-    {phrase::kAborted, FailureKind::obvious, kCheckRoute},
-    {phrase::kTimedOut, FailureKind::obvious, kCheckRoute},
-};
-
-/// A phrase, and what to check besides the advice for the failure itself.
-constexpr std::pair<std::string_view, std::string_view> kAddressRemarks[] = {
-    {phrase::kAddMap,
-     "if this machine reaches the server at another address, add map= to the node URI, or make the "
-     "server announce that address"},
-    {phrase::kMapped, "if map= in the node URI has the wrong address, correct it"},
-    {phrase::kWantsOtherPort, "correct the scheme and the port in the node URI"},
-};
-
-/// A server's error may have any words, so they don't count.
-bool has_phrase(std::string_view text, std::string_view words) {
-    const auto at = text.rfind(words);
-    return at != text.npos && !has_reply_advice(text.substr(at));
-}
-
-const ConnectionFailure* failure_in(std::string_view text) {
-    for (const ConnectionFailure& failure : kConnectionFailures) {
-        if (has_phrase(text, failure.words)) return &failure;
+/// Where causes look alike, the likeliest comes first.
+std::string failure_advice(const CauseParts& parts) {
+    using enum FailureCode;
+    switch (parts.failure) {
+        case no_name_service:
+            return "check this machine's DNS servers, or write the server's address";
+        case connect_unanswered:
+            return "the server may be down, frozen or far away, a firewall may drop packets, or "
+                   "this process may have been paused";
+        case nothing_heard_yet:
+            return "the server may be far away, down or frozen, the network may drop packets, or "
+                   "this process may have been paused";
+        case no_primary_yet:
+        case no_answer:
+            return "the server may be frozen, overloaded, paused by CLIENT PAUSE or far away, or "
+                   "the network may drop packets";
+        case own_pause:
+            return "give it more CPU time";
+        case closed_in_handshake:
+            return std::format(
+                "if the port is forwarded or belongs to a proxy, check that the server behind it "
+                "runs, and its bind setting; if it is a TLS port, use rediss{}://; otherwise check "
+                "that it leads to Redis and not to another service",
+                parts.scheme_suffix);
+        case closed_in_tls_handshake:
+            return "the server may have reached its maxclients, a proxy may have no server behind "
+                   "it, or the port may belong to another service";
+        case closes_after_ping:
+            // Without SCRIPT, the refusals of our handshake exceed the 1 KB that Redis allows
+            // before a login.
+            return "if there is no proxy, the server may have refused our login: run quorumlock "
+                   "doctor";
+        case socket_denied:
+            return "this user needs to write to the socket and to enter its directory: check the "
+                   "user's groups, and the server's unixsocketperm";
+        case refused:
+            return "start the server, or check its host and port, and that its bind setting has "
+                   "this address";
+        case no_socket:
+            return "start the server, or check its socket's path";
+        case name_not_found:
+            return "check the host name, and its entry in DNS";
+        case lookup_failed:
+            return "check the host name, and this machine's DNS servers";
+        case no_route:
+        case path_lost:
+            return "check that the server's machine runs, its address, and the routes and "
+                   "firewalls to it";
+        case not_understood:
+            return "check that the port belongs to Redis and not to another service";
+        case closed_by_server:
+            return "a proxy may have no working server behind it, the server may have restarted or "
+                   "killed this client, or a proxy may lack a command, as twemproxy does: see "
+                   "their logs";
+        case reset:
+            return "the server may have restarted or reached its maxclients, a proxy may have no "
+                   "working server behind it, or a proxy or firewall may have ended the "
+                   "connection: see their logs";
+        case stalled:
+        case none:
+            break;
     }
-    return nullptr;
+    return {};
 }
 
-/// The scheme for TLS, if the rest of a scheme follows these words. Otherwise empty.
-std::string tls_scheme_after(std::string_view words, std::string_view text) {
-    if (!has_phrase(text, words)) return {};
-    const std::string_view rest = text.substr(text.rfind(words) + words.size());
-    return "rediss" + std::string(cut(rest, ':').before) + "://";
+std::string advice_for(const CauseParts& parts, Nanos limit) {
+    if (!is_timeout(parts.failure)) return failure_advice(parts);
+    return std::format(
+        "{}{}; to wait longer, raise connect_timeout (--connect-timeout), now {}; it is an option "
+        "of the service, and is ignored in a URI",
+        parts.never_sent
+            ? std::format("if it wants TLS, use rediss{}://; otherwise ", parts.scheme_suffix)
+            : "",
+        failure_advice(parts), short_duration(limit));
 }
 
-std::string advice_for(const ConnectionFailure& failure, std::string_view text, Nanos limit) {
-    std::string advice(failure.advice);
-    if (const auto at = advice.find(kTlsScheme); at != advice.npos) {
-        const std::string scheme = tls_scheme_after(phrase::kMayWantTls, text);
-        if (!scheme.empty()) advice.replace(at, kTlsScheme.size(), scheme);
+/// What to check besides the advice for the failure itself.
+std::string_view doubt_advice(AddressDoubt doubt) {
+    if (doubt == AddressDoubt::announced) {
+        return "if this machine reaches the server at another address, add map= to the node URI, "
+               "or make the server announce that address";
     }
-    if (failure.kind != FailureKind::timeout) return advice;
-    if (const std::string scheme = tls_scheme_after(phrase::kNeverSent, text); !scheme.empty())
-        advice.insert(0, "if it wants TLS, use " + scheme + "; otherwise ");
-    return advice + "; to wait longer, raise connect_timeout (--connect-timeout), now " +
-           short_duration(limit) + "; it is an option of the service, and is ignored in a URI";
-}
-
-/// Advice begins with a word and ends its sentence. Other parentheses have an address or a name.
-bool is_advice(std::string_view inside, std::string_view after) {
-    const Cut first = cut(inside, ' ');
-    return first.found && is_name(first.before, "") && (after.empty() || after.starts_with(" ("));
-}
-
-Diagnosis split_advice(const std::string& text, Nanos limit) {
-    const std::string_view all = text;
-    std::size_t depth = 0, end = 0;
-    for (std::size_t i = all.size(); i-- > 1;) {
-        if (all[i] == ')' && depth++ == 0) end = i;
-        if (all[i] != '(' || depth == 0 || --depth > 0) continue;
-        const std::string_view inside = all.substr(i + 1, end - i - 1), after = all.substr(end + 1);
-        if (all[i - 1] == ' ' && is_advice(inside, after))
-            return {std::string(all.substr(0, i - 1)).append(after), std::string(inside)};
-    }
-    const ConnectionFailure* const failure = failure_in(text);
-    return {text, failure != nullptr ? advice_for(*failure, text, limit) : ""};
+    return doubt == AddressDoubt::mapped
+               ? "if map= in the node URI has the wrong address, correct it"
+               : "correct the scheme and the port in the node URI";
 }
 
 }  // namespace
 
-void add_likely_causes(std::string& text, Nanos limit) {
-    const ConnectionFailure* const failure = failure_in(text);
-    if (failure == nullptr || failure->kind == FailureKind::obvious) return;
-    if (text.find(cut(failure->advice, ';').before) != text.npos) return;
-    text += " (" + advice_for(*failure, text, limit) + ")";
+void add_likely_causes(Cause& cause, Nanos limit) {
+    if (is_obvious(failure_of(cause)) || cause.parts->has_likely_causes) return;
+    CauseParts parts = CauseParts::of(cause);
+    parts.advise(advice_for(parts, limit));
+    parts.has_likely_causes = true;
+    cause = parts.cause();
 }
 
-std::string never_sent_text(std::string_view scheme_suffix) {
-    return phrase::kNeverSent + std::string(scheme_suffix) + "://";
+void add_never_sent(CauseParts& parts, std::string_view scheme_suffix) {
+    parts.append(std::format("; the server has never sent a byte over redis{}://", scheme_suffix));
+    parts.scheme_suffix = scheme_suffix;
+    parts.never_sent = true;
 }
 
-void explain_first_wait(std::string& text, std::string_view scheme_suffix, Nanos limit) {
-    const auto begins_it = [&text](const char* words) { return text.starts_with(words); };
-    const std::array waits{phrase::kNoAnswerYet, phrase::kNoSentinelYet, phrase::kNoMemberYet,
-                           phrase::kNoPrimaryYet};
-    if (std::ranges::none_of(waits, begins_it)) return;
-    text = split_advice(text, limit).facts;
-    add_remark(text, never_sent_text(scheme_suffix));
-    add_likely_causes(text, limit);
+void explain_first_wait(Cause& cause, std::string_view scheme_suffix, Nanos limit) {
+    const FailureCode failure = failure_of(cause);
+    if (failure != FailureCode::nothing_heard_yet && failure != FailureCode::no_primary_yet) return;
+    CauseParts parts = CauseParts::of(cause);
+    parts.advice.clear();
+    add_never_sent(parts, scheme_suffix);
+    parts.advise(advice_for(parts, limit));
+    cause = parts.cause();
 }
 
-std::string own_pause_text(Nanos late) {
-    if (late < std::chrono::milliseconds(100)) return {};
-    return std::string(phrase::kOwnPause) + " at least " + short_duration(late) +
-           " while it waited for a reply";
+std::optional<Cause> own_pause(CauseClass kind, Nanos late) {
+    if (late < std::chrono::milliseconds(100)) return std::nullopt;
+    return connection_failure(
+        FailureCode::own_pause,
+        std::format("this process was paused for at least {} while it waited for a reply",
+                    short_duration(late)),
+        kind);
 }
 
-Diagnosis diagnosis_of(const std::string& text, Nanos limit) {
-    Diagnosis found = split_advice(text, limit);
-    for (const auto& [words, advice] : kAddressRemarks) {
-        if (!has_phrase(text, words)) continue;
-        // A machine that refuses has been reached, so a stopped server is the likelier cause.
-        if (found.advice == kStartServer && words != phrase::kWantsOtherPort) {
-            found.advice += "; " + std::string(advice);
-        } else {
-            found.advice.insert(0,
-                                std::string(advice) + (found.advice.empty() ? "" : "; otherwise "));
-        }
-        break;
+Diagnosis diagnosis_of(const Cause& cause, Nanos limit) {
+    const CauseParts parts = CauseParts::of(cause);
+    Diagnosis found{parts.what + parts.after,
+                    parts.advice.empty() ? advice_for(parts, limit) : parts.advice};
+    if (parts.address == AddressDoubt::none) return found;
+    const std::string_view more = doubt_advice(parts.address);
+    // A machine that refuses has been reached, so a stopped server is the likelier cause.
+    const bool has_refused = parts.failure == FailureCode::refused && parts.advice.empty();
+    if (found.advice.empty() || (has_refused && parts.address != AddressDoubt::other_port)) {
+        add_remark(found.advice, more);
+    } else {
+        found.advice = std::format("{}; otherwise {}", more, found.advice);
     }
     return found;
 }

@@ -1,34 +1,37 @@
-// The advice in a cause. It follows the facts in parentheses: "OOM ... (raise maxmemory)".
-// redis_errors.h adds it to a server's reply, and this file to a connection that has failed.
+// The advice for a connection that has failed. redis_errors.h has the advice for a server's reply.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include <quorumlock/cause.h>
 #include <quorumlock/time.h>
+
+#include "lib/base/cause_parts.h"
 
 namespace quorumlock::nodes {
 
-/// Adds advice to the text of a failed connection, if that failure has several possible causes.
-/// `limit` is connect_timeout. A second call adds nothing.
-void add_likely_causes(std::string& text, Nanos limit);
+/// Adds advice to a failed connection, if that failure has several possible causes. `limit` is
+/// connect_timeout. A second call adds nothing.
+void add_likely_causes(Cause& cause, Nanos limit);
 
-/// The remark for a timeout of a session that is_mute(). Its advice begins with the scheme for TLS.
-std::string never_sent_text(std::string_view scheme_suffix);
-/// Adds that remark and its advice, if `text` says that the first answer is still awaited.
-void explain_first_wait(std::string& text, std::string_view scheme_suffix, Nanos limit);
+/// Adds the remark for a timeout of a session that is_mute(). Its advice will begin with the scheme
+/// for TLS.
+void add_never_sent(CauseParts& parts, std::string_view scheme_suffix);
+/// Adds that remark and its advice, if the first answer is still awaited.
+void explain_first_wait(Cause& cause, std::string_view scheme_suffix, Nanos limit);
 
-/// For a time limit whose timer has fired `late`. Returns the text of a cause if that shows a pause
-/// of this process, and otherwise an empty text.
-std::string own_pause_text(Nanos late);
+/// For a time limit whose timer has fired `late`. Returns a cause if that shows a pause of this
+/// process.
+std::optional<Cause> own_pause(CauseClass kind, Nanos late);
 
 struct Diagnosis {
     std::string facts;
     std::string advice;  ///< Empty: there is none, or it is part of a sentence of `facts`.
 };
 
-/// Separates the advice from the text of any cause. A failed connection gets advice even if a
-/// message needs none, as for "connection refused".
-Diagnosis diagnosis_of(const std::string& text, Nanos limit);
+/// A failed connection gets advice here even if a message needs none, as for "connection refused".
+Diagnosis diagnosis_of(const Cause& cause, Nanos limit);
 
 }  // namespace quorumlock::nodes

@@ -1,7 +1,6 @@
 #include "lib/nodes/redis/redis_errors.h"
 
-#include <algorithm>
-
+#include "lib/base/cause_parts.h"
 #include "lib/base/phrases.h"
 #include "lib/base/text.h"
 
@@ -41,7 +40,10 @@ constexpr std::string_view kWithoutTime =
     "the lock's fence option";
 
 // The reply does not name the command, so the script may have written something before it.
-constexpr ErrorMeaning kNotInScripts{E::other, C::rejected, false, kScriptsLackTime};
+constexpr ErrorMeaning kNotInScripts{E::other, C::rejected, false, kScriptsLackTime,
+                                     /*may_concern_time=*/true};
+constexpr ErrorMeaning kRenamed{E::unknown_command, C::rejected, true, kRename,
+                                /*may_concern_time=*/true};
 
 // Rule N4: `true` only if the server raises the error before it executes the command, or if our
 // script leaves nothing written (rule N10).
@@ -103,11 +105,10 @@ constexpr Row kRows[] = {
     {"ERR unknown command", {E::unknown_command, C::rejected, true, kPassCommand}},
     {kNoLua, {E::unknown_command, C::rejected, true, "restart the server with its Lua module"}},
     // Errors of commands in our scripts, with and without the prefix that 6.2 adds.
-    {"ERR Unknown Redis command called from", {E::unknown_command, C::rejected, true, kRename}},
-    {"ERR Unknown Valkey command called from", {E::unknown_command, C::rejected, true, kRename}},
-    {"Unknown Redis command called from", {E::unknown_command, C::rejected, true, kRename}},
-    {"ERR Unknown command called from",
-     {E::unknown_command, C::rejected, true, kRename}},  // Valkey
+    {"ERR Unknown Redis command called from", kRenamed},
+    {"ERR Unknown Valkey command called from", kRenamed},
+    {"Unknown Redis command called from", kRenamed},
+    {"ERR Unknown command called from", kRenamed},  // Valkey
     {"ERR This Redis command is not allowed from script", kNotInScripts},
     {"ERR This Valkey command is not allowed from script", kNotInScripts},
     {"This Redis command is not allowed from script", kNotInScripts},
@@ -141,15 +142,15 @@ const ErrorMeaning* find(std::string_view text) noexcept {
 }
 
 /// The server does not always name a command in a script.
-std::string permission_advice(std::string_view text) {
+std::string permission_advice(std::string_view text, bool is_uris_database) {
+    const std::string database_first = is_uris_database ? phrase::kDatabaseFirst : "";
     switch (denied_by(text)) {
         case Denied::key:
             return phrase::kPrefixFirst + std::string(kAllowKeys);
         case Denied::channel:
             return "allow this user &__redis__:invalidate";
         case Denied::database:
-            return phrase::kDatabaseFirst +
-                   std::string("add that database to this user's db= rule");
+            return database_first + "add that database to this user's db= rule";
         case Denied::other:
             return "allow this user to access it";
         default:
@@ -159,12 +160,12 @@ std::string permission_advice(std::string_view text) {
     const auto at = text.find(kBeforeCommand);
     if (at == text.npos) return std::string(kAllow);
     const std::string name = one_line(cut(text.substr(at + kBeforeCommand.size()), '\'').before);
-    return (name == "select" ? phrase::kDatabaseFirst : "") + ("allow this user +" + name);
+    return (name == "select" ? database_first : "") + ("allow this user +" + name);
 }
 
 /// Whether a script was refused TIME, or a command that the server does not name.
 bool may_lack_time(std::string_view text, const ErrorMeaning& meaning) {
-    if (meaning.advice == kScriptsLackTime || meaning.advice == kRename) return true;
+    if (meaning.may_concern_time) return true;
     return meaning.what == E::noperm && (text.find("to run the 'time'") != text.npos ||
                                          text.find("script can't run this") != text.npos);
 }
@@ -212,26 +213,31 @@ std::string one_line(std::string_view text) {
     return printable(std::string(text.substr(0, kMostText)), kMostText);
 }
 
-Cause cause_of(std::string_view text) {
+Cause one_line(const Cause& cause) {
+    if (cause.text.size() <= kMostText && is_printable(cause.text)) return cause;
+    CauseParts parts = CauseParts::of(cause);
+    for (std::string* part : {&parts.what, &parts.advice, &parts.after}) *part = printable(*part);
+    if (parts.text().size() <= kMostText) return parts.cause();
+    return connection_failure(parts.failure, one_line(cause.text), cause.kind);
+}
+
+Cause cause_of(std::string_view text, bool is_uris_database) {
     const ErrorMeaning& meaning = classify(text);
     const auto arguments = text.find(", with args beginning with");
-    Cause cause{meaning.kind, one_line(text.substr(0, arguments))};
+    const std::string reply = one_line(text.substr(0, arguments));
     std::string advice(meaning.advice.empty() ? kSeeLog : meaning.advice);
     if (const Denied denied = denied_by(text); denied != Denied::nothing)
-        advice = permission_advice(text).append(denied == Denied::key ? kAskAboutKey : kAskDoctor);
+        advice = permission_advice(text, is_uris_database)
+                     .append(denied == Denied::key ? kAskAboutKey : kAskDoctor);
     if (may_lack_time(text, meaning)) advice += kWithoutTime;
     if (meaning.what == E::moved || text.starts_with("REDIRECT "))  // These announce an address.
         add_remark(advice, phrase::kStableHosts);
-    cause.text += " (" + advice + ")";
-    return cause;
-}
-
-bool has_reply_advice(std::string_view text) noexcept {
-    const auto has = [text](std::string_view advice) {
-        return !advice.empty() && text.find(advice) != text.npos;
-    };
-    return has(kSeeLog) || has(kAskDoctor) || has(kAskAboutKey) || has(kSentinelLoginAdvice) ||
-           std::ranges::any_of(kRows, [&has](const Row& row) { return has(row.meaning.advice); });
+    return CauseParts{.kind = meaning.kind,
+                      .what = reply,
+                      .advice = std::move(advice),
+                      .reply = reply,
+                      .is_replica = meaning.is_replica()}
+        .cause();
 }
 
 Refusal refusal_of(std::string_view text) {

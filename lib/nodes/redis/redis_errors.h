@@ -38,11 +38,15 @@ struct ErrorMeaning {
     CauseClass kind = CauseClass::broken;
     /// Rule N4: raised before anything was written, so the command was certainly not applied.
     bool not_applied = false;
-    std::string_view advice{};  ///< What to do about it. May be empty.
+    std::string_view advice{};      ///< What to do about it. May be empty.
+    bool may_concern_time = false;  ///< It refuses a command in a script, which may be TIME.
 
     /// This user may not run the command, or the server does not have it.
     bool forbidden() const noexcept {
         return what == ServerError::noperm || what == ServerError::unknown_command;
+    }
+    bool is_replica() const noexcept {
+        return what == ServerError::readonly || what == ServerError::masterdown;
     }
 };
 
@@ -60,17 +64,10 @@ Denied denied_by(std::string_view text) noexcept;
 
 /// The server's message, followed by our advice. Arguments that the server repeats are cut off,
 /// because they may contain a password or a token. The message is one line of at most 500 bytes.
-/// There is always advice, so that the end of the server's words can be found.
-Cause cause_of(std::string_view text);
-
-inline constexpr std::string_view kSentinelLoginAdvice =
-    "the Sentinels' login is set by sentinel_password_file or sentinel_password_env, and "
-    "sentinel_user, in the node URI";
+/// `is_uris_database`: false if we have selected another database than that of the URI.
+Cause cause_of(std::string_view text, bool is_uris_database = true);
 
 inline constexpr std::string_view kNoLua = "ERR Could not find scripting engine";  // Valkey 9.1
-
-/// Whether `text` has advice that follows a server's error.
-bool has_reply_advice(std::string_view text) noexcept;
 
 /// An error reply, decoded.
 struct Refusal {
@@ -85,5 +82,7 @@ Refusal refusal_of(std::string_view text);
 
 /// printable() text of at most 500 bytes.
 std::string one_line(std::string_view text);
+/// The same for the text of a cause. If that cuts it, its advice is no longer a separate part.
+Cause one_line(const Cause& cause);
 
 }  // namespace quorumlock::nodes

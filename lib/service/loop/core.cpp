@@ -322,7 +322,7 @@ void Core::list_nodes(OperationState& operation) {
         all.push_back({std::move(s.label), std::move(s.kind), s.ready, std::move(s.cause.text),
                        std::move(s.version), std::move(s.role), std::move(s.run_id), s.round_trip,
                        s.backlog, s.pending_undos, std::move(s.app_id), s.quarantined,
-                       s.clock_ahead, s.commands});
+                       s.clock_ahead, s.commands, std::move(s.cause.parts)});
     }
     // The advice concerns all nodes, so only one of them gets it.
     const auto first =

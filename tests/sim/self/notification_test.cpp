@@ -46,7 +46,7 @@ class Wire final : public env::StreamEvents {
   private:
     void on_open() override {}
     void on_data(const char* bytes, std::size_t size) override { heard_.append(bytes, size); }
-    void on_closed(std::string_view) override { closed_ = true; }
+    void on_closed(const Cause&) override { closed_ = true; }
 
     SimProcess& process_;
     std::unique_ptr<env::Stream> stream_;

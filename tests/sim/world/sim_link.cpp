@@ -166,11 +166,14 @@ void Link::drained() {
 void Link::notify_client() { process_.input(*this); }
 
 void Link::deliver() {
-    if (std::exchange(refused_, false)) return close_client("connection refused");
-    if (state_ == State::opening && gave_up_ != nullptr) return close_client(gave_up_);
+    if (std::exchange(refused_, false))
+        return close_client("connection refused", FailureCode::refused);
+    if (state_ == State::opening && gave_up_ != nullptr)
+        return close_client(gave_up_, FailureCode::path_lost);
     if (std::exchange(accepted_, false)) stream_->accepted_by_kernel();
     if (uses_tls && awaits_handshake && down_.arrived())
-        return close_client("closed during the TLS handshake");
+        return close_client("closed during the TLS handshake",
+                            FailureCode::closed_in_tls_handshake);
     if (std::exchange(opened_, false)) {
         state_ = State::open;
         opened_at = process_.time();
@@ -180,8 +183,9 @@ void Link::deliver() {
         const Ending ending = down_.front().ending;
         if (ending != Ending::none) {
             down_.take(0);
-            return close_client(ending == Ending::fin ? "closed by the server"
-                                                      : "connection reset by peer");
+            return ending == Ending::fin
+                       ? close_client("closed by the server", FailureCode::closed_by_server)
+                       : close_client("connection reset by peer", FailureCode::reset);
         }
         round_open = false;
         const std::string_view piece = down_.front_bytes();
@@ -195,16 +199,16 @@ void Link::deliver() {
         if (first) first_reply_took = process_.time() - opened_at;
     }
     if (stream_ == nullptr) return;
-    if (gave_up_ != nullptr) return close_client(gave_up_);
+    if (gave_up_ != nullptr) return close_client(gave_up_, FailureCode::path_lost);
     if (std::exchange(starved_, false)) stream_->flush();
 }
 
-void Link::close_client(const char* why) {
+void Link::close_client(const char* why, FailureCode failure) {
     state_ = State::closed;
     SimStream* const stream = std::exchange(stream_, nullptr);
     // After a reset, nothing more is sent.
     if (!up_.ended() && !half_reset_) up_.clear();
-    stream->closed(why);
+    stream->closed(why, failure);
 }
 
 void Link::client_closes() {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "lib/base/cause_parts.h"
 #include "tests/sim/redis/sim_redis.h"
 #include "tests/sim/world/sim_pipe.h"
 #include "tests/sim/world/sim_world.h"
@@ -146,7 +147,7 @@ class Link final : public Input {
     void stuck(Event& event);
     void push(Pipe& pipe, Way way, std::string_view bytes, std::int64_t written);
     void notify_client();
-    void close_client(const char* why);
+    void close_client(const char* why, FailureCode failure);
 
     Network& network_;
     SimProcess& process_;

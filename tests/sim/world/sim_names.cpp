@@ -25,9 +25,11 @@ void SimLookup::deliver() {
     process_.world().trace().note(process_.time(), Mark::lookup, fails ? 1 : 0, host_, [&] {
         return process_.name() + " looked up " + host_ + (fails ? ": in vain" : "");
     });
-    if (fails) return events_.on_addresses({}, "temporary failure in name resolution");
+    if (fails)
+        return events_.on_addresses(
+            {}, {CauseClass::unreachable, "temporary failure in name resolution"});
     const std::vector<std::string> own{host_};
-    events_.on_addresses(found == names.addresses.end() ? own : found->second, "");
+    events_.on_addresses(found == names.addresses.end() ? own : found->second, {});
 }
 
 }  // namespace quorumlock::sim

@@ -137,11 +137,11 @@ void SimStream::received(std::string_view bytes) {
     events_.on_data(bytes.data(), bytes.size());
 }
 
-void SimStream::closed(const char* why) {
+void SimStream::closed(const char* why, FailureCode failure) {
     process_.trace_event(*link_, Mark::closed, why);
     link_ = nullptr;
     open_ = false;
-    events_.on_closed(why);
+    events_.on_closed(connection_failure(failure, why));
 }
 
 }  // namespace quorumlock::sim

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/cause_parts.h"
 #include "lib/env/env.h"
 #include "tests/sim/world/clock.h"
 
@@ -30,7 +31,7 @@ class SimStream final : public env::Stream {
     void accepted_by_kernel() { events_.on_accepted(); }
     void opened();
     void received(std::string_view bytes);
-    void closed(const char* why);
+    void closed(const char* why, FailureCode failure);
 
     /// The process has died. Its kernel closes the connection, and the program is not notified.
     void cut_off();

@@ -134,6 +134,61 @@ TEST(CArguments, are_not_blamed_for_a_variable_of_the_environment) {
     EXPECT_EQ(blamed("QUORUMLOCK_NODES", "", nullptr), "uris");
 }
 
+TEST(CArguments, each_option_of_a_service_is_named) {
+    using Options = ql_service_options;
+    const auto blamed = [](auto field, auto value, const std::string& uris = "memory:") {
+        Options options{};
+        options.size = sizeof options;
+        options.*field = value;
+        ql_error error{};
+        EXPECT_EQ(ql_open(uris.c_str(), &options, &error), nullptr);
+        return std::string(ql_argument_in(&error));
+    };
+    EXPECT_EQ(blamed(&Options::max_ttl, -5), "max_ttl");
+    EXPECT_EQ(blamed(&Options::retry_delay_max, -5), "retry_delay_max");
+    EXPECT_EQ(blamed(&Options::outage_grace, -5), "outage_grace");
+    EXPECT_EQ(blamed(&Options::fence_retention, 1), "fence_retention");
+    EXPECT_EQ(blamed(&Options::drift_factor, 2), "drift_factor");
+    EXPECT_EQ(blamed(&Options::max_backlog, 1), "max_backlog");
+    EXPECT_EQ(blamed(&Options::client_name, "max_ttl is"), "client_name");
+    EXPECT_EQ(blamed(&Options::label, "prefix \t"), "label");
+    EXPECT_EQ(blamed(&Options::prefix, "label is"), "prefix");
+    EXPECT_EQ(blamed(&Options::label, "a", "max_ttl is"), "uris");
+}
+
+TEST_F(CBinding, each_argument_of_a_call_is_named) {
+    const auto blamed = [](ql_ticket* ticket) {
+        ql_wait(ticket, -1);
+        const std::string argument = ql_argument_of(ticket);
+        EXPECT_EQ(end(ticket), QL_INVALID_ARGUMENT);
+        return argument;
+    };
+    const char* const token = "0123456789abcdef0123456789abcdef";
+    EXPECT_EQ(blamed(ql_acquire(service, "", nullptr)), "name");
+    EXPECT_EQ(blamed(ql_extend_token(service, "wait is: a", token, 1)), "ttl");
+    EXPECT_EQ(blamed(ql_release_token(service, "ttl is: a", "x")), "token");
+    EXPECT_EQ(blamed(ql_break_lock(service, "a", token, "")), "by");
+    EXPECT_EQ(blamed(ql_inspect_slots(service, "a", 0)), "slots");
+    EXPECT_EQ(blamed(ql_once(service, "a", 1, nullptr)), "period");
+    EXPECT_EQ(blamed(ql_adopt(service, "x", nullptr)), "handover");
+    EXPECT_EQ(blamed(ql_set_password(service, "", "")), "password");
+    EXPECT_EQ(blamed(ql_set_password(service, "a", "nobody")), "node");
+    EXPECT_EQ(blamed(ql_shutdown(service, -5)), "timeout");
+}
+
+TEST(CArguments, a_message_that_fills_its_array_still_ends) {
+    const std::string uri = "rediss://a?ca=/" + std::string(2000, 'x');
+    ql_error error{};
+    EXPECT_EQ(ql_open(uri.c_str(), nullptr, &error), nullptr);
+    EXPECT_EQ(std::string(error.message).size(), sizeof error.message - 1);
+    EXPECT_STREQ(ql_argument_in(&error), "uris");
+    ::setenv("QUORUMLOCK_NODES", uri.c_str(), 1);
+    EXPECT_EQ(ql_open(nullptr, nullptr, &error), nullptr);
+    ::unsetenv("QUORUMLOCK_NODES");
+    EXPECT_LT(std::string(error.message).size(), sizeof error.message - 1);
+    EXPECT_STREQ(ql_argument_in(&error), "");
+}
+
 TEST_F(CBinding, a_number_is_checked_before_it_is_converted) {
     for (const char* const what : {"slots", "permits", "max_backlog", "names", "ttl"}) {
         EXPECT_EQ(ql_check_number(what, 100, nullptr), QL_OK) << what;

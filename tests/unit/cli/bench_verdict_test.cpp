@@ -4,6 +4,7 @@
 
 #include <iterator>
 
+#include "lib/base/cause_parts.h"
 #include "tests/unit/cli/bench_model.h"
 #include "tools/cli/bench/ramp.h"
 #include "tools/cli/bench/run_error.h"
@@ -11,6 +12,10 @@
 
 namespace quorumlock::cli::bench_model {
 namespace {
+
+Cause busy_reply(const std::string& reply) {
+    return CauseParts{.kind = CauseClass::busy, .what = reply, .reply = reply}.cause();
+}
 
 using ::testing::ContainsRegex;
 using ::testing::ElementsAre;
@@ -269,7 +274,7 @@ void fail_cycles(BenchRecord& record, int count, bool acquired, const char* mess
         // Each has its own name and times in its texts.
         const std::string own = i == 0 ? "" : " " + std::to_string(i);
         const Error error(Errc::no_quorum, message + own,
-                          {{"a", NodeVote::failed, cause.text + own, cause.kind}});
+                          {{"a", NodeVote::failed, cause.text + own, cause.kind, cause.parts}});
         record.error.keep_worse(run_error(error));
         record.add({.acquired = acquired, .error = error}, /*well=*/false);
     }
@@ -278,15 +283,15 @@ void fail_cycles(BenchRecord& record, int count, bool acquired, const char* mess
 
 TEST(BenchVerdict, failed_cycles_quote_the_most_frequent_error_with_its_count) {
     BenchRecord record;
-    fail_cycles(record, 2, true, "0 released", {CauseClass::busy, "LOADING"});
+    fail_cycles(record, 2, true, "0 released", busy_reply("LOADING"));
     EXPECT_EQ(conclude(record).headline, "No cycle was completed: 0 released; a: LOADING");
     record.add({}, /*well=*/true);
     EXPECT_EQ(conclude(record).headline, "2 of 3 cycles failed: 0 released; a: LOADING");
-    fail_cycles(record, 3, false, "0 granted", {CauseClass::busy, "BUSY"});
+    fail_cycles(record, 3, false, "0 granted", busy_reply("BUSY"));
     fail_cycles(record, 3, false, "0 granted", {CauseClass::unreachable, "refused"});
-    fail_cycles(record, 2, false, "0 granted", {CauseClass::busy, "LOADING"});
+    fail_cycles(record, 2, false, "0 granted", busy_reply("LOADING"));
     BenchRecord of_child;
-    fail_cycles(of_child, 2, false, "0 granted", {CauseClass::busy, "LOADING"});
+    fail_cycles(of_child, 2, false, "0 granted", busy_reply("LOADING"));
     of_child = BenchRecord::from_bytes(of_child.to_bytes());
     record.merge(of_child);
     EXPECT_EQ(conclude(record).headline,
@@ -390,7 +395,7 @@ TEST(BenchOutages, a_cluster_is_not_named_after_its_seed) {
 /// The verdicts of these shards. The first one replies CLUSTERDOWN from 3 s to 5 s, but is not
 /// asked from `last_ms` on.
 std::vector<std::string> beside_cluster_down(BenchRecord shards, int last_ms = 5000) {
-    const Cause cause{CauseClass::busy, "CLUSTERDOWN The cluster is down"};
+    const Cause cause = busy_reply("CLUSTERDOWN The cluster is down");
     shards.servers[0].absences.push_back({ms(3000), ms(5000), ServerState::refusing, cause});
     for (int at = 3000; at < last_ms; at += 50) shards.servers[0].add_failure(ms(at), cause);
     BenchRecord record = shards;
@@ -429,13 +434,13 @@ TEST(BenchShards, only_a_missing_shard_excuses_cluster_down) {
     EXPECT_THAT(beside(ServerState::refusing, {CauseClass::no_space, "NOREPLICAS"}), is_blamed);
     EXPECT_THAT(beside(ServerState::rejecting, {CauseClass::rejected, "NOPERM"}), is_blamed);
     EXPECT_THAT(beside(ServerState::quarantined, {}), is_blamed);
-    EXPECT_EQ(beside(ServerState::refusing, {CauseClass::busy, "CLUSTERDOWN"}), "");
+    EXPECT_EQ(beside(ServerState::refusing, busy_reply("CLUSTERDOWN")), "");
     EXPECT_EQ(beside(ServerState::disconnected, {}), "");
     EXPECT_EQ(beside(ServerState::silent, {}), "");
 }
 
 TEST(BenchShards, a_restarted_shard_is_blamed_from_when_the_others_work_again) {
-    const Cause cause{CauseClass::busy, "CLUSTERDOWN"};
+    const Cause cause = busy_reply("CLUSTERDOWN");
     BenchRecord shards = record_of({});
     shards.servers[0].absences.push_back({ms(1000), ms(3000), ServerState::down, {}});
     shards.servers[1].absences.push_back({ms(2000), ms(3100), ServerState::refusing, cause});

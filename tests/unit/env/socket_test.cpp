@@ -50,12 +50,12 @@ TEST(StartConnect, sets_the_options_of_every_tcp_socket) {
 }
 
 TEST(StartConnect, names_what_is_not_an_address_and_what_is_too_long_a_path) {
-    EXPECT_EQ(start_connect({.address = "localhost", .port = 1, .path = ""}).why,
+    EXPECT_EQ(start_connect({.address = "localhost", .port = 1, .path = ""}).why.text,
               "not a numeric address: localhost");
     const Connecting connecting =
         start_connect({.address = "", .port = 0, .path = std::string(108, 'x')});
     EXPECT_EQ(connecting.fd, -1);
-    EXPECT_EQ(connecting.why, "a unix socket's path is up to 107 bytes, this one has 108");
+    EXPECT_EQ(connecting.why.text, "a unix socket's path is up to 107 bytes, this one has 108");
 }
 
 TEST(ConnectedToItself, a_socket_that_connected_to_itself_is_recognised) {

@@ -150,6 +150,7 @@ TEST_F(TlsStreamTest, a_server_that_closes_half_way_is_reported) {
     peer.close();
     EXPECT_TRUE(closes());
     EXPECT_THAT(user.why, HasSubstr("closed during the TLS handshake: "));
+    EXPECT_EQ(user.failure, FailureCode::closed_in_tls_handshake);
     EXPECT_EQ(user.opened, 0);
 }
 

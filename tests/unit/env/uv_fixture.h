@@ -10,6 +10,7 @@
 
 #include <gtest/gtest.h>
 
+#include "lib/base/cause_parts.h"
 #include "lib/env/uv_env.h"
 #include "tests/unit/env/loopback.h"
 
@@ -58,9 +59,10 @@ struct User : StreamEvents {
         data.append(bytes, size);
         if (then_data) then_data();
     }
-    void on_closed(std::string_view reason) override {
+    void on_closed(const Cause& reason) override {
         ++closed;
-        why = reason;
+        why = reason.text;
+        failure = failure_of(reason);
         if (then_closed) then_closed();
     }
 
@@ -69,20 +71,23 @@ struct User : StreamEvents {
     int closed = 0;
     std::string data;
     std::string why;
+    FailureCode failure = FailureCode::none;
     std::function<void()> then_open, then_data, then_closed;
     std::unique_ptr<Stream> stream;
 };
 
 struct Answered : LookupEvents {
-    void on_addresses(std::span<const std::string> found, std::string_view reason) override {
+    void on_addresses(std::span<const std::string> found, const Cause& reason) override {
         ++answers;
         addresses.assign(found.begin(), found.end());
-        why = reason;
+        why = reason.text;
+        failure = failure_of(reason);
         if (then) then();
     }
     int answers = 0;
     std::vector<std::string> addresses;
     std::string why;
+    FailureCode failure = FailureCode::none;
     std::function<void()> then;
     std::unique_ptr<Lookup> lookup;
 };

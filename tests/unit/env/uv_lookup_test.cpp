@@ -52,6 +52,7 @@ TEST_F(UvLookupTest, what_cannot_be_a_name_is_answered_later_too) {
     ASSERT_TRUE(run_until([&] { return answered.answers == 1; }));
     EXPECT_TRUE(answered.addresses.empty());
     EXPECT_EQ(answered.why, "name not found");
+    EXPECT_EQ(answered.failure, FailureCode::name_not_found);
 }
 
 TEST_F(UvLookupTest, a_destroyed_look_up_does_not_call_back) {

@@ -84,6 +84,7 @@ TEST_F(UvStreamTest, says_that_a_connection_was_refused) {
     connect(user, listener.endpoint());
     EXPECT_TRUE(run_until([&] { return user.closed == 1; }));
     EXPECT_EQ(user.why, "connection refused");
+    EXPECT_EQ(user.failure, FailureCode::refused);
     EXPECT_EQ(user.opened, 0);
     drain();
     EXPECT_EQ(user.closed, 1);
@@ -98,6 +99,7 @@ TEST_F(UvStreamTest, says_that_the_server_closed_after_its_last_bytes) {
     EXPECT_TRUE(run_until([&] { return user.closed == 1; }));
     EXPECT_EQ(user.data, "last words");
     EXPECT_EQ(user.why, "closed by the server");
+    EXPECT_EQ(user.failure, FailureCode::closed_by_server);
 }
 
 TEST_F(UvStreamTest, says_that_the_connection_was_reset) {

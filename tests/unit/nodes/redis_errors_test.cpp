@@ -172,19 +172,27 @@ TEST(RedisErrors, keep_the_servers_words_in_one_line_without_echoed_arguments) {
     EXPECT_EQ(cause_of("ERR " + std::string(5000, 'x')).text.size(), 500u + advice.size());
 }
 
-TEST(CauseAdvice, is_told_apart_from_addresses_and_names) {
-    const auto parts = [](const std::string& text) {
-        const Diagnosis found = diagnosis_of(text, std::chrono::seconds(1));
-        return found.facts + "|" + found.advice;
-    };
-    EXPECT_EQ(parts("OOM (raise it)"), "OOM|raise it");
-    EXPECT_EQ(parts("bad (/CN=a b) (renew it (or not)) (db:1, ::1)"),
-              "bad (/CN=a b) (db:1, ::1)|renew it (or not)");
-    EXPECT_EQ(parts("connection refused (db:1, ::1)"),
-              "connection refused (db:1, ::1)|start the server, or check its host and port, and "
+std::string facts_and_advice(const Cause& cause) {
+    const Diagnosis found = diagnosis_of(cause, std::chrono::seconds(1));
+    return found.facts + "|" + found.advice;
+}
+
+TEST(CauseAdvice, stays_apart_from_what_is_added_before_and_after_it) {
+    CauseParts parts =
+        CauseParts::of(advised(CauseClass::rejected, "bad (/CN=a b)", "renew it (or not)"));
+    parts.append(" (db:1, ::1)");
+    const Cause cause = with_lead("a: ", parts.cause());
+    EXPECT_EQ(cause.text, "a: bad (/CN=a b) (renew it (or not)) (db:1, ::1)");
+    EXPECT_EQ(facts_and_advice(cause), "a: bad (/CN=a b) (db:1, ::1)|renew it (or not)");
+}
+
+TEST(CauseAdvice, follows_the_failure_whatever_its_words_are) {
+    Cause cause = connection_failure(FailureCode::refused, "no answer (so they say)");
+    add_likely_causes(cause, std::chrono::seconds(1));
+    EXPECT_EQ(cause.text, "no answer (so they say)");
+    EXPECT_EQ(facts_and_advice(cause),
+              "no answer (so they say)|start the server, or check its host and port, and "
               "that its bind setting has this address");
-    for (const std::string text : {"", "(", ")(", "ERR a (b c) d", "ERR (a b))"})
-        EXPECT_EQ(parts(text), text + "|");
 }
 
 TEST(CauseAdvice, never_comes_from_the_words_of_a_server) {
@@ -192,25 +200,33 @@ TEST(CauseAdvice, never_comes_from_the_words_of_a_server) {
     for (const std::string code : {"ERR", "LOADING", "NOPERM", "EXECABORT", "upstream"}) {
         for (const char* words : {" failed (os error 111)", " username not found", " no answer",
                                   " :-( a", " a) b", " map= in the URI leads to this address"}) {
-            std::string text = cause_of(code + words).text;
-            add_likely_causes(text, limit);
-            EXPECT_EQ(diagnosis_of(text, limit).facts, code + words);
-            EXPECT_EQ(diagnosis_of(text, limit).advice,
-                      diagnosis_of(cause_of(code).text, limit).advice);
+            Cause cause = cause_of(code + words);
+            add_likely_causes(cause, limit);
+            EXPECT_EQ(diagnosis_of(cause, limit).facts, code + words);
+            EXPECT_EQ(diagnosis_of(cause, limit).advice,
+                      diagnosis_of(cause_of(code), limit).advice);
         }
     }
 }
 
 TEST(CauseAdvice, a_timeout_names_its_limit_once) {
-    std::string text = "has not answered yet";
-    add_likely_causes(text, std::chrono::milliseconds(700));
-    EXPECT_TRUE(
-        text.ends_with("raise connect_timeout (--connect-timeout), now 700 ms; it is an option of "
-                       "the service, and is ignored in a URI)"))
-        << text;
-    const std::string once = text;
-    add_likely_causes(text, std::chrono::milliseconds(700));
-    EXPECT_EQ(text, once);
+    Cause cause = connection_failure(FailureCode::nothing_heard_yet, "has not answered yet");
+    add_likely_causes(cause, std::chrono::milliseconds(700));
+    EXPECT_TRUE(cause.text.ends_with(
+        "raise connect_timeout (--connect-timeout), now 700 ms; it is an option of "
+        "the service, and is ignored in a URI)"))
+        << cause.text;
+    const std::string once = cause.text;
+    add_likely_causes(cause, std::chrono::milliseconds(700));
+    EXPECT_EQ(cause.text, once);
+}
+
+TEST(CauseAdvice, a_cause_is_cut_to_one_line_with_its_failure) {
+    const Cause escaped = one_line(advised(CauseClass::rejected, "a\nb", "do this"));
+    EXPECT_EQ(facts_and_advice(escaped), "a\\x0ab|do this");
+    const Cause cut = one_line(connection_failure(FailureCode::reset, std::string(600, 'x')));
+    EXPECT_EQ(cut.text, std::string(500, 'x'));
+    EXPECT_EQ(failure_of(cut), FailureCode::reset);
 }
 
 }  // namespace

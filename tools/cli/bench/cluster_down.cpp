@@ -6,6 +6,7 @@
 #include <limits>
 #include <string>
 
+#include "lib/base/cause_parts.h"
 #include "tools/cli/bench/thresholds.h"
 
 namespace quorumlock::cli {
@@ -13,7 +14,7 @@ namespace quorumlock::cli {
 namespace {
 
 bool says_cluster_is_down(const Cause& cause) {
-    return cause.kind == CauseClass::busy && cause.text.find("CLUSTERDOWN") != std::string::npos;
+    return cause.kind == CauseClass::busy && reply_in(cause.parts).contains("CLUSTERDOWN");
 }
 
 /// A shard that refuses for a reason of its own still serves its slots in the eyes of the others.

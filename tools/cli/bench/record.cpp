@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
 #include "tools/cli/bench/run_error.h"
 #include "tools/cli/bench/thresholds.h"
@@ -54,9 +55,9 @@ BenchRecord cycles_of(const json& all) {
 }
 
 Timeline& timeline_for(ServerRecord& server, const Cause& cause) {
-    const std::string sort = sort_of(cause.kind, cause.text);
+    const std::string sort = sort_of(cause.kind, reply_in(cause.parts));
     for (Failures& each : server.causes) {
-        if (sort_of(each.cause.kind, each.cause.text) == sort) return each.when;
+        if (sort_of(each.cause.kind, reply_in(each.cause.parts)) == sort) return each.when;
     }
     return server.causes.emplace_back(Failures{cause}).when;
 }
@@ -74,14 +75,20 @@ json error_to_json(const RunError& error) { return {error.text, error.needs_a_pe
 
 RunError error_from_json(const json& all) { return {all[0], all[1], all[2]}; }
 
+json cause_to_json(const Cause& cause) { return {cause.kind, cause.text, reply_in(cause.parts)}; }
+
+Cause cause_from_json(const json& all) {
+    return CauseParts{.kind = all[0], .what = all[1], .reply = all[2]}.cause();
+}
+
 json server_to_json(const ServerRecord& server) {
     json absences = json::array();
     for (const Absence& each : server.absences) {
-        absences.push_back({each.from, each.until, each.state, each.cause.kind, each.cause.text});
+        absences.push_back({each.from, each.until, each.state, cause_to_json(each.cause)});
     }
     json causes = json::array();
     for (const Failures& each : server.causes)
-        causes.push_back({each.cause.kind, each.cause.text, slices_json(each.when.slices())});
+        causes.push_back({cause_to_json(each.cause), slices_json(each.when.slices())});
     json shards = json::array();
     for (const ServerRecord& shard : server.shards) shards.push_back(server_to_json(shard));
     return {server.name,
@@ -100,9 +107,9 @@ ServerRecord server_from_json(const json& all) {
     server.answers.merge(slices_of(all[4]));
     server.failures.merge(slices_of(all[5]));
     for (const json& each : all[6])
-        timeline_for(server, {each[0], each[1]}).merge(slices_of(each[2]));
+        timeline_for(server, cause_from_json(each[0])).merge(slices_of(each[1]));
     for (const json& each : all[7]) {
-        server.absences.push_back({each[0], each[1], each[2], {each[3], each[4]}});
+        server.absences.push_back({each[0], each[1], each[2], cause_from_json(each[3])});
     }
     for (const json& each : all[8]) server.shards.push_back(server_from_json(each));
     return server;
@@ -110,10 +117,10 @@ ServerRecord server_from_json(const json& all) {
 
 }  // namespace
 
-std::string sort_of(CauseClass kind, std::string_view text) {
+std::string sort_of(CauseClass kind, std::string_view reply) {
     std::string sort = std::to_string(static_cast<int>(kind));
     // One class covers several of the server's error codes, such as LOADING and CLUSTERDOWN.
-    for (const std::string_view word : split(text, ' ')) {
+    for (const std::string_view word : split(reply, ' ')) {
         if (word.size() > 2 && word.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ") == word.npos)
             return sort.append(word);
     }

@@ -51,7 +51,8 @@ struct Absence {
 };
 
 /// Equal for causes that differ only in details, such as a time or the name of a lock.
-std::string sort_of(CauseClass kind, std::string_view text);
+/// `reply`: the server's own words, if it has sent an error.
+std::string sort_of(CauseClass kind, std::string_view reply);
 
 /// The failed requests of a server that have one sort of cause.
 struct Failures {

@@ -9,6 +9,7 @@
 
 #include <quorumlock/error.h>
 
+#include "lib/base/cause_parts.h"
 #include "tools/cli/bench/record.h"
 #include "tools/cli/bench/words.h"
 #include "tools/cli/common/output.h"
@@ -40,7 +41,7 @@ inline RunError run_error(const Error& error, std::string_view advice = "") {
     }
     kept.sort = errc_name(code);
     if (culprit != nodes.end())
-        kept.sort += ' ' + culprit->node + ' ' + sort_of(culprit->kind, culprit->cause);
+        kept.sort += ' ' + culprit->node + ' ' + sort_of(culprit->kind, reply_in(culprit->parts));
     kept.text = one_line(kept.text);
     if (!advice.empty()) kept.text.append("; ").append(advice);
     return kept;

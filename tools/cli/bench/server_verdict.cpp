@@ -1,11 +1,13 @@
 #include "tools/cli/bench/server_verdict.h"
 
 #include <algorithm>
+#include <format>
 #include <initializer_list>
 #include <set>
 #include <string_view>
 #include <utility>
 
+#include "lib/base/text.h"
 #include "tools/cli/bench/thresholds.h"
 #include "tools/cli/bench/words.h"
 #include "tools/cli/common/output.h"
@@ -44,14 +46,10 @@ Cause refusal_of(const BenchRecord& record, const ServerRecord& server) {
     return cause;
 }
 
-std::string plural_of(std::string text) {
-    using Forms = std::pair<std::string_view, std::string_view>;
-    for (const auto& [one, several] :
-         {Forms{"was", "were"}, {"slow: its", "slow: their"}, {"stalls: it", "stall: each"}}) {
-        if (text.starts_with(one)) text.replace(0, one.size(), several);
-    }
-    return text;
-}
+/// The first words of a fault, for one server and for several.
+struct Subject {
+    std::string_view one, several;
+};
 
 /// A cluster is named after the first member in its URI, which may be healthy.
 std::string in_a_shard(const ServerRecord& server) {
@@ -65,10 +63,11 @@ std::string or_the_network(const BenchRecord& record, const ServerRecord& server
     return unsure ? " (or the network was; --rate tells them apart)" : "";
 }
 
-void add_fault(ServerVerdict& verdict, ServerFault fault, const std::string& text) {
+void add_fault(ServerVerdict& verdict, ServerFault fault, const std::string& text,
+               Subject subject = {}) {
     verdict.fault = std::max(verdict.fault, fault);
-    verdict.text.append(verdict.text.empty() ? "" : "; ").append(text);
-    verdict.plural.append(verdict.plural.empty() ? "" : "; ").append(plural_of(text));
+    add_remark(verdict.text, std::format("{}{}", subject.one, text));
+    add_remark(verdict.plural, std::format("{}{}", subject.several, text));
 }
 
 /// "was down for 1.0 s and quarantined for 4.9 s"
@@ -83,10 +82,11 @@ void judge_states(const BenchRecord& record, const ServerRecord& server, ServerV
                                       {"unresponsive", time_in(record, server, {silent})},
                                       {"quarantined", verdict.quarantined}}) {
         if (time == 0) continue;
-        text.append(text.empty() ? "was " : " and ").append(state).append(" for ");
+        text.append(text.empty() ? " " : " and ").append(state).append(" for ");
         text += span_text(time);
     }
-    if (!text.empty()) add_fault(verdict, ServerFault::unavailable, text + in_a_shard(server));
+    if (!text.empty())
+        add_fault(verdict, ServerFault::unavailable, text + in_a_shard(server), {"was", "were"});
     if (const std::int64_t time = time_in(record, server, {refusing, rejecting}); time > 0) {
         const Cause cause = refusal_of(record, server);
         add_fault(verdict, needs_help(cause.kind) ? ServerFault::error : ServerFault::unavailable,
@@ -103,14 +103,14 @@ std::string stalls_text(const BenchRecord& record, const Stalls& all,
         others.insert(stall.with.begin(), stall.with.end());
         always = always && !stall.with.empty();
     }
-    if (others.empty()) return "stalls: it alone was slow " + how_often(stalls);
+    if (others.empty()) return " alone was slow " + how_often(stalls);
     // The delays of the others may be noise, unless they have this verdict too.
     std::erase_if(others, [&all](std::size_t other) { return all.servers[other].own.empty(); });
-    if (others.empty()) return "stalls: it was slow " + how_often(stalls);
+    if (others.empty()) return " was slow " + how_often(stalls);
     std::vector<std::string> names;
     names.reserve(others.size());
     for (const std::size_t other : others) names.push_back(one_line(record.servers[other].name));
-    return "stalls: it was slow " + how_often(stalls) +
+    return " was slow " + how_often(stalls) +
            (always ? ", together with " : ", at times together with ") + list_text(names);
 }
 
@@ -151,8 +151,9 @@ std::vector<ServerVerdict> judge_servers(const BenchRecord& record, const Stalls
         const bool slow = much_more(replies.p50, fastest, kWorthSaying);
         if (slow) {
             add_fault(verdict, ServerFault::slow,
-                      "slow: its p50 is " + span_text(replies.p50) + ", against " +
-                          span_text(fastest) + " for the fastest server");
+                      " p50 is " + span_text(replies.p50) + ", against " + span_text(fastest) +
+                          " for the fastest server",
+                      {"slow: its", "slow: their"});
         }
         // A long route has more jitter than the short one that it is compared with.
         const bool only_jitter =
@@ -160,7 +161,8 @@ std::vector<ServerVerdict> judge_servers(const BenchRecord& record, const Stalls
         if (!replies.own.empty() && !only_jitter) {
             add_fault(verdict, ServerFault::stalls,
                       stalls_text(record, stalls, replies.own) + in_a_shard(record.servers[i]) +
-                          or_the_network(record, record.servers[i]));
+                          or_the_network(record, record.servers[i]),
+                      {"stalls: it", "stall: each"});
         }
         if (!was_absent) judge_failures(record.servers[i], until, verdict);
     }

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "lib/base/error_parts.h"
 #include "lib/base/line_end.h"
 #include "lib/base/text.h"
 #include "tools/cli/cluster/server.h"
@@ -81,8 +82,7 @@ Result<void> choose_nodes(const Context& context, std::vector<std::string> from_
 /// Advice if a holder has no name, or if too few nodes replied and the error names them. Otherwise
 /// empty.
 std::string_view advice_about(const Error& error) {
-    if (error.holder_remaining() &&
-        error.message().find("another client has") != std::string::npos) {
+    if (error.holder_remaining() && detail::ErrorParts::of(error).holder_unknown) {
         return "to see who, run quorumlock inspect";
     }
     const bool by_nodes =

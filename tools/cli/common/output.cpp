@@ -3,9 +3,11 @@
 #include <cmath>
 #include <cstdint>
 #include <cstdio>
+#include <format>
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/error_parts.h"
 #include "lib/base/text.h"
 #include "lib/service/errors.h"
 
@@ -100,8 +102,7 @@ bool print_text(std::string_view text) {
 bool print_json(const ordered_json& object) { return print_text(dump(object)); }
 
 Error with_advice(const Error& error, std::string_view advice) {
-    return Error(error.code(), error.message() + "; " + std::string(advice), error.nodes(),
-                 error.holder_remaining());
+    return detail::with_ending(error, std::format("; {}", advice));
 }
 
 std::string error_text(std::string_view verb, const Error& error, int exit_code, bool json) {

@@ -186,7 +186,7 @@ class FailoverJudge {
             const bool unsure = node_.kind == "cluster" && !its.wrong_password;
             const char* const lead =
                 unsure ? "was not checked: " : "clients cannot follow a failover to it: ";
-            Finding failure = diagnosed(index_, "endpoint", lead, its.failed.text, terms_);
+            Finding failure = diagnosed(index_, "endpoint", lead, its.failed, terms_);
             if (unsure) failure.severity = Severity::note;
             if (its.wrong_password)
                 failure.advice += "; Redis does not replicate users and passwords";
@@ -302,7 +302,7 @@ void judge_failover(int index, const DoctorNode& node, const DoctorTerms& terms,
                     std::vector<Finding>& findings) {
     judge_sentinels(index, node, findings);
     if (!node.answered()) return;
-    for (const std::string& failure : node.failed_seeds) {
+    for (const Cause& failure : node.failed_seeds) {
         findings.push_back(diagnosed(index, "endpoint", "", failure, terms));
         findings.back().severity = Severity::warning;
     }

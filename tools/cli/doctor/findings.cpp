@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/text.h"
+#include "lib/nodes/redis/cause_advice.h"
 #include "tools/cli/cluster/server.h"
 
 namespace quorumlock::cli {
@@ -19,8 +20,7 @@ void judge_unreached(int index, const DoctorNode& node, const DoctorTerms& terms
     const Cause& cause = node.redis->failed;
     const bool login = cause.kind == CauseClass::rejected;
     const bool for_trials = terms.for_trials || node.label.find(kClusterName) != std::string::npos;
-    findings.push_back(
-        diagnosed(index, login ? "login" : "reach", "has no vote: ", cause.text, terms));
+    findings.push_back(diagnosed(index, login ? "login" : "reach", "has no vote: ", cause, terms));
     std::string& advice = findings.back().advice;
     if (node.redis->out_of_files) {
         advice = "this process may not open more files: raise its limit (ulimit -n)";
@@ -30,7 +30,12 @@ void judge_unreached(int index, const DoctorNode& node, const DoctorTerms& terms
             "server is a primary, run FAILOVER ABORT on the old one";
     } else if (for_trials && cause.kind == CauseClass::unreachable) {
         advice = "start it again: quorumlock cluster up (with your --dir, if you gave one)";
+    } else {
+        return;
     }
+    findings.back().advice_is_in_means = false;
+    // This advice also explains a connection that has timed out.
+    findings.back().is_late = failure_of(cause) == FailureCode::stalled;
 }
 
 void judge_other(int index, const DoctorNode& node, const DoctorTerms& terms,
@@ -43,7 +48,8 @@ void judge_other(int index, const DoctorNode& node, const DoctorTerms& terms,
     }
     if (!reported.ready)
         return findings.push_back(
-            diagnosed(index, "reach", "has no vote: ", reported.cause, terms));
+            diagnosed(index, "reach",
+                      "has no vote: ", {CauseClass::none, reported.cause, reported.parts}, terms));
     if (node.members.empty()) findings.push_back({index, "reach", Severity::ok, "answers", ""});
     if (node.kind == "dapr") {
         findings.push_back({index, "kind", Severity::note,
@@ -65,7 +71,7 @@ void judge_redis(int index, const DoctorNode& node, const DoctorTerms& terms, bo
     }
     if (const nodes::RedisFacts& facts = *node.redis; facts.refuses_all) {
         return findings.push_back(
-            diagnosed(index, "writes", "grants nothing: ", facts.writes_refused.text, terms));
+            diagnosed(index, "writes", "grants nothing: ", facts.writes_refused, terms));
     }
     judge_server(index, node, terms, alone, findings);
     if (node.kind == "cluster" || node.redis->wrong_mode(node.tls.has_value()).empty()) {
@@ -93,11 +99,18 @@ void judge_cluster(int index, const DoctorNode& node, const DoctorTerms& terms, 
 
 }  // namespace
 
-Finding diagnosed(int node, const char* check, const std::string& lead, const std::string& cause,
+Finding diagnosed(int node, const char* check, const std::string& lead, const Cause& cause,
                   const DoctorTerms& terms) {
-    const auto [facts, advice] = nodes::facts_and_advice(cause, terms.service.connect_timeout);
+    const auto [facts, advice] = nodes::diagnosis_of(cause, terms.service.connect_timeout);
+    const FailureCode failure = failure_of(cause);
     // Some causes give their advice in mid-sentence.
-    return {node, check, Severity::error, lead + facts, advice.empty() ? facts : advice};
+    return {.node = node,
+            .check = check,
+            .severity = Severity::error,
+            .means = lead + facts,
+            .advice = advice.empty() ? facts : advice,
+            .is_late = is_timeout(failure) || failure == FailureCode::stalled,
+            .advice_is_in_means = advice.empty()};
 }
 
 const char* severity_name(Severity severity) noexcept {

@@ -20,6 +20,8 @@ struct Finding {
     std::string means;        ///< What was found, and what follows from it. One line.
     std::string advice;       ///< What to do; empty: nothing.
     bool locks_work = false;  ///< It cannot be the reason why a trial lock fails.
+    bool is_late = false;  ///< It is about a time limit, so a pause of this process may explain it.
+    bool advice_is_in_means = false;  ///< So the text report does not repeat it.
 };
 
 /// A restart with this setting only in the file would load an empty log instead of the snapshot.
@@ -42,7 +44,7 @@ struct DoctorTerms {
 };
 
 /// An error whose cause and advice come from the library: `lead`, and then the text of the cause.
-Finding diagnosed(int node, const char* check, const std::string& lead, const std::string& cause,
+Finding diagnosed(int node, const char* check, const std::string& lead, const Cause& cause,
                   const DoctorTerms& terms);
 
 /// The findings of all checks, including those that are ok. The nodes come first, in order, then

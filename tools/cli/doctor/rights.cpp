@@ -180,7 +180,7 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
                                 std::string(kNoReaders),
                             terms.fence ? kNoFenceAdvice : ""});
     }
-    if (!facts.scripts_refused.empty()) {
+    if (!facts.scripts_refused.text.empty()) {
         findings.push_back(
             diagnosed(index, "rights", "runs no scripts: ", facts.scripts_refused, terms));
     }

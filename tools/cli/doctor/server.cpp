@@ -79,6 +79,7 @@ class ServerJudge {
         say("reach", Severity::warning,
             std::string(text) + ", and counts as unresponsive after " + format_duration(patience),
             "fix the network, or raise --node-timeout");
+        findings_.back().is_late = true;
     }
 
     void address() {
@@ -200,7 +201,7 @@ class ServerJudge {
         }
         if (facts_.writes_refused.kind == CauseClass::not_primary) return;  // role() reports that
         findings_.push_back(
-            diagnosed(index_, "writes", "grants nothing: ", facts_.writes_refused.text, terms_));
+            diagnosed(index_, "writes", "grants nothing: ", facts_.writes_refused, terms_));
     }
 
     void persistence() {

@@ -93,7 +93,8 @@ std::string line_of(const Finding& finding, const std::vector<DoctorNode>& nodes
         line += one_line(nodes[static_cast<std::size_t>(finding.node)].label) + ": ";
     }
     line += finding.check + ": " + one_line(finding.means) + "\n";
-    if (!finding.means.ends_with(finding.advice)) line += "  -> " + one_line(finding.advice) + "\n";
+    if (!finding.advice.empty() && !finding.advice_is_in_means)
+        line += "  -> " + one_line(finding.advice) + "\n";
     return line;
 }
 

@@ -4,12 +4,14 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <format>
 #include <future>
 #include <string>
 #include <utility>
 
 #include <quorumlock/lock_service.h>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
 #include "tools/cli/common/random_id.h"
 
@@ -82,12 +84,16 @@ std::string trial_name(const std::string& resource) {
 /// `explained`: other findings say that this node lacks a command or a key.
 Finding trial_failure(int node, const TrialKind& kind, const Error& error, const DoctorTerms& terms,
                       bool explained) {
-    const std::string cause = error.nodes().empty() ? error.message() : error.nodes()[0].cause;
+    Cause cause{CauseClass::none, error.message()};
+    if (!error.nodes().empty())
+        cause = {error.nodes()[0].kind, error.nodes()[0].cause, error.nodes()[0].parts};
+    const std::string_view reply = reply_in(cause.parts);
     const bool is_plain = kind.run == &LockTrial::plain;
     // The checkup cannot see this if the user may only use the keys of its own locks.
-    const bool lacks_time = cause.find(nodes::kNotFromScripts) != std::string::npos;
-    if (cause.find("NOPERM") != std::string::npos || ((explained || lacks_time) && !is_plain)) {
-        return {node, "locks", Severity::note, std::string(kind.name) + " was not tried: " + cause,
+    const bool lacks_time = reply.contains(nodes::kNotFromScripts);
+    if (reply.contains("NOPERM") || ((explained || lacks_time) && !is_plain)) {
+        return {node, "locks", Severity::note,
+                std::format("{} was not tried: {}", kind.name, cause.text),
                 is_plain ? "name one of your locks with --resource" : ""};
     }
     return diagnosed(node, "locks", std::string(kind.name) + " does not work: ", cause, terms);

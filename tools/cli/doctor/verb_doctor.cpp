@@ -77,8 +77,7 @@ Result<Examination> examine_despite_pauses(const Settings& settings, bool fence,
         if (!result || paused < settings.service.connect_timeout / 2) return result;
         if (tries_left > 0 && std::ranges::any_of(result->findings, may_be_late)) continue;
         for (Finding& each : result->findings) {
-            if (may_be_late(each) &&
-                (each.means + each.advice).find("-timeout") != std::string::npos)
+            if (may_be_late(each) && each.is_late)
                 each.advice =
                     std::string("this process was paused, so the server may be healthy: ") +
                     kMoreCpu;

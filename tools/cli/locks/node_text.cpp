@@ -3,11 +3,12 @@
 #include <chrono>
 #include <cmath>
 #include <cstdio>
+#include <format>
 #include <optional>
 
 #include <nlohmann/json.hpp>
 
-#include "lib/base/phrases.h"
+#include "lib/nodes/redis/cause_advice.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/servers/redis_facts.h"
 
@@ -36,10 +37,9 @@ std::string role_of(const NodeInfo& info) {
 /// The cause, and the clock if it is off. The cause already has the time left of a quarantine.
 std::string cause_of(const NodeInfo& info) {
     std::string cause = one_line(info.cause);
-    if (info.kind == "redis" && cause.starts_with(phrase::kRefused)) {
-        const auto [facts, advice] = nodes::facts_and_advice(cause, Nanos{0});
-        if (facts == cause && !advice.empty()) cause += " (" + advice + ")";
-    }
+    const Cause its{CauseClass::none, info.cause, info.parts};
+    if (info.kind == "redis" && failure_of(its) == FailureCode::refused && !its.parts->is_list)
+        cause += std::format(" ({})", nodes::diagnosis_of(its, Nanos{0}).advice);
     if (const auto off = clock_off(info)) {
         char text[64];
         std::snprintf(text, sizeof text, "its clock is %.1f s %s", std::abs(in_seconds(*off)),

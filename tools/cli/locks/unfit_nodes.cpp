@@ -1,12 +1,12 @@
 #include "tools/cli/locks/unfit_nodes.h"
 
 #include <algorithm>
+#include <format>
 #include <string>
 #include <utility>
 
 #include "lib/base/text.h"
 #include "tools/cli/servers/clock_rule.h"
-#include "tools/cli/servers/redis_facts.h"
 
 namespace quorumlock::cli {
 namespace {
@@ -20,9 +20,10 @@ std::string uneven_refusal(const WriteCheck& check, const std::vector<WriteCheck
         if (std::ranges::none_of(all, accepts)) continue;
         if (refusal.what != kKeySubject) return "differs from other servers: " + refusal.text;
         // Another server accepts the same key, so the advice about the prefix would not help.
-        return "differs from other servers: " +
-               nodes::facts_and_advice(refusal.text, Nanos{0}).first +
-               " (give this user the same key patterns on all servers; ACL GETUSER shows them)";
+        return std::format(
+            "differs from other servers: {} (give this user the same key patterns on all servers; "
+            "ACL GETUSER shows them)",
+            refusal.without_advice);
     }
     return "";
 }

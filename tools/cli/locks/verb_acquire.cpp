@@ -6,6 +6,7 @@
 #include <memory>
 #include <thread>
 
+#include "lib/base/error_parts.h"
 #include "lib/service/errors.h"
 #include "lib/service/handles/service_state.h"
 #include "lib/service/settings.h"
@@ -137,10 +138,9 @@ Result<Nanos> parse_wait(const std::string& text) {
 
 Error with_wait_advice(const Error& error, Nanos wait) {
     if (error.code() != Errc::contended || wait > Nanos{0}) return error;
-    std::string text = error.message();
-    if (text.ends_with(detail::kWaitAdvice)) text.resize(text.size() - detail::kWaitAdvice.size());
-    return with_advice({error.code(), text, error.nodes(), error.holder_remaining()},
-                       "to wait for it, add --wait 1m");
+    detail::ErrorParts parts = detail::ErrorParts::of(error);
+    parts.wait_advice = "; to wait for it, add --wait 1m";
+    return std::move(parts).error();
 }
 
 std::optional<Error> foreign_key(LockService& service, const std::string& name) {

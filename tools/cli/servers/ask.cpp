@@ -76,7 +76,7 @@ class Checkups final : private nodes::CheckupEvents {
     void add_seed_results(std::vector<DoctorNode>& all) const {
         for (const auto& [node, seeds] : seeds_) {
             for (const SeedCheckup& seed : seeds) {
-                if (!seed.failure().empty()) all[node].failed_seeds.push_back(seed.failure());
+                if (!seed.failure().text.empty()) all[node].failed_seeds.push_back(seed.failure());
                 if (seed.view().none_spare) all[node].needs_every_sentinel = true;
                 const SentinelView& view = seed.view();
                 if (!view.place.empty()) all[node].sentinels.push_back(view);

@@ -67,7 +67,7 @@ struct DoctorNode {
     /// Sentinels or a cluster manage.
     std::vector<DoctorNode> standbys;
     /// The Sentinels or cluster members in the URI that lead to no server, and why.
-    std::vector<std::string> failed_seeds;
+    std::vector<Cause> failed_seeds;
     std::vector<SentinelView> sentinels;  ///< Those in the URI that know the primary.
     /// The Sentinels in the URI that lack a quorum, or report the primary as down.
     std::vector<SentinelView> troubled_sentinels;

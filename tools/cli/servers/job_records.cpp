@@ -1,12 +1,13 @@
 #include "tools/cli/servers/job_records.h"
 
 #include <algorithm>
+#include <format>
 #include <list>
 #include <optional>
 #include <string>
 #include <utility>
 
-#include "lib/base/phrases.h"
+#include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "lib/nodes/redis/redis_commands.h"
@@ -123,13 +124,8 @@ class RecordScan final : private nodes::QuestionEvents {
 
     /// The URI is not to blame for a refusal in another database.
     Cause refusal(std::string_view error) const {
-        Cause cause = nodes::cause_of(error);
-        if (!database_) return cause;
-        const std::string_view advice = phrase::kDatabaseFirst;
-        if (const auto at = cause.text.find(advice); at != cause.text.npos)
-            cause.text.erase(at, advice.size());
-        cause.text.insert(0, "in database " + std::to_string(*database_) + ": ");
-        return cause;
+        const Cause cause = nodes::cause_of(error, /*is_uris_database=*/!database_);
+        return database_ ? with_lead(std::format("in database {}: ", *database_), cause) : cause;
     }
 
     /// Lines such as "db3:keys=7".

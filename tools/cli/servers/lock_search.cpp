@@ -12,6 +12,7 @@
 #include <quorumlock/token.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -313,9 +314,11 @@ void LockSearch::refuse(const resp::Value& reply) {
     Cause cause{CauseClass::broken, odd_scan_text(reply)};
     if (reply.type == resp::Type::error) cause = cause_of(reply.text);
     if (classify(reply.text).what == ServerError::noperm) {
-        cause.text = one_line(reply.text) +
-                     " (to list locks a user needs +scan +getrange +pttl and the right to read the "
-                     "keys; if it may read some locks only, name them by a PATTERN)";
+        CauseParts parts = CauseParts::of(cause);
+        parts.advice =
+            "to list locks a user needs +scan +getrange +pttl and the right to read the keys; if "
+            "it may read some locks only, name them by a PATTERN";
+        cause = parts.cause();
     }
     questions_.stop();
     on_failed(cause);

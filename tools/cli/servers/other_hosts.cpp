@@ -47,7 +47,7 @@ std::vector<std::string> addresses_of(const std::string& host, Nanos limit) {
         return {::inet_ntop(AF_INET6, &bytes, text, sizeof text)};
     }
     struct Events final : env::LookupEvents {
-        void on_addresses(std::span<const std::string> all, std::string_view /*why*/) override {
+        void on_addresses(std::span<const std::string> all, const Cause& /*why*/) override {
             found.assign(all.begin(), all.end());
             end();
         }

@@ -11,6 +11,7 @@
 #include <quorumlock/node.h>
 
 #include "lib/base/bounds.h"
+#include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/record_text.h"
 #include "lib/nodes/redis/redis_commands.h"
@@ -104,13 +105,16 @@ void RedisCheckup::on_failed(const Cause& cause) {
     const std::string limit = short_duration(options_.time_limit) + ", the --connect-timeout";
     const Question stalled = open_[*index];
     if (stalled.part == Part::select_in_script || stalled.right == Right::set)
-        return end({cause.kind, writes_stall_text(limit)});
+        return end(writes_stall(limit));
     if (!facts_.info.empty()) return end(cause);
     // The reply to INFO is the first one that fills a packet.
-    end({cause.kind,
-         "has answered a short request, but not a long one within " + limit +
-             " (the network may drop large packets, so check its MTU; or the server has just "
-             "stalled)"});
+    end(CauseParts{
+        .kind = cause.kind,
+        .what = "has answered a short request, but not a long one within " + limit,
+        .advice =
+            "the network may drop large packets, so check its MTU; or the server has just stalled",
+        .failure = FailureCode::stalled}
+            .cause());
 }
 
 void RedisCheckup::on_connected() {
@@ -407,7 +411,7 @@ void RedisCheckup::take_right(Right right, const resp::Value& reply) {
         return;
     }
     if (reply.text.starts_with(kNoLua)) {
-        facts_.scripts_refused = cause_of(reply.text).text;
+        facts_.scripts_refused = cause_of(reply.text);
         return;
     }
     // These cannot fail in any other way, and each server has its own words for a refusal.

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "lib/base/text.h"
-#include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_commands.h"
 
@@ -75,11 +74,6 @@ std::optional<bool> RedisFacts::saves_data() const {
 std::string RedisFacts::wrong_mode(bool tls) const { return nodes::wrong_mode(info, tls); }
 
 bool RedisFacts::too_old() const { return !new_enough(field("redis_version")); }
-
-std::pair<std::string, std::string> facts_and_advice(const std::string& cause, Nanos limit) {
-    Diagnosis found = diagnosis_of(cause, limit);
-    return {std::move(found.facts), std::move(found.advice)};
-}
 
 std::string counter_of(std::string_view resource) { return counter_key(resource); }
 std::string writer_of(std::string_view resource) { return writer_key(resource); }

@@ -120,7 +120,7 @@ struct RedisFacts {
     std::string record_refused;      ///< The same for the restart records, if no lock is named.
     std::string promotion_refused;   ///< The same for CheckupOptions::promotion_key.
     std::string select_refused;      ///< The same for the URI's database.
-    std::string scripts_refused;     ///< The error of a server without Lua.
+    Cause scripts_refused;           ///< The error of a server without Lua.
     Cause writes_refused;            ///< OOM, MISCONF and the like: no lock is granted.
     /// writes_refused applies to reads too, as LOADING does, so the other facts are incomplete.
     bool refuses_all = false;
@@ -155,9 +155,6 @@ struct RedisFacts {
     bool too_old() const;
     bool behind_proxy() const;
 };
-
-/// The two parts of the text of a cause. The advice may be empty. `limit` is connect_timeout.
-std::pair<std::string, std::string> facts_and_advice(const std::string& cause, Nanos limit);
 
 /// The key of the fencing counter of `resource`.
 std::string counter_of(std::string_view resource);

@@ -1,10 +1,11 @@
 #include "tools/cli/servers/redis_questions.h"
 
 #include <chrono>
+#include <format>
 #include <map>
 #include <utility>
 
-#include "lib/base/phrases.h"
+#include "lib/base/cause_parts.h"
 #include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
@@ -34,10 +35,14 @@ bool refuses_all(std::string_view error) {
 
 }  // namespace
 
-std::string writes_stall_text(const std::string& limit) {
-    return "answers reads, but has not answered a write within " + limit +
-           " (writes may be paused by CLIENT PAUSE, which CLIENT UNPAUSE ends, or by a FAILOVER; "
-           "or the server has just stalled)";
+Cause writes_stall(const std::string& limit) {
+    return CauseParts{.kind = CauseClass::unresponsive,
+                      .what = "answers reads, but has not answered a write within " + limit,
+                      .advice =
+                          "writes may be paused by CLIENT PAUSE, which CLIENT UNPAUSE ends, or by "
+                          "a FAILOVER; or the server has just stalled",
+                      .failure = FailureCode::stalled}
+        .cause();
 }
 
 /// Envoy joins the replies of its servers.
@@ -184,22 +189,22 @@ void RedisQuestions::on_disconnected(const Cause& cause) {
 
 void RedisQuestions::on_alarm() {
     if (unread_.kind != CauseClass::none) return fail(std::exchange(unread_, {}));
-    if (std::string paused = own_pause_text(env_.now() - alarm_.when()); !paused.empty()) {
+    if (const auto paused = own_pause(CauseClass::unresponsive, env_.now() - alarm_.when())) {
         if (++pauses_ < kMaxPauses) return env_.arm(alarm_, env_.now() + limit_);
-        return fail({CauseClass::unresponsive, std::move(paused)});
+        return fail(*paused);
     }
     if (admitted_) unanswered_ = answered_;
     const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(limit_);
     // An endpoint has replied on another connection.
-    const std::string remark = endpoints_ ? "" : session_.mute_remark();
-    fail({CauseClass::unresponsive, "connected, but " + std::string(phrase::kNoAnswer) +
-                                        " within " + std::to_string(limit.count()) + " ms (" +
-                                        session_.where() + ")" + remark});
+    fail(session_.no_answer(
+        CauseClass::unresponsive,
+        std::format("connected, but no answer within {} ms ({})", limit.count(), session_.where()),
+        /*may_be_mute=*/!endpoints_));
 }
 
 void RedisQuestions::fail(Cause cause) {
     stop();
-    add_likely_causes(cause.text, limit_);
+    add_likely_causes(cause, limit_);
     events_.on_failed(cause);
 }
 

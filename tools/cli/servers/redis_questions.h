@@ -21,7 +21,7 @@
 namespace quorumlock::nodes {
 
 /// The text of a cause, for a server that has answered all questions before the first write.
-std::string writes_stall_text(const std::string& limit);
+Cause writes_stall(const std::string& limit);
 
 /// The text of a cause, for a reply to SCAN that is neither an error nor a cursor with its keys.
 std::string odd_scan_text(const resp::Value& reply);

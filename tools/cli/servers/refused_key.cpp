@@ -2,15 +2,14 @@
 
 #include <algorithm>
 
-#include "lib/nodes/redis/cause_advice.h"
+#include "lib/base/cause_parts.h"
 #include "lib/nodes/redis/redis_errors.h"
 
 namespace quorumlock::cli {
 
 bool has_refused_key(const Error& error) {
     return std::ranges::any_of(error.nodes(), [](const NodeReport& report) {
-        const std::string reply = nodes::diagnosis_of(report.cause, Nanos{0}).facts;
-        return nodes::denied_by(reply) == nodes::Denied::key;
+        return nodes::denied_by(reply_in(report.parts)) == nodes::Denied::key;
     });
 }
 

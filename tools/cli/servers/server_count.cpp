@@ -43,7 +43,7 @@ void ServerCount::Call::on_reply(const resp::Value& reply) {
     has_key = all.by_key_ && reply.type == resp::Type::status && !all.cleans_up_;
     if (has_key) ++all.grants_;
     const std::string_view run_id = run_id_in(reply.text);
-    if (!run_id.empty() && replica_now(reply.text).empty()) all.run_ids_.emplace(run_id);
+    if (!run_id.empty() && !is_replica_now(reply.text)) all.run_ids_.emplace(run_id);
     all.on_call_done();
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/cause_parts.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "lib/nodes/redis/redis_errors.h"
 
@@ -103,7 +104,7 @@ void SeedCheckup::on_batch_answered() {
 }
 
 void SeedCheckup::on_no_seed(const Cause& cause) {
-    failure_ = uri_.seeds.front().text() + " cannot be used: " + cause.text;
+    failure_ = with_lead(uri_.seeds.front().text() + " cannot be used: ", cause);
     events_.on_checked();
 }
 

@@ -19,8 +19,8 @@ class SeedCheckup final : private nodes::SeedQuestion::Events, private nodes::Qu
   public:
     /// `uri` has only that seed.
     SeedCheckup(nodes::NodeUri uri, Nanos limit, env::Env& env, nodes::CheckupEvents& events);
-    /// Its address and the cause. Empty if it has helped.
-    const std::string& failure() const noexcept { return failure_; }
+    /// Its address and the cause. Its text is empty if it has helped.
+    const Cause& failure() const noexcept { return failure_; }
     const SentinelView& view() const noexcept { return view_; }
 
   private:
@@ -39,7 +39,7 @@ class SeedCheckup final : private nodes::SeedQuestion::Events, private nodes::Qu
     std::optional<nodes::RedisQuestions> sentinel_;
     SentinelView view_;
     std::optional<int> usable_;  ///< The Sentinels that it reaches, including itself.
-    std::string failure_;
+    Cause failure_;
 };
 
 }  // namespace quorumlock::cli

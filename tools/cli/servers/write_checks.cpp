@@ -4,12 +4,14 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <format>
 #include <list>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
@@ -123,7 +125,8 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
 
     void take_error(std::size_t index, std::string_view error) {
         const nodes::ErrorMeaning& meaning = nodes::classify(error);
-        const std::string text = nodes::cause_of(error).text;
+        const Cause cause = nodes::cause_of(error);
+        const std::string& text = cause.text;
         const nodes::Denied denied = nodes::denied_by(error);
         const bool key_denied = denied == nodes::Denied::key;
         key_denied_ = key_denied_ || key_denied;
@@ -141,8 +144,10 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
         } else if (meaning.what != nodes::ServerError::moved || !questions_.uri().in_cluster) {
             // Numbers, such as addresses and times, differ between servers.
             const std::string command = kCommands[index];
-            found_.odd_errors.push_back({command + text.substr(0, text.find_first_of("0123456789")),
-                                         "answers " + command + " with an error: " + text});
+            const std::string& reply = cause.parts->reply;
+            found_.odd_errors.push_back(
+                {command + reply.substr(0, reply.find_first_of("0123456789")),
+                 "answers " + command + " with an error: " + text});
         }
     }
 
@@ -192,10 +197,13 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
             error.harmless =
                 error.what.starts_with(kCommands[kLoad]) && found_.accepted.contains("load");
         if (!key_denied_) return;
+        const std::string what =
+            "this user may write only some keys, or none, and not " + nodes::one_line(key_);
         found_.refusals.push_back(
-            {kKeySubject, "this user may write only some keys, or none, and not " +
-                              nodes::one_line(key_) + " (" + phrase::kPrefixFirst +
-                              "check a lock with quorumlock doctor --resource NAME)"});
+            {.what = kKeySubject,
+             .text = std::format("{} ({}check a lock with quorumlock doctor --resource NAME)", what,
+                                 phrase::kPrefixFirst),
+             .without_advice = what});
     }
 
     void on_failed(const Cause& cause) override {
@@ -205,7 +213,7 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     }
 
     std::string writes_stall() const {
-        return nodes::writes_stall_text(short_duration(env_.event_now() - heard_));
+        return nodes::writes_stall(short_duration(env_.event_now() - heard_)).text;
     }
 
     const std::string key_;

@@ -25,7 +25,8 @@ struct WriteCheck {
     struct Refusal {
         std::string what;  ///< The same on all versions of the server, unlike `text`.
         std::string text;
-        bool by_acl = true;  ///< False: the server lacks the command.
+        bool by_acl = true;            ///< False: the server lacks the command.
+        std::string without_advice{};  ///< Only for a key: `text` without its advice.
     };
     /// An error that we cannot explain, so it may or may not stop locks.
     struct OddError {

@@ -15,6 +15,7 @@
 #include <cerrno>
 #include <climits>
 #include <cstdlib>
+#include <format>
 #include <utility>
 
 #include "lib/env/caller_guard.h"
@@ -85,7 +86,7 @@ FileContent read_small_file(const std::string& path, std::size_t limit) {
     }
     if (fd >= 0) close(fd);
     const auto refused = [&](const std::string& why) {
-        return FileContent{false, {}, "cannot read " + path + ": " + why};
+        return FileContent{false, {}, std::format("cannot read {}: {}", path, why), why};
     };
     if (error != 0) return refused(error_text(error));
     if (!S_ISREG(status.st_mode)) return refused("not a regular file");

@@ -6,6 +6,7 @@
 #include <wincrypt.h>
 
 #include <algorithm>
+#include <format>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -88,7 +89,7 @@ FileContent read_small_file(const std::string& path, std::size_t limit) {
         size = read_file(path, bytes.assign(limit + 1, '\0'), regular);
     }
     const auto refused = [&](const std::string& why) {
-        return FileContent{false, {}, "cannot read " + path + ": " + why};
+        return FileContent{false, {}, std::format("cannot read {}: {}", path, why), why};
     };
     if (size < 0) return refused(error_text(-size));
     if (!regular) return refused("not a regular file");

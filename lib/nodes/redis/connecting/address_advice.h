@@ -2,29 +2,37 @@
 #pragma once
 
 #include <algorithm>
-#include <string>
+#include <format>
+#include <string_view>
 
-#include "lib/base/phrases.h"
+#include "lib/base/cause_parts.h"
 #include "lib/nodes/node_uri.h"
 
 namespace quorumlock::nodes {
 
-/// Empty if there is no particular advice.
-inline std::string address_advice(const NodeUri& uri) {
+/// Adds nothing if there is no particular advice.
+inline void add_address_advice(CauseParts& parts, const NodeUri& uri) {
+    const auto add = [&parts](AddressDoubt doubt, std::string_view remark) {
+        parts.address = doubt;
+        parts.append(std::format("; {}", remark));
+    };
     if (uri.by_sentinel() || uri.in_cluster) {
         const bool mapped = std::ranges::any_of(uri.map, [&uri](const AddressMapping& each) {
             return each.to.host == uri.host && (each.to.port == 0 || each.to.port == uri.port);
         });
-        if (mapped) return phrase::kMapped;
-        return std::string(uri.in_cluster ? "the cluster announces" : "the Sentinels announce") +
-               " this address. " + phrase::kAddMap + uri.place() + "=HOST:PORT to the URI";
+        if (mapped) return add(AddressDoubt::mapped, "map= in the URI leads to this address");
+        return add(AddressDoubt::announced,
+                   std::format("{} this address. If you reach the server at another one, add "
+                               "map={}=HOST:PORT to the URI",
+                               uri.in_cluster ? "the cluster announces" : "the Sentinels announce",
+                               uri.place()));
     }
-    if (uri.port != 6379) return {};
+    if (uri.port != 6379) return;
     if (uri.host.ends_with(".redis.cache.windows.net"))
-        return "Azure Cache for Redis " + std::string(phrase::kWantsOtherPort) + " 6380";
+        add(AddressDoubt::other_port,
+            "Azure Cache for Redis usually wants rediss:// and port 6380");
     if (uri.host.ends_with(".redis.azure.net"))
-        return "Azure Managed Redis " + std::string(phrase::kWantsOtherPort) + " 10000";
-    return {};
+        add(AddressDoubt::other_port, "Azure Managed Redis usually wants rediss:// and port 10000");
 }
 
 }  // namespace quorumlock::nodes

@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <iterator>
 #include <utility>
 
-#include "lib/base/phrases.h"
+#include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
 
 namespace quorumlock::nodes {
@@ -112,14 +113,15 @@ void Dialer::look_up(bool may_guess) {
     lookup_ = env_.look_up(uri_.host, *this);
 }
 
-void Dialer::on_addresses(std::span<const std::string> addresses, std::string_view why) {
+void Dialer::on_addresses(std::span<const std::string> addresses, const Cause& why) {
     looking_up_ = false;
     env_.disarm(stagger_timer_);
     if (addresses.empty()) {
         if (may_guess_) return on_stagger_timer();
         if (!attempts_.empty()) return;
         env_.disarm(limit_timer_);
-        return events_->on_closed(why.empty() ? "the name has no address" : why);
+        return events_->on_closed(
+            why.text.empty() ? Cause{CauseClass::unreachable, "the name has no address"} : why);
     }
     may_guess_ = false;
     attempts_.clear();  // The last address, which may be connecting, may not be among the new ones.
@@ -128,7 +130,7 @@ void Dialer::on_addresses(std::span<const std::string> addresses, std::string_vi
     for (const std::string& address : left_out_) untried_.remove(address);
     if (!untried_.empty()) return start_next();
     env_.disarm(limit_timer_);
-    events_->on_closed("the name has no other address");
+    events_->on_closed({CauseClass::unreachable, "the name has no other address"});
 }
 
 // ---- its addresses ----
@@ -179,13 +181,13 @@ void Dialer::on_knock_answered(Attempt& attempt) {
     events_->on_knock_answered();
 }
 
-void Dialer::on_closed(const Attempt& attempt, const std::string& why) {
+void Dialer::on_closed(const Attempt& attempt, const Cause& why) {
     if (looking_up_) {  // The guess has failed, but the name may lead elsewhere.
         endpoint_.address.clear();
         return attempts_.clear();
     }
     if (attempts_.size() == 1) return choose(attempt).on_closed(why);
-    refusal_ = attempt.address + ": " + why;
+    refusal_ = attempt.address + ": " + why.text;
     refused_.push_back(attempt.address);
     attempts_.remove_if([&attempt](const Attempt& each) { return &each == &attempt; });
     endpoint_.address = attempts_.back().address;
@@ -208,17 +210,22 @@ DialerEvents& Dialer::choose(const Attempt& winner) {
     return *events_;
 }
 
-std::string Dialer::timeout_text() const {
-    std::string why = looking_up_ ? phrase::kNoNameService : phrase::kNoAnswerToConnect;
-    if (!looking_up_ && uri_.tls) why += " or the TLS handshake";
-    why += " within " + std::to_string(limit_ / std::chrono::milliseconds(1)) + " ms";
-    return refusal_.empty() ? why : refusal_ + "; " + why;
+Cause Dialer::timeout_cause() const {
+    const char* const awaited = looking_up_ ? "from the name service"
+                                : uri_.tls  ? "to the connect or the TLS handshake"
+                                            : "to the connect";
+    std::string why = refusal_;
+    add_remark(why, std::format("no answer {} within {} ms", awaited,
+                                limit_ / std::chrono::milliseconds(1)));
+    return connection_failure(
+        looking_up_ ? FailureCode::no_name_service : FailureCode::connect_unanswered,
+        std::move(why));
 }
 
 void Dialer::on_limit() {
     // The server may be computing our handshake, and would do the next one only afterwards (N23).
     if (keeps_accepted_ && accepted()) return env_.arm(limit_timer_, env_.event_now() + limit_);
-    const std::string why = timeout_text();
+    const Cause why = timeout_cause();
     if (looking_up_) endpoint_.address.clear();
     drop();
     events_->on_closed(why);

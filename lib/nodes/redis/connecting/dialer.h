@@ -63,7 +63,7 @@ class Dialer final : private env::LookupEvents {
     /// A knock has an answer, which it has not reported yet.
     bool has_answered_knock() const noexcept;
     /// Says which step has not ended within the limit.
-    std::string timeout_text() const;
+    Cause timeout_cause() const;
     /// The endpoint that has won, or else that of the latest connect.
     const env::Endpoint& endpoint() const noexcept { return endpoint_; }
     /// What the look-up has returned.
@@ -83,7 +83,7 @@ class Dialer final : private env::LookupEvents {
         }
         void on_knock_accepted() override { on_accepted(); }
         void on_knock_answered() override { dialer.on_knock_answered(*this); }
-        void on_knock_failed(std::string_view why) override { on_closed(why); }
+        void on_knock_failed(const Cause& why) override { on_closed(why); }
         void on_accepted() override {
             if (!std::exchange(accepted, true)) dialer.events_->on_accepted_by(address);
         }
@@ -94,8 +94,8 @@ class Dialer final : private env::LookupEvents {
         void on_data(const char* bytes, std::size_t size) override {
             dialer.events_->on_data(bytes, size);
         }
-        void on_closed(std::string_view why) override { dialer.on_closed(*this, std::string(why)); }
-        void on_rejected(std::string_view why) override { dialer.choose(*this).on_rejected(why); }
+        void on_closed(const Cause& why) override { dialer.on_closed(*this, Cause(why)); }
+        void on_rejected(const Cause& why) override { dialer.choose(*this).on_rejected(why); }
 
         Dialer& dialer;
         const std::string address;
@@ -105,14 +105,14 @@ class Dialer final : private env::LookupEvents {
     };
 
     void look_up(bool may_guess);
-    void on_addresses(std::span<const std::string> addresses, std::string_view why) override;
+    void on_addresses(std::span<const std::string> addresses, const Cause& why) override;
     void start_next();
     void start(std::string address);
     Nanos head_start() const;
     void on_stagger_timer();
     env::Endpoint at(std::string address) const;
     void on_knock_answered(Attempt& attempt);
-    void on_closed(const Attempt& attempt, const std::string& why);
+    void on_closed(const Attempt& attempt, const Cause& why);
     DialerEvents& choose(const Attempt& winner);
     void on_limit();
 

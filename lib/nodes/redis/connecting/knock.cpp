@@ -79,7 +79,7 @@ void Knock::on_open() {
 
 void Knock::on_data(const char* /*bytes*/, std::size_t /*size*/) { on_answer(); }
 
-void Knock::on_closed(std::string_view why) {
+void Knock::on_closed(const Cause& why) {
     if (sent_at_) return on_answer();
     events_.on_knock_failed(why);
 }

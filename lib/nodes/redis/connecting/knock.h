@@ -22,7 +22,7 @@ class Knock final : private env::StreamEvents {
         /// Something has sent bytes, or has closed the connection.
         virtual void on_knock_answered() = 0;
         /// TCP could not connect.
-        virtual void on_knock_failed(std::string_view why) = 0;
+        virtual void on_knock_failed(const Cause& why) = 0;
 
       protected:
         ~Events() = default;
@@ -36,7 +36,7 @@ class Knock final : private env::StreamEvents {
   private:
     void on_open() override;
     void on_data(const char* bytes, std::size_t size) override;
-    void on_closed(std::string_view why) override;
+    void on_closed(const Cause& why) override;
     void on_answer();
     void report_answer() { events_.on_knock_answered(); }
 

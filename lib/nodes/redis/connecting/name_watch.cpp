@@ -36,7 +36,7 @@ void NameWatch::wait() { env_.arm(alarm_, env_.event_now() + kNameLasts); }
 /// There is no time limit, so that look-ups don't pile up in a resolver that hangs.
 void NameWatch::look_up() { lookup_ = env_.look_up(uri_.host, *this); }
 
-void NameWatch::on_addresses(std::span<const std::string> addresses, std::string_view /*why*/) {
+void NameWatch::on_addresses(std::span<const std::string> addresses, const Cause& /*why*/) {
     if (addresses.empty()) return wait();  // Locks outlast an outage of the name service.
     misses_ = std::ranges::count(addresses, address_) == 0 ? misses_ + 1 : 0;
     // Without a run_id, only the address can tell one server from another.

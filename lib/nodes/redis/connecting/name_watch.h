@@ -32,7 +32,7 @@ class NameWatch final : private env::LookupEvents {
   private:
     void wait();
     void look_up();
-    void on_addresses(std::span<const std::string> addresses, std::string_view why) override;
+    void on_addresses(std::span<const std::string> addresses, const Cause& why) override;
     void on_others_known();
 
     const NodeUri& uri_;

@@ -67,13 +67,13 @@ class ReconnectProbes::ReconnectProbe final : private DialerEvents {
         if (is_usable) return overtake();
         all_.remove(*this);
     }
-    void on_closed(std::string_view /*why*/) override {
+    void on_closed(const Cause& /*why*/) override {
         // A proxy without a server hangs up like this. Holders must notice its return at once (G5).
         if (dialer_->accepted() && !had_handshake_)
             all_.pacer_.stop_sparing(dialer_->endpoint().address);
         if (had_handshake_ || !dialer_->try_next()) all_.remove(*this);
     }
-    void on_rejected(std::string_view /*why*/) override { all_.remove(*this); }
+    void on_rejected(const Cause& /*why*/) override { all_.remove(*this); }
 
     void overtake() {
         ReconnectProbes& all = all_;

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <utility>
 #include <vector>
 
 #include "lib/base/bounds.h"
+#include "lib/base/cause_parts.h"
 #include "lib/base/check.h"
 #include "lib/base/phrases.h"
 #include "lib/base/text.h"
@@ -55,14 +57,19 @@ RedisConnector::RedisConnector(NodeUri uri, const NodeOptions& options, env::Env
 }
 
 void RedisConnector::expect_first_answer() {
-    if (watch_ && uri_.host.empty()) {
-        cause_ = {CauseClass::unreachable,
-                  uri_.by_sentinel() ? phrase::kNoSentinelYet : phrase::kNoPrimaryYet};
+    if (!watch_ || !uri_.host.empty()) {
+        CauseParts parts{.kind = CauseClass::unreachable,
+                         .what = "has not answered yet" + session_.place(),
+                         .failure = FailureCode::nothing_heard_yet};
+        add_address_advice(parts, uri_);
+        cause_ = parts.cause();
+    } else if (uri_.by_sentinel()) {
+        cause_ = connection_failure(FailureCode::nothing_heard_yet, "no Sentinel has answered yet");
     } else {
-        cause_ = {CauseClass::unreachable, phrase::kNoAnswerYet + session_.place()};
-        add_remark(cause_.text, address_advice(uri_));
+        cause_ = connection_failure(FailureCode::no_primary_yet,
+                                    "no endpoint has answered as the primary yet");
     }
-    add_likely_causes(cause_.text, options_.connect_timeout);
+    add_likely_causes(cause_, options_.connect_timeout);
 }
 
 void RedisConnector::add_progress(Cause& copy) const {
@@ -72,7 +79,7 @@ void RedisConnector::add_progress(Cause& copy) const {
     if (is_asked && copy.kind == CauseClass::unreachable)
         copy = {CauseClass::busy, "has answered, and is being asked whether it was just promoted"};
     if (phase_ == Phase::locating ? watch_->has_mute_server() : session_.is_mute())
-        explain_first_wait(copy.text, uri_.scheme_suffix, options_.connect_timeout);
+        explain_first_wait(copy, uri_.scheme_suffix, options_.connect_timeout);
 }
 
 void RedisConnector::open() {
@@ -442,8 +449,9 @@ void RedisConnector::on_overdue(const Cause& cause) {
     }
     // Only the first time limit of a handshake ends at fresh_until_.
     const bool is_first = phase_ == Phase::handshaking && attempt_cause_.kind == CauseClass::none;
-    const std::string paused = is_first ? own_pause_text(env_.event_now() - fresh_until_) : "";
-    note_failure(paused.empty() ? cause : Cause{cause.kind, paused});
+    const auto paused =
+        is_first ? own_pause(cause.kind, env_.event_now() - fresh_until_) : std::nullopt;
+    note_failure(paused.value_or(cause));
     report_failure();
 }
 
@@ -476,8 +484,8 @@ void RedisConnector::on_no_primary(const Cause& cause) {
     if (phase_ != Phase::locating && phase_ != Phase::confirming) return;
     attempt_cause_ = cause;
     if (uri_.by_sentinel())
-        attempt_cause_.text.insert(0,
-                                   "no Sentinel says where the primary " + uri_.primary + " is: ");
+        attempt_cause_ = with_lead(
+            std::format("no Sentinel says where the primary {} is: ", uri_.primary), cause);
     if (phase_ == Phase::confirming && watch_->has_slow_server()) {
         watch_->locate();  // The primary need not pay another handshake for slow Sentinels.
         return report_failure();
@@ -533,7 +541,7 @@ void RedisConnector::on_successor() {
 
 void RedisConnector::on_disconnected(const Cause& cause) {
     if (phase_ == Phase::ready) {
-        events_.on_broken({CauseClass::broken, cause.text});
+        events_.on_broken({CauseClass::broken, cause.text, cause.parts});
     } else {
         address_failed(cause);
     }
@@ -563,7 +571,7 @@ void RedisConnector::note_failure(Cause cause) {
 }
 
 void RedisConnector::report_failure() {
-    add_likely_causes(attempt_cause_.text, options_.connect_timeout);
+    add_likely_causes(attempt_cause_, options_.connect_timeout);
     cause_ = attempt_cause_;
     blames_provider_ = false;
     events_.on_attempt_failed(attempt_cause_);
@@ -631,10 +639,8 @@ void RedisConnector::excuse_failover(Cause& cause, bool is_replica) const {
 }
 
 Cause RedisConnector::bad_reply() const {
-    return {
-        CauseClass::broken,
-        "the server gave a reply that its command cannot have (is something else listening at " +
-            session_.where() + "?)"};
+    return advised(CauseClass::broken, "the server gave a reply that its command cannot have",
+                   std::format("is something else listening at {}?", session_.where()));
 }
 
 std::string RedisConnector::remarks() const {

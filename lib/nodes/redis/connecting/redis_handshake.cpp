@@ -1,10 +1,12 @@
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 
 #include <charconv>
+#include <format>
 #include <iterator>
 #include <utility>
 
 #include "lib/base/bounds.h"
+#include "lib/base/cause_parts.h"
 #include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -54,12 +56,9 @@ std::optional<std::int64_t> replica_departures(std::string_view info) {
     return std::int64_t{*full} + *partial - info_number(info, "connected_slaves", 0);
 }
 
-std::string replica_now(std::string_view info) {
+bool is_replica_now(std::string_view info) {
     const std::string_view role = info_field(info, "role");
-    if (role != "slave" && role != "replica") return {};
-    return "is a replica of " + one_line(info_field(info, "master_host")) + ":" +
-           one_line(info_field(info, "master_port")) + "; replicas never vote (name the primary; " +
-           phrase::kStableHosts + ")";
+    return role == "slave" || role == "replica";
 }
 
 namespace {
@@ -140,6 +139,7 @@ std::string RedisHandshake::begin(const NodeUri& uri, std::string_view password,
     next_ = 0;
     server_ = {};
     server_section_.clear();
+    noted_refused_info_ = false;
     cause_ = {};
     std::string out;
     const auto say = [&](Part part, std::initializer_list<std::string_view> words) {
@@ -167,7 +167,7 @@ std::string RedisHandshake::begin(const NodeUri& uri, std::string_view password,
 
 RedisHandshake::Progress RedisHandshake::on_reply(const resp::Value& reply) {
     if (next_ == parts_.size()) {
-        fail(CauseClass::broken, "the server sent more replies than it got commands");
+        fail({CauseClass::broken, "the server sent more replies than it got commands"});
         return Progress::failed;
     }
     const Part part = parts_[next_++];
@@ -203,8 +203,7 @@ bool RedisHandshake::take_error(Part part, std::string_view text) {
     if (!harmless) {
         // A known error names the command itself, or concerns the whole server.
         const bool is_known = meaning.what != ServerError::other;
-        return fail(cause.kind,
-                    is_known ? cause.text : command_of(part) + " failed: " + cause.text);
+        return fail(is_known ? cause : with_lead(command_of(part) + " failed: ", cause));
     }
     if (part == Part::load_script) {  // Rule N9
         server_.loads_scripts = false;
@@ -214,7 +213,7 @@ bool RedisHandshake::take_error(Part part, std::string_view text) {
                    "CLIENT ID is refused, so after a broken connection a lock may be left for up "
                    "to its TTL: " +
                        cause.text);
-    } else if (is_info && server_.note.find("INFO is refused") == std::string::npos) {
+    } else if (is_info && !std::exchange(noted_refused_info_, true)) {
         add_remark(server_.note,
                    "INFO is refused, so version, role and run_id are not checked, and a restart is "
                    "not noticed (no quarantine): " +
@@ -233,8 +232,8 @@ bool RedisHandshake::take(Part part, const resp::Value& reply) {
             ? reply.type == resp::Type::integer && reply.integer > 0
             : reply.type == (part < Part::client_id ? resp::Type::status : resp::Type::string);
     if (!expected) {
-        return fail(CauseClass::broken,
-                    "in the handshake, " + command_of(part) + " got a reply of the wrong type");
+        return fail({CauseClass::broken,
+                     "in the handshake, " + command_of(part) + " got a reply of the wrong type"});
     }
     if (part == Part::client_id) server_.client_id = reply.integer;
     if (part == Part::info_server) return take_server(reply.text);
@@ -245,11 +244,8 @@ bool RedisHandshake::take(Part part, const resp::Value& reply) {
 bool RedisHandshake::take_slots(const resp::Value& reply) {
     server_.has_known_owners = cluster_->knows_all_owners(reply);
     if (!cluster_->is_foreign(reply)) return true;
-    if (reply.type == resp::Type::error) {
-        const Cause cause = cause_of(reply.text);
-        return fail(cause.kind, cause.text);
-    }
-    return fail(CauseClass::unreachable, "a server outside the cluster has this address now");
+    if (reply.type == resp::Type::error) return fail(cause_of(reply.text));
+    return fail({CauseClass::unreachable, "a server outside the cluster has this address now"});
 }
 
 bool RedisHandshake::take_server(std::string_view info) {
@@ -267,13 +263,13 @@ bool RedisHandshake::take_server(std::string_view info) {
     if (!has_right_mode(info)) return false;
     if (new_enough(redis)) return true;
     if (const auto kvrocks = info_field(info, "kvrocks_version"); !kvrocks.empty()) {
-        return fail(CauseClass::rejected,
-                    "Kvrocks " + one_line(kvrocks) +
-                        " is not supported (keep your locks on Redis or Valkey)");
+        return fail(advised(CauseClass::rejected,
+                            std::format("Kvrocks {} is not supported", one_line(kvrocks)),
+                            "keep your locks on Redis or Valkey"));
     }
-    return fail(CauseClass::rejected, "version " + server_.version +
-                                          " is too old (6.0 or newer is needed: upgrade the "
-                                          "server)");
+    return fail({CauseClass::rejected, "version " + server_.version +
+                                           " is too old (6.0 or newer is needed: upgrade the "
+                                           "server)"});
 }
 
 bool RedisHandshake::take_replication(std::string_view info) {
@@ -291,20 +287,25 @@ bool RedisHandshake::take_replication(std::string_view info) {
         !server_.replication_id.empty() && !info_field(info, "master_replid2").empty();
     server_.replicas = info_number(info, "connected_slaves", 0);
     server_.departures = replica_departures(info);
-    std::string replica = replica_now(info);
-    if (replica.empty()) return true;
+    if (!is_replica_now(info)) return true;
     server_.role = "replica";
-    return fail(CauseClass::not_primary, std::move(replica));
+    return fail(CauseParts{.kind = CauseClass::not_primary,
+                           .what = std::format("is a replica of {}:{}; replicas never vote",
+                                               one_line(info_field(info, "master_host")),
+                                               one_line(info_field(info, "master_port"))),
+                           .advice = std::format("name the primary; {}", phrase::kStableHosts),
+                           .is_replica = true}
+                    .cause());
 }
 
 bool RedisHandshake::has_right_mode(std::string_view info) {
     server_.in_cluster = is_cluster_member(info);
     const std::string wrong = wrong_mode(info, tls_);
-    return wrong.empty() || in_cluster_ || fail(CauseClass::not_primary, wrong);
+    return wrong.empty() || in_cluster_ || fail({CauseClass::not_primary, wrong});
 }
 
-bool RedisHandshake::fail(CauseClass kind, std::string text) {
-    cause_ = {kind, std::move(text)};
+bool RedisHandshake::fail(Cause cause) {
+    cause_ = std::move(cause);
     return false;
 }
 

@@ -44,8 +44,8 @@ bool never_replicated(std::string_view info);
 /// since the last INFO. Null: the stats are missing.
 std::optional<std::int64_t> replica_departures(std::string_view info);
 
-/// INFO replication: an error message if this is a replica. Empty: it is a primary.
-std::string replica_now(std::string_view info);
+/// `info`: INFO replication.
+bool is_replica_now(std::string_view info);
 
 /// Takes INFO server and replication.
 bool is_cluster_member(std::string_view info);
@@ -138,7 +138,7 @@ class RedisHandshake {
     bool take_server(std::string_view info);
     bool take_replication(std::string_view info);
     bool has_right_mode(std::string_view info);
-    bool fail(CauseClass kind, std::string text);
+    bool fail(Cause cause);
 
     bool in_cluster_ = false;
     const ClusterIds* cluster_ = nullptr;
@@ -148,6 +148,7 @@ class RedisHandshake {
     std::size_t next_ = 0;
     ServerInfo server_;
     Cause cause_;
+    bool noted_refused_info_ = false;
 };
 
 /// Remembers the server that a node was connected to before. A comparison with the current server

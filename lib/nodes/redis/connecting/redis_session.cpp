@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <utility>
 
-#include "lib/base/phrases.h"
+#include "lib/base/cause_parts.h"
 #include "lib/base/wipe.h"
 #include "lib/env/tls.h"
 #include "lib/nodes/node_uri.h"
@@ -18,9 +19,14 @@ constexpr std::string_view kPlainPing = "*1\r\n$4\r\nPING\r\n";
 
 namespace {
 
-std::string unanswered_close_text(const NodeUri& uri, std::string_view why) {
-    return std::string(phrase::kClosedInHandshake) + " (" + phrase::kMayWantTls +
-           std::string(uri.scheme_suffix) + "://): " + one_line(why);
+CauseParts unanswered_close(const NodeUri& uri, const Cause& why) {
+    const std::string lead = std::format(
+        "closed during the handshake (does the server want TLS? then use rediss{}://): ",
+        uri.scheme_suffix);
+    CauseParts parts =
+        CauseParts::of(with_lead(lead, one_line(why), FailureCode::closed_in_handshake));
+    parts.scheme_suffix = uri.scheme_suffix;
+    return parts;
 }
 
 }  // namespace
@@ -41,14 +47,14 @@ class RedisSession::PlainProbe final : private env::StreamEvents {
     void on_data(const char* bytes, std::size_t size) override {
         if (size > 0 && (bytes[0] == '+' || bytes[0] == '-')) end(if_replies_);  // PONG or an error
     }
-    void on_closed(std::string_view) override {
+    void on_closed(const Cause&) override {
         if (if_closed_.kind != CauseClass::none) end(if_closed_);
     }
     void end(const Cause& cause) {
         const Cause kept = cause;
         RedisSession& session = session_;
         session.drop();  // destroys this
-        session.end(kept.text, kept.kind);
+        session.end(kept);
     }
 
     RedisSession& session_;
@@ -166,8 +172,10 @@ bool RedisSession::is_mute() const noexcept {
     return !is_unix && !*any_has_replied_;
 }
 
-std::string RedisSession::mute_remark() const {
-    return is_mute() ? "; " + never_sent_text(uri_.scheme_suffix) : "";
+Cause RedisSession::no_answer(CauseClass kind, std::string what, bool may_be_mute) const {
+    CauseParts parts{.kind = kind, .what = std::move(what), .failure = FailureCode::no_answer};
+    if (may_be_mute && is_mute()) add_never_sent(parts, uri_.scheme_suffix);
+    return parts.cause();
 }
 
 void RedisSession::on_dialing() {
@@ -210,9 +218,10 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
         if (first) reconnect_probes_.note_progress();
     }
     if (first && !tls_ && size > 0 && bytes[0] == 0x15 && (size == 1 || bytes[1] == 0x03)) {
-        return end("answered by a TLS alert: the server seems to want TLS; use rediss" +
-                       std::string(uri_.scheme_suffix) + "://",
-                   CauseClass::rejected);
+        return end(
+            {CauseClass::rejected,
+             std::format("answered by a TLS alert: the server seems to want TLS; use rediss{}://",
+                         uri_.scheme_suffix)});
     }
     if (first) *any_has_replied_ = true;
     events_.on_heard();
@@ -221,8 +230,8 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
         const resp::Reader::Next next = reader_->next();
         if (next == resp::Reader::Next::need_more) return;
         if (next == resp::Reader::Next::broken) {  // Rule N11
-            return events_.on_disconnected(
-                {CauseClass::broken, phrase::kNotUnderstood + one_line(reader_->error())});
+            return events_.on_disconnected(with_lead("not understood: ", one_line(reader_->cause()),
+                                                     FailureCode::not_understood));
         }
         const resp::Value& reply = reader_->value();
         const bool logs_in = !std::exchange(replied_, true);
@@ -249,16 +258,16 @@ void RedisSession::on_silence() {
 /// A port for TLS closes any connection that begins in plain text. twemproxy closes one that sends
 /// a command which it does not support. A server that was restarting may look like either, so both
 /// causes are `unreachable`.
-void RedisSession::explain_close(std::string_view why) {
-    Cause tls{CauseClass::unreachable, unanswered_close_text(uri_, why)};
-    if (heard_ > 0) return end(tls.text);  // It has spoken plain text before.
-    tls.text += "; a forwarded port does the same if no server listens behind it";
-    const Cause proxy{CauseClass::unreachable,
-                      std::string(phrase::kClosesAfterPing) +
-                          " at CLIENT, INFO or SCRIPT. A "
-                          "proxy such as twemproxy does that: name the Redis servers behind it"};
+void RedisSession::explain_close(const Cause& why) {
+    CauseParts tls = unanswered_close(uri_, why);
+    if (heard_ > 0) return end(tls.cause());  // It has spoken plain text before.
+    tls.append("; a forwarded port does the same if no server listens behind it");
+    const Cause proxy =
+        connection_failure(FailureCode::closes_after_ping,
+                           "replies to PING, but closes the connection at CLIENT, INFO or SCRIPT. "
+                           "A proxy such as twemproxy does that: name the Redis servers behind it");
     drop();
-    probe_ = std::make_unique<PlainProbe>(*this, dialer_->endpoint(), proxy, tls);
+    probe_ = std::make_unique<PlainProbe>(*this, dialer_->endpoint(), proxy, tls.cause());
     restart_wait();
 }
 
@@ -268,30 +277,31 @@ bool RedisSession::may_refuse_session() {
     return dialer_->accepted() && std::exchange(borrows_session_, false);
 }
 
-void RedisSession::on_closed(std::string_view why) {
+void RedisSession::on_closed(const Cause& why) {
     if (may_refuse_session()) return connect();
     pacer_.on_closed(/*by_peer=*/stream() != nullptr);
     if (std::exchange(greeting_, false) && unheard() && !tls_) return explain_close(why);
-    end(is_mute() ? unanswered_close_text(uri_, why) : one_line(why));
+    end(is_mute() ? unanswered_close(uri_, why).cause() : one_line(why));
 }
 
-void RedisSession::on_rejected(std::string_view why) {
+void RedisSession::on_rejected(const Cause& why) {
     if (may_refuse_session()) return connect();
-    end(one_line(why), CauseClass::rejected);
+    end(one_line(why));
 }
 
-void RedisSession::end(const std::string& why, CauseClass kind) {
+void RedisSession::end(const Cause& why) {
     settle();
     env_.disarm(wait_timer_);
     reconnect_probes_.stop();
-    events_.on_disconnected(cause_for(why, kind));
+    events_.on_disconnected(with_place(why));
 }
 
-Cause RedisSession::cause_for(const std::string& why, CauseClass kind) const {
-    Cause cause{kind, why + place()};
-    if (kind == CauseClass::unreachable && heard_from_ != uri_.place())
-        add_remark(cause.text, address_advice(uri_));
-    return cause;
+Cause RedisSession::with_place(const Cause& why) const {
+    CauseParts parts = CauseParts::of(why);
+    parts.append(place());
+    if (why.kind == CauseClass::unreachable && heard_from_ != uri_.place())
+        add_address_advice(parts, uri_);
+    return parts.cause();
 }
 
 // ---- waiting for a slow server: rule N23 ----
@@ -335,16 +345,17 @@ void RedisSession::on_wait_timer() {
     if (was_paused()) pacer_.on_resumed(now);
     env_.arm(wait_timer_, now + std::max(limit_, silence_timeout_for({})));
     if (!dialer_->accepted() && !explains_close()) return;  // The dialer's limit ends that.
-    const std::string why = stream() != nullptr || explains_close()
-                                ? phrase::kLateHandshake + mute_remark()
-                                : dialer_->timeout_text();
+    const Cause why = stream() != nullptr || explains_close()
+                          ? no_answer(CauseClass::unreachable,
+                                      "connected, but the handshake was not answered in time")
+                          : dialer_->timeout_cause();
     if (pacer_.on_overdue(now) || explains_close()) {
         // This frees its place in a proxy. No lock request is on it (rule N1).
         if (stream() != nullptr) stream()->reset_at_close();
         drop();
         return end(why);
     }
-    events_.on_overdue(cause_for(why, CauseClass::unreachable));
+    events_.on_overdue(with_place(why));
 }
 
 void RedisSession::probe() {

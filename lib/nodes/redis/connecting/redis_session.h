@@ -105,8 +105,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     /// It is connected in plain text, and no server of the URI has ever sent a byte. Some ports for
     /// TLS behave like that.
     bool is_mute() const noexcept;
-    /// To be appended to the text of a timeout. Empty unless is_mute().
-    std::string mute_remark() const;
+    /// The cause of a timeout. With `may_be_mute`, it has a remark about TLS if is_mute().
+    Cause no_answer(CauseClass kind, std::string what, bool may_be_mute = true) const;
 
     const std::string& password() const noexcept { return password_.current(); }
     /// Null without TLS, and before connect().
@@ -143,11 +143,11 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     void on_accepted_by(const std::string& address) override;
     void on_open() override;
     void on_data(const char* bytes, std::size_t size) override;
-    void on_closed(std::string_view why) override;
-    void on_rejected(std::string_view why) override;
+    void on_closed(const Cause& why) override;
+    void on_rejected(const Cause& why) override;
     bool may_refuse_session();
     void on_silence();
-    void explain_close(std::string_view why);
+    void explain_close(const Cause& why);
     bool explains_close() const noexcept { return probe_ && !tls_; }
     void settle();
     const Dialer& silent_dialer() const override { return *dialer_; }
@@ -156,8 +156,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     void end_silence();
     void on_wait_timer();
     void repeat_failure();
-    Cause cause_for(const std::string& why, CauseClass kind) const;
-    void end(const std::string& why, CauseClass kind = CauseClass::unreachable);
+    Cause with_place(const Cause& why) const;
+    void end(const Cause& why);
 
     const NodeUri& uri_;
     const Nanos limit_;

@@ -1,9 +1,10 @@
 #include "lib/nodes/redis/connecting/seed_question.h"
 
 #include <algorithm>
+#include <format>
 #include <utility>
 
-#include "lib/base/phrases.h"
+#include "lib/base/cause_parts.h"
 #include "lib/nodes/redis/cause_advice.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -101,7 +102,7 @@ void SeedQuestion::on_failed(const Cause& cause) {
     keep_best_cause(cause_, cause);
     if (++failed_ < places_.size()) return ask_next();
     end_question();
-    add_likely_causes(cause_.text, limit_);
+    add_likely_causes(cause_, limit_);
     events_.on_no_seed(owner_waits_ ? Cause{} : cause_);
 }
 
@@ -208,8 +209,8 @@ void SeedQuestion::Call::on_overdue(const Cause& /*cause*/) {
 }
 
 Cause SeedQuestion::Call::no_answer() const {
-    return {CauseClass::unresponsive, std::string(phrase::kNoAnswer) + " from " + session.where() +
-                                          (all.has_answer_ ? "" : session.mute_remark())};
+    return session.no_answer(CauseClass::unresponsive, "no answer from " + session.where(),
+                             /*may_be_mute=*/!all.has_answer_);
 }
 
 void SeedQuestion::Call::on_alarm() {
@@ -267,25 +268,26 @@ bool share_password(const NodeUri& uri, NodeUri& seed) {
 }
 
 Cause seed_knows_nothing(const std::string& where, bool is_sentinel) {
-    return {CauseClass::rejected,
-            where + ": does not know it" +
-                (is_sentinel ? " (end the URI with a name that SENTINEL MASTERS lists)"
-                             : " (has the cluster been given its slots?)")};
+    return advised(CauseClass::rejected, where + ": does not know it",
+                   is_sentinel ? "end the URI with a name that SENTINEL MASTERS lists"
+                               : "has the cluster been given its slots?");
 }
 
 Cause seed_error(std::string_view error, const std::string& where, bool is_sentinel) {
-    Cause cause = cause_of(error);
-    if (is_sentinel && classify(error).what == ServerError::unknown_command) {
-        cause.text =
-            "is a server, not a Sentinel; Sentinels usually have port 26379, and for a "
-            "server the URI begins with redis://";
-    }
+    CauseParts parts = CauseParts::of(cause_of(error));
     const ServerError what = classify(error).what;
-    if (is_sentinel && (what == ServerError::noauth || what == ServerError::bad_credentials)) {
-        cause.text = one_line(error) + " (" + std::string(kSentinelLoginAdvice) + ")";
+    if (is_sentinel && what == ServerError::unknown_command) {
+        parts = {.kind = parts.kind,
+                 .what =
+                     "is a server, not a Sentinel; Sentinels usually have port 26379, and for a "
+                     "server the URI begins with redis://"};
     }
-    cause.text = where + ": " + cause.text;
-    return cause;
+    if (is_sentinel && (what == ServerError::noauth || what == ServerError::bad_credentials)) {
+        parts.advice =
+            "the Sentinels' login is set by sentinel_password_file or sentinel_password_env, and "
+            "sentinel_user, in the node URI";
+    }
+    return with_lead(where + ": ", parts.cause());
 }
 
 void keep_best_cause(Cause& best, const Cause& next) {

@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <utility>
 
-#include "lib/base/phrases.h"
+#include "lib/base/cause_parts.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/connecting/seed_question.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -29,6 +30,32 @@ std::string_view lesser_role_in(const resp::Value& hello) {
         if (key == "role" && value == "replica") return "role:replica\n";
     }
     return "";
+}
+
+/// Appends the cause of one endpoint to those of the others.
+void add_to_list(CauseParts& all, std::string_view label, const Cause& cause, bool is_last) {
+    const CauseParts one = CauseParts::of(cause);
+    all.append(std::format("{}{}: ", all.is_list ? "; " : "", label));
+    all.is_list = true;
+    // Advice that the next endpoint follows at once stays with its own endpoint.
+    if (!one.advice.empty() && (is_last || !one.after.empty())) {
+        all.append(one.what);
+        all.advise(one.advice);
+        all.append(one.after);
+    } else {
+        all.append(cause.text);
+    }
+    if (!one.reply.empty()) {  // A server's error says more than the failed connections before it.
+        all.reply += one.reply + " ";
+        all.failure = FailureCode::none;
+        all.address = AddressDoubt::none;
+        all.never_sent = false;
+    }
+    all.failure = std::min(all.failure, one.failure);
+    all.address = std::min(all.address, one.address);
+    if (!one.scheme_suffix.empty()) all.scheme_suffix = one.scheme_suffix;
+    all.never_sent = all.never_sent || one.never_sent;
+    all.is_replica = all.is_replica || one.is_replica;
 }
 
 }  // namespace
@@ -137,14 +164,14 @@ void EndpointWatch::decide() {
     for (Link& link : links_) link.late = link.late || link.awaited;
     const Link* const found = fresh_claimant();
     if (found == nullptr) {
-        Cause all;
+        CauseParts all{.what = "no endpoint is a primary: "};
         for (const Link& link : links_) {
             if (link.cause.kind == CauseClass::rejected || all.kind == CauseClass::none)
                 all.kind = link.cause.kind;
-            add_remark(all.text, link.access.label + ": " + link.cause.text);
+            add_to_list(all, link.access.label, link.cause, /*is_last=*/&link == &links_.back());
             if (link.replica == Link::Replica::in_failover) met_unfinished_failover_ = true;
         }
-        return events_.on_no_primary({all.kind, "no endpoint is a primary: " + all.text});
+        return events_.on_no_primary(all.cause());
     }
     // Drop the claim of a silent primary whose replica was promoted. Waiting for a long time limit
     // could cost the held locks (rule T6).
@@ -262,15 +289,14 @@ void EndpointWatch::Link::judge(bool has_slots) {
     if (session.guessed() && run_id != last_run_id)
         return fail({CauseClass::unreachable, "another server has its last address"});
     const bool is_same = std::exchange(last_run_id, run_id) == run_id;
-    was_replica =
-        !replica_now(info).empty() || (was_replica && is_same && all.last_primary_ != this);
+    was_replica = is_replica_now(info) || (was_replica && is_same && all.last_primary_ != this);
     phase = Phase::idle;
     session.end_wait();
     if (std::exchange(is_new, false)) connecting_took = all.env_.event_now() - connected_at;
     late = false;
     cause = {CauseClass::not_primary, wrong_mode(info, access.tls.has_value())};
     replica = Replica::no;
-    if (cause.text.empty() && !replica_now(info).empty()) {
+    if (cause.text.empty() && is_replica_now(info)) {
         const bool fails_over = info_field(info, "master_failover_state") == "failover-in-progress";
         cause = {CauseClass::busy, fails_over ? kReplicaInFailover : kReplica};
         replica = fails_over ? Replica::in_failover : Replica::yes;
@@ -293,7 +319,7 @@ void EndpointWatch::Link::on_disconnected(const Cause& why) {
 /// It counts as a failure, but the connection stays, and may still bring the answer (N23).
 void EndpointWatch::Link::on_overdue(const Cause& /*why*/) {
     session.probe();
-    cause = {CauseClass::unresponsive, phrase::kNoAnswer + session.mute_remark()};
+    cause = session.no_answer(CauseClass::unresponsive, "no answer");
     replica = Replica::no;
     claim.clear();
     all.on_answer(*this);

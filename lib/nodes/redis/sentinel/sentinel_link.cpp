@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/connecting/seed_question.h"
@@ -246,8 +245,8 @@ void SentinelLink::on_message(const resp::Value& reply) {
 void SentinelLink::on_alarm() {
     if (phase_ == Phase::off || phase_ == Phase::polling) return ask();
     if (pinged_)
-        return fail({CauseClass::unresponsive,
-                     std::string(phrase::kNoAnswer) + " from " + session_.where()});
+        return fail(session_.no_answer(
+            CauseClass::unresponsive, "no answer from " + session_.where(), /*may_be_mute=*/false));
     ping();
 }
 
@@ -264,8 +263,7 @@ void SentinelLink::on_overdue(const Cause& /*cause*/) {
     report_.reset();
     awaited = false;
     if (cause_.kind == CauseClass::none)
-        cause_ = {CauseClass::unresponsive, std::string(phrase::kNoAnswer) + " from " +
-                                                session_.where() + session_.mute_remark()};
+        cause_ = session_.no_answer(CauseClass::unresponsive, "no answer from " + session_.where());
     events_.on_sentinel_reply(*this, /*differs=*/false);
 }
 

@@ -1,7 +1,8 @@
 #include "lib/service/loop/acquiring/wait_errors.h"
 
+#include <format>
 #include <optional>
-#include <string_view>
+#include <utility>
 
 #include "lib/service/errors.h"
 #include "lib/service/handles/operation_state.h"
@@ -25,17 +26,21 @@ Error slots_error(const OperationState& operation, const Error* one, bool kept, 
     if (here) text += "; this program has one of them";
     if (one == nullptr) return {Errc::contended, text, {}, std::nullopt, here};
     if (one->held_here()) text += expiry_text(one->holder_remaining());
-    if (!here) text += "; one of them: " + one->message();
-    return {Errc::contended, text, one->nodes(), one->holder_remaining(), here};
+    // The facts about the one slot matter only if the message quotes them.
+    ErrorParts parts = here ? ErrorParts{Errc::contended, "", one->nodes(), one->holder_remaining()}
+                            : ErrorParts::of(*one);
+    parts.text = here ? text : std::format("{}; one of them: {}", text, parts.text);
+    parts.held_here = here;
+    return std::move(parts).error();
 }
 
 Error with_doubtful_slot(const Error& error, const OperationState& operation, int slot) {
     if (slot < 0) return error;
-    std::string text =
-        error.message().substr(0, error.message().rfind(leftover_advice("it", "NAME")));
-    text += leftover_advice("slot " + std::to_string(slot), slot_name(operation.semaphore, slot));
-    return {error.code(), std::move(text), error.nodes(), error.holder_remaining(),
-            error.held_here()};
+    ErrorParts parts = ErrorParts::of(error);
+    if (!parts.leftover_advice.empty()) parts.leftover_advice = parts.acl_advice = {};
+    return with_ending(
+        std::move(parts).error(),
+        leftover_advice(std::format("slot {}", slot), slot_name(operation.semaphore, slot)));
 }
 
 }  // namespace
@@ -73,12 +78,11 @@ Error only_slot_error(const OperationState& operation, const Error& error) {
 }
 
 void explain_starving(Error& error) {
-    constexpr std::string_view kHint =
+    ErrorParts parts = ErrorParts::of(error);
+    parts.acl_advice =
         "; the ACL does not let a waiting writer announce itself, so new readers keep it out: "
         "allow +eval and the keys quorumlock:writer:*";
-    if (error.message().ends_with(kHint)) return;
-    error = Error(error.code(), error.message() + std::string(kHint), error.nodes(),
-                  error.holder_remaining(), error.held_here());
+    error = std::move(parts).error();
 }
 
 std::string refusal_notice(const Error& error) {

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "lib/base/error_parts.h"
+
 namespace quorumlock::detail {
 
 namespace {
@@ -49,7 +51,7 @@ std::optional<Error> PasswordChanges::check(const NewPassword& login) const {
     if (!nodes_of(login).empty()) return std::nullopt;
     std::string names;
     for (const std::string& label : context_.labels()) names += (names.empty() ? "" : ", ") + label;
-    return Error(Errc::invalid_argument, "no node has this name; the nodes are " + names);
+    return wrong_argument("node", "no node has this name; the nodes are " + names);
 }
 
 void PasswordChanges::send() {

@@ -1,0 +1,45 @@
+// The facts behind an Error. Code decides by these, and never by the words of Error::message().
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <quorumlock/error.h>
+#include <quorumlock/time.h>
+
+namespace quorumlock::detail {
+
+/// The message is "NAME: TEXT", followed by the three kinds of advice.
+struct ErrorParts {
+    Errc code{};
+    std::string text{};
+    std::vector<NodeReport> nodes{};
+    std::optional<Nanos> holder_remaining{};
+    bool held_here = false;
+    bool holder_unknown = false;  ///< For `contended`: the text cannot say who has the lock.
+    std::string name{};           ///< Of the lock or job. May be empty.
+    const char* argument = "";    ///< See wrong_argument().
+    // Advice that a later step may replace. Each is empty or a constant, and begins with "; ".
+    std::string_view leftover_advice{};
+    std::string_view acl_advice{};
+    std::string_view wait_advice{};
+
+    static const ErrorParts& of(const Error& error) noexcept;
+    /// Writes the message.
+    Error error() &&;
+    /// The message without the name.
+    std::string unnamed() const;
+};
+
+/// `argument`: the option or argument as quorumlock/c.h spells it, or one of the variables below.
+/// It must outlive the error.
+Error wrong_argument(const char* argument, std::string text);
+inline constexpr const char* kNodesVariable = "QUORUMLOCK_NODES";
+inline constexpr const char* kLabelVariable = "QUORUMLOCK_LABEL";
+
+/// The same error, with `more` at the end of its message.
+Error with_ending(const Error& error, std::string_view more);
+
+}  // namespace quorumlock::detail
