@@ -189,6 +189,27 @@ TEST(CArguments, a_message_that_fills_its_array_still_ends) {
     EXPECT_STREQ(ql_argument_in(&error), "");
 }
 
+TEST_F(CBinding, a_name_that_begins_like_an_option_is_blamed_as_a_name) {
+    const std::string too_long = "ttl " + std::string(5000, 'x');
+    const char* const names[] = {too_long.c_str(), "b"};
+    ql_ticket* const ticket = ql_acquire_all(service, names, 2, nullptr);
+    ql_wait(ticket, -1);
+    EXPECT_STREQ(ql_argument_of(ticket), "name");
+    EXPECT_EQ(end(ticket), QL_INVALID_ARGUMENT);
+}
+
+TEST_F(CBinding, a_message_has_the_name_even_if_it_begins_with_the_same_words) {
+    ql_acquire_options options = with_ttl(0);
+    options.shared = 1;
+    options.slots = 2;
+    ql_ticket* const ticket = ql_acquire(service, "shared is on", &options);
+    ql_wait(ticket, -1);
+    EXPECT_STREQ(ql_message(ticket),
+                 "shared is on: shared is on: a slot is for one client at a time");
+    EXPECT_STREQ(ql_argument_of(ticket), "shared");
+    EXPECT_EQ(end(ticket), QL_INVALID_ARGUMENT);
+}
+
 TEST_F(CBinding, a_number_is_checked_before_it_is_converted) {
     for (const char* const what : {"slots", "permits", "max_backlog", "names", "ttl"}) {
         EXPECT_EQ(ql_check_number(what, 100, nullptr), QL_OK) << what;

@@ -229,5 +229,15 @@ TEST(CauseAdvice, a_cause_is_cut_to_one_line_with_its_failure) {
     EXPECT_EQ(failure_of(cut), FailureCode::reset);
 }
 
+TEST(CauseAdvice, never_comes_from_a_path_or_from_the_words_of_a_password_provider) {
+    for (const std::string text :
+         {"no answer from the vault", "connection refused", "cannot open /run/a (b c)",
+          "map= in the URI leads to this address"}) {
+        Cause cause{CauseClass::unreachable, text};
+        add_likely_causes(cause, std::chrono::seconds(1));
+        EXPECT_EQ(facts_and_advice(cause), text + "|");
+    }
+}
+
 }  // namespace
 }  // namespace quorumlock::nodes
