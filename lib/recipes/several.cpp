@@ -157,7 +157,7 @@ class NameChain final : public std::enable_shared_from_this<NameChain> {
     void fail(std::size_t name, const Error& why) {
         release_all();
         answer_->complete(
-            with_name(names_[name], options_.wait > Nanos{0} ? why : with_wait_advice(why)));
+            for_caller(names_[name], why, /*advises_wait=*/options_.wait <= Nanos{0}));
     }
 
     const ServiceRef service_;

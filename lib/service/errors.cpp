@@ -390,18 +390,20 @@ Error release_error(protocol::ReleaseDecision decision, const RoundReport& repor
 }
 
 Error with_name(std::string_view name, const Error& error) {
-    if (name.empty() || error.code() == Errc::closed) return error;
-    if (ErrorParts::of(error).name == name) return error;
-    ErrorParts parts = ErrorParts::of(error);
-    if (!parts.name.empty()) parts.text = std::format("{}: {}", parts.name, parts.text);
-    parts.name = name;
-    return std::move(parts).error();
+    return for_caller(name, error, /*advises_wait=*/false);
 }
 
-Error with_wait_advice(const Error& error) {
-    if (error.code() != Errc::contended || met_foreign_key(error)) return error;
+Error for_caller(std::string_view name, const Error& error, bool advises_wait) {
+    const bool adds_name =
+        !name.empty() && error.code() != Errc::closed && ErrorParts::of(error).name != name;
+    const bool adds_advice =
+        advises_wait && error.code() == Errc::contended && !met_foreign_key(error);
+    if (!adds_name && !adds_advice) return error;
     ErrorParts parts = ErrorParts::of(error);
-    parts.wait_advice = "; to wait for it, set the option wait";
+    if (adds_advice) parts.wait_advice = "; to wait for it, set the option wait";
+    if (adds_name && !parts.name.empty())
+        parts.text = std::format("{}: {}", parts.name, parts.text);
+    if (adds_name) parts.name = name;
     return std::move(parts).error();
 }
 

@@ -109,8 +109,9 @@ Result<T> with_name(std::string_view name, Result<T> result) {
     return with_name(name, result.error());
 }
 
-/// For a caller that has not set `wait`. Advises it if waiting would help.
-Error with_wait_advice(const Error& error);
+/// Like with_name(). With `advises_wait`, for a caller that has not set `wait`, it also advises
+/// that option if waiting would help.
+Error for_caller(std::string_view name, const Error& error, bool advises_wait);
 /// Returns true if keys that quorumlock has not written leave no majority.
 bool met_foreign_key(const Error& error);
 
