@@ -9,7 +9,9 @@ namespace quorumlock::nodes {
 
 namespace {
 
-/// Where causes look alike, the likeliest comes first.
+/// Where causes look alike, the likeliest comes first. A refused login can look like
+/// `closes_after_ping`: without SCRIPT, the refusals of our handshake exceed the 1 KB that Redis
+/// allows before a login.
 std::string failure_advice(const CauseParts& parts) {
     using enum FailureCode;
     switch (parts.failure) {
@@ -37,8 +39,6 @@ std::string failure_advice(const CauseParts& parts) {
             return "the server may have reached its maxclients, a proxy may have no server behind "
                    "it, or the port may belong to another service";
         case closes_after_ping:
-            // Without SCRIPT, the refusals of our handshake exceed the 1 KB that Redis allows
-            // before a login.
             return "if there is no proxy, the server may have refused our login: run quorumlock "
                    "doctor";
         case socket_denied:
