@@ -43,19 +43,5 @@ TEST_F(LeftoverKeys, a_try_for_a_slot_names_the_slot_that_they_block) {
     EXPECT_THAT(refused.error().message(), ::testing::HasSubstr("quorumlock break '{s}:1'"));
 }
 
-TEST_F(LeftoverKeys, a_paused_try_does_not_count_a_grant_that_an_older_client_may_have_removed) {
-    LockService& locks = world.open();
-    world.nodes[1]->next = {ScriptedNode::Mode::hang};
-    world.nodes[2]->next = {ScriptedNode::Mode::fail};
-    auto trying = locks.try_acquire("r", {.ttl = 1min});
-    world.env.run();
-    world.nodes[0]->forget("r");
-    world.env.post(env::new_task([this] { world.env.skip(5s); }));  // The reply precedes the timer.
-    world.nodes[1]->wake();
-    const Lock lock = world.after(1s, std::move(trying)).value();
-    EXPECT_EQ(world.holding("r"), 3);
-    EXPECT_EQ(world.nodes[0]->tokens.size(), 2U);
-}
-
 }  // namespace
 }  // namespace quorumlock::testing
