@@ -36,10 +36,10 @@
     <shedlock.version>6.6.1</shedlock.version>
     <!-- The artifacts are compiled against Spring Boot 3, and also run with Spring Boot 4. -->
     <boot.version>3.5.16</boot.version>
-    <boot4.version>4.2.0</boot4.version>
+    <boot4.version>4.2.1</boot4.version>
     <integration.version>6.5.10</integration.version>
     <!-- The registry is compiled against Spring Integration 7, and also runs with version 6. -->
-    <integration7.version>7.2.0</integration7.version>
+    <integration7.version>7.2.1</integration7.version>
     <micrometer.version>1.15.12</micrometer.version>
     <!-- Users' tools parse our class files. Spring Boot 3.4.0, Jetty 12.0.16 and Shade 3.6.0 refuse those of Java 25, even on that JVM. -->
     <maven.compiler.release>17</maven.compiler.release>

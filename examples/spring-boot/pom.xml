@@ -5,7 +5,7 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.2.0</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
   <groupId>example</groupId>
@@ -13,7 +13,7 @@
   <version>1</version>
   <properties>
     <quorumlock.version>0.15.0</quorumlock.version>
-    <shedlock.version>7.10.1</shedlock.version>
+    <shedlock.version>7.13.0</shedlock.version>
   </properties>
 
   <repositories>

@@ -23,7 +23,7 @@ from redis_servers import HOST, Server, Servers, free_port
 pytestmark = pytest.mark.ci
 NATIVES = BUILD / "bindings/jni"
 # Spring Boot, and the ShedLock that goes with it.
-VERSIONS = [("3.5.16", "6.6.1"), ("4.2.0", "7.10.1")]
+VERSIONS = [("3.5.16", "6.6.1"), ("4.2.1", "7.13.0")]
 
 
 @pytest.fixture(scope="module", autouse=True)
